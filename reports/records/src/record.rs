@@ -32,8 +32,8 @@ pub struct RunRecord {
     pub scenario: String,
     /// The scenario's one-sentence description.
     pub about: String,
-    /// The engine: `world` or `turmoil` (simulated time), `tcp`, or `remote` (an external cluster). With
-    /// `tcp` and `remote`, all "simulated" times in this record are real.
+    /// The engine: `world` or `turmoil` (simulated time), `tcp`, `remote` (an external cluster) or `real` (brokers
+    /// that Trial started). With the last three, all "simulated" times in this record are real.
     pub engine: String,
     /// The hardware cost profile; `zero-cost` makes all operations free.
     pub profile: String,
@@ -152,6 +152,9 @@ pub struct RunRecord {
     /// The external cluster, if the run used one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guest: Option<GuestRecord>,
+    /// The comparison with the simulator, if the brokers were real ones that Trial started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real: Option<crate::RealRecord>,
     /// The first few violations of each property and known cause, in the order in which they were found.
     pub violations: Vec<ViolationRecord>,
     /// The number of all violations, by property and known cause.
@@ -200,6 +203,9 @@ pub struct RunRecord {
     /// on where the scenario file is.
     #[serde(skip)]
     pub repeat: Option<String>,
+    /// The command that tries a red run on real brokers, likewise.
+    #[serde(skip)]
+    pub confirm: Option<String>,
     /// The parts of the outages in which producers waited, per partition.
     pub unavailability: Vec<Unavailability>,
     /// One entry per [`Series::interval_ns`] of simulated time.
@@ -563,7 +569,7 @@ impl RunRecord {
 
     /// Returns true if the run used real time and so cannot be reproduced.
     pub fn in_real_time(&self) -> bool {
-        matches!(self.engine.as_str(), "tcp" | "remote")
+        matches!(self.engine.as_str(), "tcp" | "remote" | crate::REAL_ENGINE)
     }
 
     /// Returns the label for this run's times: `simulated` or `real`.

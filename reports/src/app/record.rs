@@ -18,6 +18,9 @@ pub struct TestRecord {
     pub app: String,
     /// The promise that it was held to, such as `exactly-once`.
     pub promise: String,
+    /// The real brokers on which the tries ran, unless they were simulated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub brokers: Option<String>,
     /// The verdict.
     pub verdict: TestVerdict,
     /// The things that were asked for, but not tried or not judged. `--strict` accepts no pass that has any.

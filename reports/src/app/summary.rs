@@ -17,6 +17,7 @@ impl TestRecord {
             Some(verdict) => format!("{}: {verdict}", self.app),
             None => format!("{}: {} ({}), {}", self.app, self.verdict.word(), self.promise, self.extent()),
         };
+        out.extend(self.brokers.as_ref().map(|brokers| format!(", on {brokers}")));
         for (label, text) in rows {
             for (index, line) in text.lines().enumerate() {
                 let label = if index == 0 { label } else { "" };

@@ -11,6 +11,7 @@ mod junit;
 pub(crate) mod latency;
 mod overview;
 pub(crate) mod page;
+mod real;
 mod share_groups;
 mod summary;
 mod tables;

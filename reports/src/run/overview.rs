@@ -79,6 +79,9 @@ fn story(record: &RunRecord) -> String {
 
     let cluster = match &record.guest {
         Some(guest) => guest.cluster(),
+        None if let Some(real) = &record.real => {
+            format!("{} with {}", real.software, counted(brokers, "broker"))
+        }
         None if !record.clusters.is_empty() => {
             format!("{} Kafka clusters with {} in all", record.clusters.len(), counted(brokers, "broker"))
         }
@@ -205,7 +208,12 @@ pub(crate) fn command(record: &RunRecord) -> String {
             .to_owned();
     }
     if let Some(repeat) = &record.repeat {
-        return format!("<pre class=\"command\">{}</pre>\n", esc(repeat));
+        let command = |text: &str| format!("<pre class=\"command\">{}</pre>\n", esc(text));
+        let confirm = record
+            .confirm
+            .as_ref()
+            .map(|it| format!("<p>To try it on real Apache Kafka:</p>\n{}", command(it)));
+        return command(repeat) + &confirm.unwrap_or_default();
     }
 
     let scenario =

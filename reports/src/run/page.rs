@@ -3,7 +3,7 @@
 use trial_text::format::{bytes, count, counted, moment, seconds_fine, span};
 
 use super::overview::{self, command};
-use super::{alerts, clusters, findings, guest, impact_lanes, impact_sections, latency, why};
+use super::{alerts, clusters, findings, guest, impact_lanes, impact_sections, latency, real, why};
 use crate::draw::{TimeAxis, lag, timeline, topology};
 use crate::layout::{
     Block, Column, PAGE_END, Section, Table, Text, ToHtml, blocks_to_html, page_start, scrolling, shortened,
@@ -68,6 +68,7 @@ pub fn to_html(record: &RunRecord) -> String {
 fn work(record: &RunRecord, time: TimeAxis) -> Vec<Section> {
     let mut sections = vec![
         guest::section(record),
+        real::section(record),
         outside(record),
         pipelines(record),
         super::share_groups::section(&record.share_groups),
@@ -283,7 +284,7 @@ fn faults(record: &RunRecord) -> Section {
 }
 
 fn compression(record: &RunRecord) -> Section {
-    if record.guest.is_some() {
+    if record.guest.is_some() || record.real.is_some() {
         // An external cluster's logs are not inspected.
         return Section::default();
     }

@@ -28,13 +28,17 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     let choices =
         [("Kafka ", &record.kafka), ("", &record.variant)].into_iter().filter(|it| !it.1.is_empty());
     let chosen = String::from_iter(choices.map(|(label, choice)| format!(", {label}{choice}")));
+    let place = String::from_iter(record.real.as_ref().map(|real| format!(" {}", real.in_words())));
     let caveat = record.qualification().map_or(String::new(), |words| format!(", {words}"));
     out.unlabelled(format!(
-        "{}: {} (seed {}{chosen}){caveat}",
+        "{}: {}{place} (seed {}{chosen}){caveat}",
         record.scenario,
         record.verdict_in_words(),
         record.seed
     ));
+    if let Some(real) = &record.real {
+        real.compare(&mut out);
+    }
     if record.verdict == Verdict::Pass {
         reservations(&mut out, record);
     }
@@ -446,7 +450,9 @@ fn guest(out: &mut Summary, record: &RunRecord, guest: &GuestRecord) {
 fn effort(out: &mut Summary, record: &RunRecord) {
     let length = moment(record.simulated_ns);
     let work = format!("{}, {}", counted(record.events, "event"), counted(record.rpcs, "RPC"));
-    if record.in_real_time() {
+    if let Some(real) = &record.real {
+        super::real::effort(out, record, real);
+    } else if record.in_real_time() {
         out.line("real time", format!("{length}, {work}"));
     } else {
         out.line("simulated", format!("{length} in {} of wall time, {work}", span(record.wall_ns)));

@@ -3,8 +3,8 @@
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::{
-    bench, campaign, compare, debug, help, import, inspect, list, log, manual, replay, run, serve, shrink,
-    size, sql, test, upgrade, verify, why,
+    bench, campaign, compare, confirm, debug, help, import, inspect, list, log, manual, replay, run, serve,
+    shrink, size, sql, test, upgrade, verify, why,
 };
 
 /// Puts a Kafka cluster on trial.
@@ -47,6 +47,8 @@ pub enum Command {
     Campaign(campaign::CampaignArgs),
     /// Run a scenario under two versions of Kafka, and show what the upgrade changes.
     Upgrade(upgrade::UpgradeArgs),
+    /// Try a simulated failure and its cure on real Apache Kafka.
+    Confirm(confirm::ConfirmArgs),
     /// Reduce a failing scenario or session to a small one that fails in the same way.
     Shrink(shrink::ShrinkArgs),
     /// Run jobs for another trial process.
@@ -91,9 +93,10 @@ impl Command {
     pub fn execute(self) -> anyhow::Result<bool> {
         match self {
             Command::Run(args) => run::run(args),
-            Command::Test(args) => test::test(&args),
+            Command::Test(args) => test::test(*args),
             Command::Campaign(args) => campaign::campaign(&args),
             Command::Upgrade(args) => upgrade::upgrade(&args),
+            Command::Confirm(args) => confirm::confirm(args),
             Command::Shrink(args) => shrink::shrink(&args),
             Command::Bench(args) => bench::bench(&args),
             Command::Size(args) => size::size(&args),
@@ -117,7 +120,7 @@ impl Command {
     /// Returns true for a command that writes files, which must not depend on anybody reading its output.
     pub fn writes_results(&self) -> bool {
         use Command::{
-            Bench, Calibrate, Campaign, Compare, Import, Replay, Run, Serve, Shrink, Size, Test, Why,
+            Bench, Calibrate, Campaign, Compare, Confirm, Import, Replay, Run, Serve, Shrink, Size, Test, Why,
         };
         matches!(
             self,
@@ -125,6 +128,7 @@ impl Command {
                 | Calibrate(_)
                 | Campaign(_)
                 | Compare(_)
+                | Confirm(_)
                 | Import(_)
                 | Replay(_)
                 | Run(_)

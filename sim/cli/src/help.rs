@@ -10,7 +10,7 @@ const GROUPS: [(&str, &[Listed]); 5] = [
     (
         "Test your application",
         &[
-            ("test", "in out promise instances input schema id result strict junit"),
+            ("test", "in out promise instances input schema id result strict junit real"),
             ("serve", "listen all control record data-dir kafka exit-when-idle"),
             ("replay", ""),
             ("sql", "execute file format bootstrap command-config test"),
@@ -19,7 +19,7 @@ const GROUPS: [(&str, &[Listed]); 5] = [
     (
         "Rehearse failures of a cluster",
         &[
-            ("run", "seed seeds set nemesis kafka strict report junit json"),
+            ("run", "seed seeds set nemesis kafka strict report junit json real"),
             ("list", ""),
             ("import", "bootstrap command-config output fail topic"),
             ("campaign", "seeds for fresh allow kafka report junit strict jobs"),
@@ -32,6 +32,7 @@ const GROUPS: [(&str, &[Listed]); 5] = [
             ("why", "seed set violation record lost duplicated slow outage"),
             ("inspect", "seed at partition all json"),
             ("debug", "seed at"),
+            ("confirm", "seed kafka tries no-cure report json"),
             ("shrink", "seed nemesis violation report"),
         ],
     ),

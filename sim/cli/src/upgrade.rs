@@ -1,19 +1,22 @@
 //! `trial upgrade`: runs a scenario under two versions of Kafka, and shows what changes.
 
 use std::num::NonZeroUsize;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use clap::Args;
 use trial_campaign::Pool;
+use trial_confirm::{Experiment, Fitting, Launcher, Software, rolling};
 use trial_node::KafkaVersion;
-use trial_runner::RunSpec;
 use trial_runner::spec::ScenarioSource;
+use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
 
-use crate::flags::{self, EffortArgs, Range, UpgradeFlags};
+use crate::flags::{self, EffortArgs, Range, UpgradeFlags, strict};
 use crate::input;
-use crate::out::{repeat, say};
+use crate::out::{complain, repeat, report, say};
+use crate::real::{self, TypedVersions};
+use crate::summary::print_summary;
 
 /// `trial upgrade`.
 #[derive(Debug, Args)]
@@ -22,6 +25,7 @@ Examples:
   trial upgrade leader-crash --from 3.9 --to 4.4     three seeds under each version
   trial upgrade mine.toml                            from the scenario's version to the newest
   trial upgrade mine.toml --nemesis --seeds 1-100    a campaign: random faults in place of the scenario's
+  trial upgrade mine.toml --from 3.9 --real          roll real brokers to the newest release, under load
 
 Both versions get the same faults and settings.
 Exit codes: 0 every run under the second version passed, 1 one failed, 2 bad input.")]
@@ -31,6 +35,9 @@ Exit codes: 0 every run under the second version passed, 1 one failed, 2 bad inp
 pub struct UpgradeArgs {
     /// The name of a built-in scenario (see `trial list`) or the path to a .toml scenario file.
     scenario: String,
+    // It reads the next two flags before they are taken.
+    #[command(flatten)]
+    typed: TypedVersions,
     /// The version that you have. Defaults to the scenario's, or else 4.1.
     #[arg(long, value_name = "VERSION")]
     from: Option<KafkaVersion>,
@@ -48,6 +55,13 @@ pub struct UpgradeArgs {
     /// Print one JSON object (schema trial.upgrade/1) instead of the summary.
     #[arg(long)]
     json: bool,
+    /// Roll real brokers of Apache Kafka from one release to the other under the scenario's load, in place of its faults.
+    /// Needs Java 17. --from and --to then also take exact releases, and --json prints a run (trial.run/1).
+    #[arg(long, conflicts_with_all = ["seeds", "nemesis", "jobs"])]
+    real: bool,
+    /// With --real: the report folder. [default: trial-report/NAME-upgrade]
+    #[arg(long, value_name = "DIR", requires = "real")]
+    report: Option<PathBuf>,
 }
 
 /// Runs the command. Returns true if every run under the second version passed.
@@ -55,6 +69,9 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
     let source = input::source_to_change(&args.scenario, args.from, &args.options.changes.set)?;
     let mut template = args.options.applied_to(source, args.seeds.first);
     template.changes.kafka = args.from;
+    if args.real {
+        return roll(args, &template);
+    }
 
     let pool = Pool::of_workers(args.jobs, EffortArgs::HANG_AFTER)?;
     let upgrade =
@@ -66,6 +83,36 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
         say!("{}", upgrade.to_string().trim_end());
     }
     Ok(upgrade.has_passed())
+}
+
+/// Upgrades a real cluster under load. The clients keep the first version, as in most upgrades.
+fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
+    let PreparedRun { scenario, options, .. } =
+        PreparedRun::new(spec, Preloaded::default(), Capture::default())?;
+    let from = scenario.behavior().kafka();
+    ensure!(from <= args.to, "Kafka {} cannot read the metadata of {from}; swap --from and --to", args.to);
+    if !scenario.faults.is_empty() || scenario.nemesis.is_some() {
+        complain!("note: the roll takes the place of the scenario's faults");
+    }
+    let name = input::report_name(&args.scenario, &scenario.name);
+    let folder = args.report.clone().unwrap_or_else(|| format!("trial-report/{name}-upgrade").into());
+
+    let experiment =
+        Experiment::new(rolling(scenario), options, Fitting { is_kafka: true, may_trim: false })?;
+    let first = real::of_scenario(Some(&experiment.scenario), args.typed.from.clone())?;
+    let upgrade = Some(real::release(args.to, args.typed.to.as_deref())?);
+    let launcher = Launcher { upgrade, ..real::launcher(Software::Kafka(first), Some(&folder))? };
+    report::prepare(&folder)?;
+    let mut record = real::run(&experiment, &launcher)?.record;
+
+    record.repeat = Some(real::this_command());
+    let page = report::write(&record, &folder)?;
+    if args.json {
+        report::print_json(&record)?;
+    } else {
+        print_summary(&record, Some(page));
+    }
+    strict::passed(false, &record)
 }
 
 /// Returns the command that repeats a run. No seed would draw its faults again, so they go into a file.

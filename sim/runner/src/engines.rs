@@ -95,6 +95,7 @@ impl PreparedRun {
             detail,
             cluster: 0,
             outside: None,
+            real: None,
         };
         Ok(PreparedRun { scenario, engine: spec.engine.clone(), options })
     }

@@ -60,7 +60,7 @@ pub(crate) fn of(scenario: &Scenario, corpus: &mut dyn FnMut(ValueSize) -> Corpu
 }
 
 /// Plans the brokers, followed by the dedicated controllers.
-pub(crate) fn servers(scenario: &Scenario) -> Vec<HostPlan> {
+pub fn servers(scenario: &Scenario) -> Vec<HostPlan> {
     let cluster = &scenario.cluster;
     let host = |server| StrBytes::from_string(cluster.host_name(server));
     let voters: SortedMap<_, _> =
@@ -106,7 +106,7 @@ fn trusted_bootstrap(scenario: &Scenario) -> Vec<Endpoint> {
 }
 
 /// The initial feature levels set by the scenario and its variant.
-fn features(scenario: &Scenario) -> SortedMap<String, i16> {
+pub fn features(scenario: &Scenario) -> SortedMap<String, i16> {
     let mut features = scenario.cluster.features.clone();
     let transaction_version = scenario.variant().transaction_version;
     features.extend(transaction_version.map(|level| ("transaction.version".to_owned(), level)));

@@ -3,6 +3,7 @@
 //! - [`Run`] runs a scenario with one seed and produces a [`trial_records::RunRecord`]. External clients can
 //!   take part, and further clusters can share its world.
 //! - [`Beginnings`] keeps copies of runs, from which others with the same beginning go on.
+//! - [`RealRun`] puts real processes in the place of its servers, after a [`Rehearsal`].
 //! - [`DataDir`] keeps a served cluster's data between sessions.
 //!
 //! The runner has the list of services, in [`built_in`]. It judges nothing itself, but feeds each step to the judges
@@ -27,6 +28,7 @@ mod outside;
 mod producer_ids;
 mod profiles;
 pub mod proof;
+mod real;
 mod record;
 mod remarks;
 mod reservations;
@@ -44,6 +46,7 @@ pub use engines::{Capture, Preloaded, PreparedRun};
 pub use live::LIVE_SAMPLING;
 pub use member::{Member, MemberConfig};
 pub use observe::{ClusterWatch, RunObserver};
+pub use real::{Gates, RealRun, Rehearsal};
 pub use record::json_line;
 pub use run::{AnyRun, Beginnings, Finished, Forks, Run, RunError, RunOptions, unfinished_at, with_values};
 pub use spec::RunSpec;

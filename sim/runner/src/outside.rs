@@ -30,9 +30,13 @@ impl Run {
         self.bootstrap().into_iter().chain(services).collect()
     }
 
-    /// Returns true if the host of `endpoint` has a service's process, running or paused.
+    /// Returns true if the host of `endpoint` has the process of a service or of a real broker, running or paused.
     pub fn has_service_at(&self, endpoint: &Endpoint) -> bool {
-        self.world.find(&endpoint.host).and_then(|host| self.world.node(host)?.service()).is_some()
+        let Some(host) = self.world.find(&endpoint.host) else { return false };
+        let is_real_broker = self.real.is_some() && self.watch.hosts[host].server().is_some();
+        self.world
+            .node(host)
+            .map_or(is_real_broker && self.first_cluster().has_process(host), |node| node.service().is_some())
     }
 
     /// Returns true if clients use a separate listener with authentication or authorization.
@@ -190,7 +194,7 @@ impl Run {
 
     /// Drains the inputs delivered to external clients, in arrival order.
     pub fn arrivals(&mut self) -> Vec<Input> {
-        let arrivals = self.world.arrivals();
+        let arrivals = self.world.arrivals_at(&|host| self.outside.contains(&host));
         for arrival in &arrivals {
             self.traffic.arrived(arrival.at, &arrival.input);
             if let Input::Closed { conn, .. } = &arrival.input {

@@ -62,6 +62,10 @@ impl ClusterView<'_> {
             .iter_mut()
             .for_each(|absence| absence.push_str(", so the run shows nothing about a recovery"));
 
+        for topic in self.watch.real.iter().flat_map(|real| &real.trusted) {
+            unjudged.push(format!("records that are missing from {} were put down to its retention or compaction, without a check", topic.as_str()));
+        }
+
         // Most checks at the end need a run that has recovered.
         if let Some(pending) = &self.watch.unrecovered
             && !scenario.checked_properties().contains(&Property::Liveness)

@@ -1,7 +1,6 @@
 //! Resolves fault targets such as `controller` and `leader_of` to hosts, using the brokers' own state.
 
 use trial_faults::Roles;
-use trial_node::view::BrokerView;
 use trial_node::{NodeId, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_world::{Role, ServerRole};
@@ -21,9 +20,8 @@ impl ClusterView<'_> {
 
     /// Finds the leader of the internal topic partition that owns a group or transactional id.
     fn coordinator(&self, topic: &'static str, key: &str) -> Option<String> {
-        let newest = self.newest()?;
         let mut leaders = SortedMap::new();
-        newest.partitions(&mut |p| {
+        self.partitions(&mut |p| {
             if p.topic.as_str() == topic {
                 leaders.insert(p.id.partition, p.leader);
             }
@@ -35,9 +33,8 @@ impl ClusterView<'_> {
 
     /// Returns a partition's leader and replicas according to the newest metadata.
     pub(crate) fn partition(&self, tp: &TopicPartition) -> Option<(NodeId, Vec<NodeId>)> {
-        let newest = self.newest()?;
         let mut found = None;
-        newest.partitions(&mut |p| {
+        self.partitions(&mut |p| {
             if p.topic == &tp.topic && p.id.partition == tp.partition {
                 found = Some((p.leader, p.replicas.to_vec()));
             }
@@ -84,7 +81,7 @@ impl Roles for ClusterView<'_> {
     }
 
     fn controller(&self) -> Option<String> {
-        self.name_of(self.quorum_leader()?.1.node_id())
+        self.name_of(self.active_controller()?)
     }
 
     fn group_coordinator_of(&self, group: &str) -> Option<String> {

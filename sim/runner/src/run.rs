@@ -35,6 +35,7 @@ use crate::hosts;
 use crate::member::Member;
 use crate::nemesis::Drawing;
 use crate::observe::RunObserver;
+use crate::real::RealRun;
 
 pub use branch::{Beginnings, Forks};
 pub use recovery::unfinished_at;
@@ -67,6 +68,8 @@ pub struct RunOptions {
     /// Enables external clients. The value is the wall-clock start time in milliseconds since the Unix epoch,
     /// so the cluster's clock agrees with theirs.
     pub outside: Option<i64>,
+    /// The real processes that take the place of the servers. Their clock overrides that of `outside`.
+    pub real: Option<RealRun>,
 }
 
 /// A completed run.
@@ -119,6 +122,9 @@ pub enum RunError {
         /// The underlying error.
         error: WorldError,
     },
+    /// The real servers cannot go on.
+    #[error("{0}")]
+    Servers(trial_net::servers::ServerError),
     /// The scenario only works with `trial serve`.
     #[error(
         "scenario {scenario} has a fault on \"outside\", the external clients' host; run it with `trial serve`"
@@ -207,6 +213,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     pub(crate) traffic: Traffic,
     /// Set when running against a real cluster, in which case no host is a broker.
     pub guest: Option<GuestRecord>,
+    /// Set if the servers are real processes.
+    pub(crate) real: Option<RealRun>,
     /// The parts of the scenario that were left out for a real cluster, as far as they can change the verdict.
     pub left_out: Vec<Reservation>,
     /// False if `expect.violations` need not occur, because their cause was skipped.
@@ -256,7 +264,11 @@ impl Run {
     /// [`RunError::Corpus`], [`RunError::NeedsOutside`].
     pub fn new(scenario: Scenario, options: RunOptions) -> Result<Run, RunError> {
         let has_outside = options.outside.is_some();
+        let real = options.real.clone();
         let mut run = Run::on(scenario, options, World::new)?;
+        if let Some(real) = real {
+            run.use_real_servers(real);
+        }
         if has_outside {
             run.add_outside_hosts();
         }
@@ -442,10 +454,10 @@ impl AnyRun {
         progress: &mut dyn FnMut(Time),
     ) -> Result<(), RunError> {
         loop {
-            let next =
-                self.next_aimed_heal().into_iter().chain(self.restart_horizon()).fold(until, Time::min);
-            let end = self.world.run_until(next, &mut self.watch);
-            if end.map_err(|error| RunError::World { seed: self.seed, error })? == RunEnd::Reached {
+            let stops = [self.next_aimed_heal(), self.restart_horizon(), self.next_gate()];
+            let next = stops.into_iter().flatten().fold(until, Time::min);
+            if self.run_engine(next)? == RunEnd::Reached {
+                self.try_gate();
                 self.sample();
                 progress(next);
                 self.scrape_if_due();

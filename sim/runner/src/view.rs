@@ -1,8 +1,9 @@
-//! Reads the state of one cluster from its running brokers.
+//! Reads the state of one cluster from its running brokers, or from the survey of real ones.
 
 use trial_broker::Broker;
 use trial_faults::FaultEntry;
-use trial_node::view::{BrokerView, CoordinatorEntry};
+use trial_net::servers::{LogOffsets, Survey};
+use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView};
 use trial_node::{NodeId, Offset, TopicPartition};
 use trial_service::LogEnds;
 use trial_sorted::SortedMap;
@@ -56,9 +57,10 @@ impl Run {
 
     /// Returns true if every partition has a leader, and all its replicas are in sync.
     pub fn is_fully_replicated(&self) -> bool {
-        let Some(newest) = self.first_cluster().newest() else { return false };
-        let mut is_whole = true;
-        newest.partitions(&mut |p| is_whole &= p.leader != NodeId::NONE && p.isr.len() == p.replicas.len());
+        let cluster = self.first_cluster();
+        let mut is_whole =
+            cluster.has_metadata() && (self.real.is_none() || cluster.watch.starting.is_empty());
+        cluster.partitions(&mut |p| is_whole &= p.leader != NodeId::NONE && p.isr.len() == p.replicas.len());
         is_whole
     }
 }
@@ -93,7 +95,42 @@ impl<'a> ClusterView<'a> {
         self.running().map(|(_, broker)| broker).max_by_key(|broker| broker.metadata().offset)
     }
 
-    /// The one that leads the quorum in the newest epoch.
+    /// The latest survey, if the servers are real.
+    pub fn survey(&self) -> Option<&'a Survey> {
+        self.watch.real.as_ref().map(|real| &real.survey)
+    }
+
+    /// Returns true if the host has a process. That of an outside client counts as running.
+    pub fn has_process(&self, host: HostId) -> bool {
+        match (&self.watch.real, self.run.watch.hosts[host].server()) {
+            (Some(real), Some(server)) => real.running.contains(&server.node),
+            _ => self.run.world.node(host).is_some() || self.run.world.is_outside(host),
+        }
+    }
+
+    /// Returns true if any server can tell the metadata.
+    pub fn has_metadata(&self) -> bool {
+        self.survey().map_or_else(|| self.newest().is_some(), |survey| survey.is_current)
+    }
+
+    /// Calls `each` for every partition in the newest metadata.
+    pub fn partitions(&self, each: &mut dyn FnMut(PartitionView<'_>)) {
+        match (self.survey(), self.newest()) {
+            (Some(survey), _) => survey.views().for_each(each),
+            (None, Some(newest)) => newest.partitions(each),
+            (None, None) => {}
+        }
+    }
+
+    /// The leader of the quorum, simulated or real.
+    pub fn active_controller(&self) -> Option<NodeId> {
+        match self.survey() {
+            Some(survey) => survey.controller.map(|(node, _)| node),
+            None => self.quorum_leader().map(|(_, leader)| leader.node_id()),
+        }
+    }
+
+    /// The simulated server that leads the quorum in the newest epoch.
     pub fn quorum_leader(&self) -> Option<(HostId, &'a Broker)> {
         let leaders = self.running().filter(|(_, broker)| broker.quorum().is_leader);
         leaders.max_by_key(|(_, broker)| broker.quorum().epoch)
@@ -102,6 +139,10 @@ impl<'a> ClusterView<'a> {
     /// The ends of every partition with a running leader.
     pub fn log_ends(&self) -> SortedMap<TopicPartition, LogEnds> {
         let mut ends = SortedMap::new();
+        for (tp, offsets) in self.survey().iter().flat_map(|survey| &survey.offsets) {
+            let LogOffsets { last_stable_offset, high_watermark, log_end_offset, .. } = *offsets;
+            ends.insert(tp.clone(), LogEnds { last_stable_offset, high_watermark, log_end_offset });
+        }
         for (_, broker) in self.running() {
             broker.hosted(&mut |p, replica| {
                 if replica.leader && replica.leader_epoch == p.leader_epoch {
@@ -122,7 +163,7 @@ impl<'a> ClusterView<'a> {
 
     /// Committed group offsets, according to the running coordinators.
     pub fn committed_offsets(&self) -> SortedMap<(String, TopicPartition), Offset> {
-        let mut committed = SortedMap::new();
+        let mut committed = self.survey().map_or_else(SortedMap::new, |survey| survey.committed.clone());
         for (_, broker) in self.running() {
             broker.hosted(&mut |p, replica| {
                 if !replica.leader || replica.leader_epoch != p.leader_epoch {

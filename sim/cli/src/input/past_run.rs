@@ -35,7 +35,7 @@ pub struct PastRun {
     /// The position of the cluster whose recording is read.
     pub cluster: usize,
     /// The record that the repeated run should match.
-    original: Option<PathBuf>,
+    pub original: Option<PathBuf>,
 }
 
 impl PastRun {

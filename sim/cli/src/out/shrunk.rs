@@ -24,6 +24,9 @@ pub fn print(saved: &Saved, folder: &Path) {
         None => {}
     }
     print_cures(&saved.finding);
+    if saved.before.inputs == 0 {
+        say!("  confirm       {}", crate::real::confirm_command(folder));
+    }
 }
 
 /// Prints the causes of a failure with their evidence.

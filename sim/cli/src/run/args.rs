@@ -21,6 +21,7 @@ Examples:
   trial run leader-crash --seeds 1-50 --strict --junit out.xml   the same, for a CI server
   trial run mine.toml --link                     also print a link; run it with: trial run 'LINK'
   trial list leader-crash > mine.toml            copy a scenario to edit, then: trial run mine.toml
+  trial run mine.toml --real                     the same faults on real Apache Kafka, started here
   trial run mine.toml --bootstrap broker:9092    run its clients against a real cluster
 
 Exit codes: 0 passed, 1 a check failed, 2 bad input, or reservations with --strict.")]
@@ -76,6 +77,8 @@ pub struct RunArgs {
     pub allow_apps: bool,
     #[command(flatten)]
     pub guest: crate::guest::GuestArgs,
+    #[command(flatten)]
+    pub real: crate::real::RealArgs,
     /// Print hashed events A to B (numbered from 1) instead of the summary, to compare two runs.
     #[arg(long, value_name = "A-B", value_parser = flags::range, hide = true)]
     pub events: Option<Range>,
@@ -137,11 +140,27 @@ impl RunArgs {
             report: self.report.clone(),
             junit: self.junit.clone(),
             json: self.json,
+            real: self.real.clone(),
             ..TestArgs::of_scenario(&self.scenario, Caller::Run)
         })
     }
 
     fn refuse_contradictions(&self) -> Result<()> {
+        let simulated_only = [
+            ("--seeds", self.seeds.is_some()),
+            ("--bootstrap", self.guest.is_real()),
+            ("--engine", self.options.engine != EngineKind::World),
+            ("--metrics", self.metrics.is_some()),
+            ("--alerts", self.alerts.is_given()),
+            ("--link", self.link.is_wanted()),
+            ("--events", self.events.is_some()),
+        ];
+        for (flag, is_given) in simulated_only {
+            ensure!(
+                !(is_given && self.real.is_wanted),
+                "{flag} cannot be used with --real; leave one of them out"
+            );
+        }
         ensure!(
             self.options.engine == EngineKind::World || self.options.wire == Wire::Typed,
             "--wire bytes requires --engine world; socket engines always send bytes"

@@ -19,7 +19,8 @@ use crate::out::{complain, stale};
 
 /// Runs the scenario. Returns true if every run passed.
 pub fn run(mut args: RunArgs) -> Result<bool> {
-    let opened = link::open(&mut args);
+    let opened = link::open(&mut args)
+        .and_then(|()| args.real.brokers.adopt_version(&mut args.options.0.changes.kafka));
     let args = &args;
     if opened.is_ok() && args.allow_apps && input::has_app(&args.scenario, args.options.changes.kafka) {
         return crate::test::test_for(args.as_test(), args.junit.as_deref());

@@ -1,11 +1,12 @@
 //! `trial run` with one seed: runs it in this process, and writes its report.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::Result;
+use trial_confirm::{Experiment, Fitting, fit};
 use trial_faults::Fault;
-use trial_reports::RunRecord;
+use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
 use trial_runner::{Detail, Finished, PreparedRun, RunSpec};
 use trial_scenarios::Scenario;
@@ -18,6 +19,7 @@ use crate::out::report::{self, HistoryFile};
 use crate::out::status::Status;
 use crate::out::{repeat, say};
 use crate::proof::Proving;
+use crate::real;
 use crate::summary::print_summary;
 use crate::version::BUILD;
 
@@ -39,17 +41,23 @@ pub fn run(
 
     suites.begin(&scenario, spec.clone());
     prepared.options.detail = if folder.is_some() { Detail::Samples } else { Detail::Off };
-    let mut finished = execute(args, prepared).inspect_err(|_| remove_if_empty(&created))?;
+    let mut finished = execute(args, prepared, folder).inspect_err(|_| remove_if_empty(&created))?;
 
     if scenario.plan().entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_))) {
         finished.record = without_secrets(&finished.record)?;
     }
-    let stored = spec.engine.is_repeatable().then(|| recipe::stored(spec, &scenario));
+    let stored =
+        (spec.engine.is_repeatable() && !args.real.is_wanted).then(|| recipe::stored(spec, &scenario));
     report::attach(stored.as_ref(), folder)?;
 
     // This may save a copy of a piped input, so it is called only if the command is shown.
-    let repeat = || repeat::command(spec, &scenario.mask(), args.report.as_deref());
+    let repeat = || repeat_command(args, spec, &scenario);
     finished.record.repeat = folder.is_some().then(repeat);
+
+    let can_be_confirmed = stored.is_some()
+        && finished.record.verdict == Verdict::Fail
+        && fit(&mut scenario.clone(), Fitting { is_kafka: true, may_trim: true }).is_ok();
+    finished.record.confirm = folder.filter(|_| can_be_confirmed).map(real::confirm_command);
 
     let may_thin = args.alerts.scrape_interval.is_none();
     let exported = finished.samples.take().zip(args.metrics.as_deref());
@@ -83,17 +91,36 @@ pub fn run(
             say!("  metrics       {exported}");
         }
         say!("  repeat        {}", repeat());
+        if let Some(command) = &record.confirm {
+            say!("  confirm       {command}");
+        }
     }
 
-    args.link.note_if_other_run(spec, &record);
+    if !args.real.is_wanted {
+        args.link.note_if_other_run(spec, &record);
+    }
     if let Some(link) = link {
         link.print(&record, prints_summary)?;
     }
     passed
 }
 
+fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> String {
+    let mut spec = spec.clone();
+    let mut words = Vec::new();
+    if args.real.is_wanted {
+        spec.changes.kafka.take_if(|_| args.real.brokers.has_version());
+        words = args.real.brokers.words();
+    }
+    real::extended(repeat::command(&spec, &scenario.mask(), args.report.as_deref()), &words)
+}
+
 /// Runs to the end, with a progress bar on a terminal.
-fn execute(args: &RunArgs, prepared: PreparedRun) -> Result<Finished> {
+fn execute(args: &RunArgs, prepared: PreparedRun, folder: Option<&Path>) -> Result<Finished> {
+    if args.real.is_wanted {
+        let experiment = Experiment::new(prepared.scenario, prepared.options, args.real.brokers.fitting())?;
+        return real::run(&experiment, &args.real.brokers.launcher(Some(&experiment.scenario), folder)?);
+    }
     if prepared.engine.is_real() {
         return crate::guest::execute(args, prepared.scenario, prepared.options.corpus);
     }
@@ -117,6 +144,9 @@ fn default_folder(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> PathBu
     }
     if spec.engine != EngineKind::World {
         name += &format!("-{}", spec.engine.name());
+    }
+    if args.real.is_wanted {
+        name += "-real";
     }
     if spec.changes.has_edits() {
         name += "-changed";

@@ -128,6 +128,8 @@ pub struct TestArgs {
     /// Print one JSON object (schema trial.test/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,
+    #[command(flatten)]
+    pub real: crate::real::RealArgs,
     /// The application and its arguments.
     #[arg(last = true)]
     pub command: Vec<String>,

@@ -2,6 +2,7 @@
 
 mod args;
 mod plan;
+mod real;
 mod repeat;
 mod results;
 
@@ -30,8 +31,13 @@ const KEEPER: &str = "keeper";
 static STOP: AtomicBool = AtomicBool::new(false);
 
 /// Tests the application. Returns true if it kept its promise; having no verdict is an error.
-pub fn test(args: &TestArgs) -> Result<bool> {
-    let mut suite = Suite::create(args)?;
+pub fn test(mut args: TestArgs) -> Result<bool> {
+    let mut suite = Suite::create(&args)?;
+    args.real
+        .brokers
+        .adopt_version(&mut args.options.0.changes.kafka)
+        .inspect_err(|error| suite.abort(error))?;
+    let args = &args;
     let record = judge(args, &mut suite).inspect_err(|error| suite.abort(error))?;
 
     if args.json {
@@ -57,7 +63,7 @@ pub fn test_for(args: Result<TestArgs>, junit: Option<&Path>) -> Result<bool> {
     if let (Err(error), Some(junit)) = (&args, junit) {
         stale::report_bad_input(junit, "trial test", &format!("{error:#}"));
     }
-    test(&args?)
+    test(args?)
 }
 
 /// Refuses the first of another command's flags that is given.
@@ -93,13 +99,18 @@ fn judge(args: &TestArgs, suite: &mut Suite) -> Result<TestRecord> {
     let name = subject.name();
     suite.name.clone_from(&name);
 
-    let program = std::env::current_exe().context("cannot find Trial's own binary")?;
-    let mut plan = plan::plan(&subject, args, Keeper::new(program, vec![KEEPER.into()]))?;
+    let mut plan = plan::plan(&subject, args, keeper()?)?;
     let folder = Folder::prepare(args, &name)?;
     plan.sessions = folder.as_ref().map(Folder::sessions);
 
     let secrets = Secrets::of(&plan);
-    let mut record = sweep(&plan, &name, &secrets)?;
+    ctrlc::set_handler(interrupt).context("cannot install the signal handler")?;
+    let mut record = match args.real.is_wanted {
+        false => sweep(&plan, &name, &secrets)?,
+        true => real::repeat(&args.real.brokers, plan.clone(), folder.as_ref().map(Folder::path), &|plan| {
+            sweep(plan, &name, &secrets)
+        })?,
+    };
     secrets.hide_in(&mut record);
     record.app = name;
     record.commit.clone_from(&BUILD.commit);
@@ -113,8 +124,6 @@ fn judge(args: &TestArgs, suite: &mut Suite) -> Result<TestRecord> {
 
 /// Makes the tries, and shows their progress.
 fn sweep(plan: &TestPlan, name: &str, secrets: &Secrets) -> Result<TestRecord> {
-    ctrlc::set_handler(interrupt).context("cannot install the signal handler")?;
-
     let mut status = Status::new();
     let mut failed = 0;
     let show = &mut |progress: Progress<'_>| match progress {
@@ -142,4 +151,10 @@ fn interrupt() {
         crate::remote::exit_interrupted();
     }
     try_complaint("Stopping. Press Ctrl-C again to leave without results.");
+}
+
+/// Returns the command under which any process that Trial starts is run.
+pub fn keeper() -> Result<Keeper> {
+    let program = std::env::current_exe().context("cannot find Trial's own binary")?;
+    Ok(Keeper::new(program, vec![KEEPER.into()]))
 }

@@ -81,7 +81,12 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("skip", &args.skip);
     words.value("jobs", args.jobs);
     words.value("speed", args.speed);
-    words.list.extend(args.options.flags(options::ALL, &mask).iter().map(|word| word.display().to_string()));
+    let mut chosen = args.options.0.clone();
+    if args.real.is_wanted {
+        chosen.changes.kafka.take_if(|_| args.real.brokers.has_version());
+        words.list.extend(args.real.brokers.words());
+    }
+    words.list.extend(chosen.flags(options::ALL, &mask).iter().map(|word| word.display().to_string()));
     words
 }
 

@@ -84,7 +84,7 @@ impl FailingOps {
 
 impl DiskPart {
     /// Returns the folder name, or `None` for the whole disk.
-    pub(super) fn folder(&self) -> Option<String> {
+    pub fn folder(&self) -> Option<String> {
         match self {
             DiskPart::Everything => None,
             DiskPart::LogDir(name) => Some(name.clone()),

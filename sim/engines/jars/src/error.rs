@@ -3,7 +3,9 @@
 use std::io;
 use std::path::PathBuf;
 
-const OR_INSTALLATION: &str = "or point Trial to a Kafka installation";
+use crate::java::NEEDED;
+
+const OR_INSTALLATION: &str = "or name a Kafka installation with --kafka-home";
 const SETTINGS: &str = "~/.m2/settings.xml";
 
 /// The reason that Java or Kafka's jars are unavailable. It never holds a secret.
@@ -11,19 +13,19 @@ const SETTINGS: &str = "~/.m2/settings.xml";
 #[allow(missing_docs, reason = "each message describes its variant")]
 pub enum JarsError {
     #[error(
-        "real brokers need Java {needed} or later, and there is no java in PATH; install it (a JRE is enough), or set JAVA_HOME"
+        "real brokers need Java {NEEDED} or later, and there is no java in PATH; install it (a JRE is enough), or set JAVA_HOME"
     )]
-    NoJava { needed: u32 },
+    NoJava,
     #[error(
-        "JAVA_HOME is {home}, which has no bin/java; set it to the folder of Java {needed} or later, or unset it"
+        "JAVA_HOME is {home}, which has no bin/java; set it to the folder of Java {NEEDED} or later, or unset it"
     )]
-    JavaHome { home: PathBuf, needed: u32 },
-    #[error("`{path} -version` failed ({why}); install Java {needed} or later, and set JAVA_HOME to it")]
-    BrokenJava { path: PathBuf, why: String, needed: u32 },
+    JavaHome { home: PathBuf },
+    #[error("`{path} -version` failed ({why}); install Java {NEEDED} or later, and set JAVA_HOME to it")]
+    BrokenJava { path: PathBuf, why: String },
     #[error(
-        "Kafka {release} needs Java {needed} or later, but {path} is Java {found}; install a newer one, and set JAVA_HOME to it"
+        "real brokers need Java {NEEDED} or later, but {path} is Java {found}; install a newer one, and set JAVA_HOME to it"
     )]
-    OldJava { release: String, path: PathBuf, found: u32, needed: u32 },
+    OldJava { path: PathBuf, found: u32 },
     #[error(
         "found no kafka_2.13-VERSION.jar in {home}; name the folder of an unpacked binary release of Kafka"
     )]

@@ -4,24 +4,26 @@ use std::env::{consts::EXE_SUFFIX, split_paths};
 use std::path::{Path, PathBuf, absolute};
 use std::process::Command;
 
-use crate::{Environment, JarsError, is_before_kafka_4, numbers};
+use crate::{Environment, JarsError, numbers};
 
-pub fn find(release: &str, environment: Environment) -> Result<PathBuf, JarsError> {
-    let needed = if is_before_kafka_4(release) { 8 } else { 17 };
+/// Kafka 4 needs this version. So does the library that holds a broker's clock, which an older JVM would get around.
+pub const NEEDED: u32 = 17;
+
+pub fn find(environment: Environment) -> Result<PathBuf, JarsError> {
     let java_in = |folder: PathBuf| {
         absolute(folder.join(format!("java{EXE_SUFFIX}"))).ok().filter(|path| path.is_file())
     };
     let path = match environment("JAVA_HOME").map(PathBuf::from) {
-        Some(home) => java_in(home.join("bin")).ok_or(JarsError::JavaHome { home, needed })?,
+        Some(home) => java_in(home.join("bin")).ok_or(JarsError::JavaHome { home })?,
         None => environment("PATH")
             .and_then(|path| split_paths(&path).find_map(java_in))
-            .ok_or(JarsError::NoJava { needed })?,
+            .ok_or(JarsError::NoJava)?,
     };
 
     match version(&path) {
-        Ok(found) if found >= needed => Ok(path),
-        Ok(found) => Err(JarsError::OldJava { release: release.to_owned(), path, found, needed }),
-        Err(why) => Err(JarsError::BrokenJava { path, why, needed }),
+        Ok(found) if found >= NEEDED => Ok(path),
+        Ok(found) => Err(JarsError::OldJava { path, found }),
+        Err(why) => Err(JarsError::BrokenJava { path, why }),
     }
 }
 

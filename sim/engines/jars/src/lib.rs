@@ -46,9 +46,9 @@ impl Jars {
     }
 }
 
-/// Finds Java in `JAVA_HOME`, or else in `PATH`, and checks that it can run the brokers of `release`.
-pub fn java(release: &str) -> Result<PathBuf, JarsError> {
-    java::find(release, &variable)
+/// Finds Java in `JAVA_HOME`, or else in `PATH`, and checks its version.
+pub fn java() -> Result<PathBuf, JarsError> {
+    java::find(&variable)
 }
 
 /// Looks up an environment variable.

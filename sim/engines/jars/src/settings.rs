@@ -69,7 +69,7 @@ impl Reader<'_> {
         let server = self.text(mirror, "id", "central")?;
         if self.is_true(mirror, "blocked", "false") {
             return Err(format!(
-                "the mirror {server:?} blocks Maven Central; point Trial to a Kafka installation"
+                "the mirror {server:?} blocks Maven Central; name a Kafka installation with --kafka-home"
             ));
         }
         let url = self.text(mirror, "url", if mirror.get("mirrorOf").is_some() { "" } else { CENTRAL })?;

@@ -214,17 +214,17 @@ fn refuses_a_missing_or_old_java() {
     use std::os::unix::fs::PermissionsExt;
 
     let user = User::new();
-    let find = |release, variable, folder| {
-        crate::java::find(release, &|name| (name == variable).then(|| user.path(folder).into()))
-    };
-    fails(find("4.1.1", "PATH", "bin"), "no java in PATH");
-    fails(find("4.1.1", "JAVA_HOME", ""), "has no bin/java");
+    let find =
+        |variable, folder| crate::java::find(&|name| (name == variable).then(|| user.path(folder).into()));
+    fails(find("PATH", "bin"), "no java in PATH");
+    fails(find("JAVA_HOME", ""), "has no bin/java");
 
     let java = user.path("bin/java");
     write(&java, b"#!/bin/sh\necho 'openjdk version \"1.8.0_392\"' >&2").unwrap();
     fs::set_permissions(&java, fs::Permissions::from_mode(0o755)).unwrap();
-    fails(find("4.1.1", "JAVA_HOME", ""), "is Java 8");
-    assert_eq!(find("3.9.2", "PATH", "bin").unwrap(), java);
+    fails(find("JAVA_HOME", ""), "is Java 8");
+    fs::write(&java, "#!/bin/sh\necho 'openjdk version \"17.0.1\"' >&2").unwrap();
+    assert_eq!(find("PATH", "bin").unwrap(), java);
 }
 
 fn setup() -> (Mock, User) {

@@ -14,7 +14,7 @@ use crate::machine::Work;
 use crate::model::Usage;
 use crate::observer::Observer;
 use crate::trace::{Checkpoint, EventRecord};
-use crate::world::{Counters, HostId, RunEnd};
+use crate::world::{Counters, HostId, RunEnd, World};
 
 /// The differences between engines that a scenario can meet.
 #[derive(Clone, Copy, Debug)]
@@ -130,6 +130,11 @@ pub trait Engine<N: Node>: HostControl<N> {
     /// Returns true if the host is driven externally instead of by a node.
     fn is_outside(&self, _host: HostId) -> bool {
         false
+    }
+
+    /// Returns the engine if it is the world, which alone can have outside hosts.
+    fn as_world(&mut self) -> Option<&mut World<N>> {
+        None
     }
 
     /// A host's node, running or paused.

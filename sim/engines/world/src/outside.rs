@@ -20,7 +20,7 @@ use crate::step::{hash_message, hash_notice};
 use crate::trace::HashedKind;
 use crate::world::{HostId, HostState, World};
 
-/// An input for an outside host: [`Input::Connected`], a response or [`Input::Closed`].
+/// An input for an outside host.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Arrival {
     /// The arrival time.
@@ -45,6 +45,12 @@ impl<N: Node> World<N> {
         machine.outside = true;
         machine.core.state = HostState::Running;
         self.add_machine(machine, None)
+    }
+
+    /// Makes a host that has not started yet an outside host. It keeps its ports.
+    pub fn move_outside(&mut self, host: HostId) {
+        self.sim.machines[host.0 as usize].outside = true;
+        self.configs[host.0 as usize] = None;
     }
 
     /// Notes that the process behind an outside host has ended by itself. Its connections close.
@@ -107,7 +113,16 @@ impl<N: Node> World<N> {
         })
     }
 
-    fn outside_send(&mut self, host: HostId, conn: ConnId, mut message: Message) -> Result<(), Unsendable> {
+    /// Like [`World::outside_request`], for any message.
+    ///
+    /// # Errors
+    /// If the message cannot be encoded. The world is unchanged.
+    pub fn outside_send(
+        &mut self,
+        host: HostId,
+        conn: ConnId,
+        mut message: Message,
+    ) -> Result<(), Unsendable> {
         let Some(pipe) = self.outside_mut(host).conns.get(conn) else { return Ok(()) };
         let now = self.sim.now;
         let wire = self.config.wire;
@@ -159,6 +174,11 @@ impl<N: Node> World<N> {
     /// Drains the inputs for outside hosts, in arrival order.
     pub fn arrivals(&mut self) -> Vec<Arrival> {
         std::mem::take(&mut self.arrived)
+    }
+
+    /// Like [`World::arrivals`], for some hosts only.
+    pub fn arrivals_at(&mut self, is_wanted: &dyn Fn(HostId) -> bool) -> Vec<Arrival> {
+        self.arrived.extract_if(.., |arrival| is_wanted(arrival.host)).collect()
     }
 
     /// Time of the next scheduled event.

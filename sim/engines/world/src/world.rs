@@ -196,6 +196,11 @@ impl<N: Node> World<N> {
         self.configs[host.0 as usize] = Some(config);
     }
 
+    /// A host's node, and the config for its next start. A change must not make the node's timeout earlier.
+    pub fn node_and_config(&mut self, host: HostId) -> (Option<&mut N>, Option<&mut N::Config>) {
+        (self.nodes[host.0 as usize].as_mut(), self.configs[host.0 as usize].as_mut())
+    }
+
     fn machine(&self, host: HostId) -> &Machine {
         &self.sim.machines[host.0 as usize]
     }
@@ -318,6 +323,10 @@ impl<N: Node> Engine<N> for World<N> {
 
     fn name(&self, host: HostId) -> &str {
         &self.machine(host).core.name
+    }
+
+    fn as_world(&mut self) -> Option<&mut World<N>> {
+        Some(self)
     }
 
     fn is_outside(&self, host: HostId) -> bool {

@@ -46,6 +46,8 @@ pub(crate) struct RemovableRecords {
     earlier: SortedSet<Uuid>,
     /// All records before this offset may be deleted.
     pub(crate) below: Offset,
+    /// The log start of a real broker that was last reported as a violation.
+    pub(crate) unwarranted_below: Offset,
     /// The setting or request that last moved `below`.
     pub(crate) setting: String,
     /// The offset up to which keys have been read.
@@ -120,6 +122,12 @@ impl RemovableRecords {
             Some(offset) => self.asked.extend([offset]),
             None => self.asked_for_all += 1,
         }
+    }
+
+    /// Returns true if a request explains a move of the log start. One for all records explains only one move.
+    pub(crate) fn take_request_for(&mut self, to: Offset) -> bool {
+        self.asked.contains(&to)
+            || self.asked_for_all.checked_sub(1).map(|left| self.asked_for_all = left).is_some()
     }
 
     /// Applies a record below the high watermark. Must be called in offset order.
@@ -207,8 +215,7 @@ fn justification(
         return Ok(format!("retention.ms={ms}"));
     }
 
-    if removable.asked_for_all > 0 {
-        removable.asked_for_all -= 1;
+    if removable.take_request_for(to) {
         return Ok(REQUEST.to_owned());
     }
 

@@ -23,6 +23,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub struct ClusterState<'a> {
     /// Running brokers.
     pub brokers: Vec<&'a dyn BrokerView>,
+    /// The partitions, if the brokers are real and so have no views.
+    pub surveyed: Option<Vec<PartitionView<'a>>>,
     /// The host names of the nodes that are only controllers.
     pub controllers: SortedMap<NodeId, &'a str>,
     /// Brokers that should be running but are not, with the reason.
@@ -87,24 +89,29 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
 
     // The rest is measured against the quorum leader's metadata.
     let newest = state.brokers.iter().max_by_key(|b| (b.quorum().epoch, b.quorum().is_leader));
-    let Some(newest) = newest.filter(|b| b.quorum().is_leader) else {
+    let newest = newest.filter(|b| b.quorum().is_leader);
+    if newest.is_none() && state.surveyed.is_none() {
         pending.push(Pending::new(Symptom::NoQuorumLeader, "the metadata quorum has no leader"));
         return pending;
-    };
+    }
 
     let mut holders: SortedMap<_, Vec<NodeId>> = SortedMap::new();
     for broker in &state.brokers {
         broker.hosted(&mut |p, _| holders.entry(p.id).or_default().push(broker.node_id()));
     }
-    newest.partitions(&mut |p| {
+    let mut check = |p: PartitionView<'_>| {
         let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
         let found = pending_in(state, &tp, p, holders.get(&p.id).map_or(&[], Vec::as_slice));
         pending.extend(found.into_iter().map(|it| Pending { partition: Some(tp.clone()), ..it }));
-    });
+    };
+    match newest {
+        Some(newest) => newest.partitions(&mut check),
+        None => state.surveyed.iter().flatten().copied().for_each(check),
+    }
 
     for broker in &state.brokers {
         pending_at(state, *broker, &mut pending);
-        pending.extend(stale_metadata(state, *broker, newest.quorum().epoch));
+        pending.extend(newest.and_then(|newest| stale_metadata(state, *broker, newest.quorum().epoch)));
     }
 
     if state.outstanding > 0 {

@@ -24,6 +24,7 @@ use super::tell_checkers;
 use crate::hosts;
 use crate::member::Member;
 use crate::producer_ids::ProducerIdSamples;
+use crate::real::RealWatch;
 use crate::run::Supervision;
 
 /// The number of trace lines kept with each violation.
@@ -35,6 +36,8 @@ pub struct ClusterWatch {
     pub(crate) id: ClusterId,
     /// The scenario that describes the cluster, its load and its expectations.
     pub(crate) scenario: Scenario,
+    /// Set if the servers are real processes.
+    pub(crate) real: Option<Box<RealWatch>>,
     /// The checkers.
     pub checkers: Checkers,
     /// Set if the scenario has a probe.
@@ -112,6 +115,7 @@ impl ClusterWatch {
             timeline: TimelineBuilder::new(table, id),
             services: services.collect(),
             scenario,
+            real: None,
             monitor: None,
             story: None,
             coverage: None,
@@ -255,6 +259,7 @@ impl ClusterWatch {
         }
 
         self.impact.lifecycle(at, host, event);
+        self.real_lifecycle(row, at, host, event);
         if let (Some(supervision), Role::Server(_)) = (&mut self.supervision, row.role) {
             supervision.lifecycle(at, host, event);
         }
@@ -337,7 +342,7 @@ impl ClusterWatch {
         self.services.iter_mut().try_for_each(|service| service.broker_stepped(broker, disk))
     }
 
-    fn trace(&mut self, row: &HostRow, at: Time, host: HostId, event: &TraceEvent) {
+    pub(crate) fn trace(&mut self, row: &HostRow, at: Time, host: HostId, event: &TraceEvent) {
         if self.is_false_alarm(row, host, event) {
             return;
         }

@@ -43,6 +43,7 @@ impl AnyRun {
 
         self.watch.of_mut(cluster).unrecovered = pending.first().cloned();
         self.open_logs_again(cluster);
+        self.compare_segments()?;
         self.watch.of_mut(cluster).checkers.finish(self.world.now(), &pending);
         Ok(())
     }
@@ -108,13 +109,13 @@ impl ClusterView<'_> {
     /// Returns the topics to audit. These are the scenario's, or those in the newest metadata if external
     /// clients could create and delete topics.
     pub(crate) fn topics_at_the_end(&self) -> Vec<TopicName> {
-        let Some(newest) = self.newest().filter(|_| self.has_outside_clients()) else {
+        if !self.has_outside_clients() || !self.has_metadata() {
             let declared = self.watch.scenario.topics.iter().map(|t| plan::topic_name(&t.get_ref().name));
             return declared.filter(|topic| !self.watch.checkers.is_deleted(topic)).collect();
-        };
+        }
 
         let mut topics = SortedSet::new();
-        newest.partitions(&mut |p| {
+        self.partitions(&mut |p| {
             if !trial_coordinator::is_of_brokers(p.topic.as_str()) {
                 topics.insert(p.topic.clone());
             }
@@ -126,11 +127,9 @@ impl ClusterView<'_> {
         let ends = self.log_ends();
         // The auditor may have learned of partitions just before their topic was deleted.
         let mut existing = SortedSet::new();
-        if let Some(newest) = self.newest() {
-            newest.partitions(&mut |p| {
-                existing.insert(TopicPartition { topic: p.topic.clone(), partition: p.id.partition });
-            });
-        }
+        self.partitions(&mut |p| {
+            existing.insert(TopicPartition { topic: p.topic.clone(), partition: p.id.partition });
+        });
         let is_gone =
             |tp: &TopicPartition| self.watch.checkers.was_deleted(&tp.topic) && !existing.contains(tp);
 

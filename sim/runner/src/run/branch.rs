@@ -172,6 +172,7 @@ fn can_branch(prepared: &PreparedRun) -> bool {
         history,
         cluster,
         outside,
+        real,
         seed: _,
         wire: _,
         corpus: _,
@@ -180,7 +181,7 @@ fn can_branch(prepared: &PreparedRun) -> bool {
         all_rows: _,
     } = &prepared.options;
     let is_plain = events.is_none() && monitoring.is_none() && !history && *cluster == 0 && outside.is_none();
-    is_plain && prepared.engine == EngineKind::World
+    is_plain && real.is_none() && prepared.engine == EngineKind::World
 }
 
 impl Family {

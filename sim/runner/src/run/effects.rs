@@ -64,6 +64,7 @@ impl AnyRun {
         let fault = self.injected.entries[injected].fault.clone();
 
         let is_idle = match &fault {
+            _ if self.has_acted_on_real_disk(&fault) => false,
             Fault::Disk { part, what, .. } => {
                 self.targets(&fault).into_iter().all(|host| self.world.core(host).disk.is_dormant(part, what))
             }
@@ -120,9 +121,9 @@ impl AnyRun {
     fn why_futile(&self, entry: usize, fault: &ResolvedFault) -> Option<&'static str> {
         let mut hosts = self.targets(fault).into_iter();
         match fault {
-            Fault::Pause(_) => hosts
-                .all(|host| self.world.node(host).is_none() && !self.world.is_outside(host))
-                .then_some("no process was running"),
+            Fault::Pause(_) => {
+                hosts.all(|host| !self.first_cluster().has_process(host)).then_some("no process was running")
+            }
             Fault::Kill(_) => {
                 let until =
                     self.plan.entries[entry].lasts.map_or(Time::MAX, |lasts| self.world.now() + lasts);
@@ -149,13 +150,14 @@ impl AnyRun {
         stops.any(|it| self.spans[it.span].to_ns >= until.0 && self.targets(&it.fault).contains(&host))
     }
 
-    /// Returns true for the hosts of real processes, and for the object store.
+    /// Returns true for the hosts of real clients, and for the object store.
     fn ignores_clock(&self, host: HostId) -> bool {
         let row = &self.watch.hosts[host];
         match row.role {
             Role::Service(index) => {
                 self.watch.of(row.cluster).scenario.services[index].inventory.serves_brokers
             }
+            Role::Server(_) => false,
             _ => self.world.is_outside(host),
         }
     }

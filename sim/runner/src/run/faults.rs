@@ -57,8 +57,10 @@ impl AnyRun {
         // The operator's admin client requests partition leadership transfers on its own schedule.
         if !matches!(fault, Fault::TransferLeadership(Leadership::Partition(_))) {
             let files = self.files_at_risk(&fault);
+            let has_struck_real_disk = self.set_real_disks(&fault, true)?;
             match self.world.apply(&fault, &mut self.watch) {
                 Ok(()) => self.report_destroyed(files),
+                Err(FaultError::NothingToStrike(_)) if has_struck_real_disk => {}
                 Err(FaultError::NothingToStrike(_)) => {
                     let why = "the file does not exist or has no data on the device";
                     let what = format!("{} (no effect: {why})", fault.in_words());
@@ -184,6 +186,7 @@ impl AnyRun {
         }
         self.disarm(moment.entry);
         self.settle_effect(span);
+        self.set_real_disks(&fault, false)?;
         let healed = self.world.heal(&fault, &mut self.watch);
         healed.map_err(|error| RunError::Fault { at: now, what: error.to_string() })?;
         self.spans[span].to_ns = now.0;

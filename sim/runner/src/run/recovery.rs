@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use trial_checkers::ClusterState;
 use trial_node::view::BrokerView;
-use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
+use trial_node::{NodeId, Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_service::LogEnds;
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::ApiKey;
@@ -20,6 +20,12 @@ const DRAIN_STEP: Span = Span::from_millis(250);
 /// Time allowed for every broker to apply a committed metadata record: two quorum fetches of up to 500 ms
 /// each.
 pub(super) const METADATA_PROPAGATION: Span = Span::from_secs(1);
+
+/// The time for which a real cluster must look recovered, since a survey is a little behind.
+const REAL_QUIET: Span = Span::from_secs(1);
+/// The time after which a real run stops waiting for unread records if nothing else is pending. A lost record never
+/// arrives, and `settle` would take minutes.
+const REAL_UNREAD_MAX: Span = Span::from_secs(60);
 
 /// Samples of the highest metadata offset that any broker of a cluster has applied, oldest first.
 pub(crate) struct MetadataSamples(VecDeque<(Time, Offset)>);
@@ -61,6 +67,7 @@ impl AnyRun {
             deadline = deadline.max(quiet + cluster.scenario.settle());
         }
 
+        let mut busy_at = self.world.now();
         loop {
             let clusters = self.watch.cluster_ids().zip(&mut samples);
             let mut pending = Vec::from_iter(clusters.map(|(id, samples)| self.cluster(id).pending(samples)));
@@ -69,7 +76,16 @@ impl AnyRun {
                 && self.watch.cluster_ids().map(|id| self.cluster(id)).all(|cluster| {
                     cluster.lost_at().is_some() || cluster.watch.checkers.all_acked_are_read()
                 });
-            if is_drained || self.world.now() >= deadline {
+            if !pending.iter().all(Vec::is_empty) || self.may_be_in_crash_loop() {
+                busy_at = self.world.now();
+            }
+            let is_over = match self.real {
+                None => is_drained,
+                Some(_) => {
+                    self.world.now().since(busy_at) >= if is_drained { REAL_QUIET } else { REAL_UNREAD_MAX }
+                }
+            };
+            if is_over || self.world.now() >= deadline {
                 for (id, pending) in self.watch.cluster_ids().zip(&mut pending).filter(|_| !is_drained) {
                     pending.splice(..0, self.running_in_crash_loop(id, end));
                 }
@@ -146,6 +162,7 @@ impl ClusterView<'_> {
                     workers.extend(view.workers);
                 }
                 (Some(Member::Service(_)), _) | (None, Role::Outside | Role::App(_)) => {}
+                (None, Role::Server(_)) if !is_stranded && self.has_process(host) => {}
                 (None, Role::Server(server)) if is_struck && !awaits_restart => {
                     state.struck.push(server.node)
                 }
@@ -155,13 +172,54 @@ impl ClusterView<'_> {
             }
         }
 
+        state.surveyed = self.survey().map(|survey| survey.views().collect());
         let mut pending = trial_checkers::pending(&state);
+        pending.extend(self.pending_in_survey());
         pending.extend(unfinished);
         // A service that has failed says why, and its group only waits for it.
         if pending.iter().any(|it| matches!(it.symptom, Symptom::ServiceFailed)) {
             pending.stable_sort_by_key(|it| matches!(it.symptom, Symptom::GroupRebalancing));
         }
         pending.extend(crate::share_groups::pending(run.world.now(), &workers, &self.watch.checkers));
+        pending
+    }
+
+    /// Lists what real brokers have not finished, besides what their metadata shows.
+    fn pending_in_survey(&self) -> Vec<Pending> {
+        let Some(survey) = self.survey() else { return Vec::new() };
+        let mut pending = Vec::new();
+        if survey.lacks_controller {
+            pending.push(Pending::new(Symptom::NoQuorumLeader, "the metadata quorum has no leader"));
+        }
+        if !survey.is_current {
+            pending.push(Pending::new(Symptom::MetadataBehind, "no broker answers with recent metadata"));
+        }
+        for host in
+            self.watch.starting.keys().filter(|host| self.has_process(**host) && !self.run.is_struck(**host))
+        {
+            pending.push(Pending::new(
+                Symptom::BrokerDown,
+                format!("{} has not finished starting", self.run.world.name(*host)),
+            ));
+        }
+        for (tp, state) in
+            survey.partitions.iter().filter(|(tp, _)| !trial_coordinator::is_of_brokers(&tp.topic))
+        {
+            match survey.offsets.get(tp) {
+                None if state.leader != NodeId::NONE => {
+                    pending.push(Pending::new(
+                        Symptom::LeaderUnaware,
+                        format!("broker {} does not answer as the leader of {tp}", state.leader),
+                    ));
+                }
+                Some(offsets) if offsets.last_stable_offset < offsets.high_watermark => {
+                    let summary =
+                        format!("{tp} has a transaction open since offset {}", offsets.last_stable_offset);
+                    pending.push(Pending::new(Symptom::TransactionOpenInLog, summary));
+                }
+                _ => {}
+            }
+        }
         pending
     }
 

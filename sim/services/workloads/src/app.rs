@@ -1,7 +1,7 @@
 //! The interface between a client process and the workload clients it runs.
 
 use dyn_clone::DynClone;
-use trial_node::{ConnId, Input, Io, Now, Time};
+use trial_node::{ConnId, Input, Io, Now, Span, Time};
 
 use super::schemas::SchemaLog;
 use super::view::ClientView;
@@ -26,6 +26,9 @@ pub trait App: DynClone + Send + Sync {
 
     /// Returns true once the shutdown begun by [`App::stop`] is complete.
     fn is_stopped(&self) -> bool;
+
+    /// Moves the end of its load and its scheduled calls to a later time.
+    fn postpone(&mut self, _by: Span) {}
 
     /// Adds the state of the client's producer and consumer to `view`.
     fn show(&self, view: &mut ClientView);

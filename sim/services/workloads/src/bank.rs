@@ -6,7 +6,7 @@ use serde::Deserialize;
 use trial_client::producer::{ProducerConfig, partition_for_key};
 use trial_client::properties::invalid;
 use trial_node::config::Value;
-use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Time};
+use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Span, Time};
 use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 
@@ -210,6 +210,10 @@ impl Bank {
 }
 
 impl App for Bank {
+    fn postpone(&mut self, by: Span) {
+        self.turns.postpone(by);
+    }
+
     fn owns(&self, conn: ConnId) -> bool {
         self.transactor.writer.owns(conn)
     }

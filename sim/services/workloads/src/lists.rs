@@ -7,7 +7,7 @@ use serde::Deserialize;
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_node::config::Value;
-use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Time};
+use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Span, Time};
 use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 
@@ -221,6 +221,10 @@ impl Lists {
 }
 
 impl App for Lists {
+    fn postpone(&mut self, by: Span) {
+        self.turns.postpone(by);
+    }
+
     fn owns(&self, conn: ConnId) -> bool {
         self.source.owns(conn) || self.transactor.writer.owns(conn)
     }

@@ -102,6 +102,14 @@ impl Node for ClientNode {
 }
 
 impl ClientNode {
+    /// Moves the end of the load and the scheduled admin calls to a later time.
+    pub fn postpone(&mut self, by: Span) {
+        self.stop_at = self.stop_at.map(|at| at + by);
+        for app in &mut self.apps {
+            app.postpone(by);
+        }
+    }
+
     /// Returns true once all finite work is finished: topics are created, producers have stopped with no
     /// records outstanding, and no transaction is open.
     ///

@@ -102,6 +102,12 @@ impl Operator {
 }
 
 impl App for Operator {
+    fn postpone(&mut self, by: Span) {
+        for call in &mut self.calls {
+            call.at += by;
+        }
+    }
+
     fn owns(&self, conn: ConnId) -> bool {
         self.asking.as_ref().is_some_and(|admin| admin.owns(conn))
     }

@@ -10,7 +10,7 @@ use trial_client::properties::invalid;
 use trial_client::timeout;
 use trial_node::config::Value;
 use trial_node::{
-    ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Time, TopicPartition,
+    ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Span, Time, TopicPartition,
     TraceEvent,
 };
 use trial_sorted::{SortedMap, SortedSet};
@@ -355,6 +355,10 @@ impl ProduceApp {
 }
 
 impl App for ProduceApp {
+    fn postpone(&mut self, by: Span) {
+        self.stop_at = self.stop_at.map(|at| at + by);
+    }
+
     fn owns(&self, conn: ConnId) -> bool {
         self.producer.owns(conn) || self.serializer.as_ref().is_some_and(|it| it.client.owns(conn))
     }

@@ -103,6 +103,11 @@ impl TransactionSchedule {
         TransactionSchedule { next: schedule.first_from(from), schedule, stop_at, stopped: false }
     }
 
+    /// Moves `stop_at`.
+    pub fn postpone(&mut self, by: Span) {
+        self.stop_at = self.stop_at.map(|at| at + by);
+    }
+
     /// Stops once `stop_at` is reached.
     pub fn check_stop(&mut self, now: Time) {
         self.stopped |= self.stop_at.is_some_and(|stop_at| stop_at <= now);

@@ -80,6 +80,14 @@ enum State {
 }
 
 impl App for TimedApp {
+    fn postpone(&mut self, by: Span) {
+        if let State::Waiting(until) = &mut self.state {
+            *until += by;
+        }
+        self.stop_at = self.stop_at.map(|at| at + by);
+        self.app.postpone(by);
+    }
+
     fn owns(&self, conn: ConnId) -> bool {
         self.app.owns(conn)
     }

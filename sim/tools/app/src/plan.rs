@@ -51,6 +51,8 @@ pub struct TestPlan {
     pub sessions: Option<PathBuf>,
     /// The way to start the process that ends the application if Trial dies.
     pub keeper: Keeper,
+    /// The real brokers that take the place of the simulated ones.
+    pub real: Option<trial_confirm::Launcher>,
     /// This build, for the recordings.
     pub build: Build,
 }

@@ -370,7 +370,10 @@ impl History {
         removable.1.track_topic(topic_id).then_some(removable)
     }
 
-    fn removable_by_name(&mut self, tp: &TopicPartition) -> (&DeclaredLoad, &mut RemovableRecords) {
+    pub(crate) fn removable_by_name(
+        &mut self,
+        tp: &TopicPartition,
+    ) -> (&DeclaredLoad, &mut RemovableRecords) {
         let slot = self.slot_or_new(tp);
         (&self.load, &mut self.partitions[slot as usize].removable)
     }

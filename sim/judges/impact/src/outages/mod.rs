@@ -25,12 +25,12 @@ use trial_checkers::Checkers;
 use trial_client::errors;
 use trial_faults::{FaultPlan, Hosts};
 use trial_node::trace::ShareChange;
-use trial_node::view::BrokerView;
+use trial_node::view::{BrokerView, PartitionView};
 use trial_node::{ClientEvent, Effect, Message, NodeId, RecordId, Time, TraceEvent};
 use trial_records::{BrokerError, ClientPeriod, Fencing, RunRecord};
 use trial_scenarios::Scenario;
 use trial_sorted::SortedMap;
-use trial_wire::{ErrorCode, RequestKind, ResponseKind};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName};
 use trial_workloads::ClientNode;
 use trial_world::{ClusterId, HostId, HostTable, Lifecycle, Role, StepFacts, StepInput};
 
@@ -40,7 +40,7 @@ use analysis::Analysis;
 use blame::Faults;
 use connections::{Awaited, Connections};
 use groups::Groups;
-use partitions::Partitions;
+use partitions::{NewMetadata, Partitions};
 use period::{Period, Periods};
 
 /// The notes on one host.
@@ -127,8 +127,30 @@ impl Impact {
             self.broker_effect(step.at, step.host, effect);
         }
         if let Some(before) = self.partitions.advance(broker.metadata()) {
-            self.metadata_changed(step.at, broker, before, timeline);
+            let only = broker.partitions_changed_since(before);
+            let metadata = NewMetadata {
+                partitions: &|each| broker.partitions_among(only, each),
+                is_whole: only.is_none(),
+                min_isr: &|topic| broker.config(Some(topic), "min.insync.replicas"),
+            };
+            self.metadata_changed(step.at, &metadata, timeline);
         }
+    }
+
+    /// Takes the new metadata of real brokers.
+    pub fn surveyed(
+        &mut self,
+        at: Time,
+        partitions: &[PartitionView<'_>],
+        min_isr: &dyn Fn(&TopicName) -> Option<String>,
+        timeline: &mut TimelineBuilder,
+    ) {
+        let metadata = NewMetadata {
+            partitions: &|each| partitions.iter().copied().for_each(each),
+            is_whole: true,
+            min_isr,
+        };
+        self.metadata_changed(at, &metadata, timeline);
     }
 
     /// Takes notes on a step of a client, and passes its history on to `load`.
@@ -229,7 +251,9 @@ impl Impact {
         record.read_again_records = record.groups.iter().map(|group| group.read_again_records).sum();
     }
 
-    fn broker_effect(&mut self, at: Time, host: HostId, effect: &Effect) {
+    /// Takes note of one effect of a broker. [`Impact::broker_stepped`] does that for a simulated one.
+    #[inline]
+    pub fn broker_effect(&mut self, at: Time, host: HostId, effect: &Effect) {
         match effect {
             Effect::Send { message: Message::Response(response), .. } => {
                 if let ResponseKind::Produce(produce) = &*response.body {
@@ -266,14 +290,8 @@ impl Impact {
         }
     }
 
-    fn metadata_changed(
-        &mut self,
-        at: Time,
-        broker: &dyn BrokerView,
-        before: u128,
-        timeline: &mut TimelineBuilder,
-    ) {
-        self.partitions.update(at, broker, before, &self.servers, &mut |view| {
+    fn metadata_changed(&mut self, at: Time, metadata: &NewMetadata<'_>, timeline: &mut TimelineBuilder) {
+        self.partitions.update(at, metadata, &self.servers, &mut |view| {
             let (kind, has) = match self.servers.host(view.leader) {
                 None => ("partition-offline", "no leader"),
                 Some(_) => ("partition-online", "a leader again"),

@@ -1,7 +1,7 @@
 //! Keeps the history of every partition's leader and ISR, and of the errors that brokers gave its producers.
 
 use trial_client::errors;
-use trial_node::view::{BrokerView, MetadataView, PartitionView};
+use trial_node::view::{MetadataView, PartitionView};
 use trial_node::{Span, Time, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_wire::messages::ProduceResponse;
@@ -11,6 +11,17 @@ use super::period::Period;
 use super::{ServerHosts, grown};
 use crate::timeline::ReplicaCounts;
 use trial_world::HostId;
+
+type Visitor<'a> = &'a mut dyn FnMut(PartitionView<'_>);
+
+/// The news in the metadata.
+pub(super) struct NewMetadata<'a> {
+    /// Visits the partitions that may have changed.
+    pub partitions: &'a dyn Fn(Visitor<'_>),
+    /// True if those are all that exist.
+    pub is_whole: bool,
+    pub min_isr: &'a dyn Fn(&TopicName) -> Option<String>,
+}
 
 /// Equal errors at most this far apart form one run. Producers back off for up to a second by default.
 const RETRY_GAP: Span = Span::from_secs(2);
@@ -128,19 +139,17 @@ impl Partitions {
     pub fn update(
         &mut self,
         at: Time,
-        broker: &dyn BrokerView,
-        before: u128,
+        metadata: &NewMetadata<'_>,
         servers: &ServerHosts,
         switched: &mut dyn FnMut(&PartitionView<'_>),
     ) {
-        let only = broker.partitions_changed_since(before);
-        if only.is_none() {
+        if metadata.is_whole {
             self.topics.iter_mut().for_each(|topic| topic.count = 0);
         }
 
         let mut topic_id = Uuid::nil();
         let mut topic_index = 0;
-        broker.partitions_among(only, &mut |view| {
+        (metadata.partitions)(&mut |view| {
             if topic_id != view.id.topic_id {
                 topic_id = view.id.topic_id;
                 topic_index = self.enter(&view);
@@ -148,7 +157,7 @@ impl Partitions {
             let topic = &mut self.topics[topic_index];
             topic.count = topic.count.max(view.id.partition as usize + 1);
 
-            let look_up = || broker.config(Some(view.topic), "min.insync.replicas")?.trim().parse().ok();
+            let look_up = || (metadata.min_isr)(view.topic)?.trim().parse().ok();
             // Kafka never asks for more replicas than the partition has.
             let unmet_min_isr = (view.isr.len() < view.replicas.len())
                 .then(|| {

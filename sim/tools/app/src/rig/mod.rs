@@ -313,14 +313,17 @@ impl<'a> Rig<'a> {
 
         let is_absent = self.look()?;
         // A scenario's faults have fixed times, so its clock waits for the first request, however late that is.
-        if self.seen.follows_clock.is_none() {
+        if self.seen.follows_clock.is_none() && self.plan.real.is_none() {
             self.pace.hold_at(self.now());
         }
         self.advance(self.pace.now())?;
 
         let wait = if is_absent {
             Duration::ZERO
-        } else if self.seen.follows_clock == Some(false) && !self.is_watching_closely {
+        } else if self.seen.follows_clock == Some(false)
+            && !self.is_watching_closely
+            && self.plan.real.is_none()
+        {
             let next_event = self.cluster.next_event().map_or(Span::ZERO, |at| at.since(self.pace.now()));
             Duration::from_nanos(next_event.0).clamp(TICK, SLEEP_MAX)
         } else {
@@ -358,6 +361,11 @@ impl<'a> Rig<'a> {
         self.seen.busy_looks += u64::from(matches!(activity, Activity::Busy(_)));
         if self.seen.has_other_peers {
             self.pace.slow_down();
+        }
+        if self.plan.real.is_some() && activity == Activity::Absent {
+            // Real brokers cannot skip the time until the application is back.
+            self.pace.look(Activity::Idle, false);
+            return Ok(false);
         }
         self.pace.look(activity, may_skip);
         Ok(activity == Activity::Absent)

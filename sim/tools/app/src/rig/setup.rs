@@ -79,12 +79,19 @@ pub(super) fn cluster(
     };
     let variant = plan.scenario.as_ref().map(Scenario::variant).unwrap_or_default();
     let spec = RunSpec { variant, ..RunSpec::new(source, setup.seed) };
-    let prepared =
+    let mut prepared =
         PreparedRun::new(&spec, Preloaded::default(), Capture::default()).map_err(Obstacle::new)?;
 
+    if let Some(launcher) = &plan.real {
+        let real = trial_confirm::start_for_application(launcher, &mut prepared.scenario, setup.seed);
+        prepared.options.real = Some(real.map_err(Obstacle::new)?);
+    }
     let recorded_users = &prepared.scenario.cluster.users;
     let users = plan.scenario.as_ref().map(|written| Password::pair(&written.cluster.users, recorded_users));
-    let wall_start_ms = now_ms - prepared.scenario.warmup.as_millis().cast_signed();
+    let wall_start_ms = match plan.real {
+        Some(_) => super::wall_clock_ms(),
+        None => now_ms - prepared.scenario.warmup.as_millis().cast_signed(),
+    };
     let mut served = ServedRun::new(prepared, wall_start_ms).map_err(Obstacle::new)?;
     served.run.run_until(served.run.warm()).map_err(Obstacle::new)?;
 

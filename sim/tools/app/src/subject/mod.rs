@@ -120,6 +120,7 @@ impl Subject {
             speed: crate::SPEED,
             sessions: None,
             keeper,
+            real: None,
             build,
         })
     }

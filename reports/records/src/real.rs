@@ -1,0 +1,117 @@
+//! The results of a run on real brokers, beside those of the simulator.
+
+use serde::{Deserialize, Serialize};
+use trial_text::format::{count, counted, span};
+
+/// [`RunRecord::engine`](crate::RunRecord::engine) for brokers that Trial has started.
+pub const REAL_ENGINE: &str = "real";
+
+/// The comparison of one real run with several simulated ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RealRecord {
+    /// The brokers' name and release.
+    pub software: String,
+    /// True if the brokers' clock stood still while they computed.
+    pub held_clock: bool,
+    /// The real run.
+    pub outcome: Outcome,
+    /// The simulated runs, from the real run's seed upwards.
+    pub simulated: Vec<Outcome>,
+    /// The known faults of Kafka whose violations in the simulator the real run has too.
+    pub shown: Vec<String>,
+    /// The checkers that need to look into a broker, and the events in `expect.reached` that do.
+    pub not_judged: Vec<String>,
+}
+
+/// The verdict and the harm of one run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outcome {
+    /// Pass or fail.
+    pub verdict: crate::Verdict,
+    /// Acknowledged records that are gone, and inputs that a pipeline has dropped.
+    pub lost: u64,
+    /// Extra copies in the log, and inputs that a pipeline has written more than once.
+    pub duplicated: u64,
+    /// True if the cluster or a client has not recovered.
+    pub stuck: bool,
+    /// The violations of the properties that both kinds of run judge.
+    pub violations: u64,
+    /// The longest time until an acknowledgement, in ns.
+    pub slowest_write_ns: u64,
+    /// The longest outage of a partition, a group or the quorum, in ns.
+    pub longest_outage_ns: u64,
+}
+
+impl Outcome {
+    /// Returns true if both have the same verdict and the same kinds of harm.
+    pub fn is_like(&self, other: &Outcome) -> bool {
+        let kinds = |it: &Outcome| (it.verdict, it.lost > 0, it.duplicated > 0, it.stuck, it.violations > 0);
+        kinds(self) == kinds(other)
+    }
+}
+
+impl RealRecord {
+    /// Continues the verdict: "on Apache Kafka 4.1.1, as in the simulator".
+    pub fn in_words(&self) -> String {
+        let likeness = match self.simulated.iter().filter(|it| it.is_like(&self.outcome)).count() {
+            0 => "UNLIKE the simulator".to_owned(),
+            all if all == self.simulated.len() => "as in the simulator".to_owned(),
+            some => format!("as in {some} of {} simulated seeds", self.simulated.len()),
+        };
+        format!("on {}, {likeness}", self.software)
+    }
+
+    /// Returns a table, with its heading first.
+    pub fn rows(&self) -> Vec<[String; 3]> {
+        let figure = |name: &str, of: fn(&Outcome) -> u64, shown: fn(u64) -> String| {
+            let values = || self.simulated.iter().map(of);
+            let [least, most] = [values().min(), values().max()].map(|it| shown(it.unwrap_or(0)));
+            [
+                name.to_owned(),
+                if least == most { least } else { format!("{least} to {most}") },
+                shown(of(&self.outcome)),
+            ]
+        };
+        let choice = |name: &str, is_bad: fn(&Outcome) -> bool, [good, bad]: [&str; 2]| {
+            let simulated = match self.simulated.iter().filter(|it| is_bad(it)).count() {
+                0 => good.to_owned(),
+                all if all == self.simulated.len() => bad.to_owned(),
+                some => format!("{bad} in {some}"),
+            };
+            [name, &simulated, if is_bad(&self.outcome) { bad } else { good }].map(str::to_owned)
+        };
+        let time = |ns| if ns == 0 { "none".to_owned() } else { span(ns) };
+
+        vec![
+            [
+                String::new(),
+                format!("simulated, {}", counted(self.simulated.len() as u64, "seed")),
+                "real".to_owned(),
+            ],
+            choice("verdict", |it| it.verdict == crate::Verdict::Fail, ["pass", "FAIL"]),
+            figure("lost", |it| it.lost, count),
+            figure("duplicated", |it| it.duplicated, count),
+            figure("violations", |it| it.violations, count),
+            choice("recovered", |it| it.stuck, ["yes", "no"]),
+            figure("slowest write", |it| it.slowest_write_ns, time),
+            figure("longest outage", |it| it.longest_outage_ns, time),
+        ]
+    }
+
+    /// Adds that table to a summary.
+    pub fn compare(&self, out: &mut crate::layout::Summary) {
+        for [name, simulated, real] in self.rows() {
+            out.unlabelled(format!("  {name:<16}{simulated:<21} {real}"));
+        }
+        out.blank();
+    }
+
+    /// Says what the times of the real run are.
+    pub fn clock_in_words(&self) -> &'static str {
+        if self.held_clock {
+            "the brokers' clock, which stands still while they compute"
+        } else {
+            "the real clock"
+        }
+    }
+}

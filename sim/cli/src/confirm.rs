@@ -1,0 +1,247 @@
+//! `trial confirm`: tries a simulated failure, and its first cure, on real brokers.
+
+use std::num::NonZeroU32;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, anyhow, bail, ensure};
+use clap::Args;
+use serde_json::json;
+use trial_confirm::{Experiment, Failure, Fitting, RealError};
+use trial_reports::layout::Summary;
+use trial_reports::{Cure, RunRecord};
+use trial_runner::proof::edited;
+use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
+use trial_sorted::SortedSet;
+use trial_text::format::listed;
+
+use crate::flags::{PastRunArgs, ProofArgs};
+use crate::input::past_run::PastRun;
+use crate::input::{self, recipe};
+use crate::out::{report, say};
+use crate::proof::Proving;
+use crate::real::{self, BrokerArgs};
+use crate::rerun;
+
+/// `trial confirm`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  trial confirm                               the newest report
+  trial confirm trial-report/mine-1           a red run, or the folder of a campaign's small case
+  trial confirm mine.toml --seed 7 --tries 5  a scenario and seed
+
+It needs Java 17, and downloads Kafka once.
+Exit codes: 0 confirmed, 1 not reproduced, 2 it cannot be tried, or bad input.")]
+#[command(mut_arg("cluster", |flag| flag.hide(true)))]
+pub struct ConfirmArgs {
+    #[command(flatten)]
+    past: PastRunArgs,
+    /// The most runs on real brokers before giving up.
+    #[arg(long, value_name = "N", default_value = "3")]
+    tries: NonZeroU32,
+    /// Do not try a cure.
+    #[arg(long)]
+    no_cure: bool,
+    /// The folder for the reports of the real runs. [default: trial-report/NAME-SEED-confirm]
+    #[arg(long, value_name = "DIR")]
+    report: Option<PathBuf>,
+    /// Print one JSON object (schema trial.confirm/1) instead of the summary.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+/// A run on real brokers.
+struct Tried {
+    record: RunRecord,
+    page: PathBuf,
+    /// The simulated failures that it has too.
+    shared: Vec<Failure>,
+}
+
+/// Runs the command. Returns true if the failure is confirmed.
+pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
+    args.brokers.adopt_version(&mut args.past.options.0.changes.kafka)?;
+    let past = PastRun::find(&args.past)?;
+    ensure!(
+        past.spec.session.is_none(),
+        "a session cannot be tried, because its clients are gone; use `trial test --real`"
+    );
+    let simulated = rerun::run(&past.spec, Detail::Off)?.record;
+    let name = &simulated.scenario;
+    let spec = recipe::stored(&past.spec, &past.spec.scenario()?.pinned(simulated.drawn_scenario.as_deref()));
+
+    let experiment = experiment(&args, &spec)?;
+    let failures = failures_to_seek(&args, &simulated, &experiment)?;
+    let default =
+        || Path::new("trial-report").join(format!("{}-{}-confirm", input::folder_name(name), spec.seed));
+    let folder = args.report.clone().unwrap_or_else(default);
+
+    let mut tries: Vec<Tried> = Vec::new();
+    while tries.len() < args.tries.get() as usize && tries.last().is_none_or(|it| it.shared.is_empty()) {
+        tries.push(attempt(&args, &experiment, &failures, &folder.join(format!("try-{}", tries.len() + 1)))?);
+    }
+    if let Some(why) = tries.iter().map(|it| it.record.inconclusive()).reduce(Option::and).flatten() {
+        bail!("{name} cannot be tried: {why}");
+    }
+    let last = tries.last().expect("there is at least one try");
+    let is_confirmed = !last.shared.is_empty();
+    if !args.json {
+        say!("{}", summary(last, tries.len(), &failures));
+    }
+
+    let mut cured = None;
+    if is_confirmed && !args.no_cure {
+        cured = try_cure(&args, &spec, &cures(&past, &spec)?, &failures, &folder.join("cure"))?;
+    }
+    if args.json {
+        let cure = cured.map(|(cure, it)| json!({ "what": cure.what, "edit": cure.edit, "holds": it.is_cured(), "run": it.record }));
+        let tries = Vec::from_iter(tries.iter().map(|it| &it.record));
+        say!(
+            "{}",
+            json!({ "schema": "trial.confirm/1", "confirmed": is_confirmed, "tries": tries, "cure": cure })
+        );
+    }
+    Ok(is_confirmed)
+}
+
+impl Tried {
+    fn is_cured(&self) -> bool {
+        self.shared.is_empty() && self.record.verdict == trial_reports::Verdict::Pass
+    }
+}
+
+fn experiment(args: &ConfirmArgs, spec: &RunSpec) -> Result<Experiment> {
+    let files = Preloaded { corpus: input::corpus(spec)?, exporter: None };
+    let PreparedRun { scenario, options, .. } = PreparedRun::new(spec, files, Capture::default())?;
+    let name = scenario.name.clone();
+    Experiment::new(scenario, options, Fitting { may_trim: true, ..args.brokers.fitting() }).map_err(
+        |error| match error {
+            RealError::Unfit(parts) => {
+                anyhow!("{name} cannot be tried, because it has:\n  {}", parts.join("\n  "))
+            }
+            other => other.into(),
+        },
+    )
+}
+
+/// Returns those of the simulated run's failures that a real run could show.
+fn failures_to_seek(
+    args: &ConfirmArgs,
+    simulated: &RunRecord,
+    experiment: &Experiment,
+) -> Result<Vec<Failure>> {
+    let name = &simulated.scenario;
+    let all = Failure::all(simulated);
+    ensure!(
+        !all.is_empty(),
+        "{name} has no failure that real brokers could confirm; to compare the run, use `trial run --real`"
+    );
+
+    let mut failures =
+        Vec::from_iter(all.iter().filter(|it| it.is_visible(args.brokers.fitting().is_kafka)).cloned());
+    ensure!(
+        !failures.is_empty(),
+        "{name} cannot be tried: only a look into a broker shows {}",
+        in_words(&all)
+    );
+    failures.retain(|failure| {
+        experiment.trimmed.is_empty() || experiment.simulated().any(|run| failure.is_in(run))
+    });
+    ensure!(
+        !failures.is_empty(),
+        "{name} cannot be tried, because it fails only with:\n  {}",
+        experiment.trimmed.join("\n  ")
+    );
+    Ok(failures)
+}
+
+fn attempt(
+    args: &ConfirmArgs,
+    experiment: &Experiment,
+    failures: &[Failure],
+    folder: &Path,
+) -> Result<Tried> {
+    let launcher = args.brokers.launcher(Some(&experiment.scenario), Some(folder))?;
+    report::prepare(folder)?;
+    let mut record = real::run(experiment, &launcher)?.record;
+    record.repeat = Some(real::this_command());
+
+    let shared =
+        failures.iter().filter(|it| it.is_in(&record) && record.inconclusive().is_none()).cloned().collect();
+    Ok(Tried { page: report::write(&record, folder)?, record, shared })
+}
+
+fn summary(last: &Tried, tries: usize, sought: &[Failure]) -> Summary {
+    let Tried { record, page, shared } = last;
+    let real = record.real.clone().unwrap_or_default();
+    let answer = match (shared.is_empty(), tries) {
+        (false, _) => format!("CONFIRMED on {}, in try {tries}", real.software),
+        (true, 1) => format!("not reproduced in 1 try on {}", real.software),
+        (true, _) => format!("not reproduced in {tries} tries on {}", real.software),
+    };
+
+    let mut out = Summary::default();
+    out.unlabelled(format!("{}: {answer}", record.scenario));
+    real.compare(&mut out);
+    out.each("both have", (!shared.is_empty()).then(|| in_words(shared)));
+    out.each("not seen", shared.is_empty().then(|| in_words(sought)));
+    out.each("note", &record.remarks);
+    out.each("RESERVATION", record.reservations.iter().map(|it| &it.what));
+    out.line("report", page.display());
+    out
+}
+
+/// Takes the cures from the report, or else searches for them.
+fn cures(past: &PastRun, spec: &RunSpec) -> Result<Vec<Cure>> {
+    let saved = past
+        .original
+        .as_ref()
+        .and_then(|file| serde_json::from_slice::<RunRecord>(&std::fs::read(file).ok()?).ok());
+    if let Some(cures) = saved.and_then(|record| record.why?.cures) {
+        return Ok(cures);
+    }
+    let mut record = rerun::run(spec, Detail::Off)?.record;
+    Proving { stored: spec, named: &past.named, folder: None, limit: ProofArgs::default() }
+        .explain_if_red(&mut record);
+    Ok(record.why.and_then(|why| why.cures).unwrap_or_default())
+}
+
+fn try_cure(
+    args: &ConfirmArgs,
+    spec: &RunSpec,
+    cures: &[Cure],
+    failures: &[Failure],
+    folder: &Path,
+) -> Result<Option<(Cure, Tried)>> {
+    let mut out = Summary::default();
+    let mut cured = None;
+    match cures.iter().find(|cure| cure.edit.mend.is_empty()) {
+        None if cures.is_empty() => out.line("cure", "the simulator has none to try"),
+        None => out.line("cure", "it needs a change to Kafka's code, and cannot be tried"),
+        Some(cure) => {
+            let tried = attempt(args, &experiment(args, &edited(spec, &cure.edit))?, failures, folder)?;
+            out.line("cure", &cure.what);
+            out.more(match tried.record.inconclusive() {
+                Some(why) => format!("undecided: {why}"),
+                None if tried.is_cured() => "CONFIRMED: with it, one real run passes".to_owned(),
+                None => format!(
+                    "NOT CONFIRMED: with it, the real run has {}",
+                    in_words(&Failure::all(&tried.record))
+                ),
+            });
+            out.each("RESERVATION", tried.record.reservations.iter().map(|it| &it.what));
+            out.line("report", tried.page.display());
+            cured = Some((cure.clone(), tried));
+        }
+    }
+    if !args.json {
+        say!("\n{out}");
+    }
+    Ok(cured)
+}
+
+fn in_words(failures: &[Failure]) -> String {
+    listed(&Vec::from_iter(SortedSet::from_iter(failures.iter().map(Failure::to_string))), 4)
+}

@@ -1,0 +1,192 @@
+//! The flags that choose real brokers, and one run on them. `run`, `test`, `upgrade` and `confirm` share both.
+
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+use trial_campaign::command::absolute;
+use trial_confirm::{Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, Software};
+use trial_node::KafkaVersion;
+use trial_reports::words::shell_word;
+use trial_runner::Finished;
+use trial_scenarios::Scenario;
+
+use crate::input;
+use crate::out::complain;
+use crate::out::status::Status;
+use crate::version::BUILD;
+
+/// The folder in a report that has the brokers' logs.
+const LOGS: &str = "brokers";
+const HEADING: &str = "Real brokers";
+
+/// The choice of real brokers.
+#[derive(Clone, Debug, Default, Args)]
+pub struct BrokerArgs {
+    /// Run the Kafka that is installed in this folder, and download nothing.
+    #[arg(long, value_name = "DIR", help_heading = HEADING)]
+    kafka_home: Option<PathBuf>,
+    /// Run another broker that speaks Kafka's protocol. This TOML file has the commands that start a node.
+    #[arg(long, value_name = "FILE", help_heading = HEADING, conflicts_with = "kafka_home")]
+    broker: Option<PathBuf>,
+    /// Keep the brokers on the real clock. By default, their clock stands still while they compute.
+    #[arg(long, help_heading = HEADING)]
+    real_clock: bool,
+    #[command(flatten)]
+    typed: TypedVersions,
+}
+
+/// `--real`, with the choice of brokers.
+#[derive(Clone, Debug, Default, Args)]
+#[command(mut_args = |flag| match flag.get_id().as_str() {
+    "kafka_home" | "broker" | "real_clock" => flag.requires("real"),
+    _ => flag,
+})]
+pub struct RealArgs {
+    /// Start real brokers of Apache Kafka on this machine, and inject the same faults there. Needs Java 17, and downloads
+    /// Kafka once. With this flag, --kafka also takes an exact release, such as 4.1.2.
+    #[arg(id = "real", long = "real", help_heading = HEADING)]
+    pub is_wanted: bool,
+    #[command(flatten)]
+    pub brokers: BrokerArgs,
+}
+
+/// The values of the flags that take a version, as they were typed. The simulator ignores their third number.
+#[derive(Clone, Debug, Default)]
+pub struct TypedVersions {
+    kafka: Option<String>,
+    pub from: Option<String>,
+    pub to: Option<String>,
+}
+
+impl Args for TypedVersions {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
+    }
+}
+
+impl FromArgMatches for TypedVersions {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let typed = |id| Some(matches.try_get_raw(id).ok()??.next()?.to_str()?.to_owned());
+        Ok(TypedVersions { kafka: typed("kafka"), from: typed("from"), to: typed("to") })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|read| *self = read)
+    }
+}
+
+impl BrokerArgs {
+    pub fn fitting(&self) -> Fitting {
+        Fitting { is_kafka: self.broker.is_none(), may_trim: false }
+    }
+
+    /// Makes the simulator and the clients follow the version of `--kafka-home`.
+    pub fn adopt_version(&self, version: &mut Option<KafkaVersion>) -> Result<()> {
+        let Some(home) = &self.kafka_home else { return Ok(()) };
+        let kafka = Kafka::of_installation(home).context("--kafka-home")?;
+        let installed = kafka.release().parse().context("--kafka-home")?;
+        ensure!(
+            *version.get_or_insert(installed) == installed,
+            "--kafka-home has Kafka {}; remove --kafka",
+            kafka.release()
+        );
+        Ok(())
+    }
+
+    /// Finds or downloads the brokers for a scenario. Their logs go into the `report` folder.
+    pub fn launcher(&self, scenario: Option<&Scenario>, report: Option<&Path>) -> Result<Launcher> {
+        let software = match (&self.broker, &self.kafka_home) {
+            (Some(file), _) => {
+                Software::Other(OtherBroker::parse(file, &input::any_text(file).context("--broker")?)?)
+            }
+            (None, Some(home)) => Software::Kafka(Kafka::of_installation(home)?),
+            (None, None) => Software::Kafka(of_scenario(scenario, self.typed.kafka.clone())?),
+        };
+        Ok(Launcher { has_real_clock: self.real_clock, ..launcher(software, report)? })
+    }
+
+    /// Returns the flags as a command has them. They include `--kafka`.
+    pub fn words(&self) -> Vec<String> {
+        let path = |path: &Option<PathBuf>| path.as_deref().map(|it| absolute(it).display().to_string());
+        let pairs = [
+            ("--kafka", self.typed.kafka.clone()),
+            ("--kafka-home", path(&self.kafka_home)),
+            ("--broker", path(&self.broker)),
+        ];
+        let words = pairs.into_iter().filter_map(|(flag, value)| Some([flag.to_owned(), value?])).flatten();
+        ["--real".to_owned()]
+            .into_iter()
+            .chain(words)
+            .chain(self.real_clock.then(|| "--real-clock".to_owned()))
+            .collect()
+    }
+
+    /// Returns true if [`BrokerArgs::words`] decide the version of Kafka.
+    pub fn has_version(&self) -> bool {
+        self.typed.kafka.is_some() || self.kafka_home.is_some()
+    }
+}
+
+/// Returns the release that a flag names, or else the scenario.
+pub fn of_scenario(scenario: Option<&Scenario>, typed: Option<String>) -> Result<Kafka> {
+    let written = || scenario?.values_in(&["cluster"]).remove("cluster.kafka");
+    release(scenario.map(|it| it.behavior().kafka()).unwrap_or_default(), typed.or_else(written).as_deref())
+}
+
+/// Returns the exact release that was `typed` for a version, or else the one that the simulator follows.
+pub fn release(version: KafkaVersion, typed: Option<&str>) -> Result<Kafka> {
+    let typed = typed.map(|it| it.trim().trim_start_matches(['v', 'V']));
+    let exact = typed
+        .filter(|it| it.parse() == Ok(version) && it.split('.').nth(2).is_some_and(|patch| patch != "x"));
+    Ok(Kafka::of_release(exact.unwrap_or(version.release()), &mut |line| complain!("{line}"))?)
+}
+
+pub fn launcher(software: Software, report: Option<&Path>) -> Result<Launcher> {
+    let logs = report.map(|folder| folder.join(LOGS));
+    Ok(Launcher { software, upgrade: None, has_real_clock: false, keeper: crate::test::keeper()?, logs })
+}
+
+/// Runs an experiment on real brokers, and shows its progress.
+pub fn run(experiment: &Experiment, launcher: &Launcher) -> Result<Finished> {
+    let began = Instant::now();
+    let name = format!("{} on {}", experiment.scenario.name, launcher.software.name());
+    let mut status = Status::new();
+    let finished = experiment.run(launcher, &mut |progress| {
+        status.show(match progress {
+            Progress::Starting => format!("{name}: starting the brokers"),
+            Progress::Running(now, planned) if now <= planned => {
+                format!("{name}: {} of {}", now.in_words(), planned.in_words())
+            }
+            Progress::Running(now, _) => {
+                format!("{name}: {}, waiting for recovery and checking", now.in_words())
+            }
+        })
+    });
+    status.clear();
+
+    let mut finished = finished?;
+    BUILD.stamp(&mut finished.record, began.elapsed());
+    Ok(finished)
+}
+
+/// Returns the command that tries a report's failure on real brokers.
+pub fn confirm_command(report: &Path) -> String {
+    format!("trial confirm {}", shell_word(&report.to_string_lossy()))
+}
+
+/// Returns the command line of this process, without secrets.
+pub fn this_command() -> String {
+    let words = Vec::from_iter(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
+    extended("trial".to_owned(), &trial_scenarios::secret::Mask::default().words(&words))
+}
+
+/// Appends words to a shell command.
+pub fn extended(command: String, words: &[String]) -> String {
+    words.iter().fold(command, |command, word| format!("{command} {}", shell_word(word)))
+}

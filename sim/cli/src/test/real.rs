@@ -1,0 +1,62 @@
+//! `trial test --real`: repeats tries of an application on real brokers.
+
+use std::num::NonZeroUsize;
+use std::path::Path;
+
+use anyhow::Result;
+use trial_app::TestPlan;
+use trial_confirm::{Launcher, fit};
+use trial_reports::app::{TestRecord, TestVerdict, TryOutcome};
+
+use crate::out::complain;
+use crate::real::BrokerArgs;
+
+/// Makes the tries of `--only` on real brokers. Without that flag, the simulator chooses one, since each takes a minute.
+pub fn repeat(
+    brokers: &BrokerArgs,
+    mut plan: TestPlan,
+    report: Option<&Path>,
+    sweep: &dyn Fn(&TestPlan) -> Result<TestRecord>,
+) -> Result<TestRecord> {
+    if let Some(scenario) = &plan.scenario {
+        fit(&mut scenario.clone(), brokers.fitting())?;
+    }
+    // The application is on the real clock, so the brokers must be too.
+    let launcher = Launcher { has_real_clock: true, ..brokers.launcher(plan.scenario.as_ref(), report)? };
+    let software = launcher.software.name();
+
+    let mut simulated = None;
+    if plan.selection.only.is_empty() {
+        let record = sweep(&plan)?;
+        let first_strike =
+            record.tries.iter().find(|it| it.fault_ns.is_some() && it.outcome == TryOutcome::Held);
+        let Some(chosen) =
+            record.leading_try().or(first_strike).filter(|_| record.verdict != TestVerdict::Unjudged)
+        else {
+            return Ok(record);
+        };
+        complain!(
+            "note: {} in the simulator; repeating the try {} on {software}",
+            if record.verdict == TestVerdict::Pass { "all tries held" } else { "it fails" },
+            chosen.name
+        );
+        plan.selection.only = vec![chosen.name.clone()];
+        plan.selection.seed = chosen.seed;
+        plan.selection.seeds = 1;
+        simulated = Some(record);
+    }
+
+    // A recording could not be replayed without these brokers.
+    let plan =
+        TestPlan { real: Some(launcher), speed: 1, sessions: None, jobs: Some(NonZeroUsize::MIN), ..plan };
+    let real = sweep(&plan)?;
+    match simulated {
+        // Luck in one real try does not make a wrong application right.
+        Some(mut failed) if failed.verdict == TestVerdict::Fail && real.verdict != TestVerdict::Fail => {
+            *failed.why.get_or_insert_default() +=
+                &format!(" This was in the simulator; {software} did not reproduce it.");
+            Ok(failed)
+        }
+        _ => Ok(TestRecord { brokers: Some(software), ..real }),
+    }
+}

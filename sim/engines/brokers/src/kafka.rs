@@ -1,0 +1,246 @@
+//! Configures, formats and starts a server of Apache Kafka.
+
+use std::ffi::OsString;
+use std::fs;
+use std::hash::{BuildHasher, RandomState};
+use std::path::{Path, PathBuf};
+
+use base64::Engine;
+use trial_jars::Jars;
+use trial_node::{LeaderEpoch, NodeId};
+use trial_process::{Keeper, Launch};
+use trial_sorted::SortedMap;
+use walkdir::WalkDir;
+
+use crate::error::Result;
+use crate::plan::ClusterPlan;
+use crate::ports::{CLIENT_PORT, loopback};
+use crate::server::{Site, run_command};
+
+const CLUSTER_ID: &str = "TrialRealClusterAAAAAA";
+const METADATA_LOG: &str = "__cluster_metadata-0";
+const META: &str = "meta.properties";
+
+/// The flags that make a JVM small, and quick to start.
+const JVM_FLAGS: [&str; 10] = [
+    "-Xms64m",
+    "-Xmx320m",
+    "-XX:+UseSerialGC",
+    "-XX:TieredStopAtLevel=1",
+    "-XX:-UsePerfData",
+    "-XX:+ExitOnOutOfMemoryError",
+    "-Djava.net.preferIPv4Stack=true",
+    "-Dlog4j.configuration=file:log4j.properties",
+    "-Dlog4j2.configurationFile=log4j2.properties",
+    "-Dlog4j2.shutdownHookEnabled=false",
+];
+
+/// The logging of Kafka 3.9. Trial adds the time to each line.
+const OLD_LOGGING: &str = "\
+log4j.rootLogger=INFO,out
+log4j.appender.out=org.apache.log4j.ConsoleAppender
+log4j.appender.out.layout=org.apache.log4j.PatternLayout
+log4j.appender.out.layout.ConversionPattern=%p %c{1}: %m%n
+";
+
+/// The same for Kafka 4.
+const LOGGING: &str = "\
+rootLogger.level=INFO
+rootLogger.appenderRef.out.ref=out
+appender.out.type=Console
+appender.out.name=out
+appender.out.layout.type=PatternLayout
+appender.out.layout.pattern=%p %c{1}: %m%n
+";
+
+/// A release of Apache Kafka, and the Java that runs it.
+#[derive(Clone, Debug)]
+pub struct Kafka {
+    jars: Jars,
+    java: PathBuf,
+}
+
+/// A server's progress in the metadata quorum. A greater one has newer metadata.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct QuorumState {
+    pub epoch: LeaderEpoch,
+    pub leader: Option<NodeId>,
+    /// The base offset and the size of the last segment.
+    pub log_end: (u64, u64),
+}
+
+impl Kafka {
+    /// The memory that one server's process may take, in bytes.
+    pub const MEMORY: u64 = 500_000_000;
+
+    /// Takes a release from the cache, or else downloads it.
+    pub fn of_release(release: &str, progress: &mut dyn FnMut(&str)) -> Result<Kafka> {
+        Ok(Kafka { java: trial_jars::java()?, jars: Jars::of_release(release, progress)? })
+    }
+
+    /// Takes the release that is installed in `home`.
+    pub fn of_installation(home: &Path) -> Result<Kafka> {
+        Ok(Kafka { java: trial_jars::java()?, jars: Jars::of_installation(home)? })
+    }
+
+    /// The release, such as `4.1.1`.
+    pub fn release(&self) -> &str {
+        &self.jars.release
+    }
+
+    /// Writes a server's config, formats its empty log directories as container images do, and returns its command.
+    pub(crate) fn prepare(
+        &self,
+        plan: &ClusterPlan,
+        sites: &[Site],
+        site: &Site,
+        keeper: &Keeper,
+    ) -> Result<Launch> {
+        let mut config = config(plan, sites, site);
+        fs::write(site.home.join("log4j.properties"), OLD_LOGGING)?;
+        fs::write(site.home.join("log4j2.properties"), LOGGING)?;
+        fs::write(site.home.join("server.properties"), properties(&config))?;
+
+        // Kafka's tool takes seconds, so it formats one folder and all directories get a copy.
+        let formatted = site.home.with_file_name("formatted");
+        if !formatted.exists() {
+            config.insert("log.dirs".to_owned(), formatted.display().to_string());
+            fs::write(site.home.join("format.properties"), properties(&config))?;
+            let mut launch = self.command(
+                site,
+                &["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", "format.properties"],
+            );
+            launch
+                .args
+                .extend(plan.features.iter().map(|(name, level)| format!("--feature={name}={level}").into()));
+            run_command(keeper, &launch, "format", site)?;
+        }
+        for (index, dir) in
+            log_dirs(plan, site).iter().enumerate().filter(|(_, dir)| !dir.join(META).exists())
+        {
+            copy_format(&formatted, dir, site, index == 0 && site.plan.role.is_voter)?;
+        }
+        Ok(self.command(site, &["kafka.Kafka", "server.properties"]))
+    }
+
+    fn command(&self, site: &Site, words: &[&str]) -> Launch {
+        let classpath =
+            Vec::from_iter(self.jars.classpath.iter().map(|jar| jar.as_os_str())).join(":".as_ref());
+        let mut args = Vec::from(JVM_FLAGS.map(OsString::from));
+        // Codecs unpack their native libraries there, and a killed JVM leaves them.
+        args.push(format!("-Djava.io.tmpdir={}", site.home.display()).into());
+        args.extend(words.iter().map(OsString::from));
+        let env = vec![("CLASSPATH".into(), classpath)];
+        Launch { program: self.java.clone().into(), args, env, folder: Some(site.home.clone()) }
+    }
+}
+
+/// Reads a server's `quorum-state` file and the end of its metadata log. No request tells these of a broker.
+pub(crate) fn quorum_state(plan: &ClusterPlan, site: &Site) -> Option<QuorumState> {
+    let folder = log_dirs(plan, site).first()?.join(METADATA_LOG);
+    let state: serde_json::Value =
+        serde_json::from_slice(&fs::read(folder.join("quorum-state")).ok()?).ok()?;
+    let number = |key: &str| i32::try_from(state[key].as_i64()?).ok();
+
+    let segments = fs::read_dir(folder).ok()?.flatten().filter_map(|file| {
+        Some((file.file_name().to_str()?.strip_suffix(".log")?.parse().ok()?, file.metadata().ok()?.len()))
+    });
+    Some(QuorumState {
+        epoch: LeaderEpoch(number("leaderEpoch")?),
+        leader: number("leaderId").filter(|id| *id >= 0).map(NodeId),
+        log_end: segments.max()?,
+    })
+}
+
+fn config(plan: &ClusterPlan, sites: &[Site], site: &Site) -> SortedMap<String, String> {
+    let Site { plan: server, ports, .. } = site;
+    let mut roles = Vec::new();
+    let mut listeners = Vec::new();
+    let mut advertised = Vec::new();
+    if server.role.is_broker {
+        roles.push("broker");
+        listeners.push(format!(
+            "CLIENT://{},REPLICATION://{}",
+            loopback(ports.client),
+            loopback(ports.replication)
+        ));
+        // Clients are in the world, where the host's name is its address.
+        advertised.push(format!(
+            "CLIENT://{}:{CLIENT_PORT},REPLICATION://{}",
+            server.host,
+            loopback(ports.replication_relay)
+        ));
+    }
+    if server.role.is_voter {
+        roles.push("controller");
+        listeners.push(format!("CONTROLLER://{}", loopback(ports.controller)));
+        advertised.push(format!("CONTROLLER://{}", loopback(ports.controller_relay)));
+    }
+    let voters = sites.iter().filter(|it| it.plan.role.is_voter);
+    let voters = voters.map(|it| format!("{}@{}", it.plan.role.node, loopback(it.ports.controller_relay)));
+    let dirs = log_dirs(plan, site).into_iter().map(|dir| dir.display().to_string());
+
+    let mut config = plan.config.clone();
+    // The default of 128 MB would fill the heap.
+    config.entry("log.cleaner.dedupe.buffer.size".to_owned()).or_insert_with(|| (8 << 20).to_string());
+    config.extend(server.rack.clone().map(|rack| ("broker.rack".to_owned(), rack)));
+    let own = [
+        ("node.id", server.role.node.to_string()),
+        ("process.roles", roles.join(",")),
+        ("listeners", listeners.join(",")),
+        ("advertised.listeners", advertised.join(",")),
+        (
+            "listener.security.protocol.map",
+            "CLIENT:PLAINTEXT,REPLICATION:PLAINTEXT,CONTROLLER:PLAINTEXT".to_owned(),
+        ),
+        ("inter.broker.listener.name", "REPLICATION".to_owned()),
+        ("controller.listener.names", "CONTROLLER".to_owned()),
+        ("controller.quorum.voters", Vec::from_iter(voters).join(",")),
+        ("log.dirs", Vec::from_iter(dirs).join(",")),
+    ];
+    config.extend(own.map(|(name, value)| (name.to_owned(), value)));
+    config.remove("metadata.log.dir");
+    config
+}
+
+/// Puts the scenario's log directories on the server's disk, whatever paths it names. The first has the metadata log.
+fn log_dirs(plan: &ClusterPlan, site: &Site) -> Vec<PathBuf> {
+    let written = plan.config.get("log.dirs").map_or("", String::as_str);
+    let inside = |dir: &str| {
+        let names = Vec::from_iter(dir.trim().split('/').filter(|name| !matches!(*name, "" | "." | "..")));
+        site.disk().join(if names.is_empty() { "kafka-logs".to_owned() } else { names.join("/") })
+    };
+    written.trim().trim_end_matches(',').split(',').map(inside).collect()
+}
+
+/// Writes the lines of a properties file. Escapes keep a value from starting another line.
+fn properties(config: &SortedMap<String, String>) -> String {
+    let escaped = |text: &str| {
+        String::from_iter(text.encode_utf16().map(|unit| match u8::try_from(unit) {
+            Ok(byte) if byte.is_ascii_graphic() && byte != b'\\' => char::from(byte).to_string(),
+            _ => format!("\\u{unit:04x}"),
+        }))
+    };
+    config.iter().map(|(name, value)| format!("{}={}\n", escaped(name), escaped(value))).collect()
+}
+
+/// Newer releases put the first records into the folder of the metadata log, which only some directories have.
+fn copy_format(formatted: &Path, dir: &Path, site: &Site, has_first_records: bool) -> Result<()> {
+    let entries = WalkDir::new(formatted).into_iter();
+    for entry in entries.filter_entry(|it| has_first_records || it.file_name() != METADATA_LOG).flatten() {
+        let copy = dir.join(entry.path().strip_prefix(formatted).expect("the walk stays inside"));
+        if entry.file_type().is_dir() {
+            fs::create_dir_all(copy)?
+        } else {
+            fs::copy(entry.path(), copy).map(drop)?
+        }
+    }
+
+    let id = [0, 1].map(|half| RandomState::new().hash_one(half).to_be_bytes());
+    let id = base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(id.as_flattened());
+    let node = site.plan.role.node;
+    Ok(fs::write(
+        dir.join(META),
+        format!("version=1\ncluster.id={CLUSTER_ID}\nnode.id={node}\ndirectory.id={id}\n"),
+    )?)
+}

@@ -1,0 +1,37 @@
+//! Runs real brokers as the servers of a world.
+//!
+//! ```text
+//! broker process <-> relay <-> the world's network <-> relay <-> broker process
+//!       ^                             ^
+//!       '-- surveyor                  '-- clients
+//! ```
+//!
+//! - [`Software`] says how to format and start a server: `kafka` knows that, and `other` reads it from a file.
+//! - `relay` carries all traffic between the processes and the world, which applies the network's faults.
+//! - `surveyor` asks the brokers for their state, past the world.
+//! - `pace` keeps the time, and `disk` breaks disks.
+//!
+//! Architecture invariant: every listener binds 127.0.0.1, and every process and file ends with Trial.
+
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes run in real time")]
+
+mod cluster;
+mod disk;
+mod error;
+mod formation;
+mod kafka;
+mod other;
+mod pace;
+mod plan;
+mod ports;
+mod relay;
+mod scratch;
+mod server;
+mod sockets;
+mod surveyor;
+
+pub use cluster::{Cluster, Course};
+pub use error::BrokersError;
+pub use kafka::Kafka;
+pub use other::OtherBroker;
+pub use plan::{ClusterPlan, Launcher, ServerPlan, Software};

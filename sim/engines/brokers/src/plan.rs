@@ -1,0 +1,119 @@
+//! The description of a cluster to start.
+
+use std::path::PathBuf;
+
+use trial_disk::DiskFault;
+use trial_faults::{Commands, Fault, Leadership};
+use trial_node::NodeId;
+use trial_process::{CAN_PRELOAD, Keeper};
+use trial_sorted::SortedMap;
+use trial_world::ServerRole;
+
+use crate::{Kafka, OtherBroker};
+
+/// The program that the servers run.
+#[derive(Clone, Debug)]
+pub enum Software {
+    /// A release of Apache Kafka.
+    Kafka(Kafka),
+    /// Any other broker that speaks Kafka's protocol.
+    Other(OtherBroker),
+}
+
+/// The user's choice of how to run real brokers.
+#[derive(Clone, Debug)]
+pub struct Launcher {
+    /// The program.
+    pub software: Software,
+    /// The release that a server runs after its first clean shutdown. Once all do, the features are upgraded.
+    pub upgrade: Option<Kafka>,
+    /// Never holds the clock if true.
+    pub has_real_clock: bool,
+    /// Ends the processes when Trial ends.
+    pub keeper: Keeper,
+    /// The folder for the servers' output and configs, if they are to be kept.
+    pub logs: Option<PathBuf>,
+}
+
+/// The servers of a cluster and their settings.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterPlan {
+    /// The brokers and controllers.
+    pub servers: Vec<ServerPlan>,
+    /// Broker configs. `log.dirs` names folders of each server's own disk.
+    pub config: SortedMap<String, String>,
+    /// The feature levels that differ from the release's defaults.
+    pub features: SortedMap<String, i16>,
+    /// The voter that gets a head start in the first election.
+    pub first_controller: Option<NodeId>,
+    /// Decides which files and bytes the disk faults strike.
+    pub seed: u64,
+}
+
+/// One broker or controller.
+#[derive(Clone, Debug)]
+pub struct ServerPlan {
+    /// The name of its host in the world.
+    pub host: String,
+    /// Its id and roles.
+    pub role: ServerRole,
+    /// Its `broker.rack`.
+    pub rack: Option<String>,
+    /// True if the cluster is to form without it.
+    pub starts_late: bool,
+}
+
+impl Software {
+    /// Its name and release, for people.
+    pub fn name(&self) -> String {
+        match self {
+            Software::Kafka(kafka) => format!("Apache Kafka {}", kafka.release()),
+            Software::Other(other) => other.name.clone(),
+        }
+    }
+
+    /// Returns true for Apache Kafka.
+    pub fn is_kafka(&self) -> bool {
+        matches!(self, Software::Kafka(_))
+    }
+
+    /// Returns the reason if a fault cannot strike a server. `is_kafka` stands for the software, so that nothing has
+    /// to be downloaded for the answer.
+    pub fn refusal(is_kafka: bool, servers: u32, fault: &Fault<()>) -> Option<&'static str> {
+        match fault {
+            Fault::Exec(_) => Some(Commands::REFUSED),
+            Fault::SlowDisk { .. } => Some("it multiplies the times of a simulated disk; try fsync_stall"),
+            Fault::Disk { what: DiskFault::MisdirectedWrite, .. } => {
+                Some("Trial cannot misdirect a real write; try bit_rot")
+            }
+            Fault::TransferLeadership(Leadership::Quorum(_)) => {
+                Some("Kafka has no request that makes a controller resign; try restart")
+            }
+            Fault::Disk { what: DiskFault::FileLost { .. } | DiskFault::BitRot { .. }, .. } => None,
+            Fault::PowerOff(_) | Fault::Disk { .. } | Fault::FsyncStall(_) | Fault::ClockSkew { .. } => {
+                (!is_kafka || !CAN_PRELOAD).then_some(
+                    "Trial controls the disk and the clock only of Apache Kafka on Linux; try kill",
+                )
+            }
+            Fault::Partition(_) | Fault::LinkDelay { .. } | Fault::LinkBandwidth { .. } => (!is_kafka
+                && servers > 1)
+                .then_some("Trial does not carry the traffic between these brokers; aim it at a client"),
+            Fault::Kill(_)
+            | Fault::Restart(_)
+            | Fault::Pause(_)
+            | Fault::Request { .. }
+            | Fault::TransferLeadership(Leadership::Partition(_)) => None,
+        }
+    }
+}
+
+impl Launcher {
+    /// Returns true if the clock stands still while the servers compute.
+    pub fn holds_clock(&self) -> bool {
+        self.preloads() && !self.has_real_clock
+    }
+
+    pub(crate) fn preloads(&self) -> bool {
+        CAN_PRELOAD && self.software.is_kafka()
+    }
+}

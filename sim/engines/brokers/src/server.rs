@@ -1,0 +1,182 @@
+//! One broker or controller: its place on this machine, its process and its output.
+
+use std::collections::VecDeque;
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use trial_node::{HaltReason, Time};
+use trial_process::{Exit, Keeper, Launch, Process, run_to_end};
+
+use crate::disk::Disk;
+use crate::error::{BrokersError, Result, last_lines};
+use crate::plan::ServerPlan;
+use crate::ports::Ports;
+
+const COMMAND_PATIENCE: Duration = Duration::from_secs(300);
+const RECENT_LINES: usize = 200;
+const SIGKILL: i32 = 9;
+
+/// The folder and the ports of a server.
+#[derive(Clone, Debug)]
+pub(crate) struct Site {
+    pub plan: ServerPlan,
+    pub home: PathBuf,
+    pub ports: Ports,
+}
+
+impl Site {
+    /// The folder that stands for its host's disk.
+    pub fn disk(&self) -> PathBuf {
+        self.home.join("disk")
+    }
+}
+
+pub(crate) struct Server {
+    pub site: Site,
+    pub disk: Disk,
+    pub process: Option<Process>,
+    pub is_paused: bool,
+    /// True if its present process has been told to shut down.
+    pub is_terminating: bool,
+    /// True once any of its processes has obeyed that.
+    pub has_shut_down: bool,
+    /// The command that tells it so, for a broker that has one.
+    pub stopper: Option<Process>,
+    log: Option<File>,
+    recent: VecDeque<String>,
+    /// The recent lines that report an error, each followed by its exception.
+    errors: VecDeque<String>,
+}
+
+impl Server {
+    pub fn new(site: Site, seed: u64, logs: Option<&Path>) -> Result<Server> {
+        fs::create_dir_all(site.disk())?;
+        let log =
+            logs.map(|folder| File::create(folder.join(format!("{}.log", site.plan.host)))).transpose()?;
+        Ok(Server {
+            disk: Disk::new(&site, seed)?,
+            site,
+            process: None,
+            is_paused: false,
+            is_terminating: false,
+            has_shut_down: false,
+            stopper: None,
+            log,
+            recent: VecDeque::new(),
+            errors: VecDeque::new(),
+        })
+    }
+
+    pub fn host(&self) -> String {
+        self.site.plan.host.clone()
+    }
+
+    pub fn is_awake(&self) -> bool {
+        self.process.is_some() && !self.is_paused
+    }
+
+    pub fn start(&mut self, keeper: &Keeper, launch: &Launch) -> Result<()> {
+        if let Some(port) = self.site.ports.taken() {
+            return Err(BrokersError::PortTaken { host: self.host(), port });
+        }
+        self.process = Some(Process::start(keeper, launch, None)?);
+        self.is_paused = false;
+        self.is_terminating = false;
+        self.recent.clear();
+        self.errors.clear();
+        Ok(())
+    }
+
+    pub fn kill(&mut self, now: Time) -> Result<()> {
+        if let Some(process) = &mut self.process {
+            process.kill();
+        }
+        self.take_exit(now).map(drop)
+    }
+
+    pub fn set_paused(&mut self, is_paused: bool) {
+        self.is_paused = is_paused;
+        match &mut self.process {
+            Some(process) if is_paused => process.pause(),
+            Some(process) => process.resume(),
+            None => {}
+        }
+    }
+
+    /// Saves the new output. Returns the exit if the process has just ended.
+    pub fn take_exit(&mut self, now: Time) -> Result<Option<Exit>> {
+        let Some(process) = &mut self.process else { return Ok(None) };
+        let exit = process.exit();
+        for line in process.take_lines() {
+            self.log(now, &line.text)?;
+            let is_error = ["ERROR ", "FATAL "].iter().any(|level| line.text.starts_with(level));
+            let is_exception =
+                !line.text.starts_with(['\t', 'I', 'W']) && self.errors.back() == self.recent.back();
+            if is_error || (is_exception && !self.errors.is_empty()) {
+                remember(&mut self.errors, line.text.clone());
+            }
+            remember(&mut self.recent, line.text);
+        }
+
+        if let Some(exit) = exit {
+            self.process = None;
+            self.log(now, &format!("TRIAL the process {exit}"))?;
+        }
+        Ok(exit)
+    }
+
+    /// Tells an exit that belongs to the run from one that the machine has caused.
+    pub fn halt_reason(&mut self, exit: Exit) -> Result<HaltReason> {
+        if exit == Exit::Signal(SIGKILL)
+            || self.recent.iter().any(|line| line.contains("java.lang.OutOfMemoryError"))
+        {
+            let last_lines = last_lines(self.recent.iter().map(String::as_str));
+            return Err(BrokersError::OutOfMemory { host: self.host(), last_lines });
+        }
+        if let Some(port) = self.site.ports.taken() {
+            return Err(BrokersError::PortTaken { host: self.host(), port });
+        }
+        if self.is_terminating {
+            self.has_shut_down = true;
+            return Ok(HaltReason::Shutdown);
+        }
+
+        let why = self.errors.back().or(self.recent.back()).map_or("", String::as_str);
+        let why = why.replace(&self.site.disk().display().to_string(), "");
+        Ok(HaltReason::Fatal(format!("it {exit}: {why:.300}")))
+    }
+
+    /// Ends a message with the last errors, because Kafka logs a long shutdown after them, or else with any lines.
+    pub fn last_lines(&self) -> String {
+        last_lines(
+            if self.errors.is_empty() { &self.recent } else { &self.errors }.iter().map(String::as_str),
+        )
+    }
+
+    /// Adds a line to its log, with the time that the report has for it.
+    pub fn log(&mut self, now: Time, line: &str) -> Result<()> {
+        let Some(log) = &mut self.log else { return Ok(()) };
+        Ok(log.write_all(format!("{:7.2} {line}\n", now.0 as f64 / 1e9).as_bytes())?)
+    }
+}
+
+fn remember(lines: &mut VecDeque<String>, line: String) {
+    if lines.len() == RECENT_LINES {
+        lines.pop_front();
+    }
+    lines.push_back(line);
+}
+
+/// Runs a command that must succeed.
+pub(crate) fn run_command(keeper: &Keeper, launch: &Launch, task: &'static str, site: &Site) -> Result<()> {
+    let ended = run_to_end(keeper, launch, COMMAND_PATIENCE)?;
+    if ended.exit == Exit::Code(0) {
+        return Ok(());
+    }
+    let output = String::from_utf8_lossy(&ended.stdout);
+    let last_lines =
+        last_lines(output.lines().filter(|line| !line.starts_with("INFO ")).chain(ended.stderr.lines()));
+    Err(BrokersError::CommandFailed { task, host: site.plan.host.clone(), exit: ended.exit, last_lines })
+}

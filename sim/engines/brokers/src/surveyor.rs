@@ -1,0 +1,426 @@
+//! Asks the brokers for their metadata and offsets, in rounds, on connections that no fault touches.
+//!
+//! Another broker may lack a request or answer it by closing the connection. That only leaves a gap in the survey.
+
+use std::collections::VecDeque;
+
+use mio::Token;
+use trial_net::servers::{LogOffsets, PartitionState, Survey};
+use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
+use trial_wire::frame::encode_request_frame;
+use trial_wire::list_offsets::{EARLIEST, LATEST};
+use trial_wire::message::request_api;
+use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use trial_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
+use trial_wire::messages::update_features_request::FeatureUpdateKey;
+use trial_wire::messages::{
+    ApiVersionsRequest, ApiVersionsResponse, BrokerId, GroupId, ListOffsetsRequest, MetadataRequest,
+    MetadataResponse, OffsetFetchRequest, OffsetFetchResponse, UpdateFeaturesRequest,
+};
+use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName, Uuid, older};
+
+use crate::error::Result;
+use crate::kafka::QuorumState;
+use crate::plan::ServerPlan;
+use crate::relay;
+use crate::sockets::{SocketEvent, Sockets};
+
+const ROUND_EVERY: Span = Span::from_millis(200);
+/// A round ends without a broker that takes longer, as one with a stalled disk may.
+const ROUND_MAX: Span = Span::from_secs(2);
+/// The replica id to which Kafka tells the log end offset in place of the high watermark.
+const DEBUGGING_REPLICA: i32 = -2;
+/// The features that the last step of an upgrade raises. The others add new kinds of groups or of quorum.
+const UPGRADED_FEATURES: [&str; 4] =
+    ["metadata.version", "transaction.version", "group.version", "eligible.leader.replicas.version"];
+
+/// A server whose process runs and is not paused.
+pub(crate) struct Awake {
+    pub node: NodeId,
+    /// `None` for a controller.
+    pub client_port: Option<u16>,
+    pub quorum: QuorumState,
+}
+
+#[derive(Default)]
+pub(crate) struct Surveyor {
+    is_kafka: bool,
+    /// The id of the server on each host.
+    nodes: SortedMap<String, NodeId>,
+    /// A host that a broker advertises, although it is none of those.
+    pub stray_host: Option<String>,
+    internal: SortedSet<TopicName>,
+    lines: SortedMap<NodeId, Line>,
+    pub survey: Survey,
+    round: Option<Round>,
+    next_round: Time,
+    /// The broker that was last asked for the metadata, and the progress that any other must have.
+    informant: Option<NodeId>,
+    floor: QuorumState,
+    /// The groups that clients have committed for.
+    groups: SortedSet<GroupId>,
+    committed: SortedMap<(String, TopicPartition), Offset>,
+    /// The levels that the upgrade asked for, and the controller's answer.
+    pub upgraded: Vec<String>,
+    pub upgrade_answer: Option<std::result::Result<(), String>>,
+}
+
+/// The connection to one broker.
+struct Line {
+    token: Token,
+    offer: Option<ApiVersionsResponse>,
+    awaited: VecDeque<Question>,
+}
+
+struct Question {
+    api: ApiKey,
+    version: i16,
+    /// The start of its round.
+    asked: Time,
+    mark: Option<Mark>,
+    /// Old versions of OffsetFetch do not repeat it in the response.
+    group: Option<GroupId>,
+}
+
+/// One of the offsets of a log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Mark {
+    Start,
+    LastStable,
+    HighWatermark,
+    End,
+}
+
+struct Round {
+    began: Time,
+    has_metadata: bool,
+    marks: SortedMap<TopicPartition, SortedMap<Mark, Offset>>,
+}
+
+impl Surveyor {
+    pub fn new(is_kafka: bool, servers: &[ServerPlan]) -> Surveyor {
+        let nodes = servers.iter().map(|it| (it.host.clone(), it.role.node)).collect();
+        Surveyor { is_kafka, nodes, ..Surveyor::default() }
+    }
+
+    pub fn is_due(&self, now: Time) -> bool {
+        self.round.is_none() && now >= self.next_round
+    }
+
+    /// Follows the clock back to zero, between two rounds.
+    pub fn restart(&mut self) {
+        self.next_round = Time::ZERO;
+    }
+
+    /// Sees a request of a client.
+    pub fn overhear(&mut self, request: &RequestKind) {
+        match request {
+            RequestKind::OffsetCommit(commit) => self.groups.extend([commit.group_id.clone()]),
+            RequestKind::TxnOffsetCommit(commit) => self.groups.extend([commit.group_id.clone()]),
+            _ => {}
+        }
+    }
+
+    pub fn begin_round(&mut self, now: Time, sockets: &mut Sockets, awake: &[Awake]) -> Result<()> {
+        self.round = Some(Round { began: now, has_metadata: false, marks: SortedMap::new() });
+        self.next_round = now + ROUND_EVERY;
+        self.survey.committed = self.committed.clone();
+        let newest =
+            awake.iter().map(|it| it.quorum).filter(|it| it.leader.is_some()).max().unwrap_or_default();
+        let leader =
+            awake.iter().find(|it| newest.leader == Some(it.node) && it.quorum.leader == Some(it.node));
+        self.survey.controller = leader.map(|it| (it.node, newest.epoch));
+        self.survey.lacks_controller = self.is_kafka && leader.is_none();
+
+        let mut ready = Vec::new();
+        for server in awake {
+            match (self.lines.get(&server.node), server.client_port) {
+                (Some(line), _) if line.offer.is_some() && line.awaited.is_empty() => ready.push(server),
+                (None, Some(port)) => self.greet(sockets, server.node, port)?,
+                _ => {}
+            }
+        }
+        if let Some(informant) = self.choose_informant(&ready) {
+            let request = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(false);
+            self.ask(sockets, informant, request.into(), 12, None);
+        }
+        for server in ready {
+            self.ask_for_offsets(sockets, server.node);
+        }
+        Ok(())
+    }
+
+    /// Returns the survey if the round is over. Nobody waits for a process that is starting or paused.
+    pub fn end_round(&mut self, now: Time, is_awake: impl Fn(NodeId) -> bool) -> Option<Survey> {
+        let began = self.round.as_ref()?.began;
+        let mut serving = self.lines.iter().filter(|(node, line)| line.offer.is_some() && is_awake(**node));
+        if now.since(began) < ROUND_MAX
+            && serving.any(|(_, line)| line.awaited.back().is_some_and(|it| it.asked == began))
+        {
+            return None;
+        }
+
+        let round = self.round.take()?;
+        let offsets = round.marks.into_iter().filter_map(|(tp, marks)| {
+            let high_watermark = *marks.get(&Mark::HighWatermark)?;
+            let offsets = LogOffsets {
+                log_start_offset: *marks.get(&Mark::Start)?,
+                last_stable_offset: *marks.get(&Mark::LastStable)?,
+                high_watermark,
+                log_end_offset: if self.is_kafka { *marks.get(&Mark::End)? } else { high_watermark },
+            };
+            Some((tp, offsets))
+        });
+        self.survey.offsets = offsets.collect();
+        self.survey.is_current = round.has_metadata;
+        self.survey.serving =
+            self.lines.iter().filter(|(_, it)| it.offer.is_some()).map(|(node, _)| *node).collect();
+        Some(self.survey.clone())
+    }
+
+    /// Returns the broker that a socket leads to, if it is the surveyor's.
+    pub fn broker_at(&self, token: Token) -> Option<NodeId> {
+        self.lines.iter().find(|(_, line)| line.token == token).map(|(node, _)| *node)
+    }
+
+    pub fn handle(&mut self, sockets: &mut Sockets, node: NodeId, event: SocketEvent) {
+        let SocketEvent::Frame(frame) = event else { return self.forget(sockets, node) };
+        let Some(line) = self.lines.get_mut(&node) else { return };
+        let Some(question) = line.awaited.pop_front() else { return };
+        let Ok(mut response) = relay::response(question.api, question.version, frame) else { return };
+        older::lift_response(&mut response.body, question.version);
+
+        match (*response.body, self.round.as_mut().filter(|round| round.began == question.asked)) {
+            (ResponseKind::ApiVersions(offer), _) => line.offer = Some(offer),
+            (ResponseKind::OffsetFetch(offsets), _) => {
+                self.take_committed(&question.group.unwrap_or_default(), offsets)
+            }
+            (ResponseKind::UpdateFeatures(answer), _) => {
+                let results = answer.results.iter().map(|it| (it.error_code, &it.error_message));
+                let refusal =
+                    results.chain([(answer.error_code, &answer.error_message)]).find(|(code, _)| *code != 0);
+                self.upgrade_answer = Some(refusal.map_or(Ok(()), |(code, why)| {
+                    Err(format!("error {code}: {}", why.as_deref().unwrap_or("")))
+                }));
+            }
+            (ResponseKind::Metadata(metadata), Some(round)) => {
+                round.has_metadata = true;
+                self.take_metadata(metadata);
+            }
+            (ResponseKind::ListOffsets(answer), Some(round)) => {
+                for topic in answer.topics {
+                    for found in topic.partitions.iter().filter(|it| it.error_code == 0) {
+                        let tp =
+                            TopicPartition { topic: topic.name.clone(), partition: found.partition_index };
+                        round
+                            .marks
+                            .entry(tp)
+                            .or_default()
+                            .extend(question.mark.map(|mark| (mark, Offset(found.offset))));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Drops the connection to a process that has ended.
+    pub fn forget(&mut self, sockets: &mut Sockets, node: NodeId) {
+        if let Some(line) = self.lines.remove(&node) {
+            sockets.close(line.token);
+        }
+    }
+
+    /// Raises the features to the highest levels that the brokers have, as `kafka-features upgrade` does.
+    pub fn upgrade_features(&mut self, sockets: &mut Sockets) {
+        let Some((node, offer)) =
+            self.lines.iter().find_map(|(node, line)| Some((*node, line.offer.as_ref()?)))
+        else {
+            return;
+        };
+        let features =
+            offer.supported_features.iter().filter(|it| UPGRADED_FEATURES.contains(&it.name.as_str()));
+        let updates = Vec::from_iter(features.map(|it| {
+            FeatureUpdateKey::default().with_feature(it.name.clone()).with_max_version_level(it.max_version)
+        }));
+        self.upgraded =
+            updates.iter().map(|it| format!("{}={}", it.feature.as_str(), it.max_version_level)).collect();
+        self.ask(
+            sockets,
+            node,
+            UpdateFeaturesRequest::default().with_feature_updates(updates).into(),
+            1,
+            None,
+        );
+    }
+
+    /// A broker that is cut off still answers, with old metadata. Surveys must not go back in time, so the informant
+    /// changes only once it has fallen behind for a whole round.
+    fn choose_informant(&mut self, ready: &[&Awake]) -> Option<NodeId> {
+        let progress = |server: &Awake| match server.quorum {
+            // A candidate raises its epoch without learning anything.
+            QuorumState { leader: None, log_end, .. } => QuorumState { log_end, ..self.floor },
+            quorum => quorum,
+        };
+        let current = ready.iter().filter(|it| progress(it) >= self.floor);
+        let chosen = current.clone().max_by_key(|it| (Some(it.node) == self.informant, progress(it)))?.node;
+        self.floor = current.map(|it| progress(it)).max()?;
+        self.informant = Some(chosen);
+        self.informant
+    }
+
+    fn greet(&mut self, sockets: &mut Sockets, node: NodeId, port: u16) -> Result<()> {
+        self.lines
+            .insert(node, Line { token: sockets.connect(port)?, offer: None, awaited: VecDeque::new() });
+        let name = StrBytes::from_static_str;
+        let hello = ApiVersionsRequest::default()
+            .with_client_software_name(name("trial"))
+            .with_client_software_version(name("1"));
+        // Only version 4 lists all features, and every broker has version 0.
+        self.ask(sockets, node, hello.into(), if self.is_kafka { 4 } else { 0 }, None);
+        Ok(())
+    }
+
+    fn ask_for_offsets(&mut self, sockets: &mut Sockets, node: NodeId) {
+        let led = self.partitions_by_topic(|state| state.leader == node);
+        let marks = [Mark::Start, Mark::LastStable, Mark::HighWatermark]
+            .into_iter()
+            .chain(self.is_kafka.then_some(Mark::End));
+        for mark in marks.filter(|_| !led.is_empty()) {
+            let timestamp = if mark == Mark::Start { EARLIEST } else { LATEST };
+            let partition = |index: &i32| {
+                ListOffsetsPartition::default()
+                    .with_partition_index(*index)
+                    .with_current_leader_epoch(-1)
+                    .with_timestamp(timestamp)
+            };
+            let topics = led.iter().map(|(name, indexes)| {
+                ListOffsetsTopic::default()
+                    .with_name(name.clone())
+                    .with_partitions(indexes.iter().map(partition).collect())
+            });
+            let request = ListOffsetsRequest::default()
+                .with_replica_id(BrokerId(if mark == Mark::End { DEBUGGING_REPLICA } else { -1 }))
+                .with_isolation_level(i8::from(mark == Mark::LastStable))
+                .with_topics(topics.collect());
+            self.ask(sockets, node, request.into(), 7, Some(mark));
+        }
+
+        // All but the coordinator refuse, which saves finding it.
+        for group in self.groups.clone() {
+            let topics = self.partitions_by_topic(|_| true).into_iter();
+            let topics = topics.map(|(name, indexes)| {
+                OffsetFetchRequestTopics::default().with_name(name).with_partition_indexes(indexes)
+            });
+            let group = OffsetFetchRequestGroup::default()
+                .with_group_id(group)
+                .with_topics(Some(topics.collect()))
+                .with_member_epoch(-1);
+            self.ask(sockets, node, OffsetFetchRequest::default().with_groups(vec![group]).into(), 8, None);
+        }
+    }
+
+    fn partitions_by_topic(
+        &self,
+        is_wanted: impl Fn(&PartitionState) -> bool,
+    ) -> SortedMap<TopicName, Vec<i32>> {
+        let mut topics = SortedMap::<_, Vec<_>>::new();
+        for (tp, _) in self
+            .survey
+            .partitions
+            .iter()
+            .filter(|(tp, state)| !self.internal.contains(&tp.topic) && is_wanted(state))
+        {
+            topics.entry(tp.topic.clone()).or_default().push(tp.partition);
+        }
+        topics
+    }
+
+    /// Sends a request in the `wanted` version, or the nearest that the broker has.
+    fn ask(
+        &mut self,
+        sockets: &mut Sockets,
+        node: NodeId,
+        mut request: RequestKind,
+        wanted: i16,
+        mark: Option<Mark>,
+    ) {
+        let Some(line) = self.lines.get_mut(&node) else { return };
+        let api = request_api(&request);
+        let version = match line
+            .offer
+            .as_ref()
+            .map(|offer| offer.api_keys.iter().find(|it| it.api_key == api as i16))
+        {
+            None => wanted,
+            Some(Some(offered)) => wanted.max(offered.min_version).min(offered.max_version),
+            Some(None) => return,
+        };
+        let group = if let RequestKind::OffsetFetch(fetch) = &request {
+            Some(fetch.groups[0].group_id.clone())
+        } else {
+            None
+        };
+        older::fit_request(&mut request, version);
+        if let Some(Ok(())) =
+            sockets.send(line.token, |out| encode_request_frame(0, version, "trial-survey", &request, out))
+        {
+            let asked = self.round.as_ref().map_or(Time::ZERO, |round| round.began);
+            line.awaited.push_back(Question { api, version, asked, mark, group });
+        }
+    }
+
+    fn take_metadata(&mut self, metadata: MetadataResponse) {
+        // Another broker numbers its nodes as it likes, so the advertised host says which server is meant.
+        let node = |id: &BrokerId| {
+            let broker = metadata.brokers.iter().find(|broker| broker.node_id == *id);
+            broker.and_then(|broker| self.nodes.get(broker.host.as_str()).copied()).unwrap_or(NodeId(id.0))
+        };
+        self.survey.unfenced = metadata.brokers.iter().map(|broker| node(&broker.node_id)).collect();
+        self.stray_host = metadata
+            .brokers
+            .iter()
+            .find(|it| !self.nodes.contains_key(it.host.as_str()))
+            .map(|it| it.host.to_string());
+        self.survey.partitions.clear();
+        for topic in &metadata.topics {
+            let name = topic.name.clone().unwrap_or_default();
+            self.internal.extend(topic.is_internal.then(|| name.clone()));
+            // Judges tell topics apart by their ids, which an older protocol lacks.
+            let made_up = || {
+                Uuid::from_u128(
+                    name.bytes().fold(1, |id: u128, byte| id.wrapping_mul(257) ^ u128::from(byte)),
+                )
+            };
+            for partition in &topic.partitions {
+                let state = PartitionState {
+                    topic_id: if topic.topic_id.is_nil() { made_up() } else { topic.topic_id },
+                    leader: node(&partition.leader_id),
+                    leader_epoch: LeaderEpoch(partition.leader_epoch),
+                    isr: partition.isr_nodes.iter().map(node).collect(),
+                    replicas: partition.replica_nodes.iter().map(node).collect(),
+                };
+                self.survey.partitions.insert(
+                    TopicPartition { topic: name.clone(), partition: partition.partition_index },
+                    state,
+                );
+            }
+        }
+    }
+
+    fn take_committed(&mut self, group: &GroupId, answer: OffsetFetchResponse) {
+        for topic in answer.groups.into_iter().filter(|it| it.error_code == 0).flat_map(|it| it.topics) {
+            for found in topic.partitions.iter().filter(|it| it.error_code == 0) {
+                let key = (
+                    group.to_string(),
+                    TopicPartition { topic: topic.name.clone(), partition: found.partition_index },
+                );
+                match found.committed_offset {
+                    ..0 => self.committed.remove(&key),
+                    offset => self.committed.insert(key, Offset(offset)),
+                };
+            }
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! The checks of real brokers, which show their offsets during a run and their segment files at its end.
+
+use std::ops::Range;
+
+use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
+use trial_wire::{Header, TopicName, Uuid};
+
+use crate::cause::Scope;
+use crate::deletion::REQUEST;
+use crate::{Checkers, Property, is_client_side};
+
+/// The most that a topic's settings ever allow to remove.
+#[derive(Clone, Copy, Debug)]
+pub struct Retention {
+    /// True if it is compacted.
+    pub compacts: bool,
+    /// True if it has a `retention.bytes`.
+    pub is_by_size: bool,
+    /// Its shortest `retention.ms`.
+    pub age: Span,
+}
+
+/// The files of a replica that is in sync.
+pub struct StoredReplica {
+    /// Its broker.
+    pub node: NodeId,
+    /// Its intact batches, in order.
+    pub batches: Vec<Header>,
+}
+
+/// Returns true if the property is checked on brokers that Trial starts but cannot look into.
+pub fn is_judged_on_real_brokers(property: Property, has_segments: bool) -> bool {
+    is_client_side(property)
+        || property == Property::UnwarrantedDeletion
+        || (has_segments && matches!(property, Property::LogMatching | Property::IsrCompleteness))
+}
+
+impl Checkers {
+    /// Sets the id and the partition count of each topic that exists.
+    pub fn topics_are(&mut self, topics: &SortedMap<TopicName, (Uuid, i32)>) {
+        self.history.learn_topics(topics);
+    }
+
+    /// Sets `offsets.retention.minutes`.
+    pub fn expire_offsets_after(&mut self, retention: Option<Span>) {
+        self.history.readers.offsets_retention = retention;
+    }
+
+    /// Takes note that a log starts at `offsets` and reaches at least to their end. Returns true if that excuses
+    /// records without a proof: their keys, sizes and ages are not known.
+    pub fn log_spans(
+        &mut self,
+        at: Time,
+        tp: &TopicPartition,
+        offsets: Range<Offset>,
+        retention: Retention,
+    ) -> bool {
+        let (_, removable) = self.history.removable_by_name(tp);
+        if retention.compacts && removable.keys_read < offsets.end {
+            let from = std::mem::replace(&mut removable.keys_read, offsets.end);
+            removable.superseded.extend((from.0..offsets.end.0).map(Offset));
+        }
+        let from = removable.below.max(removable.unwarranted_below);
+        let to = offsets.start;
+        if to <= from {
+            return retention.compacts;
+        }
+
+        let may_expire = retention.is_by_size || at >= Time::ZERO + retention.age;
+        let setting = match removable.take_request_for(to) {
+            true => REQUEST,
+            false if may_expire => "retention",
+            false => {
+                removable.unwarranted_below = to;
+                let evidence = vec![
+                    format!("the log start offset of {tp} moved from {from} to {to}"),
+                    format!(
+                        "nobody asked for that, and records are to be kept for {}",
+                        retention.age.in_words()
+                    ),
+                ];
+                self.findings.of(Property::UnwarrantedDeletion);
+                self.findings.report_in(Scope::Replicas(tp), at, evidence);
+                return retention.compacts;
+            }
+        };
+        removable.below = to;
+        removable.setting = setting.to_owned();
+        retention.compacts || may_expire
+    }
+
+    /// Checks that the replicas have the same batches at the `committed` offsets. If the logs `may_be_cleaned`, each at
+    /// its own pace, batches may be missing or rewritten, and only their origins must agree.
+    pub fn compare_replicas(
+        &mut self,
+        at: Time,
+        tp: &TopicPartition,
+        committed: Range<Offset>,
+        may_be_cleaned: bool,
+        replicas: &[StoredReplica],
+    ) {
+        let identity = |batch: &Header| {
+            (batch.partition_leader_epoch, batch.producer_id, (!may_be_cleaned).then_some(batch.crc))
+        };
+        let mut first_seen = SortedMap::new();
+        for StoredReplica { node, batches } in replicas {
+            let batches = || {
+                batches
+                    .iter()
+                    .filter(|it| it.next_offset() > committed.start.0 && it.base_offset < committed.end.0)
+            };
+
+            let difference = batches().find_map(|batch| {
+                let (other, known) = *first_seen.entry(batch.base_offset).or_insert((*node, batch));
+                (identity(known) != identity(batch)).then_some((other, known, batch))
+            });
+            if let Some((other, known, batch)) = difference {
+                let holds = |node, it: &Header| {
+                    format!(
+                        "broker {node} has one of leader epoch {} with the checksum {:08x}",
+                        it.partition_leader_epoch, it.crc
+                    )
+                };
+                let place = format!(
+                    "the segment files of {tp} have different batches at offset {}",
+                    batch.base_offset
+                );
+                self.findings.of(Property::LogMatching);
+                self.findings.report_in(
+                    Scope::Replicas(tp),
+                    at,
+                    vec![place, holds(other, known), holds(*node, batch)],
+                );
+            }
+
+            let end =
+                batches().fold(
+                    committed.start.0,
+                    |end, it| if it.base_offset <= end { it.next_offset() } else { end },
+                );
+            // A broker does not notice damage to files that it has no reason to read.
+            if end < committed.end.0 && !may_be_cleaned && !self.damaged {
+                let evidence = format!(
+                    "broker {node} is in the ISR of {tp}, but its files lack offset {end}; the high watermark is {}",
+                    committed.end
+                );
+                self.findings.of(Property::IsrCompleteness);
+                self.findings.report_in(Scope::Replicas(tp), at, vec![evidence]);
+            }
+        }
+    }
+}

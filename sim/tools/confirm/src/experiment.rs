@@ -1,0 +1,136 @@
+//! Simulates a scenario, and then runs it on real brokers.
+
+use std::sync::PoisonError;
+
+use trial_brokers::Launcher;
+use trial_node::Time;
+use trial_records::{ReservationKind, RunRecord};
+use trial_runner::{Detail, Finished, RealRun, Rehearsal, Run, RunOptions};
+use trial_scenarios::Scenario;
+
+use crate::{Fitting, RealError, fit, launch, verdict};
+
+/// The number of simulated runs that a real one is compared with.
+const SEEDS: u64 = 8;
+
+/// The state of an experiment.
+#[derive(Clone, Copy, Debug)]
+pub enum Progress {
+    /// The brokers are starting.
+    Starting,
+    /// The run is at the first time, and planned to last until the second.
+    Running(Time, Time),
+}
+
+/// A scenario that is fit for real brokers, with its results in the simulator.
+pub struct Experiment {
+    /// The scenario, with written faults only.
+    pub scenario: Scenario,
+    /// The parts that were taken out of it, each with the reason.
+    pub trimmed: Vec<String>,
+    options: RunOptions,
+    rehearsal: Rehearsal,
+    other_seeds: Vec<RunRecord>,
+}
+
+impl Experiment {
+    /// Fits the scenario and simulates it.
+    ///
+    /// # Errors
+    /// [`RealError::Unfit`], [`RealError::TooLarge`], [`RealError::Run`].
+    pub fn new(
+        mut scenario: Scenario,
+        options: RunOptions,
+        mut fitting: Fitting,
+    ) -> Result<Experiment, RealError> {
+        let options = RunOptions { detail: Detail::Off, ..options };
+        let simulation = |scenario: &Scenario, seed| {
+            Run::new(scenario.clone(), RunOptions { seed, history: false, ..options.clone() })
+        };
+        if scenario.nemesis.is_some() {
+            fitting.may_trim = true;
+            fit(&mut scenario.clone(), fitting)?;
+            let drawn = simulation(&scenario, options.seed)?.finish(&mut |_| ())?.record.drawn_scenario;
+            scenario = scenario.pinned(drawn.as_deref());
+        }
+        let trimmed = fit(&mut scenario, fitting)?;
+        launch::admit(&scenario)?;
+
+        let rehearsal = simulation(&scenario, options.seed)?.rehearse()?;
+        let mut other_seeds = Vec::new();
+        for offset in 1..SEEDS {
+            other_seeds
+                .push(simulation(&scenario, options.seed.wrapping_add(offset))?.finish(&mut |_| ())?.record);
+        }
+        Ok(Experiment { scenario, trimmed, options, rehearsal, other_seeds })
+    }
+
+    /// The simulated runs, the one with the real run's seed first.
+    pub fn simulated(&self) -> impl Iterator<Item = &RunRecord> + Clone {
+        [&self.rehearsal.record].into_iter().chain(&self.other_seeds)
+    }
+
+    /// Runs the scenario on a new cluster. The caller fills in the record's `wall_ns` and `commit`.
+    ///
+    /// # Errors
+    /// [`RealError`]. A violation is no error.
+    pub fn run(
+        &self,
+        launcher: &Launcher,
+        progress: &mut dyn FnMut(Progress),
+    ) -> Result<Finished, RealError> {
+        let mut scenario = self.scenario.clone();
+        verdict::lift_demands(&mut scenario.expect);
+        if launcher.software.is_kafka() {
+            self.place_replicas(&mut scenario);
+        }
+
+        progress(Progress::Starting);
+        let started = launch::start(launcher, &mut scenario, self.options.seed, self.rehearsal.controller)?;
+        let real = RealRun { servers: started.cluster.clone(), gates: self.rehearsal.gates.clone() };
+        let mut run = Run::new(scenario, RunOptions { real: Some(real), ..self.options.clone() })?;
+        run.left_out.extend(
+            self.trimmed
+                .iter()
+                .map(|it| ReservationKind::FaultSkipped.because(format!("both runs left out {it}"))),
+        );
+        run.left_out.extend(started.reservation);
+
+        run.collect_failures();
+        run.run_until(run.warm())?;
+        if let Some((_, why)) = run
+            .take_failures()
+            .into_iter()
+            .find(|(host, _)| *host == run.scenario.cluster.own_name("operator"))
+        {
+            return Err(RealError::Setup(why));
+        }
+        let planned = run.planned();
+        let mut finished = run.finish(&mut |now| progress(Progress::Running(now, planned)))?;
+
+        let course = started.cluster.lock().unwrap_or_else(PoisonError::into_inner).course();
+        verdict::judge(self, launcher, &course, started.not_judged, &mut finished.record);
+        Ok(finished)
+    }
+
+    /// Kafka places replicas at random, so a fault on a named broker would hit other partitions than in the rehearsal.
+    fn place_replicas(&self, scenario: &mut Scenario) {
+        let cluster = &scenario.cluster;
+        let host =
+            |node| (0..cluster.nodes).find(|it| cluster.node_id(*it) == node).map(|it| cluster.host_name(it));
+        for topic in
+            scenario.topics.iter_mut().map(|topic| topic.get_mut()).filter(|it| it.assignments.is_empty())
+        {
+            let placed = self.rehearsal.placement.iter().filter(|(tp, _)| tp.topic.as_str() == topic.name);
+            let lists = Vec::from_iter(
+                placed.map(|(_, replicas)| Vec::from_iter(replicas.iter().copied().filter_map(host))),
+            );
+            // An admin step in the warm-up may have changed the topic.
+            if lists.len() == topic.partitions as usize
+                && lists.iter().all(|it| it.len() == topic.replication_factor as usize)
+            {
+                topic.assignments = lists;
+            }
+        }
+    }
+}

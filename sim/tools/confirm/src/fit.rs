@@ -1,0 +1,117 @@
+//! Finds the parts of a scenario that cannot be carried over to real brokers.
+
+use trial_broker::BrokerConfig;
+use trial_brokers::Software;
+use trial_faults::{Fault, FaultEntry, Target};
+use trial_node::KafkaFault;
+use trial_scenarios::plan::{broker_properties, workload_host_names};
+use trial_scenarios::{Machine, Scenario};
+use trial_workloads::Workload;
+
+use crate::RealError;
+
+/// The faults of Kafka that are in its Java client. Trial's clients have them, with any broker.
+pub(crate) const CLIENT_FAULTS: [KafkaFault; 7] = [
+    KafkaFault::BackgroundRevocation,
+    KafkaFault::FencedCommit,
+    KafkaFault::FirstBatchOvertaken,
+    KafkaFault::RecreatedTopic,
+    KafkaFault::SilentCoordinator,
+    KafkaFault::SixthBatch,
+    KafkaFault::ZombieRejoins,
+];
+
+/// The brokers that a scenario is to run on, and how strictly.
+#[derive(Clone, Copy, Debug)]
+pub struct Fitting {
+    /// False for a broker that is not Apache Kafka.
+    pub is_kafka: bool,
+    /// Takes out what it can in place of refusing it. This is for parts that were drawn at random.
+    pub may_trim: bool,
+}
+
+/// Makes a scenario fit for real brokers. Returns the parts that were taken out, each with the reason.
+///
+/// # Errors
+/// [`RealError::Unfit`] with all parts that stand in the way.
+pub fn fit(scenario: &mut Scenario, fitting: Fitting) -> Result<Vec<String>, RealError> {
+    let mut refused = obstacles(scenario, fitting);
+    let mut trimmed = trim(scenario, fitting);
+    if !fitting.may_trim {
+        refused.append(&mut trimmed);
+    }
+    if refused.is_empty() { Ok(trimmed) } else { Err(RealError::Unfit(refused)) }
+}
+
+fn obstacles(scenario: &Scenario, fitting: Fitting) -> Vec<String> {
+    let cluster = &scenario.cluster;
+    let all = [
+        (scenario.has_several_clusters(), "several [[cluster]] tables: Trial starts only one real cluster"),
+        (cluster.bug.is_some(), "cluster.bug: a bug cannot be put back into a real broker"),
+        (
+            BrokerConfig::is_secured(&broker_properties(scenario)),
+            "sasl.enabled.mechanisms or an authorizer: Trial starts real brokers without logins and ACLs",
+        ),
+        (
+            scenario.worker_groups().next().is_some(),
+            "share groups: their checkers need to look into a broker",
+        ),
+        (
+            !fitting.is_kafka && cluster.controllers > 0,
+            "cluster.controllers: a broker's file describes only one kind of node",
+        ),
+    ];
+    let mut obstacles =
+        Vec::from_iter(all.into_iter().filter(|(applies, _)| *applies).map(|(_, what)| what.to_owned()));
+
+    // The registry alone is judged by what it answers.
+    let tables =
+        scenario.services.iter().map(|service| service.manifest.table).filter(|table| *table != "registry");
+    obstacles.extend(tables.map(|table| format!("[{table}]: its checks need to look into a broker")));
+    obstacles
+}
+
+fn trim(scenario: &mut Scenario, fitting: Fitting) -> Vec<String> {
+    let mut trimmed = Vec::new();
+    for entry in std::mem::take(&mut scenario.faults) {
+        match refusal(scenario, entry.get_ref(), fitting) {
+            Some(why) => {
+                let FaultEntry { at, fault, .. } = entry.get_ref();
+                trimmed.push(format!("{} at {}: {why}", fault.kind().name(), at.in_words()));
+            }
+            None => scenario.faults.push(entry),
+        }
+    }
+    if !scenario.machine.is_free() {
+        scenario.machine = Machine::default();
+        trimmed.push("[machine]: real brokers run on this machine".to_owned());
+    }
+    for fault in scenario.cluster.mend.extract_if(.., |fault| !CLIENT_FAULTS.contains(fault)) {
+        trimmed.push(format!(
+            "mend = \"{}\": Trial cannot change a real broker; add --set 'cluster.mend=[]'",
+            fault.name()
+        ));
+    }
+    for workload in &mut scenario.workloads {
+        if let Workload::Probe(probe) = workload.get_mut()
+            && std::mem::take(&mut probe.clients.enabled)
+        {
+            trimmed.push("the workload of kind probe: its checks need to look into a broker".to_owned());
+        }
+    }
+    trimmed
+}
+
+/// Clients stay simulated, so any fault of the simulator can strike them.
+fn refusal(scenario: &Scenario, entry: &FaultEntry, fitting: Fitting) -> Option<&'static str> {
+    let clients = [workload_host_names(scenario), scenario.app_hosts().collect()].concat();
+    let mut may_hit_server = matches!(entry.fault, Fault::Exec(_));
+    entry.fault.for_each_target(&mut |target| {
+        may_hit_server |= match target {
+            Target::Host(name) => !clients.contains(name),
+            other => !matches!(other, Target::Sender | Target::AllClients),
+        }
+    });
+    Software::refusal(fitting.is_kafka, scenario.cluster.servers(), &entry.fault.untargeted())
+        .filter(|_| may_hit_server)
+}

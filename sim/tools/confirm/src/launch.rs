@@ -1,0 +1,148 @@
+//! Starts the cluster of a scenario as real processes.
+
+use std::sync::{Arc, Mutex};
+
+use trial_brokers::{Cluster, ClusterPlan, Kafka, Launcher, ServerPlan};
+use trial_faults::{Fault, Target};
+use trial_metadata::config::{ConfigDef, MIN_SEGMENT_BYTES, broker_configs};
+use trial_node::config::Value;
+use trial_node::{KafkaVersion, NodeId, Span};
+use trial_records::{Reservation, ReservationKind};
+use trial_runner::{Gates, RealRun, hosts};
+use trial_scenarios::{CheckerSelection, Scenario};
+use trial_sorted::SortedMap;
+use trial_world::Role;
+
+use crate::failure::is_judged;
+use crate::{Fitting, RealError, fit};
+
+/// A server that is killed before this time has not joined a simulated cluster.
+const BEFORE_JOINING: Span = Span::from_millis(500);
+/// Kafka's `log.initial.task.delay.ms`.
+const FIRST_CLEANUP_MS: u64 = 30_000;
+
+/// A cluster at time zero.
+pub(crate) struct Started {
+    pub cluster: Arc<Mutex<Cluster>>,
+    /// The settings that it did not get.
+    pub reservation: Option<Reservation>,
+    /// The checkers that were switched off.
+    pub not_judged: Vec<String>,
+}
+
+/// Starts the cluster for a try of `trial test`, whose faults wait for the application and need no rehearsal.
+///
+/// # Errors
+/// [`RealError`].
+pub fn start_for_application(
+    launcher: &Launcher,
+    scenario: &mut Scenario,
+    seed: u64,
+) -> Result<RealRun, RealError> {
+    if scenario.nemesis.is_some() {
+        return Err(RealError::Unfit(vec![
+            "[nemesis] with an application: write its faults as [[fault]] tables".to_owned(),
+        ]));
+    }
+    fit(scenario, Fitting { is_kafka: launcher.software.is_kafka(), may_trim: false })?;
+    Ok(RealRun { servers: start(launcher, scenario, seed, None)?.cluster, gates: Gates::default() })
+}
+
+/// Refuses a cluster whose processes would not fit into memory.
+pub(crate) fn admit(scenario: &Scenario) -> Result<(), RealError> {
+    let servers = scenario.cluster.servers();
+    let subject = format!("a real cluster of {}", trial_text::format::counted(servers.into(), "server"));
+    Ok(trial_memory::admit(&subject, u64::from(servers) * Kafka::MEMORY, "use fewer nodes")?)
+}
+
+/// Starts the cluster, and changes the scenario to what a run on it needs.
+pub(crate) fn start(
+    launcher: &Launcher,
+    scenario: &mut Scenario,
+    seed: u64,
+    first_controller: Option<NodeId>,
+) -> Result<Started, RealError> {
+    admit(scenario)?;
+    let is_kafka = launcher.software.is_kafka();
+    if is_kafka {
+        allow_small_segments(scenario);
+    }
+
+    // Any other config could name a class, a file or a host, and the scenario may be a stranger's.
+    let (mut config, withheld): (SortedMap<_, _>, SortedMap<_, _>) =
+        trial_scenarios::properties(&scenario.cluster.config).into_iter().partition(|(name, _)| {
+            is_kafka && ConfigDef::find(broker_configs(), name).is_ok() && !name.starts_with("sasl.")
+        });
+    let reservation = (!withheld.is_empty()).then(|| {
+        let names = Vec::from_iter(withheld.into_keys()).join(", ");
+        ReservationKind::SettingIgnored.because(format!("the brokers did not get {names}"))
+    });
+    // A short interval is meant for a broker that has been up for a while.
+    let interval = config.get("log.retention.check.interval.ms").and_then(|it| it.parse::<u64>().ok());
+    config.extend(
+        interval.map(|it| ("log.initial.task.delay.ms".to_owned(), it.min(FIRST_CLEANUP_MS).to_string())),
+    );
+
+    let mut features = hosts::features(scenario);
+    // Kafka 3.9 has no such feature, and behaves as version 1 does.
+    features.retain(|name, _| scenario.behavior().kafka() > KafkaVersion::V3_9 || name == "metadata.version");
+
+    let (judged, not_judged): (Vec<_>, Vec<_>) =
+        scenario.checked_properties().into_iter().partition(|property| is_judged(*property, is_kafka));
+    scenario.expect.checkers = CheckerSelection::Named(judged.iter().map(ToString::to_string).collect());
+
+    let plan = ClusterPlan { servers: servers(scenario), config, features, first_controller, seed };
+    let cluster = Arc::new(Mutex::new(Cluster::start(launcher.clone(), plan)?));
+    Ok(Started { cluster, reservation, not_judged: not_judged.iter().map(ToString::to_string).collect() })
+}
+
+fn servers(scenario: &Scenario) -> Vec<ServerPlan> {
+    let mut late = Vec::new();
+    for entry in scenario.plan().entries.iter().filter(|it| it.at < BEFORE_JOINING && it.when.is_none()) {
+        if let Fault::Kill(on) | Fault::PowerOff(on) = &entry.fault {
+            on.for_each(&mut |target| late.push(target.clone()));
+        }
+    }
+
+    let mut servers = Vec::new();
+    for (index, host) in (0..).zip(hosts::servers(scenario)) {
+        let Role::Server(role) = host.role else { continue };
+        let starts_late =
+            late.contains(&Target::Host(host.name.clone())) || late.contains(&Target::Broker(index));
+        servers.push(ServerPlan {
+            host: host.name,
+            role,
+            rack: scenario.cluster.rack(index).cloned(),
+            starts_late,
+        });
+    }
+
+    let early_voters = servers.iter().filter(|it| it.role.is_voter && !it.starts_late).count();
+    if early_voters <= scenario.cluster.voters().count() / 2 {
+        servers.iter_mut().for_each(|server| server.starts_late = false);
+    }
+    servers
+}
+
+/// Since 4.1, Kafka takes a segment size below 1 MiB only under another name.
+fn allow_small_segments(scenario: &mut Scenario) {
+    if scenario.behavior().kafka() < KafkaVersion::V4_1 {
+        return;
+    }
+    let take_small = |config: &mut SortedMap<String, Value>, name: &str| {
+        let size = config.get(name)?.text().trim().parse::<u32>().ok()?;
+        if size < MIN_SEGMENT_BYTES { config.remove(name) } else { None }
+    };
+
+    let default = take_small(&mut scenario.cluster.config, "log.segment.bytes");
+    for topic in &mut scenario.topics {
+        if let Some(size) = &default {
+            topic.get_mut().config.entry("segment.bytes".to_owned()).or_insert(size.clone());
+        }
+    }
+    let changes = scenario.admin.iter_mut().flat_map(|step| step.get_mut().topic_config.values_mut());
+    for config in scenario.topics.iter_mut().map(|topic| &mut topic.get_mut().config).chain(changes) {
+        let small = take_small(config, "segment.bytes");
+        config.extend(small.map(|size| ("internal.segment.bytes".to_owned(), size)));
+    }
+}

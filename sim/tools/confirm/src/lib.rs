@@ -1,0 +1,44 @@
+//! Runs a scenario in the simulator and then on real brokers, and compares the results.
+//!
+//! ```text
+//! Scenario -> fit: refuses what real brokers cannot do, and writes down the faults that a nemesis draws
+//!    -> Experiment: a rehearsal and some more seeds in the simulator
+//!    -> launch: the same cluster as processes, with the rehearsal's placement and first controller
+//!    -> verdict: the real record, judged with what the simulator knows of its causes
+//! ```
+//!
+//! Architecture invariant: nothing is downloaded or started before the scenario has been found fit.
+
+mod experiment;
+mod failure;
+mod fit;
+mod launch;
+mod roll;
+mod verdict;
+
+pub use experiment::{Experiment, Progress};
+pub use failure::Failure;
+pub use fit::{Fitting, fit};
+pub use launch::start_for_application;
+pub use roll::rolling;
+pub use trial_brokers::{Kafka, Launcher, OtherBroker, Software};
+
+/// The reason why a scenario has no result on real brokers.
+#[derive(Debug, thiserror::Error)]
+pub enum RealError {
+    /// It has these parts, which cannot be carried over.
+    #[error("this scenario cannot run on real brokers:\n  {}", .0.join("\n  "))]
+    Unfit(Vec<String>),
+    /// The brokers would not fit into memory.
+    #[error(transparent)]
+    TooLarge(#[from] trial_memory::TooLarge),
+    /// They did not start.
+    #[error(transparent)]
+    Brokers(#[from] trial_brokers::BrokersError),
+    /// A run could not be finished.
+    #[error(transparent)]
+    Run(#[from] trial_runner::RunError),
+    /// The real cluster refused the scenario's topics.
+    #[error("the brokers refused the scenario's set-up: {0}")]
+    Setup(String),
+}

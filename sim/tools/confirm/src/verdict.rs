@@ -1,0 +1,206 @@
+//! Completes the record of a real run with what only the simulator can know.
+//!
+//! A real broker does not say which known fault it has met. So a violation counts as allowed if the simulator traced
+//! violations to an allowed cause that can have this effect, and a fault counts as shown if the real run has one of
+//! the very violations that the simulator traced to it.
+
+use trial_brokers::{Course, Launcher};
+use trial_node::{CauseKind, Property, Span};
+use trial_records::ReservationKind::{FaultMissed, NotJudged};
+use trial_records::{Expectation, Outcome, RealRecord, RunRecord, Subject, Verdict};
+use trial_scenarios::Expect;
+use trial_sorted::SortedSet;
+use trial_text::format::listed;
+
+use crate::fit::CLIENT_FAULTS;
+use crate::{Experiment, Failure};
+
+/// A server that computes this long without rest can miss its heartbeats.
+const STRAIN_MAX: Span = Span::from_secs(2);
+
+/// The events of brokers that surveys show.
+const SURVEYED_EVENTS: [&str; 10] = [
+    "broker-started",
+    "broker-unfenced",
+    "controller-activated",
+    "controller-fenced-broker",
+    "controller-unfenced-broker",
+    "isr-expanded",
+    "isr-shrunk",
+    "leader-elected",
+    "shutdown-started",
+    "topic-deleted",
+];
+
+/// Removes the demands that something must happen, since that depends on timing. [`judge`] makes reservations of them.
+pub(crate) fn lift_demands(expect: &mut Expect) {
+    expect.shows.clear();
+    expect.reached.clear();
+    for pipeline in &mut expect.pipelines {
+        pipeline.lost_min = None;
+        pipeline.duplicated_min = None;
+    }
+}
+
+pub(crate) fn judge(
+    experiment: &Experiment,
+    launcher: &Launcher,
+    course: &Course,
+    mut not_judged: Vec<String>,
+    record: &mut RunRecord,
+) {
+    let simulated = Vec::from_iter(experiment.simulated());
+    let shown = match_causes(&simulated, record);
+    reserve_missed_harm(&experiment.scenario.expect, &simulated, record);
+    for kind in &experiment.scenario.expect.reached {
+        let mut events = record.timeline.events.iter().filter(|it| it.at_ns >= experiment.scenario.warmup.0);
+        match events.any(|it| it.kind == *kind) {
+            true => {}
+            false if SURVEYED_EVENTS.contains(&kind.as_str()) => {
+                record.reservations.push(FaultMissed.because(format!("the run was not seen to reach {kind}")))
+            }
+            false => not_judged.push(format!("reaches {kind}")),
+        }
+    }
+
+    let mut software = launcher.software.name();
+    if let Some(next) = &launcher.upgrade {
+        software += &format!(" rolled to {}", next.release());
+        record.expectations.push(upgraded(next.release(), course));
+        record.remarks.extend(
+            course
+                .features
+                .iter()
+                .flatten()
+                .map(|it| format!("after the roll, the features were raised to {}", it.join(", "))),
+        );
+    }
+
+    let holds = record.violations.iter().all(|it| it.expected) && record.expectations.iter().all(|it| it.met);
+    record.verdict = if holds { Verdict::Pass } else { Verdict::Fail };
+    if !holds && course.longest_strain > STRAIN_MAX {
+        leave_undecided(course.longest_strain, record);
+    }
+
+    record.real = Some(RealRecord {
+        software,
+        held_clock: launcher.holds_clock(),
+        outcome: outcome(record, &record.checkers),
+        simulated: simulated.iter().map(|it| outcome(it, &record.checkers)).collect(),
+        shown,
+        not_judged,
+    });
+}
+
+/// Allows the violations that the scenario allows in the simulator. Returns the faults of Kafka that were shown.
+fn match_causes(simulated: &[&RunRecord], record: &mut RunRecord) -> Vec<String> {
+    let mut shown = Vec::new();
+    let causes = || simulated.iter().flat_map(|it| &it.causes).filter(|it| it.violations > 0);
+    for kind in SortedSet::from_iter(causes().filter_map(|it| CauseKind::named(&it.name))) {
+        let name = kind.name();
+        let traced =
+            simulated.iter().flat_map(|it| &it.violations).filter(|it| it.cause.as_deref() == Some(name));
+        let same = SortedSet::from_iter(
+            traced.filter(|it| Failure::of(it).is_in(record)).map(|it| it.property.clone()),
+        );
+        if same.is_empty() {
+            continue;
+        }
+
+        let mut remark = format!(
+            "the simulator has the same violations of {}, and traces them to {name}",
+            listed(&Vec::from_iter(same), 3)
+        );
+        match kind {
+            CauseKind::Kafka(fault) if CLIENT_FAULTS.contains(&fault) => {
+                remark += "; that fault is in the Java client, and Trial's model of it ran here"
+            }
+            CauseKind::Kafka(_) => shown.push(name.to_owned()),
+            _ => {}
+        }
+        record.remarks.push(remark);
+
+        if causes().any(|it| it.name == name && it.allowed) {
+            for violation in &mut record.violations {
+                violation.expected |=
+                    Property::named(&violation.property).is_some_and(|it| kind.can_break(it));
+            }
+            // A run with a known cause need not have done any work.
+            record.expectations.retain(|it| {
+                simulated.iter().any(|run| run.expectations.iter().any(|other| other.what == it.what))
+            });
+        }
+    }
+    shown
+}
+
+fn reserve_missed_harm(expect: &Expect, simulated: &[&RunRecord], record: &mut RunRecord) {
+    record.expected_harms.clone_from(&simulated[0].expected_harms);
+    for name in expect.shows.iter().map(|fault| fault.name()) {
+        let traced =
+            simulated.iter().flat_map(|it| &it.violations).filter(|it| it.cause.as_deref() == Some(name));
+        let visible = Vec::from_iter(traced.filter(|it| record.checkers.contains(&it.property)));
+        let has_struck = simulated.iter().flat_map(|it| &it.causes).any(|it| it.name == name);
+        if has_struck && visible.is_empty() {
+            record.reservations.push(
+                NotJudged.because(format!("{name} breaks no property that is checked on real brokers")),
+            );
+        } else if has_struck && !visible.iter().any(|it| Failure::of(it).is_in(record)) {
+            record.reservations.push(FaultMissed.because(format!("the real run did not show {name}")));
+        }
+    }
+    for property in expect.violations.iter().filter(|it| record.checkers.contains(it)) {
+        if record.violations.iter().all(|it| it.property != *property) {
+            record.reservations.push(FaultMissed.because(format!("the real run did not violate {property}")));
+        }
+    }
+    for (expected, found) in expect
+        .pipelines
+        .iter()
+        .filter_map(|it| Some((it, record.pipelines.iter().find(|found| found.group == it.group)?)))
+    {
+        if Some(found.lost) < expected.lost_min || Some(found.duplicated) < expected.duplicated_min {
+            record.reservations.push(
+                FaultMissed
+                    .because(format!("{} lost or duplicated fewer records than expected", found.group)),
+            );
+        }
+    }
+}
+
+fn upgraded(release: &str, course: &Course) -> Expectation {
+    let found = match &course.features {
+        Some(Ok(levels)) => levels.join(", "),
+        Some(Err(refusal)) => format!("the controller refused them with {refusal}"),
+        None => "the roll did not finish".to_owned(),
+    };
+    let what = format!("every server runs {release}, with its features");
+    Expectation { what, met: matches!(course.features, Some(Ok(_))), found, subject: Subject::Other }
+}
+
+/// An overloaded machine can cause outages, and what settings allow an outage to do. It cannot excuse a broken promise.
+fn leave_undecided(strain: Span, record: &mut RunRecord) {
+    let is_about_recovery = |name: &str| Property::named(name).is_some_and(Property::is_about_recovery);
+    if record.violations.iter().all(|it| it.expected || is_about_recovery(&it.property)) {
+        record.violations.iter_mut().for_each(|it| it.expected = true);
+        record.stopped = Some(format!(
+            "this machine was too slow: a broker computed for {} without rest; lower the load, or end other work",
+            strain.in_words()
+        ));
+    }
+}
+
+fn outcome(record: &RunRecord, judged: &[String]) -> Outcome {
+    let violations = || record.violation_counts.iter().filter(|it| judged.contains(&it.property));
+    let outages =
+        record.outages.iter().map(|it| it.to_ns.unwrap_or(record.simulated_ns).saturating_sub(it.from_ns));
+    Outcome {
+        verdict: record.verdict,
+        lost: record.lost_records + record.pipelines.iter().map(|it| it.lost).sum::<u64>(),
+        duplicated: record.duplicated_records + record.pipelines.iter().map(|it| it.duplicated).sum::<u64>(),
+        stuck: violations().any(|it| it.property == Property::Liveness.name()),
+        violations: violations().map(|it| it.count).sum(),
+        slowest_write_ns: record.latency_ns.produce.max,
+        longest_outage_ns: outages.max().unwrap_or(0),
+    }
+}
