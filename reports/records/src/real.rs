@@ -17,6 +17,8 @@ pub struct RealRecord {
     pub outcome: Outcome,
     /// The simulated runs, from the real run's seed upwards.
     pub simulated: Vec<Outcome>,
+    /// The number of those that [are like](Outcome::is_like) the real one.
+    pub alike: usize,
     /// The known faults of Kafka whose violations in the simulator the real run has too.
     pub shown: Vec<String>,
     /// The checkers that need to look into a broker, and the events in `expect.reached` that do.
@@ -53,7 +55,7 @@ impl Outcome {
 impl RealRecord {
     /// Continues the verdict: "on Apache Kafka 4.1.1, as in the simulator".
     pub fn in_words(&self) -> String {
-        let likeness = match self.simulated.iter().filter(|it| it.is_like(&self.outcome)).count() {
+        let likeness = match self.alike {
             0 => "UNLIKE the simulator".to_owned(),
             all if all == self.simulated.len() => "as in the simulator".to_owned(),
             some => format!("as in {some} of {} simulated seeds", self.simulated.len()),

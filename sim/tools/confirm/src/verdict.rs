@@ -82,11 +82,14 @@ pub(crate) fn judge(
         leave_undecided(course.longest_strain, record);
     }
 
+    let simulated = Vec::from_iter(simulated.iter().map(|it| outcome(it, &record.checkers)));
+    let outcome = outcome(record, &record.checkers);
     record.real = Some(RealRecord {
         software,
         held_clock: launcher.holds_clock(),
-        outcome: outcome(record, &record.checkers),
-        simulated: simulated.iter().map(|it| outcome(it, &record.checkers)).collect(),
+        alike: simulated.iter().filter(|it| it.is_like(&outcome)).count(),
+        outcome,
+        simulated,
         shown,
         not_judged,
     });
