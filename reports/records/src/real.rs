@@ -17,7 +17,7 @@ pub struct RealRecord {
     pub outcome: Outcome,
     /// The simulated runs, from the real run's seed upwards.
     pub simulated: Vec<Outcome>,
-    /// The number of those that [are like](Outcome::is_like) the real one.
+    /// The number of those that [are like](Outcome::count_alike) the real one.
     pub alike: usize,
     /// The known faults of Kafka whose violations in the simulator the real run has too.
     pub shown: Vec<String>,
@@ -38,6 +38,8 @@ pub struct Outcome {
     pub stuck: bool,
     /// The violations of the properties that both kinds of run judge.
     pub violations: u64,
+    /// Those properties, and the expectations that were not met.
+    pub failures: trial_sorted::SortedSet<String>,
     /// The longest time until an acknowledgement, in ns.
     pub slowest_write_ns: u64,
     /// The longest outage of a partition, a group or the quorum, in ns.
@@ -45,10 +47,18 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Returns true if both have the same verdict and the same kinds of harm.
-    pub fn is_like(&self, other: &Outcome) -> bool {
-        let kinds = |it: &Outcome| (it.verdict, it.lost > 0, it.duplicated > 0, it.stuck, it.violations > 0);
-        kinds(self) == kinds(other)
+    /// Counts the `simulated` runs that have its verdict, its kinds of harm, and one of its failures if it has any.
+    /// Timing decides which failures follow from one harm, so it is enough that each of the others is in some run.
+    pub fn count_alike(&self, simulated: &[Outcome]) -> usize {
+        if !self.failures.iter().all(|failure| simulated.iter().any(|it| it.failures.contains(failure))) {
+            return 0;
+        }
+        let kinds =
+            |it: &Outcome| (it.verdict, it.lost > 0, it.duplicated > 0, it.stuck, it.failures.is_empty());
+        let shares_one = |it: &Outcome| {
+            self.failures.is_empty() || self.failures.iter().any(|failure| it.failures.contains(failure))
+        };
+        simulated.iter().filter(|it| kinds(it) == kinds(self) && shares_one(it)).count()
     }
 }
 
@@ -104,6 +114,10 @@ impl RealRecord {
     pub fn compare(&self, out: &mut crate::layout::Summary) {
         for [name, simulated, real] in self.rows() {
             out.unlabelled(format!("  {name:<16}{simulated:<21} {real}"));
+        }
+        let is_new = |failure: &&String| self.simulated.iter().all(|it| !it.failures.contains(*failure));
+        for failure in self.outcome.failures.iter().filter(is_new) {
+            out.unlabelled(format!("  {:<16}{failure}", "only real"));
         }
         out.blank();
     }

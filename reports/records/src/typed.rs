@@ -59,12 +59,15 @@ pub struct ViolationFacts {
     pub rank: usize,
     /// For `liveness`, the thing that did not recover.
     pub pending: Option<Pending>,
+    /// The topic, if it concerns one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
 }
 
 impl ViolationFacts {
     /// Gathers the facts of a violation of `property`.
     pub fn new(property: Property, pending: Option<Pending>) -> ViolationFacts {
-        ViolationFacts { harm: property.harm().to_owned(), rank: property.rank(), pending }
+        ViolationFacts { harm: property.harm().to_owned(), rank: property.rank(), pending, topic: None }
     }
 }
 

@@ -8,16 +8,16 @@ use clap::Args;
 use serde_json::json;
 use trial_confirm::{Experiment, Failure, Fitting, RealError};
 use trial_reports::layout::Summary;
-use trial_reports::{Cure, RunRecord};
+use trial_reports::{CauseRecord, Cure, RunRecord, Verdict};
 use trial_runner::proof::edited;
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
 use trial_sorted::SortedSet;
-use trial_text::format::listed;
+use trial_text::format::{counted, listed};
 
 use crate::flags::{PastRunArgs, ProofArgs};
 use crate::input::past_run::PastRun;
 use crate::input::{self, recipe};
-use crate::out::{report, say};
+use crate::out::{report, say, stale};
 use crate::proof::Proving;
 use crate::real::{self, BrokerArgs};
 use crate::rerun;
@@ -58,6 +58,8 @@ struct Tried {
     page: PathBuf,
     /// The simulated failures that it has too.
     shared: Vec<Failure>,
+    /// True if a fault has no effect in the simulator either.
+    is_miss_simulated: bool,
 }
 
 /// Runs the command. Returns true if the failure is confirmed.
@@ -77,15 +79,16 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
     let default =
         || Path::new("trial-report").join(format!("{}-{}-confirm", input::folder_name(name), spec.seed));
     let folder = args.report.clone().unwrap_or_else(default);
+    remove_earlier(&folder);
 
     let mut tries: Vec<Tried> = Vec::new();
     while tries.len() < args.tries.get() as usize && tries.last().is_none_or(|it| it.shared.is_empty()) {
         tries.push(attempt(&args, &experiment, &failures, &folder.join(format!("try-{}", tries.len() + 1)))?);
     }
-    if let Some(why) = tries.iter().map(|it| it.record.inconclusive()).reduce(Option::and).flatten() {
-        bail!("{name} cannot be tried: {why}");
-    }
-    let last = tries.last().expect("there is at least one try");
+    let undecided = Vec::from_iter(tries.extract_if(.., |it| it.record.inconclusive().is_some()));
+    let Some(last) = tries.last() else {
+        bail!("{name} cannot be tried: {}", undecided[0].record.inconclusive().unwrap_or_default());
+    };
     let is_confirmed = !last.shared.is_empty();
     if !args.json {
         say!("{}", summary(last, tries.len(), &failures));
@@ -93,7 +96,7 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
 
     let mut cured = None;
     if is_confirmed && !args.no_cure {
-        cured = try_cure(&args, &spec, &cures(&past, &spec)?, &failures, &folder.join("cure"))?;
+        cured = try_cure(&args, &spec, &cures(&past, &spec)?, &failures, tries.len(), &folder)?;
     }
     if args.json {
         let cure = cured.map(|(cure, it)| json!({ "what": cure.what, "edit": cure.edit, "holds": it.is_cured(), "run": it.record }));
@@ -107,8 +110,22 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
 }
 
 impl Tried {
+    /// A run in which a fault has missed shows nothing.
     fn is_cured(&self) -> bool {
-        self.shared.is_empty() && self.record.verdict == trial_reports::Verdict::Pass
+        self.shared.is_empty()
+            && self.record.verdict == Verdict::Pass
+            && self.record.timeline.faults.iter().all(|it| !it.had_no_effect || self.is_miss_simulated)
+    }
+}
+
+fn remove_earlier(folder: &Path) {
+    for kind in ["try", "cure"] {
+        for report in (1..).map(|number| folder.join(format!("{kind}-{number}"))).take_while(|it| it.is_dir())
+        {
+            stale::remove_report(&report, report::RECORD);
+            real::remove_logs(&report);
+            std::fs::remove_dir(report).ok();
+        }
     }
 }
 
@@ -126,7 +143,7 @@ fn experiment(args: &ConfirmArgs, spec: &RunSpec) -> Result<Experiment> {
     )
 }
 
-/// Returns those of the simulated run's failures that a real run could show.
+/// Returns the gravest of the simulated run's failures that a real run could show. A lesser one would confirm too little.
 fn failures_to_seek(
     args: &ConfirmArgs,
     simulated: &RunRecord,
@@ -139,11 +156,13 @@ fn failures_to_seek(
         "{name} has no failure that real brokers could confirm; to compare the run, use `trial run --real`"
     );
 
-    let mut failures =
-        Vec::from_iter(all.iter().filter(|it| it.is_visible(args.brokers.fitting().is_kafka)).cloned());
+    let mut failures = Vec::new();
+    for failure in all.iter().filter(|it| it.is_visible(args.brokers.fitting().is_kafka)) {
+        failures.extend(experiment.checks(failure)?.then(|| failure.clone()));
+    }
     ensure!(
         !failures.is_empty(),
-        "{name} cannot be tried: only a look into a broker shows {}",
+        "{name} cannot be tried: a run on real brokers does not check for {}",
         in_words(&all)
     );
     failures.retain(|failure| {
@@ -154,7 +173,17 @@ fn failures_to_seek(
         "{name} cannot be tried, because it fails only with:\n  {}",
         experiment.trimmed.join("\n  ")
     );
-    Ok(failures)
+
+    // Real Kafka has the faults that the run had mended, and one of them could pass for its failure.
+    let is_mended = |cause: &&CauseRecord| {
+        cause.kafka_fault.is_some() && simulated.mended.iter().any(|it| *it == cause.name || it == "all")
+    };
+    if let Some(cause) =
+        experiment.simulated().flat_map(|it| &it.causes).filter(|it| it.violations > 0).find(is_mended)
+    {
+        bail!("{name} cannot be tried: it mends {}, which would strike in real Kafka", cause.name);
+    }
+    Ok(failures.iter().filter(|it| it.is_akin(&failures[0])).cloned().collect())
 }
 
 fn attempt(
@@ -170,11 +199,13 @@ fn attempt(
 
     let shared =
         failures.iter().filter(|it| it.is_in(&record) && record.inconclusive().is_none()).cloned().collect();
-    Ok(Tried { page: report::write(&record, folder)?, record, shared })
+    let is_miss_simulated =
+        experiment.simulated().flat_map(|it| &it.timeline.faults).any(|it| it.had_no_effect);
+    Ok(Tried { is_miss_simulated, page: report::write(&record, folder)?, record, shared })
 }
 
 fn summary(last: &Tried, tries: usize, sought: &[Failure]) -> Summary {
-    let Tried { record, page, shared } = last;
+    let Tried { record, page, shared, .. } = last;
     let real = record.real.clone().unwrap_or_default();
     let answer = match (shared.is_empty(), tries) {
         (false, _) => format!("CONFIRMED on {}, in try {tries}", real.software),
@@ -208,11 +239,13 @@ fn cures(past: &PastRun, spec: &RunSpec) -> Result<Vec<Cure>> {
     Ok(record.why.and_then(|why| why.cures).unwrap_or_default())
 }
 
+/// Tries the first cure in as many `runs` as the failure has needed.
 fn try_cure(
     args: &ConfirmArgs,
     spec: &RunSpec,
     cures: &[Cure],
     failures: &[Failure],
+    runs: usize,
     folder: &Path,
 ) -> Result<Option<(Cure, Tried)>> {
     let mut out = Summary::default();
@@ -221,11 +254,19 @@ fn try_cure(
         None if cures.is_empty() => out.line("cure", "the simulator has none to try"),
         None => out.line("cure", "it needs a change to Kafka's code, and cannot be tried"),
         Some(cure) => {
-            let tried = attempt(args, &experiment(args, &edited(spec, &cure.edit))?, failures, folder)?;
+            let experiment = experiment(args, &edited(spec, &cure.edit))?;
+            let run = |number| attempt(args, &experiment, failures, &folder.join(format!("cure-{number}")));
+            let tried = (2..=runs)
+                .try_fold(run(1)?, |last, number| if last.is_cured() { run(number) } else { Ok(last) })?;
             out.line("cure", &cure.what);
             out.more(match tried.record.inconclusive() {
                 Some(why) => format!("undecided: {why}"),
-                None if tried.is_cured() => "CONFIRMED: with it, one real run passes".to_owned(),
+                None if tried.is_cured() => {
+                    format!("CONFIRMED: with it, {} passed", counted(runs as u64, "real run"))
+                }
+                None if Failure::all(&tried.record).is_empty() => {
+                    "undecided: a fault had no effect in the real run".to_owned()
+                }
                 None => format!(
                     "NOT CONFIRMED: with it, the real run has {}",
                     in_words(&Failure::all(&tried.record))

@@ -149,7 +149,21 @@ pub fn release(version: KafkaVersion, typed: Option<&str>) -> Result<Kafka> {
 
 pub fn launcher(software: Software, report: Option<&Path>) -> Result<Launcher> {
     let logs = report.map(|folder| folder.join(LOGS));
+    report.into_iter().for_each(remove_logs);
     Ok(Launcher { software, upgrade: None, has_real_clock: false, keeper: crate::test::keeper()?, logs })
+}
+
+/// Removes the logs and configs of an earlier run's servers.
+pub fn remove_logs(report: &Path) {
+    for file in std::fs::read_dir(report.join(LOGS)).into_iter().flatten().flatten() {
+        let name = file.file_name().to_string_lossy().into_owned();
+        if (name.contains("broker-") || name.contains("controller-"))
+            && (name.ends_with(".log") || name.ends_with(".properties"))
+        {
+            std::fs::remove_file(file.path()).ok();
+        }
+    }
+    std::fs::remove_dir(report.join(LOGS)).ok();
 }
 
 /// Runs an experiment on real brokers, and shows its progress.

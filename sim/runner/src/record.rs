@@ -248,7 +248,10 @@ fn violations(watch: &ClusterWatch) -> Vec<ViolationRecord> {
         expected: expected.iter().any(|name| name == violation.property.name())
             || violation.cause.is_some_and(|kind| causes::is_allowed(&watch.scenario, kind)),
         cause: violation.cause.map(|kind| kind.name().to_owned()),
-        facts: ViolationFacts::new(violation.property, violation.pending.clone()),
+        facts: ViolationFacts {
+            topic: violation.partition.as_ref().map(|tp| tp.topic.to_string()),
+            ..ViolationFacts::new(violation.property, violation.pending.clone())
+        },
     });
     records.collect()
 }

@@ -33,6 +33,7 @@ pub fn repeat(
         let Some(chosen) =
             record.leading_try().or(first_strike).filter(|_| record.verdict != TestVerdict::Unjudged)
         else {
+            complain!("note: nothing ran on {software}, because the test has no verdict in the simulator");
             return Ok(record);
         };
         complain!(
@@ -53,8 +54,12 @@ pub fn repeat(
     match simulated {
         // Luck in one real try does not make a wrong application right.
         Some(mut failed) if failed.verdict == TestVerdict::Fail && real.verdict != TestVerdict::Fail => {
+            let outcome = match real.verdict {
+                TestVerdict::Pass => "The try held".to_owned(),
+                _ => format!("There was no verdict ({})", real.why.unwrap_or_default()),
+            };
             *failed.why.get_or_insert_default() +=
-                &format!(" This was in the simulator; {software} did not reproduce it.");
+                &format!(" This was in the simulator. {outcome} on {software}.");
             Ok(failed)
         }
         _ => Ok(TestRecord { brokers: Some(software), ..real }),

@@ -27,6 +27,7 @@ mod ports;
 mod proof;
 mod queries;
 mod query_results;
+mod real_brokers;
 mod real_cluster;
 mod real_registry;
 mod registry;

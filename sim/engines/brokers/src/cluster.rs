@@ -23,6 +23,8 @@ use crate::surveyor::{Awake, Surveyor};
 
 /// The time between two looks for exits and output.
 const WATCH_EVERY: Span = Span::from_millis(20);
+/// The time in which fenced brokers and their clients come back.
+const RECOVERY: Span = Span::from_secs(30);
 
 /// The processes of a cluster. Dropping it kills them and removes their data.
 pub struct Cluster {
@@ -41,9 +43,11 @@ pub struct Cluster {
 
 /// The facts about a cluster's life that no judge has seen.
 #[derive(Clone, Debug, Default)]
-pub struct Course {
-    /// The longest time for which a server computed without rest while the clock ran.
-    pub longest_strain: Span,
+pub struct ClusterStatus {
+    /// True if a server has ever computed for seconds without rest while the clock ran.
+    pub was_overloaded: bool,
+    /// True if that was so recent that the cluster may still be recovering from it.
+    pub is_overloaded: bool,
     /// The feature levels after an upgrade, or the controller's refusal. `None` if it did not come to that step.
     pub features: Option<std::result::Result<Vec<String>, String>>,
 }
@@ -85,13 +89,14 @@ impl Cluster {
     }
 
     /// Returns the facts so far.
-    pub fn course(&self) -> Course {
+    pub fn status(&self) -> ClusterStatus {
         let features = self
             .surveyor
             .upgrade_answer
             .clone()
             .map(|answer| answer.map(|()| self.surveyor.upgraded.clone()));
-        Course { longest_strain: self.pace.longest_strain, features }
+        let is_overloaded = self.pace.overloaded_at.is_some_and(|at| self.pace.now().since(at) < RECOVERY);
+        ClusterStatus { was_overloaded: self.pace.overloaded_at.is_some(), is_overloaded, features }
     }
 
     fn begin(&mut self) -> Result<()> {
@@ -203,7 +208,11 @@ impl Cluster {
             });
         self.surveyor.begin_round(now, &mut self.sockets, &Vec::from_iter(awake))?;
 
-        if self.launcher.upgrade.is_some() && self.surveyor.upgraded.is_empty() && self.has_rolled() {
+        // The request may time out, and repeating it does no harm.
+        if self.launcher.upgrade.is_some()
+            && self.surveyor.upgrade_answer != Some(Ok(()))
+            && self.has_rolled()
+        {
             self.surveyor.upgrade_features(&mut self.sockets);
         }
         Ok(())

@@ -10,6 +10,7 @@ use trial_jars::Jars;
 use trial_node::{LeaderEpoch, NodeId};
 use trial_process::{Keeper, Launch};
 use trial_sorted::SortedMap;
+use trial_wire::Batches;
 use walkdir::WalkDir;
 
 use crate::error::Result;
@@ -65,8 +66,7 @@ pub struct Kafka {
 pub(crate) struct QuorumState {
     pub epoch: LeaderEpoch,
     pub leader: Option<NodeId>,
-    /// The base offset and the size of the last segment.
-    pub log_end: (u64, u64),
+    pub log_end: i64,
 }
 
 impl Kafka {
@@ -142,17 +142,18 @@ pub(crate) fn quorum_state(plan: &ClusterPlan, site: &Site) -> Option<QuorumStat
         serde_json::from_slice(&fs::read(folder.join("quorum-state")).ok()?).ok()?;
     let number = |key: &str| i32::try_from(state[key].as_i64()?).ok();
 
-    let segments = fs::read_dir(folder).ok()?.flatten().filter_map(|file| {
-        Some((file.file_name().to_str()?.strip_suffix(".log")?.parse().ok()?, file.metadata().ok()?.len()))
-    });
+    let files = fs::read_dir(folder).ok()?.flatten().map(|file| file.path());
+    let segment = files.filter(|path| path.extension().is_some_and(|it| it == "log")).max()?;
+    let last = Batches::new(fs::read(&segment).ok()?.into()).map_while(|batch| batch.ok()).last();
+    let base = || segment.file_stem()?.to_str()?.parse().ok();
     Some(QuorumState {
         epoch: LeaderEpoch(number("leaderEpoch")?),
         leader: number("leaderId").filter(|id| *id >= 0).map(NodeId),
-        log_end: segments.max()?,
+        log_end: last.map(|batch| batch.header().next_offset()).or_else(base)?,
     })
 }
 
-fn config(plan: &ClusterPlan, sites: &[Site], site: &Site) -> SortedMap<String, String> {
+pub(crate) fn config(plan: &ClusterPlan, sites: &[Site], site: &Site) -> SortedMap<String, String> {
     let Site { plan: server, ports, .. } = site;
     let mut roles = Vec::new();
     let mut listeners = Vec::new();
@@ -214,7 +215,7 @@ fn log_dirs(plan: &ClusterPlan, site: &Site) -> Vec<PathBuf> {
 }
 
 /// Writes the lines of a properties file. Escapes keep a value from starting another line.
-fn properties(config: &SortedMap<String, String>) -> String {
+pub(crate) fn properties(config: &SortedMap<String, String>) -> String {
     let escaped = |text: &str| {
         String::from_iter(text.encode_utf16().map(|unit| match u8::try_from(unit) {
             Ok(byte) if byte.is_ascii_graphic() && byte != b'\\' => char::from(byte).to_string(),

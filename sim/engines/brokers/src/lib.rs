@@ -29,8 +29,10 @@ mod scratch;
 mod server;
 mod sockets;
 mod surveyor;
+#[cfg(test)]
+mod tests;
 
-pub use cluster::{Cluster, Course};
+pub use cluster::{Cluster, ClusterStatus};
 pub use error::BrokersError;
 pub use kafka::Kafka;
 pub use other::OtherBroker;

@@ -8,7 +8,7 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use trial_node::{NodeId, Span, Time};
+use trial_node::{NodeId, Time};
 use trial_process::HeldClock;
 use trial_sorted::SortedMap;
 
@@ -23,6 +23,8 @@ const HOLD_CPU_MAX: Duration = Duration::from_millis(100);
 const HOLD_MAX: Duration = Duration::from_secs(5);
 /// A shorter hold is not worth the reading of CPU times.
 const METER_AFTER: Duration = Duration::from_millis(20);
+/// A server that computes this long without rest can miss its heartbeats.
+const OVERLOAD: Duration = Duration::from_secs(2);
 const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 pub(crate) struct Pace {
@@ -34,8 +36,8 @@ pub(crate) struct Pace {
     hold: Option<Hold>,
     /// The time at which each server was last seen idle.
     idle_at: SortedMap<NodeId, Duration>,
-    /// The longest time on the clock for which a server was never seen idle.
-    pub longest_strain: Span,
+    /// The last time at which a server had not been seen idle for [`OVERLOAD`].
+    pub overloaded_at: Option<Time>,
 }
 
 /// The wait at the end of a slice.
@@ -60,7 +62,7 @@ impl Pace {
             slice_end: origin,
             hold: None,
             idle_at: SortedMap::new(),
-            longest_strain: Span::ZERO,
+            overloaded_at: None,
         })
     }
 
@@ -72,7 +74,7 @@ impl Pace {
     pub fn restart(&mut self) {
         self.origin = self.clock.now();
         self.idle_at.clear();
-        self.longest_strain = Span::ZERO;
+        self.overloaded_at = None;
     }
 
     pub fn wall_start_ms(&self) -> i64 {
@@ -109,7 +111,9 @@ impl Pace {
         let held = real_now - hold.began;
         hold.busy.retain(|node, first_reading| {
             let idle_at = self.idle_at.entry(*node).or_insert(now);
-            self.longest_strain = self.longest_strain.max(Span((now - *idle_at).as_nanos() as u64));
+            if now - *idle_at > OVERLOAD {
+                self.overloaded_at = Some(Time((now - self.origin).as_nanos() as u64));
+            }
             let process = servers.get_mut(node).and_then(|server| server.process.as_mut());
             let Some(process) = process.and_then(|it| it.is_busy().then_some(it)) else {
                 *idle_at = now;

@@ -24,11 +24,11 @@ use crate::sockets::{SocketEvent, Sockets};
 pub(crate) struct Relay {
     /// The server and the port of the world behind each listener, and behind each socket that has sent nothing yet.
     destinations: SortedMap<Token, (NodeId, u16)>,
-    joints: SortedMap<Token, Joint>,
+    connections: SortedMap<Token, Relayed>,
     tokens: SortedMap<(NodeId, ConnId), Token>,
 }
 
-struct Joint {
+struct Relayed {
     node: NodeId,
     conn: ConnId,
     peer: Peer,
@@ -54,7 +54,7 @@ impl Relay {
         match input {
             Input::Accepted { conn, port } => {
                 let peer = if port == CLIENT_PORT { Peer::Client(VecDeque::new()) } else { Peer::Caller };
-                self.join(sockets.connect(ports.behind(port))?, Joint { node, conn, peer });
+                self.join(sockets.connect(ports.behind(port))?, Relayed { node, conn, peer });
             }
             Input::Request { conn, request } => self.send_request(sockets, (node, conn), &request),
             Input::Response { conn, response } => {
@@ -66,7 +66,7 @@ impl Relay {
             }
             Input::Closed { conn, .. } => {
                 if let Some(token) = self.tokens.remove(&(node, conn)) {
-                    self.joints.remove(&token);
+                    self.connections.remove(&token);
                     sockets.close(token);
                 }
             }
@@ -92,16 +92,16 @@ impl Relay {
                 if let Some((to, port)) = self.destinations.remove(&token) {
                     let node = sender(&frame)?;
                     match network.connect(node, to, port) {
-                        Some(conn) => self.join(token, Joint { node, conn, peer: Peer::Callee }),
+                        Some(conn) => self.join(token, Relayed { node, conn, peer: Peer::Callee }),
                         None => sockets.close(token),
                     }
                 }
-                let Some(joint) = self.joints.get_mut(&token) else { return Ok(()) };
-                (joint.node, Effect::Send { conn: joint.conn, message: joint.message(frame)? })
+                let Some(relayed) = self.connections.get_mut(&token) else { return Ok(()) };
+                (relayed.node, Effect::Send { conn: relayed.conn, message: relayed.message(frame)? })
             }
             SocketEvent::Closed => {
                 self.destinations.remove(&token);
-                let Some(Joint { node, conn, .. }) = self.joints.remove(&token) else { return Ok(()) };
+                let Some(Relayed { node, conn, .. }) = self.connections.remove(&token) else { return Ok(()) };
                 self.tokens.remove(&(node, conn));
                 (node, Effect::Close { conn })
             }
@@ -112,19 +112,19 @@ impl Relay {
     /// Closes all connections, before the servers move to another network.
     pub fn close_all(&mut self, sockets: &mut Sockets) {
         self.tokens.clear();
-        for token in std::mem::take(&mut self.joints).into_keys() {
+        for token in std::mem::take(&mut self.connections).into_keys() {
             sockets.close(token);
         }
     }
 
-    fn join(&mut self, token: Token, joint: Joint) {
-        self.tokens.insert((joint.node, joint.conn), token);
-        self.joints.insert(token, joint);
+    fn join(&mut self, token: Token, relayed: Relayed) {
+        self.tokens.insert((relayed.node, relayed.conn), token);
+        self.connections.insert(token, relayed);
     }
 
     fn send_request(&mut self, sockets: &mut Sockets, end: (NodeId, ConnId), request: &Request) {
         let Some(&token) = self.tokens.get(&end) else { return };
-        match (self.joints.get_mut(&token).map(|joint| &mut joint.peer), &*request.body) {
+        match (self.connections.get_mut(&token).map(|relayed| &mut relayed.peer), &*request.body) {
             (Some(Peer::Client(awaited)), body) => {
                 let Request { correlation_id, api_version, client_id, .. } = request;
                 match sockets.send(token, |out| {
@@ -141,7 +141,7 @@ impl Relay {
     }
 }
 
-impl Joint {
+impl Relayed {
     fn message(&mut self, frame: Bytes) -> Result<Message> {
         let garbled = |what: String| BrokersError::Garbled { node: self.node, what };
         Ok(match &mut self.peer {
@@ -190,7 +190,7 @@ pub(crate) fn response(
 
 /// Tells from a request which server sent it. All connect from 127.0.0.1, but the first number in each `client.id`,
 /// as in `raft-client-2` or `broker-2-fetcher-0`, is the node's id.
-fn sender(frame: &[u8]) -> Result<NodeId> {
+pub(crate) fn sender(frame: &[u8]) -> Result<NodeId> {
     let length = frame.get(8..).and_then(<[u8]>::first_chunk).map_or(0, |length| u16::from_be_bytes(*length));
     let client_id = String::from_utf8_lossy(frame.get(10..10 + usize::from(length)).unwrap_or_default());
     let id = client_id.split(|it: char| !it.is_ascii_digit()).find_map(|digits| digits.parse().ok());

@@ -17,6 +17,7 @@ use crate::ports::Ports;
 const COMMAND_PATIENCE: Duration = Duration::from_secs(300);
 const RECENT_LINES: usize = 200;
 const SIGKILL: i32 = 9;
+const SIGTERM: i32 = 15;
 
 /// The folder and the ports of a server.
 #[derive(Clone, Debug)]
@@ -53,8 +54,11 @@ pub(crate) struct Server {
 impl Server {
     pub fn new(site: Site, seed: u64, logs: Option<&Path>) -> Result<Server> {
         fs::create_dir_all(site.disk())?;
-        let log =
-            logs.map(|folder| File::create(folder.join(format!("{}.log", site.plan.host)))).transpose()?;
+        let log = logs
+            .map(|folder| {
+                File::options().create(true).append(true).open(folder.join(format!("{}.log", site.plan.host)))
+            })
+            .transpose()?;
         Ok(Server {
             disk: Disk::new(&site, seed)?,
             site,
@@ -138,7 +142,9 @@ impl Server {
         if let Some(port) = self.site.ports.taken() {
             return Err(BrokersError::PortTaken { host: self.host(), port });
         }
-        if self.is_terminating {
+        if self.is_terminating
+            && [Exit::Code(0), Exit::Code(128 + SIGTERM), Exit::Signal(SIGTERM)].contains(&exit)
+        {
             self.has_shut_down = true;
             return Ok(HaltReason::Shutdown);
         }

@@ -51,7 +51,7 @@ pub(crate) struct Surveyor {
     /// A host that a broker advertises, although it is none of those.
     pub stray_host: Option<String>,
     internal: SortedSet<TopicName>,
-    lines: SortedMap<NodeId, Line>,
+    channels: SortedMap<NodeId, Channel>,
     pub survey: Survey,
     round: Option<Round>,
     next_round: Time,
@@ -67,7 +67,7 @@ pub(crate) struct Surveyor {
 }
 
 /// The connection to one broker.
-struct Line {
+struct Channel {
     token: Token,
     offer: Option<ApiVersionsResponse>,
     awaited: VecDeque<Question>,
@@ -135,8 +135,10 @@ impl Surveyor {
 
         let mut ready = Vec::new();
         for server in awake {
-            match (self.lines.get(&server.node), server.client_port) {
-                (Some(line), _) if line.offer.is_some() && line.awaited.is_empty() => ready.push(server),
+            match (self.channels.get(&server.node), server.client_port) {
+                (Some(channel), _) if channel.offer.is_some() && channel.awaited.is_empty() => {
+                    ready.push(server)
+                }
                 (None, Some(port)) => self.greet(sockets, server.node, port)?,
                 _ => {}
             }
@@ -154,9 +156,10 @@ impl Surveyor {
     /// Returns the survey if the round is over. Nobody waits for a process that is starting or paused.
     pub fn end_round(&mut self, now: Time, is_awake: impl Fn(NodeId) -> bool) -> Option<Survey> {
         let began = self.round.as_ref()?.began;
-        let mut serving = self.lines.iter().filter(|(node, line)| line.offer.is_some() && is_awake(**node));
+        let mut serving =
+            self.channels.iter().filter(|(node, channel)| channel.offer.is_some() && is_awake(**node));
         if now.since(began) < ROUND_MAX
-            && serving.any(|(_, line)| line.awaited.back().is_some_and(|it| it.asked == began))
+            && serving.any(|(_, channel)| channel.awaited.back().is_some_and(|it| it.asked == began))
         {
             return None;
         }
@@ -164,35 +167,36 @@ impl Surveyor {
         let round = self.round.take()?;
         let offsets = round.marks.into_iter().filter_map(|(tp, marks)| {
             let high_watermark = *marks.get(&Mark::HighWatermark)?;
+            let or_else = |mark, guess| marks.get(&mark).copied().or((!self.is_kafka).then_some(guess));
             let offsets = LogOffsets {
-                log_start_offset: *marks.get(&Mark::Start)?,
-                last_stable_offset: *marks.get(&Mark::LastStable)?,
+                log_start_offset: or_else(Mark::Start, Offset::ZERO)?,
+                last_stable_offset: or_else(Mark::LastStable, high_watermark)?,
                 high_watermark,
-                log_end_offset: if self.is_kafka { *marks.get(&Mark::End)? } else { high_watermark },
+                log_end_offset: or_else(Mark::End, high_watermark)?,
             };
             Some((tp, offsets))
         });
         self.survey.offsets = offsets.collect();
         self.survey.is_current = round.has_metadata;
         self.survey.serving =
-            self.lines.iter().filter(|(_, it)| it.offer.is_some()).map(|(node, _)| *node).collect();
+            self.channels.iter().filter(|(_, it)| it.offer.is_some()).map(|(node, _)| *node).collect();
         Some(self.survey.clone())
     }
 
     /// Returns the broker that a socket leads to, if it is the surveyor's.
     pub fn broker_at(&self, token: Token) -> Option<NodeId> {
-        self.lines.iter().find(|(_, line)| line.token == token).map(|(node, _)| *node)
+        self.channels.iter().find(|(_, channel)| channel.token == token).map(|(node, _)| *node)
     }
 
     pub fn handle(&mut self, sockets: &mut Sockets, node: NodeId, event: SocketEvent) {
         let SocketEvent::Frame(frame) = event else { return self.forget(sockets, node) };
-        let Some(line) = self.lines.get_mut(&node) else { return };
-        let Some(question) = line.awaited.pop_front() else { return };
+        let Some(channel) = self.channels.get_mut(&node) else { return };
+        let Some(question) = channel.awaited.pop_front() else { return };
         let Ok(mut response) = relay::response(question.api, question.version, frame) else { return };
         older::lift_response(&mut response.body, question.version);
 
         match (*response.body, self.round.as_mut().filter(|round| round.began == question.asked)) {
-            (ResponseKind::ApiVersions(offer), _) => line.offer = Some(offer),
+            (ResponseKind::ApiVersions(offer), _) => channel.offer = Some(offer),
             (ResponseKind::OffsetFetch(offsets), _) => {
                 self.take_committed(&question.group.unwrap_or_default(), offsets)
             }
@@ -227,15 +231,15 @@ impl Surveyor {
 
     /// Drops the connection to a process that has ended.
     pub fn forget(&mut self, sockets: &mut Sockets, node: NodeId) {
-        if let Some(line) = self.lines.remove(&node) {
-            sockets.close(line.token);
+        if let Some(channel) = self.channels.remove(&node) {
+            sockets.close(channel.token);
         }
     }
 
     /// Raises the features to the highest levels that the brokers have, as `kafka-features upgrade` does.
     pub fn upgrade_features(&mut self, sockets: &mut Sockets) {
         let Some((node, offer)) =
-            self.lines.iter().find_map(|(node, line)| Some((*node, line.offer.as_ref()?)))
+            self.channels.iter().find_map(|(node, channel)| Some((*node, channel.offer.as_ref()?)))
         else {
             return;
         };
@@ -257,7 +261,7 @@ impl Surveyor {
 
     /// A broker that is cut off still answers, with old metadata. Surveys must not go back in time, so the informant
     /// changes only once it has fallen behind for a whole round.
-    fn choose_informant(&mut self, ready: &[&Awake]) -> Option<NodeId> {
+    pub fn choose_informant(&mut self, ready: &[&Awake]) -> Option<NodeId> {
         let progress = |server: &Awake| match server.quorum {
             // A candidate raises its epoch without learning anything.
             QuorumState { leader: None, log_end, .. } => QuorumState { log_end, ..self.floor },
@@ -271,8 +275,8 @@ impl Surveyor {
     }
 
     fn greet(&mut self, sockets: &mut Sockets, node: NodeId, port: u16) -> Result<()> {
-        self.lines
-            .insert(node, Line { token: sockets.connect(port)?, offer: None, awaited: VecDeque::new() });
+        self.channels
+            .insert(node, Channel { token: sockets.connect(port)?, offer: None, awaited: VecDeque::new() });
         let name = StrBytes::from_static_str;
         let hello = ApiVersionsRequest::default()
             .with_client_software_name(name("trial"))
@@ -346,9 +350,9 @@ impl Surveyor {
         wanted: i16,
         mark: Option<Mark>,
     ) {
-        let Some(line) = self.lines.get_mut(&node) else { return };
+        let Some(channel) = self.channels.get_mut(&node) else { return };
         let api = request_api(&request);
-        let version = match line
+        let version = match channel
             .offer
             .as_ref()
             .map(|offer| offer.api_keys.iter().find(|it| it.api_key == api as i16))
@@ -364,10 +368,10 @@ impl Surveyor {
         };
         older::fit_request(&mut request, version);
         if let Some(Ok(())) =
-            sockets.send(line.token, |out| encode_request_frame(0, version, "trial-survey", &request, out))
+            sockets.send(channel.token, |out| encode_request_frame(0, version, "trial-survey", &request, out))
         {
             let asked = self.round.as_ref().map_or(Time::ZERO, |round| round.began);
-            line.awaited.push_back(Question { api, version, asked, mark, group });
+            channel.awaited.push_back(Question { api, version, asked, mark, group });
         }
     }
 

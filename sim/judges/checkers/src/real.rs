@@ -21,6 +21,13 @@ pub struct Retention {
     pub age: Span,
 }
 
+impl Retention {
+    /// Returns true if a record can have expired by this time of the run.
+    pub fn may_expire(self, at: Time) -> bool {
+        self.is_by_size || at.since(Time::ZERO) >= self.age
+    }
+}
+
 /// The files of a replica that is in sync.
 pub struct StoredReplica {
     /// Its broker.
@@ -67,7 +74,7 @@ impl Checkers {
             return retention.compacts;
         }
 
-        let may_expire = retention.is_by_size || at >= Time::ZERO + retention.age;
+        let may_expire = retention.may_expire(at);
         let setting = match removable.take_request_for(to) {
             true => REQUEST,
             false if may_expire => "retention",
@@ -75,10 +82,7 @@ impl Checkers {
                 removable.unwarranted_below = to;
                 let evidence = vec![
                     format!("the log start offset of {tp} moved from {from} to {to}"),
-                    format!(
-                        "nobody asked for that, and records are to be kept for {}",
-                        retention.age.in_words()
-                    ),
+                    "nobody asked for that, and no record is as old as retention.ms".to_owned(),
                 ];
                 self.findings.of(Property::UnwarrantedDeletion);
                 self.findings.report_in(Scope::Replicas(tp), at, evidence);
@@ -149,5 +153,73 @@ impl Checkers {
                 self.findings.report_in(Scope::Replicas(tp), at, vec![evidence]);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KEPT: Retention = Retention { compacts: false, is_by_size: false, age: Span::from_secs(60) };
+
+    fn orders() -> TopicPartition {
+        TopicPartition::new("orders".to_owned(), 0)
+    }
+
+    fn checkers() -> Checkers {
+        Checkers::new(&[Property::UnwarrantedDeletion, Property::LogMatching, Property::IsrCompleteness])
+    }
+
+    /// Compares a replica of batches (offset, epoch, checksum) with a whole one of three.
+    fn compared(batches: &[(i64, i32, u32)], may_be_cleaned: bool) -> Vec<Property> {
+        let mut builder = trial_wire::BatchBuilder::new(trial_wire::Compression::None);
+        builder.push(0, None, None, &[]);
+        let one = *builder.build().header();
+        let replica = |node, batches: &[(i64, i32, u32)]| StoredReplica {
+            node: NodeId(node),
+            batches: batches
+                .iter()
+                .map(|&(base_offset, partition_leader_epoch, crc)| Header {
+                    base_offset,
+                    partition_leader_epoch,
+                    crc,
+                    ..one
+                })
+                .collect(),
+        };
+
+        let mut checkers = checkers();
+        let replicas = [replica(1, &[(0, 1, 7), (1, 1, 8), (2, 1, 9), (3, 1, 0)]), replica(2, batches)];
+        checkers.compare_replicas(Time::ZERO, &orders(), Offset(0)..Offset(3), may_be_cleaned, &replicas);
+        checkers.violations().iter().map(|it| it.property).collect()
+    }
+
+    #[test]
+    fn replicas_must_agree_below_the_high_watermark() {
+        assert_eq!(compared(&[(0, 1, 7), (1, 1, 8), (2, 1, 9), (3, 2, 5)], false), []);
+        assert_eq!(compared(&[(0, 1, 7), (1, 1, 0), (2, 1, 9)], false), [Property::LogMatching]);
+        assert_eq!(compared(&[(0, 1, 7), (2, 1, 9)], false), [Property::IsrCompleteness]);
+        assert_eq!(compared(&[(1, 1, 0)], true), []);
+        assert_eq!(compared(&[(1, 2, 8)], true), [Property::LogMatching]);
+    }
+
+    #[test]
+    fn a_log_start_moves_only_on_request_or_by_retention() {
+        let mut checkers = checkers();
+        checkers.deletion_requested(&orders(), Some(Offset(5)));
+        let mut moves = |second, to| {
+            let is_trusted = checkers.log_spans(
+                Time::ZERO + Span::from_secs(second),
+                &orders(),
+                Offset(to)..Offset(99),
+                KEPT,
+            );
+            (is_trusted, checkers.may_be_removed(&orders(), Offset(to - 1)), checkers.violations().len())
+        };
+
+        assert_eq!(moves(1, 5), (false, true, 0));
+        assert_eq!(moves(2, 8), (false, false, 1));
+        assert_eq!(moves(3, 8), (false, false, 1));
+        assert_eq!(moves(60, 20), (true, true, 1));
     }
 }

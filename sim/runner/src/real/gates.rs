@@ -22,6 +22,8 @@ const LEAD: Span = Span::from_millis(1);
 const STEP: Span = Span::from_millis(50);
 /// The longest wait. It outlasts a broker's session and an election.
 const PATIENCE: Span = Span::from_secs(15);
+/// A wait up to this length changes the active faults less than another seed's election timeout would.
+const STRETCH_MAX: Span = Span::from_secs(2);
 
 /// The results of a scenario's simulation that its real run needs.
 pub struct Rehearsal {
@@ -153,6 +155,10 @@ impl AnyRun {
                 now.in_words(),
                 PATIENCE.in_words()
             )));
+        } else if gates.waited > STRETCH_MAX
+            && self.active.iter().any(|it| self.plan.entries[it.moment.entry].lasts.is_some())
+        {
+            self.left_out.push(ReservationKind::KnownDifference.because(format!("the faults that were active at {} lasted {} longer than written, while the next step waited for its state", now.in_words(), gates.waited.in_words())));
         }
         gates.upcoming.pop_front();
         gates.waited = Span::ZERO;

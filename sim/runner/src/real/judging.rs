@@ -153,19 +153,19 @@ impl ClusterWatch {
     ) -> Result<(), ServerError> {
         let Some(real) = &self.real else { return Ok(()) };
         for (tp, state) in &real.survey.partitions {
-            let Some(offsets) = real.survey.offsets.get(tp) else { continue };
+            let committed = match real.survey.offsets.get(tp) {
+                Some(offsets) => offsets.log_start_offset..offsets.high_watermark,
+                // Internal topics have no offsets in the survey. After a recovery, their ISRs agree even above the high watermark.
+                None if self.unrecovered.is_none() => Offset::ZERO..Offset(i64::MAX),
+                None => continue,
+            };
             let mut replicas = Vec::new();
             for &node in state.isr.iter().filter(|node| real.survey.serving.contains(node)) {
                 replicas.push(StoredReplica { node, batches: servers.batches(node, tp)? });
             }
-            let may_be_cleaned = real.trusted.contains(&tp.topic) || !real.retention.contains_key(&tp.topic);
-            self.checkers.compare_replicas(
-                at,
-                tp,
-                offsets.log_start_offset..offsets.high_watermark,
-                may_be_cleaned,
-                &replicas,
-            );
+            let may_be_cleaned = committed.end == Offset(i64::MAX)
+                || real.retention.get(&tp.topic).is_none_or(|it| it.compacts || it.may_expire(at));
+            self.checkers.compare_replicas(at, tp, committed, may_be_cleaned, &replicas);
         }
         Ok(())
     }

@@ -99,6 +99,7 @@ pub(crate) fn attempt(
         .iter()
         .map(|span| TryEvent { at_ns: span.from_ns, what: format!("fault: {}", span.what) });
     let mut events = Vec::from_iter(faults);
+    let is_overloaded = rig.is_overloaded();
     let (cluster, seen) = rig.close()?;
 
     events.extend(seen.events.iter().cloned());
@@ -134,6 +135,9 @@ pub(crate) fn attempt(
     };
     let broken = cluster.violations.first().map(|violation| violation.property.to_string());
     conclude(&mut record, &evidence, broken);
+    if is_overloaded && record.outcome == TryOutcome::Stuck {
+        return Err(Halt::because(trial_confirm::TOO_SLOW));
+    }
     Ok(Attempt { record, findings, seen })
 }
 

@@ -1,14 +1,12 @@
 //! Simulates a scenario, and then runs it on real brokers.
 
-use std::sync::PoisonError;
-
 use trial_brokers::Launcher;
 use trial_node::Time;
 use trial_records::{ReservationKind, RunRecord};
-use trial_runner::{Detail, Finished, RealRun, Rehearsal, Run, RunOptions};
+use trial_runner::{Detail, Finished, Rehearsal, Run, RunOptions};
 use trial_scenarios::Scenario;
 
-use crate::{Fitting, RealError, fit, launch, verdict};
+use crate::{Failure, Fitting, RealError, fit, launch, verdict};
 
 /// The number of simulated runs that a real one is compared with.
 const SEEDS: u64 = 8;
@@ -65,6 +63,16 @@ impl Experiment {
         Ok(Experiment { scenario, trimmed, options, rehearsal, other_seeds })
     }
 
+    /// Returns true if a real run checks this expectation, if it is one. It does not demand that something happens.
+    pub fn checks(&self, failure: &Failure) -> Result<bool, RealError> {
+        let Failure::Unmet(what) = failure else { return Ok(true) };
+        let mut scenario = self.scenario.clone();
+        verdict::lift_demands(&mut scenario.expect);
+        let mut run = Run::new(scenario, self.options.clone())?;
+        run.demands_violations = false;
+        Ok(run.finish(&mut |_| ())?.record.expectations.iter().any(|it| it.what == *what))
+    }
+
     /// The simulated runs, the one with the real run's seed first.
     pub fn simulated(&self) -> impl Iterator<Item = &RunRecord> + Clone {
         [&self.rehearsal.record].into_iter().chain(&self.other_seeds)
@@ -87,14 +95,14 @@ impl Experiment {
 
         progress(Progress::Starting);
         let started = launch::start(launcher, &mut scenario, self.options.seed, self.rehearsal.controller)?;
-        let real = RealRun { servers: started.cluster.clone(), gates: self.rehearsal.gates.clone() };
+        let real = started.for_run(self.rehearsal.gates.clone());
         let mut run = Run::new(scenario, RunOptions { real: Some(real), ..self.options.clone() })?;
         run.left_out.extend(
             self.trimmed
                 .iter()
                 .map(|it| ReservationKind::FaultSkipped.because(format!("both runs left out {it}"))),
         );
-        run.left_out.extend(started.reservation);
+        run.left_out.extend(started.reservation.clone());
 
         run.collect_failures();
         run.run_until(run.warm())?;
@@ -108,8 +116,8 @@ impl Experiment {
         let planned = run.planned();
         let mut finished = run.finish(&mut |now| progress(Progress::Running(now, planned)))?;
 
-        let course = started.cluster.lock().unwrap_or_else(PoisonError::into_inner).course();
-        verdict::judge(self, launcher, &course, started.not_judged, &mut finished.record);
+        let status = started.status();
+        verdict::judge(self, launcher, &status, started.not_judged, &mut finished.record);
         Ok(finished)
     }
 

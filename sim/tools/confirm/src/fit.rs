@@ -3,6 +3,7 @@
 use trial_broker::BrokerConfig;
 use trial_brokers::Software;
 use trial_faults::{Fault, FaultEntry, Target};
+use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::KafkaFault;
 use trial_scenarios::plan::{broker_properties, workload_host_names};
 use trial_scenarios::{Machine, Scenario};
@@ -43,6 +44,12 @@ pub fn fit(scenario: &mut Scenario, fitting: Fitting) -> Result<Vec<String>, Rea
     if refused.is_empty() { Ok(trimmed) } else { Err(RealError::Unfit(refused)) }
 }
 
+/// Returns true for a broker config that the simulator obeys. Any other could name a class, a file or a host, and the
+/// scenario may be a stranger's.
+pub(crate) fn is_passed_on(name: &str) -> bool {
+    ConfigDef::find(broker_configs(), name).is_ok() && !name.starts_with("sasl.")
+}
+
 fn obstacles(scenario: &Scenario, fitting: Fitting) -> Vec<String> {
     let cluster = &scenario.cluster;
     let all = [
@@ -63,6 +70,11 @@ fn obstacles(scenario: &Scenario, fitting: Fitting) -> Vec<String> {
     ];
     let mut obstacles =
         Vec::from_iter(all.into_iter().filter(|(applies, _)| *applies).map(|(_, what)| what.to_owned()));
+
+    let changed = scenario.admin_steps().flat_map(|step| step.broker_config.keys());
+    obstacles.extend(changed.filter(|name| !is_passed_on(name)).map(|name| {
+        format!("{name} in [[admin]]: real brokers get only the configs that the simulator obeys")
+    }));
 
     // The registry alone is judged by what it answers.
     let tables =

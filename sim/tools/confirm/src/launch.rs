@@ -1,10 +1,10 @@
 //! Starts the cluster of a scenario as real processes.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use trial_brokers::{Cluster, ClusterPlan, Kafka, Launcher, ServerPlan};
+use trial_brokers::{Cluster, ClusterPlan, ClusterStatus, Kafka, Launcher, ServerPlan};
 use trial_faults::{Fault, Target};
-use trial_metadata::config::{ConfigDef, MIN_SEGMENT_BYTES, broker_configs};
+use trial_metadata::config::MIN_SEGMENT_BYTES;
 use trial_node::config::Value;
 use trial_node::{KafkaVersion, NodeId, Span};
 use trial_records::{Reservation, ReservationKind};
@@ -14,6 +14,7 @@ use trial_sorted::SortedMap;
 use trial_world::Role;
 
 use crate::failure::is_judged;
+use crate::fit::is_passed_on;
 use crate::{Fitting, RealError, fit};
 
 /// A server that is killed before this time has not joined a simulated cluster.
@@ -22,12 +23,24 @@ const BEFORE_JOINING: Span = Span::from_millis(500);
 const FIRST_CLEANUP_MS: u64 = 30_000;
 
 /// A cluster at time zero.
-pub(crate) struct Started {
-    pub cluster: Arc<Mutex<Cluster>>,
+pub struct Started {
+    cluster: Arc<Mutex<Cluster>>,
     /// The settings that it did not get.
     pub reservation: Option<Reservation>,
     /// The checkers that were switched off.
     pub not_judged: Vec<String>,
+}
+
+impl Started {
+    /// Returns the option that puts a run on this cluster.
+    pub fn for_run(&self, gates: Gates) -> RealRun {
+        RealRun { servers: self.cluster.clone(), gates }
+    }
+
+    /// Returns the facts about its processes so far.
+    pub fn status(&self) -> ClusterStatus {
+        self.cluster.lock().unwrap_or_else(PoisonError::into_inner).status()
+    }
 }
 
 /// Starts the cluster for a try of `trial test`, whose faults wait for the application and need no rehearsal.
@@ -38,14 +51,14 @@ pub fn start_for_application(
     launcher: &Launcher,
     scenario: &mut Scenario,
     seed: u64,
-) -> Result<RealRun, RealError> {
+) -> Result<Started, RealError> {
     if scenario.nemesis.is_some() {
         return Err(RealError::Unfit(vec![
             "[nemesis] with an application: write its faults as [[fault]] tables".to_owned(),
         ]));
     }
     fit(scenario, Fitting { is_kafka: launcher.software.is_kafka(), may_trim: false })?;
-    Ok(RealRun { servers: start(launcher, scenario, seed, None)?.cluster, gates: Gates::default() })
+    start(launcher, scenario, seed, None)
 }
 
 /// Refuses a cluster whose processes would not fit into memory.
@@ -68,11 +81,10 @@ pub(crate) fn start(
         allow_small_segments(scenario);
     }
 
-    // Any other config could name a class, a file or a host, and the scenario may be a stranger's.
     let (mut config, withheld): (SortedMap<_, _>, SortedMap<_, _>) =
-        trial_scenarios::properties(&scenario.cluster.config).into_iter().partition(|(name, _)| {
-            is_kafka && ConfigDef::find(broker_configs(), name).is_ok() && !name.starts_with("sasl.")
-        });
+        trial_scenarios::properties(&scenario.cluster.config)
+            .into_iter()
+            .partition(|(name, _)| is_kafka && is_passed_on(name));
     let reservation = (!withheld.is_empty()).then(|| {
         let names = Vec::from_iter(withheld.into_keys()).join(", ");
         ReservationKind::SettingIgnored.because(format!("the brokers did not get {names}"))

@@ -19,9 +19,10 @@ mod verdict;
 pub use experiment::{Experiment, Progress};
 pub use failure::Failure;
 pub use fit::{Fitting, fit};
-pub use launch::start_for_application;
+pub use launch::{Started, start_for_application};
 pub use roll::rolling;
 pub use trial_brokers::{Kafka, Launcher, OtherBroker, Software};
+pub use verdict::TOO_SLOW;
 
 /// The reason why a scenario has no result on real brokers.
 #[derive(Debug, thiserror::Error)]

@@ -5,6 +5,8 @@
 #[cfg(target_os = "linux")]
 mod clock;
 mod output;
+#[cfg(target_os = "linux")]
+mod server;
 mod start;
 #[cfg(target_os = "linux")]
 mod tree;

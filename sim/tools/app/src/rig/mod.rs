@@ -125,6 +125,7 @@ pub(crate) struct Rig<'a> {
     /// The cluster's ports.
     ports: Vec<u16>,
     cluster: Tap,
+    real: Option<trial_confirm::Started>,
     server: Server,
     // Processes must end before their clock and their folder go, so the order of these fields matters.
     instances: Vec<Instance>,
@@ -151,7 +152,7 @@ impl<'a> Rig<'a> {
         };
 
         let unkept = scratch.path().join("session.trial");
-        let (recorded, wall_start_ms) = setup::cluster(
+        let (recorded, wall_start_ms, real) = setup::cluster(
             plan,
             setup,
             session.unwrap_or(&unkept),
@@ -211,6 +212,7 @@ impl<'a> Rig<'a> {
             ports,
             pace: Pace::new(shared, plan.speed, cluster.now()),
             cluster,
+            real,
             server,
             instances,
             dir: folder("dir")?,
@@ -228,6 +230,11 @@ impl<'a> Rig<'a> {
     /// Returns the signs that the application needs a newer version of Kafka.
     pub fn version_hints(&self) -> Vec<String> {
         self.cluster.cluster.cluster().last_hints()
+    }
+
+    /// Returns true if real brokers cannot keep up.
+    pub fn is_overloaded(&self) -> bool {
+        self.real.as_ref().is_some_and(|real| real.status().is_overloaded)
     }
 
     pub fn conduct(&self) -> &Conduct {

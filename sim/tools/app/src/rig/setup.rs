@@ -71,7 +71,7 @@ pub(super) fn cluster(
     setup: ClusterSetup<'_>,
     session: &Path,
     now_ms: i64,
-) -> Result<(Recorded<ServedRun>, i64), Obstacle> {
+) -> Result<(Recorded<ServedRun>, i64, Option<trial_confirm::Started>), Obstacle> {
     let source = ScenarioSource::Stored {
         path: "test.toml".to_owned(),
         text: scenario_table(plan, setup).to_string(),
@@ -82,10 +82,10 @@ pub(super) fn cluster(
     let mut prepared =
         PreparedRun::new(&spec, Preloaded::default(), Capture::default()).map_err(Obstacle::new)?;
 
-    if let Some(launcher) = &plan.real {
-        let real = trial_confirm::start_for_application(launcher, &mut prepared.scenario, setup.seed);
-        prepared.options.real = Some(real.map_err(Obstacle::new)?);
-    }
+    let start = |launcher| trial_confirm::start_for_application(launcher, &mut prepared.scenario, setup.seed);
+    let real = plan.real.as_ref().map(start).transpose().map_err(Obstacle::new)?;
+    prepared.options.real = real.as_ref().map(|real| real.for_run(Default::default()));
+
     let recorded_users = &prepared.scenario.cluster.users;
     let users = plan.scenario.as_ref().map(|written| Password::pair(&written.cluster.users, recorded_users));
     let wall_start_ms = match plan.real {
@@ -93,13 +93,14 @@ pub(super) fn cluster(
         None => now_ms - prepared.scenario.warmup.as_millis().cast_signed(),
     };
     let mut served = ServedRun::new(prepared, wall_start_ms).map_err(Obstacle::new)?;
+    served.run.left_out.extend(real.as_ref().and_then(|real| real.reservation.clone()));
     served.run.run_until(served.run.warm()).map_err(Obstacle::new)?;
 
     let journal = Journal::create(session, SessionHeader::new(&spec, &plan.build, wall_start_ms).to_json());
     let journal = journal
         .map_err(|error| Obstacle::new(format!("{}: cannot be written: {error}", session.display())))?;
     let brokers = served.run.destinations();
-    Ok((Recorded::new(served, journal, brokers, users.unwrap_or_default()), wall_start_ms))
+    Ok((Recorded::new(served, journal, brokers, users.unwrap_or_default()), wall_start_ms, real))
 }
 
 /// Registers the schemas of the input before the application starts, and tells the feeders their ids.

@@ -1,0 +1,128 @@
+//! Tests the parts that need no broker. `sim/cli/tests/cli/real_brokers.rs` runs a whole cluster.
+
+use std::process::Command;
+
+use tempfile::TempDir;
+use trial_disk::{DiskFault, DiskPart};
+use trial_faults::Fault;
+use trial_node::{LeaderEpoch, NodeId, Span, Time};
+use trial_process::{HeldClock, Launch};
+use trial_world::ServerRole;
+
+use crate::disk::Disk;
+use crate::kafka::{self, QuorumState};
+use crate::ports::{Ports, loopback};
+use crate::server::Site;
+use crate::surveyor::{Awake, Surveyor};
+use crate::{ClusterPlan, ServerPlan, relay};
+
+fn site() -> (TempDir, Site) {
+    let home = tempfile::tempdir().unwrap();
+    let role = ServerRole { node: NodeId(1), is_broker: true, is_voter: true };
+    let plan = ServerPlan { host: "broker-1".to_owned(), role, rack: None, starts_late: false };
+    let ports = Ports { replication_relay: 1, controller_relay: 2, client: 3, replication: 4, controller: 5 };
+    let site = Site { plan, home: home.path().to_owned(), ports };
+    std::fs::create_dir(site.disk()).unwrap();
+    (home, site)
+}
+
+/// Runs a script on the disk, as a broker would, and returns its output.
+fn run(site: &Site, disk: &Disk, script: &str) -> String {
+    let clock = HeldClock::create(&site.home).unwrap();
+    let mut launch = Launch::default();
+    disk.controls.attach(&clock, &mut launch);
+    let ended = Command::new("sh").args(["-c", script]).envs(launch.env).current_dir(site.disk()).output();
+    String::from_utf8(ended.unwrap().stdout).unwrap()
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_power_loss_keeps_what_was_synced_or_written_back() {
+    let (_home, site) = site();
+    let mut disk = Disk::new(&site, 1).unwrap();
+    run(&site, &disk, "printf old >b.log");
+    disk.tend(Time::ZERO).unwrap();
+    run(&site, &disk, "printf young >>b.log; printf synced >a.log; sync a.log; printf dirty >>a.log");
+    // A truncation must not let new bytes pass for the synced ones.
+    run(&site, &disk, "printf gone >c.log; sync c.log; truncate -s 0 c.log; printf new >>c.log");
+    disk.tend(Time::ZERO + Span::from_secs(30)).unwrap();
+
+    assert_eq!(disk.lose_power().unwrap(), 13);
+    assert_eq!(run(&site, &disk, "cat a.log b.log c.log"), "syncedold");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_lost_fsync_acts_only_when_the_power_goes() {
+    let (_home, site) = site();
+    let mut disk = Disk::new(&site, 1).unwrap();
+    let fault = Fault::Disk { on: (), part: DiskPart::Everything, what: DiskFault::LostFsync };
+    disk.inject(&fault).unwrap();
+    run(&site, &disk, "printf synced >a.log; sync a.log");
+    assert!(!disk.has_acted(&fault));
+
+    assert_eq!((disk.lose_power().unwrap(), disk.has_acted(&fault)), (6, true));
+}
+
+#[test]
+fn a_replaced_directory_takes_no_other_with_it() {
+    let (_home, site) = site();
+    let mut disk = Disk::new(&site, 1).unwrap();
+    run(&site, &disk, "mkdir -p disk/orders-0 disk-2; touch disk/orders-0/a.log disk-2/b.log");
+    let what = DiskFault::FileLost { file: "*".to_owned() };
+    let fault = Fault::Disk { on: (), part: DiskPart::LogDir("disk".to_owned()), what };
+
+    assert!(disk.inject(&fault).unwrap());
+    assert_eq!(run(&site, &disk, "find *"), "disk-2\ndisk-2/b.log\n");
+    assert!(!disk.inject(&fault).unwrap());
+}
+
+#[test]
+fn a_scenario_can_neither_leave_its_disk_nor_add_a_line() {
+    let (_home, site) = site();
+    let written =
+        [("log.dirs", "/../../etc, /data/"), ("listeners", "A://0.0.0.0:1"), ("a", "1\nmetric.reporters=X")];
+    let config = written.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let text =
+        kafka::properties(&kafka::config(&ClusterPlan { config, ..ClusterPlan::default() }, &[], &site));
+
+    assert!(text.contains(&format!("\nlog.dirs={0}/etc,{0}/data\n", site.disk().display())), "{text}");
+    assert!(text.starts_with("a=1\\u000ametric.reporters=X\n") && !text.contains("0.0.0.0"), "{text}");
+}
+
+#[test]
+fn a_block_with_a_taken_port_is_passed_over() {
+    let (first, relays) = Ports::reserve().unwrap();
+    let _stranger = std::net::TcpListener::bind(loopback(first.controller)).unwrap();
+    drop(relays);
+
+    assert_eq!(first.taken(), Some(first.controller));
+    assert_ne!(Ports::reserve().unwrap().0.client, first.client);
+}
+
+#[test]
+fn the_client_id_names_the_sender() {
+    let sender =
+        |id: &str| relay::sender(&[&[0; 9][..], &[id.len() as u8], id.as_bytes(), b"7"].concat()).ok();
+    for id in ["12", "raft-client-12", "broker-12-fetcher-3", "broker-12-txn-marker-sender"] {
+        assert_eq!(sender(id), Some(NodeId(12)), "{id}");
+    }
+    assert_eq!(sender("stranger"), None);
+}
+
+#[test]
+fn a_survey_never_goes_back_to_a_broker_that_is_cut_off() {
+    let broker = |node, epoch, leader: Option<i32>, end| Awake {
+        node: NodeId(node),
+        client_port: None,
+        quorum: QuorumState { epoch: LeaderEpoch(epoch), leader: leader.map(NodeId), log_end: end },
+    };
+    let mut surveyor = Surveyor::default();
+    let mut choose = |ready: &[&Awake]| surveyor.choose_informant(ready).map(|node| node.0);
+    let candidate = broker(1, 9, None, 10);
+
+    assert_eq!(choose(&[&broker(1, 1, Some(2), 10), &broker(2, 1, Some(2), 5)]), Some(1));
+    assert_eq!(choose(&[&candidate, &broker(2, 1, Some(2), 20)]), Some(1));
+    assert_eq!(choose(&[&candidate, &broker(2, 1, Some(2), 20)]), Some(2));
+    assert_eq!(choose(&[&candidate]), None);
+}

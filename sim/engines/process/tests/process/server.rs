@@ -1,0 +1,87 @@
+//! Runs ordinary programs with the library of real brokers.
+
+use std::os::unix::fs::MetadataExt;
+use std::time::Duration;
+
+use tempfile::TempDir;
+use trial_process::{DiskEffect, FileEvent, HeldClock, HostControls, run_to_end};
+
+use crate::{PATIENCE, keeper, shell, wait_until};
+
+struct Host {
+    clock: HeldClock,
+    controls: HostControls,
+    disk: TempDir,
+}
+
+impl Host {
+    fn new() -> Host {
+        let disk = tempfile::tempdir().unwrap();
+        Host {
+            clock: HeldClock::create(disk.path()).unwrap(),
+            controls: HostControls::create(disk.path(), disk.path()).unwrap(),
+            disk,
+        }
+    }
+
+    fn run(&self, script: &str) -> String {
+        let mut launch = shell(script);
+        launch.folder = Some(self.disk.path().to_owned());
+        launch.env.push(("LC_ALL".into(), "C".into()));
+        self.controls.attach(&self.clock, &mut launch);
+        let ended = run_to_end(&keeper(), &launch, PATIENCE).unwrap();
+        String::from_utf8(ended.stdout).unwrap() + &ended.stderr
+    }
+
+    fn wall(&self) -> Duration {
+        Duration::from_nanos(self.run("date +%s%N").trim().parse().unwrap())
+    }
+}
+
+#[test]
+fn the_clock_stands_at_its_horizon_and_can_be_wrong() {
+    let mut host = Host::new();
+    assert!(!host.controls.is_obeyed());
+    let began = host.wall();
+    assert!(host.controls.is_obeyed());
+    assert_eq!(began, host.clock.wall(host.clock.now()));
+
+    let horizon = host.clock.now() + Duration::from_millis(7);
+    host.clock.run_to(horizon).unwrap();
+    wait_until(|| host.clock.now() == horizon);
+    assert_eq!(host.wall() - began, Duration::from_millis(7));
+
+    host.controls.set_skew(-2_000_000).unwrap();
+    assert_eq!(host.wall() - began, Duration::from_millis(5));
+}
+
+#[test]
+fn a_rule_fails_only_its_folder_until_it_ends() {
+    let host = Host::new();
+    let write = |folder| {
+        host.run(&format!("mkdir -p {folder}; dd if=/dev/zero of={folder}/a count=1 conv=fsync status=none"))
+    };
+    for (effect, error) in [
+        (DiskEffect::NoSpace, "No space left"),
+        (DiskEffect::FailWrite, "Input/output error"),
+        (DiskEffect::FailSync, "fsync failed"),
+    ] {
+        host.controls.aim_rule(3, Some("orders-1")).unwrap();
+        host.controls.set_effects(3, &[effect]).unwrap();
+        assert_eq!((write("orders-10").as_str(), host.controls.has_hit(3)), ("", false));
+        assert!(write("orders-1").contains(error) && host.controls.has_hit(3), "{effect:?}");
+
+        host.controls.set_effects(3, &[]).unwrap();
+        assert_eq!(write("orders-1"), "");
+    }
+}
+
+#[test]
+fn creations_and_syncs_are_noted_once() {
+    let mut host = Host::new();
+    host.run("printf abc >a; sync a");
+    let inode = host.disk.path().join("a").metadata().unwrap().ino();
+    let event = |size, is_sync| FileEvent { inode, size, is_sync };
+    assert_eq!(host.controls.take_events().unwrap(), [event(0, false), event(3, true)]);
+    assert_eq!(host.controls.take_events().unwrap(), []);
+}
