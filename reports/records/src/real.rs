@@ -131,3 +131,24 @@ impl RealRecord {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outcome(lost: u64, failures: &[&str]) -> Outcome {
+        Outcome { lost, failures: failures.iter().map(|it| it.to_string()).collect(), ..Outcome::default() }
+    }
+
+    #[test]
+    fn runs_are_alike_by_the_kinds_of_harm_and_not_by_their_amounts() {
+        let simulated =
+            [outcome(0, &[]), outcome(54, &["lost-write"]), outcome(9, &["lost-write", "poll-skip"])];
+
+        assert_eq!(outcome(1_039, &["lost-write"]).count_alike(&simulated), 2);
+        assert_eq!(outcome(0, &[]).count_alike(&simulated), 1);
+        assert_eq!(outcome(0, &["poll-skip"]).count_alike(&simulated), 0);
+        assert_eq!(outcome(54, &["lost-write", "aborted-read"]).count_alike(&simulated), 0);
+        assert_eq!(Outcome { stuck: true, ..outcome(0, &[]) }.count_alike(&simulated), 0);
+    }
+}

@@ -133,7 +133,7 @@ fn experiment(args: &ConfirmArgs, spec: &RunSpec) -> Result<Experiment> {
     let files = Preloaded { corpus: input::corpus(spec)?, exporter: None };
     let PreparedRun { scenario, options, .. } = PreparedRun::new(spec, files, Capture::default())?;
     let name = scenario.name.clone();
-    Experiment::new(scenario, options, Fitting { may_trim: true, ..args.brokers.fitting() }).map_err(
+    real::experiment(scenario, options, Fitting { may_trim: true, ..args.brokers.fitting() }).map_err(
         |error| match error {
             RealError::Unfit(parts) => {
                 anyhow!("{name} cannot be tried, because it has:\n  {}", parts.join("\n  "))

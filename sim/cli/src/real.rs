@@ -6,10 +6,10 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use trial_campaign::command::absolute;
-use trial_confirm::{Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, Software};
+use trial_confirm::{Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software};
 use trial_node::KafkaVersion;
 use trial_reports::words::shell_word;
-use trial_runner::Finished;
+use trial_runner::{Finished, RunOptions};
 use trial_scenarios::Scenario;
 
 use crate::input;
@@ -164,6 +164,19 @@ pub fn remove_logs(report: &Path) {
         }
     }
     std::fs::remove_dir(report.join(LOGS)).ok();
+}
+
+/// Runs the simulations that real brokers are compared with.
+pub fn experiment(
+    scenario: Scenario,
+    options: RunOptions,
+    fitting: Fitting,
+) -> Result<Experiment, RealError> {
+    let mut status = Status::new();
+    status.show(format!("{}: simulating it first", scenario.name));
+    let experiment = Experiment::new(scenario, options, fitting);
+    status.clear();
+    experiment
 }
 
 /// Runs an experiment on real brokers, and shows its progress.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use clap::Args;
 use trial_campaign::Pool;
-use trial_confirm::{Experiment, Fitting, Launcher, Software, rolling};
+use trial_confirm::{Fitting, Launcher, Software, rolling};
 use trial_node::KafkaVersion;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
@@ -98,7 +98,7 @@ fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
     let folder = args.report.clone().unwrap_or_else(|| format!("trial-report/{name}-upgrade").into());
 
     let experiment =
-        Experiment::new(rolling(scenario), options, Fitting { is_kafka: true, may_trim: false })?;
+        real::experiment(rolling(scenario), options, Fitting { is_kafka: true, may_trim: false })?;
     let first = real::of_scenario(Some(&experiment.scenario), args.typed.from.clone())?;
     let upgrade = Some(real::release(args.to, args.typed.to.as_deref())?);
     let launcher = Launcher { upgrade, ..real::launcher(Software::Kafka(first), Some(&folder))? };

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::Result;
-use trial_confirm::{Experiment, Fitting, fit};
+use trial_confirm::{Fitting, fit};
 use trial_faults::Fault;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
@@ -118,7 +118,7 @@ fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> String
 /// Runs to the end, with a progress bar on a terminal.
 fn execute(args: &RunArgs, prepared: PreparedRun, folder: Option<&Path>) -> Result<Finished> {
     if args.real.is_wanted {
-        let experiment = Experiment::new(prepared.scenario, prepared.options, args.real.brokers.fitting())?;
+        let experiment = real::experiment(prepared.scenario, prepared.options, args.real.brokers.fitting())?;
         return real::run(&experiment, &args.real.brokers.launcher(Some(&experiment.scenario), folder)?);
     }
     if prepared.engine.is_real() {

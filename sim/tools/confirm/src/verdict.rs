@@ -63,6 +63,12 @@ pub(crate) fn judge(
         }
     }
 
+    // A broker may refuse a whole feature, such as transactions.
+    if record.latency_ns.produce.max == 0 {
+        let refusal = record.timeline.events.iter().find(|it| it.kind == "client-error");
+        record.remarks.extend(refusal.map(|it| format!("no write was acknowledged; the first {}", it.what)));
+    }
+
     let mut software = launcher.software.name();
     if let Some(next) = &launcher.upgrade {
         software += &format!(" rolled to {}", next.release());

@@ -349,8 +349,11 @@ impl<'a> Rig<'a> {
 
         let (served, journal) = self.cluster.cluster.end();
         let record = served.run.finish(&mut |_| ()).map_err(Halt::because)?.record;
-        // `close` reports any write error.
-        let _written = journal.put(vec![SessionEntry::Outcome(SessionOutcome::of(&record))]);
+        // Real brokers give no trace hash.
+        if self.plan.real.is_none() {
+            // `close` reports any write error.
+            let _written = journal.put(vec![SessionEntry::Outcome(SessionOutcome::of(&record))]);
+        }
         journal.close().map_err(|error| Halt::because(format!("cannot write the recording: {error}")))?;
         Ok((record, self.seen))
     }
