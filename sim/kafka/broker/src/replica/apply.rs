@@ -56,6 +56,8 @@ impl ReplicaManager {
                         partition.leader
                     )
                 });
+                // Kafka answers the waiting writes at once, so it judges them by the old minimum too.
+                self.settle(ctx);
             }
         }
 
