@@ -1,7 +1,9 @@
 //! Finds the parts of a scenario that a run did not try or could not judge.
 
+use trial_disk::DiskFault;
+use trial_faults::Fault;
 use trial_node::{Property, Time};
-use trial_records::ReservationKind::{FaultMissed, NotJudged};
+use trial_records::ReservationKind::{FaultMissed, KnownDifference, NotJudged};
 use trial_records::{Reservation, TimelineEvent};
 
 use crate::view::ClusterView;
@@ -12,10 +14,23 @@ impl ClusterView<'_> {
         let mut reservations = self.run.left_out.clone();
         reservations.extend(self.run.missed_faults());
         reservations.extend(self.watch.scenario.reservations());
+        reservations.extend(self.kinder_storage());
 
         let unjudged = self.unjudged_for_loss().unwrap_or_else(|| self.unjudged());
         reservations.extend(unjudged.into_iter().map(|what| NotJudged.because(what)));
         reservations
+    }
+
+    /// Real Kafka is red in the catalog's `bit-rot`, which the simulator passes.
+    fn kinder_storage(&self) -> Option<Reservation> {
+        let damages_segment = |fault: &Fault<_>| match fault {
+            Fault::Disk { what: DiskFault::BitRot { file, .. }, .. } => file.ends_with("log"),
+            other => matches!(other, Fault::Disk { what: DiskFault::MisdirectedWrite, .. }),
+        };
+        let what = "a segment was damaged; Trial's brokers notice that, but Kafka serves the batch and its readers get stuck";
+        (self.run.real.is_none()
+            && self.run.faults_with_effect().entries.iter().any(|it| damages_segment(&it.fault)))
+        .then(|| KnownDifference.because(what.to_owned()))
     }
 
     /// Lists the written admin steps that failed. A nemesis may make them fail, and a scenario may expect that.
