@@ -13,8 +13,6 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.DescribeConfigsRequestData;
 import org.apache.kafka.common.message.DescribeConfigsResponseData;
-import org.apache.kafka.common.message.DescribeTopicPartitionsRequestData;
-import org.apache.kafka.common.message.DescribeTopicPartitionsResponseData;
 import org.apache.kafka.common.message.ListOffsetsRequestData;
 import org.apache.kafka.common.message.ListOffsetsResponseData;
 import org.apache.kafka.common.message.MetadataRequestData;
@@ -175,11 +173,6 @@ final class Node {
     MetadataResponsePartition view(TopicPartition partition) throws IOException {
         var partitions = metadata().topics().find(partition.topic()).partitions();
         return partitions.stream().filter(each -> each.partitionIndex() == partition.partition()).findAny().orElseThrow();
-    }
-
-    List<Integer> eligibleLeaders(TopicPartition partition) throws IOException {
-        DescribeTopicPartitionsResponseData all = call(new DescribeTopicPartitionsRequestData(), 0);
-        return all.topics().find(partition.topic()).partitions().get(partition.partition()).eligibleLeaderReplicas();
     }
 
     String topicConfig(String topic, String key) throws IOException {
