@@ -219,6 +219,16 @@ fn summary(last: &Tried, tries: usize, sought: &[Failure]) -> Summary {
     out.each("both have", (!shared.is_empty()).then(|| in_words(shared)));
     out.each("not seen", shared.is_empty().then(|| in_words(sought)));
     out.each("note", &record.remarks);
+    let failing = real.simulated.iter().filter(|it| !it.failures.is_empty()).count();
+    if shared.is_empty() && failing < real.simulated.len() {
+        out.line(
+            "hint",
+            format!(
+                "it also needs luck in the simulator, where {failing} of {} seeds fail; raise --tries",
+                real.simulated.len()
+            ),
+        );
+    }
     out.each("RESERVATION", record.reservations.iter().map(|it| &it.what));
     out.line("report", page.display());
     out
