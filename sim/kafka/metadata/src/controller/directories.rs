@@ -107,13 +107,20 @@ impl QuorumController {
             return Err(ErrorCode::IneligibleReplica);
         }
 
+        // Kafka's assignment empties the list of eligible replicas, which leaves the last leader as the only choice.
+        let lost = !broker.has_online_dir(partition.directory(broker.broker_id));
+        let has_lost_last_leader = lost && partition.last_known_elr == [broker.broker_id];
+        let clears_eligible = has_lost_last_leader && !protects_copies && !partition.elr.is_empty();
+
         let mut moved = partition.clone();
+        if clears_eligible {
+            moved.elr.clear();
+        }
         moved.directories.resize(moved.replicas.len(), Uuid::nil());
         moved.directories[place] = directory;
         let id = TopicIdPartition { topic_id: topic.id, partition: index };
         let mut builder = PartitionChangeBuilder::new(id, &moved, self.rules_of(&topic.name));
 
-        let lost = !broker.has_online_dir(partition.directory(broker.broker_id));
         if lost {
             // The log that made the replica eligible is gone, even if the broker shut down cleanly.
             builder.unclean_shutdown = Some(broker.broker_id);
@@ -123,11 +130,10 @@ impl QuorumController {
         }
 
         let mut change = self.build(builder).unwrap_or(PartitionChange { id, ..PartitionChange::default() });
-        if protects_copies
-            && lost
-            && partition.last_known_elr == [broker.broker_id]
-            && !self.behavior().is_legacy()
-        {
+        if clears_eligible {
+            change.elr = Some(Vec::new());
+        }
+        if protects_copies && has_lost_last_leader && !self.behavior().is_legacy() {
             // If the eligible replicas all turn out to have crashed, one of them is still the better leader.
             let heir = partition.elr.iter().find(|id| **id != broker.broker_id);
             change.last_known_elr = change.last_known_elr.or(heir.map(|id| vec![*id]));

@@ -198,7 +198,7 @@ fn an_assignment_is_checked() {
 }
 
 #[test]
-fn an_emptied_last_leader_beats_a_crashed_replica_unless_mended() {
+fn an_emptied_last_leader_beats_an_eligible_replica_unless_mended() {
     for mended in [false, true] {
         let mut cluster = TestCluster::with_features(2, &[], &[]);
         if mended {
@@ -208,9 +208,10 @@ fn an_emptied_last_leader_beats_a_crashed_replica_unless_mended() {
         cluster.fence(1);
         cluster.fence(0);
         start(&mut cluster, &[Z]);
-        assert_eq!((assign(&mut cluster, id, Z), cluster.met()), (0, vec![]));
-        cluster.register(1, 900);
+        assert_eq!(assign(&mut cluster, id, Z), 0);
         assert_eq!(cluster.met() == [KafkaFault::EmptyReplicaElected], !mended);
+        assert_eq!(cluster.partition(id, 0).elr.is_empty(), !mended);
+        cluster.register(1, 900);
         cluster.heartbeat(1, false, false);
         assert_eq!(state(&cluster, id).0, i32::from(mended));
     }
