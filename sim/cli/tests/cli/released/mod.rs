@@ -89,6 +89,10 @@ fn scenario_files_load_and_run_as_they_expect() {
                 if release.commit == V0_1.commit && path.ends_with("/log-dir-failure.toml") {
                     arguments.push("--legacy");
                 }
+                // Its pass was wrong: real Kafka loses records here.
+                if path.ends_with("/log-dir-replaced.toml") {
+                    arguments.extend(["--allow", "empty-replica-elected"]);
+                }
                 printed(&folder, &arguments);
             }
         }
