@@ -1,6 +1,5 @@
 //! `trial confirm`: tries a simulated failure, and its first cure, on real brokers.
 
-use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail, ensure};
@@ -17,7 +16,7 @@ use trial_text::format::{counted, listed};
 use crate::flags::{PastRunArgs, ProofArgs};
 use crate::input::past_run::PastRun;
 use crate::input::{self, recipe};
-use crate::out::{report, say, stale};
+use crate::out::{complain, report, say, stale};
 use crate::proof::Proving;
 use crate::real::{self, BrokerArgs};
 use crate::rerun;
@@ -30,15 +29,15 @@ Examples:
   trial confirm trial-report/mine-1           a red run, or the folder of a campaign's small case
   trial confirm mine.toml --seed 7 --tries 5  a scenario and seed
 
-It needs Java 17, and downloads Kafka once.
+It needs Java 17 or later, and downloads Kafka once. --kafka also takes an exact release.
 Exit codes: 0 confirmed, 1 not reproduced, 2 it cannot be tried, or bad input.")]
 #[command(mut_arg("cluster", |flag| flag.hide(true)))]
 pub struct ConfirmArgs {
     #[command(flatten)]
     past: PastRunArgs,
     /// The most runs on real brokers before giving up.
-    #[arg(long, value_name = "N", default_value = "3")]
-    tries: NonZeroU32,
+    #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u16).range(1..))]
+    tries: u16,
     /// Do not try a cure.
     #[arg(long)]
     no_cure: bool,
@@ -79,10 +78,12 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
     let default =
         || Path::new("trial-report").join(format!("{}-{}-confirm", input::folder_name(name), spec.seed));
     let folder = args.report.clone().unwrap_or_else(default);
+    // Earlier tries cannot be repeated, so they stay if Java or Kafka is missing.
+    args.brokers.launcher(Some(&experiment.scenario), None)?;
     remove_earlier(&folder);
 
     let mut tries: Vec<Tried> = Vec::new();
-    while tries.len() < args.tries.get() as usize && tries.last().is_none_or(|it| it.shared.is_empty()) {
+    while tries.len() < usize::from(args.tries) && tries.last().is_none_or(|it| it.shared.is_empty()) {
         tries.push(attempt(&args, &experiment, &failures, &folder.join(format!("try-{}", tries.len() + 1)))?);
     }
     let undecided = Vec::from_iter(tries.extract_if(.., |it| it.record.inconclusive().is_some()));
@@ -194,6 +195,7 @@ fn attempt(
 ) -> Result<Tried> {
     let launcher = args.brokers.launcher(Some(&experiment.scenario), Some(folder))?;
     report::prepare(folder)?;
+    complain!("note: starting {}", folder.file_name().unwrap_or_default().display());
     let mut record = real::run(experiment, &launcher)?.record;
     record.repeat = Some(real::this_command());
 
@@ -268,7 +270,7 @@ fn try_cure(
             let run = |number| attempt(args, &experiment, failures, &folder.join(format!("cure-{number}")));
             let tried = (2..=runs)
                 .try_fold(run(1)?, |last, number| if last.is_cured() { run(number) } else { Ok(last) })?;
-            out.line("cure", &cure.what);
+            out.line("cure", format!("In the simulator: {}", cure.what));
             out.more(match tried.record.inconclusive() {
                 Some(why) => format!("undecided: {why}"),
                 None if tried.is_cured() => {

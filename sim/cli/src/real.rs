@@ -44,7 +44,7 @@ pub struct BrokerArgs {
     _ => flag,
 })]
 pub struct RealArgs {
-    /// Start real brokers of Apache Kafka on this machine, and inject the same faults there. Needs Java 17, and downloads
+    /// Start real brokers of Apache Kafka on this machine, and inject the same faults there. Needs Java 17 or later, and downloads
     /// Kafka once. With this flag, --kafka also takes an exact release, such as 4.1.2.
     #[arg(id = "real", long = "real", help_heading = HEADING)]
     pub is_wanted: bool,
@@ -89,7 +89,7 @@ impl BrokerArgs {
     /// Makes the simulator and the clients follow the version of `--kafka-home`.
     pub fn adopt_version(&self, version: &mut Option<KafkaVersion>) -> Result<()> {
         let Some(home) = &self.kafka_home else { return Ok(()) };
-        let kafka = Kafka::of_installation(home).context("--kafka-home")?;
+        let kafka = Kafka::of_installation(home)?;
         let installed = kafka.release().parse().context("--kafka-home")?;
         ensure!(
             *version.get_or_insert(installed) == installed,
@@ -102,9 +102,10 @@ impl BrokerArgs {
     /// Finds or downloads the brokers for a scenario. Their logs go into the `report` folder.
     pub fn launcher(&self, scenario: Option<&Scenario>, report: Option<&Path>) -> Result<Launcher> {
         let software = match (&self.broker, &self.kafka_home) {
-            (Some(file), _) => {
-                Software::Other(OtherBroker::parse(file, &input::any_text(file).context("--broker")?)?)
-            }
+            (Some(file), _) => Software::Other(OtherBroker::parse(
+                file,
+                &input::any_text(file).with_context(|| format!("--broker {}", file.display()))?,
+            )?),
             (None, Some(home)) => Software::Kafka(Kafka::of_installation(home)?),
             (None, None) => Software::Kafka(of_scenario(scenario, self.typed.kafka.clone())?),
         };

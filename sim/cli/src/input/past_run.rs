@@ -47,6 +47,11 @@ impl PastRun {
         let mut source = None;
         let found = match folder {
             Some(folder) => of_report(folder)?.into_spec()?,
+            None if path.is_dir()
+                && trial_scenarios::catalog::FILES.iter().all(|(name, _)| *name != named) =>
+            {
+                bail!("{named} has no {RECORD}; name the folder of one run's report, or a scenario")
+            }
             None if is_session(path) => rerun::of_session(path, &SessionFile::open(path)?.spec()?)?,
             None => {
                 let mut spec = RunSpec::new(input::source(&named, args.options.changes.kafka)?, 1);

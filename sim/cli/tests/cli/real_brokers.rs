@@ -97,6 +97,9 @@ fn a_failure_that_the_broker_lacks_is_not_reproduced() {
     let folder = prepare("real-lacks", "", SERVE);
     let words = "confirm small.toml --set cluster.config.message.max.bytes=10 --broker broker.toml --tries 1";
     expect(&folder, words, 1, &["not reproduced in 1 try", "the brokers did not get message.max.bytes"]);
+
+    expect(&folder, &words.replace("broker.toml", "nope.toml"), 2, &["--broker nope.toml"]);
+    assert!(folder.join("trial-report/small-1-confirm/try-1/record.json").exists());
 }
 
 #[test]
@@ -108,6 +111,7 @@ fn what_cannot_be_tried_is_refused_before_java_is_needed() {
     expect(&folder, "run leader-crash --real --max-memory 1GB", 2, &["a real cluster of 3 servers"]);
     expect(&folder, "run small.toml --broker broker.toml", 2, &["--real"]);
     expect(&folder, "confirm small.toml", 2, &["no failure"]);
+    expect(&folder, "confirm tmp", 2, &["tmp has no record.json"]);
     expect(&folder, "run small.toml --real", 2, &["has no bin/java"]);
     assert!(!folder.join("cache").exists());
 }

@@ -45,6 +45,15 @@ pub struct Gates {
     waited: Span,
 }
 
+impl Gates {
+    /// Makes each step wait for a healthy cluster of this many brokers, whatever the simulation met.
+    pub fn demand_health(&mut self, brokers: u32) {
+        let healthy =
+            [(Measure::Serving, brokers as usize), (Measure::HasController, 1), (Measure::AllInSync, 1)];
+        self.upcoming.iter_mut().for_each(|gate| gate.wanted = SortedMap::from_iter(healthy));
+    }
+}
+
 #[derive(Clone, Debug)]
 struct Gate {
     at: Time,

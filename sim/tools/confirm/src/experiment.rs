@@ -3,7 +3,7 @@
 use trial_brokers::Launcher;
 use trial_node::Time;
 use trial_records::{ReservationKind, RunRecord};
-use trial_runner::{Detail, Finished, Rehearsal, Run, RunOptions};
+use trial_runner::{Detail, Finished, Gates, Rehearsal, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 use crate::{Failure, Fitting, RealError, fit, launch, verdict};
@@ -95,7 +95,7 @@ impl Experiment {
 
         progress(Progress::Starting);
         let started = launch::start(launcher, &mut scenario, self.options.seed, self.rehearsal.controller)?;
-        let real = started.for_run(self.rehearsal.gates.clone());
+        let real = started.for_run(self.gates(launcher));
         let mut run = Run::new(scenario, RunOptions { real: Some(real), ..self.options.clone() })?;
         run.left_out.extend(
             self.trimmed
@@ -119,6 +119,14 @@ impl Experiment {
         let status = started.status();
         verdict::judge(self, launcher, &status, started.not_judged, &mut finished.record);
         Ok(finished)
+    }
+
+    fn gates(&self, launcher: &Launcher) -> Gates {
+        let mut gates = self.rehearsal.gates.clone();
+        if launcher.upgrade.is_some() {
+            gates.demand_health(self.scenario.cluster.nodes);
+        }
+        gates
     }
 
     /// Kafka places replicas at random, so a fault on a named broker would hit other partitions than in the rehearsal.

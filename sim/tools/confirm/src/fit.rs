@@ -7,6 +7,7 @@ use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::KafkaFault;
 use trial_scenarios::plan::{broker_properties, workload_host_names};
 use trial_scenarios::{Machine, Scenario};
+use trial_text::format::listed;
 use trial_workloads::Workload;
 
 use crate::RealError;
@@ -98,10 +99,17 @@ fn trim(scenario: &mut Scenario, fitting: Fitting) -> Vec<String> {
         scenario.machine = Machine::default();
         trimmed.push("[machine]: real brokers run on this machine".to_owned());
     }
-    for fault in scenario.cluster.mend.extract_if(.., |fault| !CLIENT_FAULTS.contains(fault)) {
+    let mends = Vec::from_iter(
+        scenario
+            .cluster
+            .mend
+            .extract_if(.., |fault| !CLIENT_FAULTS.contains(fault))
+            .map(|fault| fault.name().to_owned()),
+    );
+    if !mends.is_empty() {
         trimmed.push(format!(
-            "mend = \"{}\": Trial cannot change a real broker; add --set 'cluster.mend=[]'",
-            fault.name()
+            "mends of {}: Trial cannot change a real broker; remove --mend and cluster.mend",
+            listed(&mends, 3)
         ));
     }
     for workload in &mut scenario.workloads {
