@@ -6,6 +6,7 @@ use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
 use serde_json::json;
 use trial_confirm::{Experiment, Failure, Fitting, RealError};
+use trial_node::Span;
 use trial_reports::layout::Summary;
 use trial_reports::{CauseRecord, Cure, RunRecord, Verdict};
 use trial_runner::proof::edited;
@@ -84,7 +85,8 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
 
     let mut tries: Vec<Tried> = Vec::new();
     while tries.len() < usize::from(args.tries) && tries.last().is_none_or(|it| it.shared.is_empty()) {
-        tries.push(attempt(&args, &experiment, &failures, &folder.join(format!("try-{}", tries.len() + 1)))?);
+        let number = tries.len() + 1;
+        tries.push(attempt(&args, &experiment, &failures, number, &folder.join(format!("try-{number}")))?);
     }
     let undecided = Vec::from_iter(tries.extract_if(.., |it| it.record.inconclusive().is_some()));
     let Some(last) = tries.last() else {
@@ -97,7 +99,8 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
 
     let mut cured = None;
     if is_confirmed && !args.no_cure {
-        cured = try_cure(&args, &spec, &cures(&past, &spec)?, &failures, tries.len(), &folder)?;
+        cured =
+            try_cure(&args, &spec, &cures(&past, &spec)?, &failures, tries.len() + undecided.len(), &folder)?;
     }
     if args.json {
         let cure = cured.map(|(cure, it)| json!({ "what": cure.what, "edit": cure.edit, "holds": it.is_cured(), "run": it.record }));
@@ -191,9 +194,11 @@ fn attempt(
     args: &ConfirmArgs,
     experiment: &Experiment,
     failures: &[Failure],
+    number: usize,
     folder: &Path,
 ) -> Result<Tried> {
-    let launcher = args.brokers.launcher(Some(&experiment.scenario), Some(folder))?;
+    let mut launcher = args.brokers.launcher(Some(&experiment.scenario), Some(folder))?;
+    launcher.lead = lead(number);
     report::prepare(folder)?;
     complain!("note: starting {}", folder.file_name().unwrap_or_default().display());
     let mut record = real::run(experiment, &launcher)?.record;
@@ -204,6 +209,12 @@ fn attempt(
     let is_miss_simulated =
         experiment.simulated().flat_map(|it| &it.timeline.faults).any(|it| it.had_no_effect);
     Ok(Tried { is_miss_simulated, page: report::write(&record, folder)?, record, shared })
+}
+
+/// A shrunk fault is just long enough, so it matters where between two heartbeats it begins. The second try has about the
+/// simulator's phase, and the golden ratio spreads the later ones over the 2 s.
+fn lead(try_number: usize) -> Span {
+    Span::from_millis(try_number.checked_sub(2).map_or(0, |later| (1_700 + 1_236 * later as u64) % 2_000))
 }
 
 fn summary(last: &Tried, tries: usize, sought: &[Failure]) -> Summary {
@@ -267,7 +278,8 @@ fn try_cure(
         None => out.line("cure", "it needs a change to Kafka's code, and cannot be tried"),
         Some(cure) => {
             let experiment = experiment(args, &edited(spec, &cure.edit))?;
-            let run = |number| attempt(args, &experiment, failures, &folder.join(format!("cure-{number}")));
+            let run =
+                |number| attempt(args, &experiment, failures, number, &folder.join(format!("cure-{number}")));
             let tried = (2..=runs)
                 .try_fold(run(1)?, |last, number| if last.is_cured() { run(number) } else { Ok(last) })?;
             out.line("cure", format!("In the simulator: {}", cure.what));

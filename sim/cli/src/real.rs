@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use trial_campaign::command::absolute;
 use trial_confirm::{Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software};
-use trial_node::KafkaVersion;
+use trial_node::{KafkaVersion, Span};
 use trial_reports::words::shell_word;
 use trial_runner::{Finished, RunOptions};
 use trial_scenarios::Scenario;
@@ -151,7 +151,14 @@ pub fn release(version: KafkaVersion, typed: Option<&str>) -> Result<Kafka> {
 pub fn launcher(software: Software, report: Option<&Path>) -> Result<Launcher> {
     let logs = report.map(|folder| folder.join(LOGS));
     report.into_iter().for_each(remove_logs);
-    Ok(Launcher { software, upgrade: None, has_real_clock: false, keeper: crate::test::keeper()?, logs })
+    Ok(Launcher {
+        software,
+        upgrade: None,
+        has_real_clock: false,
+        lead: Span::ZERO,
+        keeper: crate::test::keeper()?,
+        logs,
+    })
 }
 
 /// Removes the logs and configs of an earlier run's servers.

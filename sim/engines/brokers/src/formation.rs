@@ -74,10 +74,18 @@ impl Cluster {
                 let mut brokers = early.iter().filter(|it| it.is_broker).map(|it| it.node);
                 missing = brokers.find(|it| !survey.serving.contains(it) || !survey.unfenced.contains(it));
             }
-            for (node, input) in std::mem::take(&mut network.arrivals) {
-                self.hand_over(node, input)?;
-            }
+            self.deliver_all(&mut network)?;
+        }
+
+        let zero = self.pass_time(Time::ZERO)? + self.launcher.lead;
+        while self.pass_time(zero)? < zero {
+            self.exchange(&mut network)?;
+            self.deliver_all(&mut network)?;
         }
         Ok(())
+    }
+
+    fn deliver_all(&mut self, network: &mut Direct) -> Result<()> {
+        network.arrivals.drain(..).try_for_each(|(node, input)| self.hand_over(node, input))
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use trial_disk::DiskFault;
 use trial_faults::{Commands, Fault, Leadership};
-use trial_node::NodeId;
+use trial_node::{NodeId, Span};
 use trial_process::{CAN_PRELOAD, Keeper};
 use trial_sorted::SortedMap;
 use trial_world::ServerRole;
@@ -29,6 +29,8 @@ pub struct Launcher {
     pub upgrade: Option<Kafka>,
     /// Never holds the clock if true.
     pub has_real_clock: bool,
+    /// The time between the cluster's forming and time zero. It decides where its heartbeats fall.
+    pub lead: Span,
     /// Ends the processes when Trial ends.
     pub keeper: Keeper,
     /// The folder for the servers' output and configs, if they are to be kept.
