@@ -60,7 +60,7 @@ pub struct ViolationFacts {
     /// For `liveness`, the thing that did not recover.
     pub pending: Option<Pending>,
     /// The topic, if it concerns one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub topic: Option<String>,
 }
 
