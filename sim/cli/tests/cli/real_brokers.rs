@@ -59,7 +59,7 @@ fn a_broker_that_forgets_its_records_is_red() {
     );
     expect(
         &folder,
-        "run small.toml --real --broker broker.toml --report out",
+        "run small.toml --real --broker broker.toml --report out --set settle=20s",
         1,
         &["FAIL on Stand-in, UNLIKE the simulator", "lost-write"],
     );

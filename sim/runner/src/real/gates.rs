@@ -46,6 +46,13 @@ pub struct Gates {
 }
 
 impl Gates {
+    /// Makes no step wait for a controller, which only Apache Kafka is asked for.
+    pub fn ignore_quorum(&mut self) {
+        for gate in &mut self.upcoming {
+            gate.wanted.remove(&Measure::HasController);
+        }
+    }
+
     /// Makes each step wait for a healthy cluster of this many brokers, whatever the simulation met.
     pub fn demand_health(&mut self, brokers: u32) {
         let healthy =

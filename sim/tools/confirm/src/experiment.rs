@@ -123,6 +123,9 @@ impl Experiment {
 
     fn gates(&self, launcher: &Launcher) -> Gates {
         let mut gates = self.rehearsal.gates.clone();
+        if !launcher.software.is_kafka() {
+            gates.ignore_quorum();
+        }
         if launcher.upgrade.is_some() {
             gates.demand_health(self.scenario.cluster.nodes);
         }
