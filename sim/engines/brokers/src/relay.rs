@@ -22,6 +22,8 @@ use crate::sockets::{SocketEvent, Sockets};
 
 #[derive(Default)]
 pub(crate) struct Relay {
+    /// Keeps the cluster's feature levels from the clients.
+    pub hides_features: bool,
     /// The server and the port of the world behind each listener, and behind each socket that has sent nothing yet.
     destinations: SortedMap<Token, (NodeId, u16)>,
     connections: SortedMap<Token, Relayed>,
@@ -97,7 +99,14 @@ impl Relay {
                     }
                 }
                 let Some(relayed) = self.connections.get_mut(&token) else { return Ok(()) };
-                (relayed.node, Effect::Send { conn: relayed.conn, message: relayed.message(frame)? })
+                let mut message = relayed.message(frame)?;
+                if let Message::Response(response) = &mut message
+                    && let ResponseKind::ApiVersions(offer) = &mut *response.body
+                    && self.hides_features
+                {
+                    offer.finalized_features.clear();
+                }
+                (relayed.node, Effect::Send { conn: relayed.conn, message })
             }
             SocketEvent::Closed => {
                 self.destinations.remove(&token);
