@@ -139,7 +139,8 @@ impl QuorumController {
             change.last_known_elr = change.last_known_elr.or(heir.map(|id| vec![*id]));
         }
 
-        Ok(Some(PartitionChange { directories: Some(moved.directories), ..change }))
+        // A change that completes a reassignment has fewer directories.
+        Ok(Some(PartitionChange { directories: change.directories.or(Some(moved.directories)), ..change }))
     }
 }
 

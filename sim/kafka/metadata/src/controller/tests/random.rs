@@ -413,3 +413,18 @@ fn a_topic_made_and_deleted_within_one_delta_leaves_no_trace() {
     );
     assert_eq!((image.digest(), image.topic(id)), (before.digest(), None));
 }
+
+#[test]
+fn an_assignment_that_completes_a_reassignment_keeps_one_directory_per_replica() {
+    let mut cluster = TestCluster::of(BROKERS, &[]);
+    let id = cluster.create_assigned("a", &[&[0, 2]], &[("unclean.leader.election.enable", "true")]);
+    cluster.fence(2);
+    cluster.fence(0);
+    take(&mut cluster, Event::Reassign { name: 0, order: vec![1], count: 1 });
+    take(&mut cluster, Event::Elect { unclean: true });
+    assert_eq!(cluster.partition(id, 0).leader, NodeId(1));
+    take(&mut cluster, Event::Assign { id: 0, topic: 0, dirs: 2 });
+
+    let partition = cluster.partition(id, 0);
+    assert_eq!((&partition.replicas[..], partition.directories.len()), (&[NodeId(1)][..], 1));
+}
