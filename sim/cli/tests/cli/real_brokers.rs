@@ -70,13 +70,15 @@ fn a_broker_that_forgets_its_records_is_red() {
 fn a_step_waits_for_a_slow_start_and_the_load_goes_on() {
     let faults = "fault = [{ at = '2500ms', restart = 'broker-1' }, { at = '5800ms', pause = 'broker-1', for = '100ms' }]";
     let folder = prepare("real-waits", faults, &format!("[ ! -d data ] || sleep 5; {SERVE} --data-dir data"));
-    expect(&folder, "run small.toml --real --broker broker.toml --report out", 0, &["pass on Stand-in"]);
+    // The producer needs time to reconnect before the load ends. Without a wait, it would send 160 records.
+    let words = "run small.toml --real --broker broker.toml --report out --set duration=10s";
+    expect(&folder, words, 0, &["pass on Stand-in"]);
 
     let record: trial_reports::RunRecord =
         serde_json::from_slice(&fs::read(folder.join("out/record.json")).unwrap()).unwrap();
     let back = record.timeline.events.iter().rfind(|event| event.kind == "broker-unfenced").unwrap();
     assert!(record.timeline.faults[1].from_ns >= back.at_ns, "{:?}", record.timeline);
-    assert!(record.acked_records > 80 && record.reservations.is_empty(), "{:?}", record.reservations);
+    assert!(record.acked_records > 160 && record.reservations.is_empty(), "{:?}", record.reservations);
 }
 
 #[test]
