@@ -282,6 +282,7 @@ fn try_cure(
                 |number| attempt(args, &experiment, failures, number, &folder.join(format!("cure-{number}")));
             let tried = (2..=runs)
                 .try_fold(run(1)?, |last, number| if last.is_cured() { run(number) } else { Ok(last) })?;
+
             out.line("cure", format!("In the simulator: {}", cure.what));
             out.more(match tried.record.inconclusive() {
                 Some(why) => format!("undecided: {why}"),
@@ -301,6 +302,7 @@ fn try_cure(
             cured = Some((cure.clone(), tried));
         }
     }
+
     if !args.json {
         say!("\n{out}");
     }
