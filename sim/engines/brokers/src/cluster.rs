@@ -71,10 +71,6 @@ impl Cluster {
             servers.insert(node, Server::new(site, plan.seed, launcher.logs.as_deref())?);
         }
 
-        // Java's clients of 3.9 ignore a raised `transaction.version`. Trial's would obey it without the requests for it.
-        relay.hides_features = launcher.upgrade.is_some()
-            && matches!(&launcher.software, Software::Kafka(first) if first.release().starts_with("3."));
-
         let mut cluster = Cluster {
             pace: Pace::new(scratch.path(), launcher.holds_clock())?,
             surveyor: Surveyor::new(launcher.software.is_kafka(), &plan.servers),

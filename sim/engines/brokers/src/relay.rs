@@ -22,8 +22,6 @@ use crate::sockets::{SocketEvent, Sockets};
 
 #[derive(Default)]
 pub(crate) struct Relay {
-    /// Keeps the cluster's feature levels from the clients.
-    pub hides_features: bool,
     /// The server and the port of the world behind each listener, and behind each socket that has sent nothing yet.
     destinations: SortedMap<Token, (NodeId, u16)>,
     connections: SortedMap<Token, Relayed>,
@@ -99,13 +97,7 @@ impl Relay {
                     }
                 }
                 let Some(relayed) = self.connections.get_mut(&token) else { return Ok(()) };
-                let mut message = relayed.message(frame)?;
-                if let Message::Response(response) = &mut message
-                    && let ResponseKind::ApiVersions(offer) = &mut *response.body
-                    && self.hides_features
-                {
-                    offer.finalized_features.clear();
-                }
+                let message = relayed.message(frame)?;
                 (relayed.node, Effect::Send { conn: relayed.conn, message })
             }
             SocketEvent::Closed => {

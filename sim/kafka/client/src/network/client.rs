@@ -7,7 +7,7 @@ use trial_node::{
 use trial_sorted::SortedMap;
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::messages::api_versions_response::ApiVersionsResponse;
-use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api, message, older};
+use trial_wire::{ApiKey, ErrorCode, KafkaVersion, RequestKind, ResponseKind, StrBytes, api, message, older};
 
 use crate::{errors, timeout};
 
@@ -406,7 +406,9 @@ impl<C> NetworkClient<C> {
                     self.log_in(now, node, false, io);
                 }
 
-                if response.finalized_features_epoch > self.features_epoch {
+                // Clients of 3.9 ignore the features, and lack the requests for `transaction.version` 2.
+                let reads_features = self.config.behavior.kafka() >= KafkaVersion::V4_0;
+                if reads_features && response.finalized_features_epoch > self.features_epoch {
                     self.features_epoch = response.finalized_features_epoch;
                     let mut features = response.finalized_features.iter();
                     let level = features.find(|feature| feature.name.as_str() == "transaction.version");

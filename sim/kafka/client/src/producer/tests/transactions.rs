@@ -19,10 +19,15 @@ const ID: i64 = 7;
 
 /// Creates a ready producer at epoch 3, with broker 1 as its coordinator.
 fn ready(transaction_version: i16) -> Bench<Producer> {
+    ready_with(Behavior::default(), transaction_version)
+}
+
+fn ready_with(behavior: Behavior, transaction_version: i16) -> Bench<Producer> {
     let cluster = Cluster { transaction_version, ..Cluster::new(2, "orders", 2) };
     let bootstrap = cluster.bootstrap();
     let config = [("linger.ms", "0"), ("transactional.id", "t"), ("batch.size", "0")];
-    let config = ProducerConfig::from_properties(&properties(&config)).unwrap();
+    let mut config = ProducerConfig::from_properties(&properties(&config)).unwrap();
+    config.network.set_behavior(behavior);
     let mut bench = Bench::new(cluster, |_, _| {
         let mut producer = Producer::new(config, StrBytes::from_static_str("p"), bootstrap).unwrap();
         producer.topic(&topic_name("orders"));
@@ -374,4 +379,13 @@ fn unauthorized_producer_can_be_initialized_again() {
     let request = bench.request();
     bench.producer_id(&request, 0);
     assert_eq!(bench.state(), ProducerTransactionState::Ready);
+}
+
+#[test]
+fn a_producer_of_kafka_3_ignores_the_transaction_version() {
+    use trial_node::KafkaVersion::{V3_9, V4_0};
+    for (kafka, level) in [(V3_9, 0), (V4_0, 2)] {
+        let bench = ready_with(Behavior::default().with_kafka(kafka), 2);
+        assert_eq!(bench.machine.network.transaction_version(), level);
+    }
 }
