@@ -57,6 +57,10 @@ pub trait ServedCluster {
     /// Closes a client's connection.
     fn close(&mut self, conn: ConnId);
 
+    /// Takes the hint for a client that the server cut off for an unsupported request. This must not change the
+    /// run, because it is not recorded.
+    fn note_unsupported(&mut self, hint: String);
+
     /// Bytes sent on a connection that the broker has not read yet.
     fn unread(&self, conn: ConnId) -> u64;
 

@@ -1,11 +1,13 @@
-//! Notices clients that need a newer version of Kafka than the cluster has.
+//! Notices clients that need another version of Kafka than the cluster has.
 //!
 //! Some send a request that the version lacks. Most read in ApiVersions that it is missing, and give up without
 //! a word. A share consumer or a Streams application has by then found its group's coordinator and connected to it,
 //! so it shows as a client that does this and then never speaks of a group.
 
+use trial_net::edge::Refused;
 use trial_node::{ConnId, KafkaVersion, Request, Span, Time};
 use trial_sorted::SortedMap;
+use trial_wire::frame::FrameError;
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api};
 
@@ -45,12 +47,16 @@ pub(crate) struct VersionHints {
     clients: SortedMap<StrBytes, Progress>,
     /// The clients that have reached a coordinator and not used it yet, with the time and the cluster's version.
     silent: SortedMap<StrBytes, (Time, KafkaVersion)>,
-    due: Vec<String>,
+    hints: Vec<String>,
+    /// The number of hints that were taken.
+    taken: usize,
 }
 
 #[derive(Clone, Debug)]
 struct Connection {
     kafka: KafkaVersion,
+    /// True if the broker also serves unstable versions.
+    has_unstable: bool,
     client_id: StrBytes,
     /// True if its ApiVersions request came after its client's lookup of a coordinator.
     follows_lookup: bool,
@@ -64,10 +70,12 @@ enum Progress {
 }
 
 impl VersionHints {
-    pub fn opened(&mut self, conn: ConnId, kafka: KafkaVersion) {
+    pub fn opened(&mut self, conn: ConnId, kafka: KafkaVersion, has_unstable: bool) {
         if kafka < KafkaVersion::NEWEST {
-            self.connections
-                .insert(conn, Connection { kafka, client_id: StrBytes::new(), follows_lookup: false });
+            self.connections.insert(
+                conn,
+                Connection { kafka, has_unstable, client_id: StrBytes::new(), follows_lookup: false },
+            );
         }
     }
 
@@ -93,7 +101,7 @@ impl VersionHints {
         let client = connection.client_id.clone();
         let is_lookup =
             matches!(&*request.body, RequestKind::FindCoordinator(it) if it.key_type == GROUP_KEY);
-        if let Some(since) = lacking(kafka, key, version) {
+        if let Some(since) = lacking(connection, key, version) {
             self.hint(&client, since, &format!("sent {key:?} v{version}, which Kafka {kafka} lacks"));
         } else if is_lookup && progress.is_none() && kafka < NEW_GROUPS {
             self.advance(&client, Progress::LookedUp);
@@ -103,7 +111,7 @@ impl VersionHints {
     }
 
     pub fn response(&mut self, now: Time, conn: ConnId, response: &ResponseKind) {
-        let Some(Connection { kafka, client_id, follows_lookup }) = self.connections.get(&conn) else {
+        let Some(Connection { kafka, client_id, follows_lookup, .. }) = self.connections.get(&conn) else {
             return;
         };
         match response {
@@ -136,13 +144,21 @@ impl VersionHints {
             );
             self.hint(&client, NEW_GROUPS, &what);
         }
-        std::mem::take(&mut self.due)
+        let first = std::mem::replace(&mut self.taken, self.hints.len());
+        self.hints[first..].to_vec()
+    }
+
+    /// Adds a hint, unless it was given before.
+    pub fn push(&mut self, hint: String) {
+        if self.hints.len() < CLIENTS_MAX && !self.hints.contains(&hint) {
+            self.hints.push(hint);
+        }
     }
 
     fn hint(&mut self, client: &StrBytes, since: KafkaVersion, what: &str) {
-        if self.clients.get(client) != Some(&Progress::Hinted) && self.advance(client, Progress::Hinted) {
+        if self.advance(client, Progress::Hinted) {
             let client = client.as_str().escape_debug().to_string();
-            self.due.push(format!("client `{client:.SHOWN_MAX$}` {what}; use --kafka {since} or later"));
+            self.push(format!("client `{client:.SHOWN_MAX$}` {what}; use --kafka {since} or later"));
         }
     }
 
@@ -157,10 +173,33 @@ impl VersionHints {
     }
 }
 
-/// Returns the version of Kafka that brought a request, if it is later than `kafka`.
-fn lacking(kafka: KafkaVersion, key: ApiKey, version: i16) -> Option<KafkaVersion> {
-    let api = api::lookup(key)?;
-    if api.built_into(kafka).is_some_and(|built| built.supports(version)) { None } else { api.since(version) }
+/// Explains the refusal of a request that Trial serves in no version of Kafka. Malformed input gets no hint.
+pub(crate) fn unsupported(refused: &Refused) -> Option<String> {
+    let (key, version) = match *refused {
+        Refused::NotServed { api, version } => (api, version),
+        Refused::Frame(FrameError::UnknownApi(key)) => {
+            return Some(format!("a client was cut off for API key {key}, which Trial does not know"));
+        }
+        _ => return None,
+    };
+
+    let why = match api::lookup(key) {
+        None => "Trial does not implement; turn off the feature that sends it".to_owned(),
+        Some(api) if !api.served_on(api::Listener::Broker) => "only controllers serve".to_owned(),
+        Some(api) if version < api.versions.min => format!(
+            "Kafka 4 has dropped and Trial lacks even with --kafka 3.9; use a client that sends v{} or later",
+            api.versions.min
+        ),
+        Some(_) => "is too new for Trial; let the client negotiate its versions".to_owned(),
+    };
+    Some(format!("a client was cut off for {key:?} v{version}, which {why}"))
+}
+
+/// Returns the version of Kafka that brought a request, if the connection's broker lacks it.
+fn lacking(connection: &Connection, key: ApiKey, version: i16) -> Option<KafkaVersion> {
+    let (api, kafka) = (api::lookup(key)?, connection.kafka);
+    let offered = if connection.has_unstable { api.built_into(kafka) } else { api.released_in(kafka) };
+    if offered.is_some_and(|it| it.supports(version)) { None } else { api.since(version) }
 }
 
 #[cfg(test)]
@@ -184,9 +223,9 @@ mod tests {
     /// Lets a client look up its coordinator and connect to it.
     fn at_coordinator(kafka: KafkaVersion, is_answered: bool) -> VersionHints {
         let mut hints = VersionHints::default();
-        hints.opened(BOOTSTRAP, kafka);
+        hints.opened(BOOTSTRAP, kafka, false);
         send(&mut hints, BOOTSTRAP, 6, FindCoordinatorRequest::default());
-        hints.opened(COORDINATOR, kafka);
+        hints.opened(COORDINATOR, kafka, false);
         send(&mut hints, COORDINATOR, 5, ApiVersionsRequest::default());
         if is_answered {
             hints.response(Time::ZERO, COORDINATOR, &ApiVersionsResponse::default().into());
@@ -207,6 +246,37 @@ mod tests {
             ]
         );
         assert!(hints.take(None).is_empty());
+    }
+
+    #[test]
+    fn requests_that_trial_never_serves_are_named_once() {
+        let mut hints = VersionHints::default();
+        for (key, version, expected) in [
+            (19, 1, "CreateTopics v1, which Kafka 4 has dropped"),
+            (3, 99, "Metadata v99, which is too new"),
+            (38, 3, "CreateDelegationToken v3, which Trial does not implement"),
+            (52, 2, "Vote v2, which only controllers serve"),
+            (200, 0, "API key 200"),
+        ] {
+            let frame: Vec<u8> = vec![0, key, 0, version, 0, 0, 0, 1, 0xff, 0xff, 0];
+            let hint = unsupported(&trial_net::edge::request(frame.into()).unwrap_err()).unwrap();
+            assert!(hint.contains(expected), "{hint}");
+
+            for count in [1, 0] {
+                hints.push(hint.clone());
+                assert_eq!(hints.take(None).len(), count);
+            }
+        }
+    }
+
+    #[test]
+    fn an_unstable_version_gets_a_hint_unless_it_is_enabled() {
+        for has_unstable in [false, true] {
+            let mut hints = VersionHints::default();
+            hints.opened(BOOTSTRAP, KafkaVersion::V4_1, has_unstable);
+            send(&mut hints, BOOTSTRAP, 10, OffsetFetchRequest::default());
+            assert_eq!(hints.take(None).is_empty(), has_unstable);
+        }
     }
 
     #[test]

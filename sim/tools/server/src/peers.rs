@@ -123,6 +123,7 @@ impl Peers {
                 self.queued.push(queued);
                 self.request(peer, request, frame, cost, cluster);
             }
+            Event::Unsupported { hint } => cluster.note_unsupported(hint),
             Event::Unsent { why } => self.tally.not_sent(why),
             Event::Closed { peer, refused } => {
                 if let Some(why) = refused {

@@ -43,7 +43,7 @@ impl ServedRun {
         self.on_failure = tell;
     }
 
-    /// Calls `tell` once for each client that seems to need a newer version of Kafka.
+    /// Calls `tell` once for each client that seems to need another version of Kafka.
     pub fn report_hints(&mut self, tell: fn(&str)) {
         self.on_hint = Some(tell);
     }
@@ -116,7 +116,8 @@ impl ServedCluster for ServedRun {
     fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
         let conn = self.run.connect(from, to)?;
         if let Some(config) = self.run.effective_config(to) {
-            self.hints.opened(conn, config.behavior.kafka());
+            let has_unstable = config.unstable_api_versions_enable || config.behavior.is_legacy();
+            self.hints.opened(conn, config.behavior.kafka(), has_unstable);
         }
         Some(conn)
     }
@@ -133,6 +134,10 @@ impl ServedCluster for ServedRun {
     fn close(&mut self, conn: ConnId) {
         self.hints.closed(conn);
         self.run.close(conn);
+    }
+
+    fn note_unsupported(&mut self, hint: String) {
+        self.hints.push(hint);
     }
 
     fn unread(&self, conn: ConnId) -> u64 {

@@ -21,6 +21,7 @@ use trial_wire::{ApiKey, RequestKind, ResponseKind};
 use crate::advertised::Advertised;
 use crate::command::ControlCommand;
 use crate::control::Executed;
+use crate::hints;
 use crate::limits::ConnectionPermit;
 use crate::metrics::Scrape;
 use crate::outgoing::Outgoing;
@@ -72,6 +73,8 @@ pub(crate) enum Event {
     Request { peer: PeerId, request: Request, frame: Bytes, cost: u32, queued: Queued },
     /// A response could not be encoded, so its connection was closed.
     Unsent { why: String },
+    /// Trial does not serve a request, so its connection is about to close.
+    Unsupported { hint: String },
     /// The socket closed or became unusable.
     Closed { peer: PeerId, refused: Option<String> },
     /// Something happened on a service's port.
@@ -281,7 +284,11 @@ impl RequestReader {
                 let place = self.queue.clone().acquire_many_owned(within(expected, 1, QUEUED_MAX)).await;
                 let Ok(queued) = place else { return Ok(()) };
 
-                let request = edge::request(frame.clone())?;
+                let request = edge::request(frame.clone()).inspect_err(|refused| {
+                    if let Some(hint) = hints::unsupported(refused) {
+                        notify(&self.events, Event::Unsupported { hint });
+                    }
+                })?;
                 unpaid = memory_max(&frame, &request).saturating_sub(expected);
                 if let RequestKind::SaslHandshake(handshake) = &*request.body {
                     self.login.choose(&handshake.mechanism);

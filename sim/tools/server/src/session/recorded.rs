@@ -154,6 +154,10 @@ impl<C: ServedCluster> ServedCluster for Recorded<C> {
         self.entries.push(SessionEntry::Close { at: self.now(), conn });
     }
 
+    fn note_unsupported(&mut self, hint: String) {
+        self.cluster.note_unsupported(hint);
+    }
+
     fn unread(&self, conn: ConnId) -> u64 {
         self.cluster.unread(conn)
     }

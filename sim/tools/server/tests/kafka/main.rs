@@ -121,6 +121,8 @@ impl ServedCluster for TestCluster {
         self.world.outside_close(self.outside, conn);
     }
 
+    fn note_unsupported(&mut self, _: String) {}
+
     fn unread(&self, conn: ConnId) -> u64 {
         self.world.outside_unread(self.outside, conn)
     }
