@@ -33,6 +33,7 @@ impl Scenario {
             let errors = [
                 entry.repeats.and_then(too_often).map(|what| ("times".to_owned(), what)),
                 self.too_late(entry.at),
+                entry.error_missing_in(self.behavior().kafka()).map(|what| ("answer_error".to_owned(), what)),
                 is_free.then(|| ("slow_disk".to_owned(), NO_SLOW_DISK.to_owned())),
             ];
             problems.extend_about("fault: ", errors.into_iter().flatten());

@@ -24,7 +24,8 @@ impl Run {
             return Ok(Value::Null);
         }
         let mut entry = fault(text)?;
-        if let Some(what) = entry.repeats.and_then(too_often) {
+        let kafka = self.scenario.behavior().kafka();
+        if let Some(what) = entry.repeats.and_then(too_often).or_else(|| entry.error_missing_in(kafka)) {
             return Err(format!("fault: {what}"));
         }
         entry.at = Span(self.now().0);

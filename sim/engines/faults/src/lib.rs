@@ -20,7 +20,7 @@ mod syntax;
 mod target;
 mod words;
 
-pub use aim::{AIMED_APIS, Point, RequestFault, Trigger, error_name, possible_errors};
+pub use aim::{AIMED_APIS, Point, RequestFault, Trigger, error_in, error_name, possible_errors};
 pub use fault::{Commands, Fault, Leadership, Links, ResolvedFault};
 pub use nemesis::{Attack, LASTS_MIN, Nemesis, NemesisConfig, aim_ends};
 pub use plan::{FaultAction, FaultEntry, FaultPlan, FaultPlanError, Moment, Repeats};

@@ -1,12 +1,14 @@
 //! The errors that a broker can give to each request.
 //!
-//! The sources are the lists in Kafka's `*Response.java`, the errors that its clients handle, and the mapping of
-//! failed writes in `CoordinatorOperationExceptionHelper` and `TransactionStateManager`.
+//! `tests/aim.rs` reads the source of Trial's broker, and fails if it names an error that is missing here. A few more
+//! come from the lists in Kafka's `*Response.java`. Never remove one: stored scenarios and sessions may use it.
 
 use trial_text::{folded, nearest};
-use trial_wire::{ApiKey, ErrorCode};
+use trial_wire::{ApiKey, ErrorCode, KafkaVersion};
 
-use super::{Point, api_names};
+use super::{Point, RequestFault, api_names};
+use crate::fault::Fault;
+use crate::plan::FaultEntry;
 
 /// The requests whose responses Trial can read and forge.
 pub const AIMED_APIS: [ApiKey; 17] = [
@@ -35,6 +37,55 @@ pub fn possible_errors(point: Point, api: ApiKey) -> Vec<ErrorCode> {
     match point {
         Point::Before => refusals(api),
         Point::After => ambiguous(api).to_vec(),
+    }
+}
+
+/// Returns the error that a broker gives in place of `error` to this version of a request, or `None` if its cause
+/// cannot arise there.
+pub fn error_in(api: ApiKey, version: i16, error: ErrorCode) -> Option<ErrorCode> {
+    use ApiKey::*;
+    use ErrorCode::*;
+    Some(match (error, (api, version)) {
+        (KafkaStorageError, (Produce, ..=3) | (Fetch, ..=5)) => NotLeaderOrFollower,
+        (ListenerNotFound, (Metadata, ..=5)) => LeaderNotAvailable,
+        // KIP-588.
+        (ProducerFenced, (InitProducerId, ..=3) | (AddPartitionsToTxn | AddOffsetsToTxn | EndTxn, ..=1)) => {
+            InvalidProducerEpoch
+        }
+        // KIP-890.
+        (TransactionAbortable, (Produce, ..=10) | (TxnOffsetCommit, ..=3)) => InvalidTxnState,
+        (ConcurrentTransactions, (Produce, ..=11)) => NotEnoughReplicas,
+        (UnknownTopicId, (Produce | Fetch, ..=12) | (OffsetCommit, ..=9) | (TxnOffsetCommit, ..=5)) => {
+            UnknownTopicOrPartition
+        }
+        (GroupIdNotFound, (OffsetCommit, ..=8))
+        | (GroupIdNotFound | StaleMemberEpoch, (TxnOffsetCommit, ..=5)) => IllegalGeneration,
+        (UnknownTopicId, (OffsetFetch, ..=9))
+        | (StaleMemberEpoch | UnknownMemberId, (OffsetFetch, ..=8))
+        | (FetchSessionIdNotFound | InvalidFetchSessionEpoch | FetchSessionTopicIdError, (Fetch, ..=6))
+        | (InvalidRegularExpression, (ConsumerGroupHeartbeat, 0))
+        | (UnsupportedCompressionType, (Produce, 7..) | (Fetch, 10..))
+        | (UnsupportedVersion, (OffsetCommit, 9..))
+        | (ReplicaNotAvailable, (Metadata, 1..)) => return None,
+        _ => error,
+    })
+}
+
+impl FaultEntry {
+    /// Returns a message if the entry forges an error that came after this version of Kafka.
+    pub fn error_missing_in(&self, kafka: KafkaVersion) -> Option<String> {
+        let Fault::Request { what: RequestFault::AnswerError(error), .. } = self.fault else { return None };
+        let api = self.when.as_ref()?.api;
+        let gives = |kafka: &KafkaVersion| {
+            let served = trial_wire::api::served(*kafka, api);
+            served.is_some_and(|it| {
+                (0..=it.versions.max).any(|version| error_in(api, version, error) == Some(error))
+            })
+        };
+
+        let since = KafkaVersion::ALL.into_iter().find(gives).filter(|since| *since > kafka)?;
+        let name = error_name(error);
+        Some(format!("Kafka {kafka} does not answer {api:?} with {name}; use --kafka {since} or later"))
     }
 }
 
@@ -78,9 +129,9 @@ pub(super) fn check(point: Point, api: ApiKey, error: ErrorCode) -> Result<(), S
     }
 
     let names = Vec::from_iter(possible.into_iter().map(error_name)).join(", ");
-    let case = if point == Point::Before { "that it refuses" } else { "that takes effect" };
+    let case = if point == Point::Before { "that a broker refuses" } else { "that takes effect" };
     Err(format!(
-        "a broker never gives {} for a request {case}; {point} {api:?}, use {names}",
+        "Trial cannot forge {} for a request {case}; {point} {api:?}, use {names}",
         error_name(error)
     ))
 }
@@ -94,53 +145,99 @@ fn refusals(api: ApiKey) -> Vec<ErrorCode> {
     let group = [GroupAuthorizationFailed, UnknownMemberId];
     let generation = [IllegalGeneration, FencedInstanceId];
     let topic = [UnknownTopicOrPartition, TopicAuthorizationFailed];
-    let offsets = [OffsetMetadataTooLarge, InvalidCommitOffsetSize];
+    let offsets =
+        [OffsetMetadataTooLarge, InvalidCommitOffsetSize, GroupIdNotFound, StaleMemberEpoch, UnknownTopicId];
     let producer = [InvalidProducerEpoch, TransactionalIdAuthorizationFailed];
     let transaction = [InvalidTxnState, InvalidProducerIdMapping];
-    let state = [ProducerFenced, ConcurrentTransactions];
+    let verification = [TransactionAbortable, ConcurrentTransactions];
+    let state = [ProducerFenced, ConcurrentTransactions, InvalidRequest];
 
     let lists: &[&[ErrorCode]] = match api {
         ApiKey::Produce => &[
             &[NotEnoughReplicas, InvalidRecord, CorruptMessage, MessageTooLarge, RecordListTooLarge],
-            &[InvalidTimestamp, OutOfOrderSequenceNumber, UnknownProducerId],
+            &[InvalidTimestamp, OutOfOrderSequenceNumber, UnknownProducerId, UnknownTopicId],
+            &[InvalidRequiredAcks, InvalidTopicException, UnsupportedCompressionType],
+            &verification,
             &partition,
             &producer,
             &transaction,
         ],
-        ApiKey::Fetch => &[&[OffsetOutOfRange, ReplicaNotAvailable, CorruptMessage], &partition, &epoch],
-        ApiKey::ListOffsets => &[&[OffsetNotAvailable, LeaderNotAvailable], &partition, &epoch],
-        ApiKey::Metadata => &[&[LeaderNotAvailable, InvalidTopicException], &topic],
-        ApiKey::OffsetCommit => {
-            &[&[RebalanceInProgress, StaleMemberEpoch], &coordinator, &group, &generation, &topic, &offsets]
+        ApiKey::Fetch => &[
+            &[OffsetOutOfRange, ReplicaNotAvailable, CorruptMessage, UnknownTopicId],
+            &[UnsupportedCompressionType],
+            &[FetchSessionIdNotFound, InvalidFetchSessionEpoch, FetchSessionTopicIdError],
+            &partition,
+            &epoch,
+        ],
+        ApiKey::ListOffsets => &[
+            &[OffsetNotAvailable, LeaderNotAvailable, InvalidRequest, RequestTimedOut, UnsupportedVersion],
+            &partition,
+            &epoch,
+        ],
+        ApiKey::Metadata => {
+            &[&[LeaderNotAvailable, InvalidTopicException, ListenerNotFound, ReplicaNotAvailable], &topic]
         }
-        ApiKey::OffsetFetch => &[&[UnstableOffsetCommit, GroupAuthorizationFailed], &coordinator],
-        ApiKey::FindCoordinator => {
-            &[&[CoordinatorNotAvailable, GroupAuthorizationFailed, TransactionalIdAuthorizationFailed]]
-        }
+        ApiKey::OffsetCommit => &[
+            &[RebalanceInProgress, UnsupportedVersion, InvalidGroupId],
+            &coordinator,
+            &group,
+            &generation,
+            &topic,
+            &offsets,
+        ],
+        ApiKey::OffsetFetch => &[
+            &[UnstableOffsetCommit, StaleMemberEpoch, TopicAuthorizationFailed, UnknownTopicId],
+            &coordinator,
+            &group,
+        ],
+        ApiKey::FindCoordinator => &[
+            &[CoordinatorNotAvailable, GroupAuthorizationFailed, TransactionalIdAuthorizationFailed],
+            &[ClusterAuthorizationFailed, InvalidRequest],
+        ],
         ApiKey::JoinGroup => &[
             &[RebalanceInProgress, InconsistentGroupProtocol, InvalidSessionTimeout],
-            &[GroupMaxSizeReached, FencedInstanceId],
+            &[GroupMaxSizeReached, FencedInstanceId, InvalidGroupId, InvalidRequest],
             &coordinator,
             &group,
         ],
-        ApiKey::Heartbeat | ApiKey::SyncGroup => {
-            &[&[RebalanceInProgress, CoordinatorNotAvailable, NotCoordinator], &group, &generation]
-        }
-        ApiKey::LeaveGroup => &[&[FencedInstanceId], &coordinator, &group],
+        ApiKey::Heartbeat => &[
+            &[RebalanceInProgress, CoordinatorNotAvailable, NotCoordinator, InvalidGroupId],
+            &group,
+            &generation,
+        ],
+        ApiKey::SyncGroup => &[
+            &[RebalanceInProgress, InconsistentGroupProtocol, InvalidGroupId],
+            &coordinator,
+            &group,
+            &generation,
+        ],
+        ApiKey::LeaveGroup => &[&[FencedInstanceId, InvalidGroupId], &coordinator, &group],
         ApiKey::ConsumerGroupHeartbeat => &[
             &[FencedMemberEpoch, UnreleasedInstanceId, UnsupportedAssignor, GroupMaxSizeReached],
+            &[FencedInstanceId, GroupIdNotFound, InvalidRegularExpression, InvalidRequest],
+            &[TopicAuthorizationFailed, UnsupportedVersion],
             &coordinator,
             &group,
         ],
-        ApiKey::InitProducerId => &[&[ClusterAuthorizationFailed], &coordinator, &producer, &state],
+        ApiKey::InitProducerId => {
+            &[&[ClusterAuthorizationFailed, InvalidTransactionTimeout], &coordinator, &producer, &state]
+        }
         ApiKey::AddPartitionsToTxn => &[&coordinator, &producer, &transaction, &state, &topic],
         ApiKey::AddOffsetsToTxn => {
             &[&[GroupAuthorizationFailed], &coordinator, &producer, &transaction, &state]
         }
         ApiKey::EndTxn => &[&coordinator, &producer, &transaction, &state],
-        ApiKey::TxnOffsetCommit => {
-            &[&coordinator, &group, &generation, &topic, &offsets, &producer, &transaction]
-        }
+        ApiKey::TxnOffsetCommit => &[
+            &coordinator,
+            &group,
+            &generation,
+            &topic,
+            &offsets,
+            &producer,
+            &transaction,
+            &verification,
+            &[InvalidGroupId],
+        ],
         _ => return Vec::new(),
     };
     [&lists.concat()[..], &[UnknownServerError]].concat()

@@ -11,7 +11,7 @@ use trial_wire::api::{APIS, Listener};
 use trial_wire::{ApiKey, ErrorCode};
 
 pub(crate) use errors::parse_error;
-pub use errors::{AIMED_APIS, error_name, possible_errors};
+pub use errors::{AIMED_APIS, error_in, error_name, possible_errors};
 
 use crate::fault::{Fault, Leadership};
 use crate::plan::{FaultPlanError, value};

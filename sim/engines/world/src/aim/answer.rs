@@ -9,6 +9,7 @@ use trial_wire::messages::add_partitions_to_txn_response::{
 use trial_wire::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use trial_wire::messages::find_coordinator_response::Coordinator;
 use trial_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
+use trial_wire::messages::metadata_response::MetadataResponseTopic;
 use trial_wire::messages::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
@@ -31,10 +32,17 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind};
 
 use super::triggers::TopicFilter;
 
+/// The errors that fail a Fetch as a whole (KIP-227).
+const SESSION_ERRORS: [ErrorCode; 3] = [
+    ErrorCode::FetchSessionIdNotFound,
+    ErrorCode::InvalidFetchSessionEpoch,
+    ErrorCode::FetchSessionTopicIdError,
+];
+
 /// Builds the response to a request that the broker never sees. Returns `None` for Metadata, whose response must
 /// list the real brokers, and for requests that `answer_error` does not accept.
 pub(super) fn refusal(request: &RequestKind, version: i16, error: ErrorCode) -> Option<ResponseKind> {
-    let code = code_in(trial_wire::message::request_api(request), version, error);
+    let code = error.code();
     // Answers each partition of each topic.
     macro_rules! topics {
         ($topics:expr, $topic:ident, $partition:ident $(, $with_id:ident)?) => {
@@ -50,7 +58,10 @@ pub(super) fn refusal(request: &RequestKind, version: i16, error: ErrorCode) -> 
 
     Some(match request {
         RequestKind::Produce(it) => {
-            ProduceResponse::default().with_responses(refused_topics(&it.topic_data, version, error)).into()
+            ProduceResponse::default().with_responses(refused_topics(&it.topic_data, error)).into()
+        }
+        RequestKind::Fetch(_) if SESSION_ERRORS.contains(&error) => {
+            FetchResponse::default().with_error_code(code).into()
         }
         RequestKind::Fetch(it) => fetch(it, code).into(),
         RequestKind::ListOffsets(it) => {
@@ -88,12 +99,8 @@ pub(super) fn refusal(request: &RequestKind, version: i16, error: ErrorCode) -> 
 }
 
 /// Builds the part of a Produce response that refuses these topics.
-pub(super) fn refused_topics(
-    topics: &[TopicProduceData],
-    version: i16,
-    error: ErrorCode,
-) -> Vec<TopicProduceResponse> {
-    let code = code_in(ApiKey::Produce, version, error);
+pub(super) fn refused_topics(topics: &[TopicProduceData], error: ErrorCode) -> Vec<TopicProduceResponse> {
+    let code = error.code();
     let refuse = |topic: &TopicProduceData| {
         let partitions = topic.partition_data.iter().map(|partition| not_produced(partition.index, code));
         TopicProduceResponse::default()
@@ -117,8 +124,7 @@ pub(super) fn spoil(response: &mut ResponseKind, error: ErrorCode, topics: Topic
         ResponseKind::Metadata(it) => {
             for topic in &mut it.topics {
                 if topics.admits(topic.name.as_ref().map_or("", |name| name), topic.topic_id) {
-                    topic.error_code = code;
-                    topic.partitions = Default::default();
+                    spoil_topic(topic, error);
                 }
             }
         }
@@ -150,21 +156,18 @@ pub(super) fn spoil(response: &mut ResponseKind, error: ErrorCode, topics: Topic
     }
 }
 
-/// Returns the code by which clients of this version know the error.
-fn code_in(api: ApiKey, version: i16, error: ErrorCode) -> i16 {
-    use ApiKey::{AddOffsetsToTxn, AddPartitionsToTxn, EndTxn, Fetch, InitProducerId, Produce};
-    let known = match (error, api, version) {
-        (ErrorCode::KafkaStorageError, Produce, ..=3) | (ErrorCode::KafkaStorageError, Fetch, ..=5) => {
-            ErrorCode::NotLeaderOrFollower
-        }
-        // KIP-588.
-        (ErrorCode::ProducerFenced, InitProducerId, ..=3)
-        | (ErrorCode::ProducerFenced, AddPartitionsToTxn | AddOffsetsToTxn | EndTxn, ..=1) => {
-            ErrorCode::InvalidProducerEpoch
-        }
-        _ => error,
-    };
-    known.code()
+fn spoil_topic(topic: &mut MetadataResponseTopic, error: ErrorCode) {
+    if !matches!(error, ErrorCode::ListenerNotFound | ErrorCode::ReplicaNotAvailable) {
+        topic.error_code = error.code();
+        topic.partitions = Default::default();
+        return;
+    }
+
+    let partitions = topic.partitions.iter().map(|partition| {
+        let leader = if error == ErrorCode::ListenerNotFound { (-1).into() } else { partition.leader_id };
+        partition.clone().with_leader_id(leader).with_error_code(error.code())
+    });
+    topic.partitions = partitions.collect();
 }
 
 /// Builds a response that holds nothing but the error.
@@ -231,14 +234,19 @@ fn find_coordinator(request: &FindCoordinatorRequest, version: i16, code: i16) -
 
 fn offset_fetch(request: &OffsetFetchRequest, version: i16, error: ErrorCode) -> OffsetFetchResponse {
     let code = error.code();
-    let is_of_partitions = error == ErrorCode::UnstableOffsetCommit || version < 2;
+    let is_of_partitions = version < 2
+        || matches!(
+            error,
+            ErrorCode::UnstableOffsetCommit | ErrorCode::TopicAuthorizationFailed | ErrorCode::UnknownTopicId
+        );
     macro_rules! topics {
-        ($topics:expr, $topic:ident, $partition:ident) => {
+        ($topics:expr, $topic:ident, $partition:ident $(, $with_id:ident)?) => {
             Vec::from_iter($topics.iter().flatten().map(|topic| {
                 let failed = $partition::default().with_committed_offset(-1).with_error_code(code);
                 let partitions =
                     topic.partition_indexes.iter().map(|it| failed.clone().with_partition_index(*it));
                 $topic::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
+                    $(.$with_id(topic.topic_id))?
             }))
         };
     }
@@ -261,7 +269,8 @@ fn offset_fetch(request: &OffsetFetchRequest, version: i16, error: ErrorCode) ->
             true => answer.with_topics(topics!(
                 group.topics,
                 OffsetFetchResponseTopics,
-                OffsetFetchResponsePartitions
+                OffsetFetchResponsePartitions,
+                with_topic_id
             )),
             false => answer.with_error_code(code),
         }

@@ -259,7 +259,7 @@ impl Sim {
             && !produce.topic_data.iter().all(|it| topics.admits(&it.name, it.topic_id))
         {
             let refused = produce.topic_data.extract_if(.., |it| topics.admits(&it.name, it.topic_id));
-            let refused = answer::refused_topics(&Vec::from_iter(refused), api_version, error);
+            let refused = answer::refused_topics(&Vec::from_iter(refused), error);
             exchange.amendment = Some(Amendment::Refused(refused));
             return true;
         }

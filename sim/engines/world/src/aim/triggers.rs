@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use trial_faults::{Point, RequestFault, Trigger};
+use trial_faults::{Point, RequestFault, Trigger, error_in};
 use trial_node::Request;
 use trial_sorted::SortedMap;
 use trial_wire::message::request_api;
@@ -56,6 +56,7 @@ struct Armed {
 #[derive(Clone, Debug)]
 pub(super) struct Call {
     pub(super) api: ApiKey,
+    version: i16,
     pub(super) correlation_id: i32,
     /// The `acks` of a Produce.
     pub(super) acks: Option<i16>,
@@ -101,6 +102,7 @@ impl Call {
     pub(super) fn of(request: &Request) -> Call {
         Call {
             api: request_api(&request.body),
+            version: request.api_version,
             correlation_id: request.correlation_id,
             acks: read::acks(&request.body),
             client_id: request.client_id.clone(),
@@ -118,10 +120,10 @@ impl Call {
             && when.group.as_deref().is_none_or(|group| self.groups.iter().any(|it| it.as_str() == group))
     }
 
-    /// Returns false if the fault could not happen to this request in Kafka.
-    fn can_suffer(&self, fault: RequestFault, point: Point) -> bool {
+    /// Returns the fault as this request would suffer it in Kafka, if it could.
+    fn suffers(&self, mut fault: RequestFault, point: Point) -> Option<RequestFault> {
         use trial_wire::ErrorCode::NotEnoughReplicas;
-        match fault {
+        let is_possible = match fault {
             RequestFault::DropRequest | RequestFault::CloseConnection => true,
             RequestFault::DropResponse | RequestFault::DelayResponse(_) => self.expects_response(),
             // Only with acks=all does a leader count its replicas or wait for them.
@@ -129,7 +131,12 @@ impl Call {
                 self.acks.is_none_or(|acks| acks < 0)
             }
             RequestFault::AnswerError(_) => true,
+        };
+
+        if let RequestFault::AnswerError(error) = &mut fault {
+            *error = error_in(self.api, self.version, *error)?;
         }
+        is_possible.then_some(fault)
     }
 }
 
@@ -174,9 +181,9 @@ impl Triggers {
         self.armed.retain(|id, Armed { aim, matches }| {
             let Aim { when, hosts, fault, persists } = aim;
             let topics = TopicFilter { wanted: when.topic.as_deref(), names: &self.topics };
+            let suffered = fault.and_then(|fault| call.suffers(fault, point));
             // A message suffers one fault at most. The other waits for the next.
-            let is_possible =
-                fault.is_none_or(|fault| verdict.hit.is_none() && call.can_suffer(fault, point));
+            let is_possible = fault.is_none() || (verdict.hit.is_none() && suffered.is_some());
             let is_watched = hosts.as_ref().is_none_or(|hosts| hosts.contains(&host));
             if !(when.point == point
                 && is_watched
@@ -198,7 +205,7 @@ impl Triggers {
                 self.firings.push_back(Firing { id: *id, host });
                 verdict.holds = true;
             }
-            if let Some(fault) = *fault {
+            if let Some(fault) = suffered {
                 verdict.hit = Some(Hit { id: *id, fault, topic: when.topic.clone() });
             }
             *persists
