@@ -50,6 +50,17 @@ pub enum StartError {
 }
 
 impl Launch {
+    /// Adds a library to `LD_PRELOAD`. The user's come first, because sanitizers insist on that.
+    pub(crate) fn preload(&mut self, library: &Path) {
+        let own = self.env.iter().rfind(|(name, _)| name == "LD_PRELOAD").map(|(_, value)| value.clone());
+        let mut preload = own.or_else(|| std::env::var_os("LD_PRELOAD")).unwrap_or_default();
+        if !preload.is_empty() {
+            preload.push(":");
+        }
+        preload.push(library);
+        self.env.push(("LD_PRELOAD".into(), preload));
+    }
+
     /// Turns the system's error into one that names the fix.
     pub(crate) fn explain(&self, errno: Errno) -> StartError {
         let program = self.program.to_string_lossy().into_owned();

@@ -3,6 +3,7 @@
 //! A [`Process`] runs under a [`Keeper`], a small process in a session of its own. The keeper adopts orphans, and
 //! kills the tree when its connection to Trial closes. So the tree ends with Trial, even if Trial gets SIGKILL.
 //! A [`SharedClock`] lets processes skip the time in which they only wait; its page lists what it cannot speed up.
+//! A [`WriteWatch`] holds a process at a write to a database, a file or an HTTP service.
 //! A real broker gets a [`HeldClock`] instead, and [`HostControls`] for its disk.
 //!
 //! # Limits
@@ -28,6 +29,7 @@ mod protocol;
 mod server;
 mod sockets;
 mod tree;
+mod writes;
 
 pub use capture::{Captured, RunError, run_to_end};
 pub use clock::SharedClock;
@@ -37,3 +39,4 @@ pub use launch::{Launch, StartError};
 pub use output::Line;
 pub use process::Process;
 pub use server::{CAN_PRELOAD, DiskEffect, FileEvent, HeldClock, HostControls};
+pub use writes::{WriteAim, WriteKind, WriteWatch};

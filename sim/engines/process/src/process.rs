@@ -122,14 +122,21 @@ impl Process {
         self.waits.as_ref().is_some_and(Waits::has_real_wait)
     }
 
-    /// Lists the ports to which the tree has opened TCP connections since the last call. Always empty without `/proc`.
+    /// Lists the ports to which the tree has opened TCP connections since the last call, apart from its own.
+    /// Always empty without `/proc`.
     pub fn new_peer_ports(&mut self) -> Vec<u16> {
         let inodes = self.tree.members().into_iter().flat_map(sockets_of);
         let new = Vec::from_iter(inodes.filter(|inode| self.known_sockets.insert(*inode)));
 
         // The machine's table is slow to read.
         let sockets = if new.is_empty() { Default::default() } else { tcp_sockets() };
-        new.iter().filter_map(|inode| sockets.get(inode).copied()).filter(|port| *port != 0).collect()
+        let all = self.known_sockets.iter().filter_map(|inode| sockets.get(inode));
+        let listening = Vec::from_iter(all.filter(|(_, peer)| *peer == 0).map(|(own, _)| *own));
+
+        let new = new.iter().filter_map(|inode| sockets.get(inode));
+        new.filter(|(own, peer)| !listening.contains(own) && !listening.contains(peer))
+            .map(|(_, peer)| *peer)
+            .collect()
     }
 
     /// Tells whether a thread runs, waits for a CPU or a disk, or has yet to notice that its timeout has passed.

@@ -4,13 +4,13 @@ use std::fs;
 
 use trial_sorted::SortedMap;
 
-/// Returns the TCP sockets of the machine by inode, each with the port that it is connected to, or 0.
-pub(crate) fn tcp_sockets() -> SortedMap<u64, u16> {
+/// Returns the TCP sockets of the machine by inode, each with its own port and the one that it is connected to, or 0.
+pub(crate) fn tcp_sockets() -> SortedMap<u64, (u16, u16)> {
     let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|path| fs::read_to_string(path).unwrap_or_default());
     let socket = |row: &str| {
         let fields = Vec::from_iter(row.split_whitespace());
-        let (_, port) = fields.get(2)?.rsplit_once(':')?;
-        Some((fields.get(9)?.parse().ok()?, u16::from_str_radix(port, 16).ok()?))
+        let port = |index: usize| u16::from_str_radix(fields.get(index)?.rsplit_once(':')?.1, 16).ok();
+        Some((fields.get(9)?.parse().ok()?, (port(1)?, port(2)?)))
     };
     tables.iter().flat_map(|table| table.lines()).filter_map(socket).collect()
 }

@@ -4,13 +4,12 @@ mod file;
 mod followers;
 mod waits;
 
-use std::ffi::OsString;
+use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
-use std::{env, io};
 
 use crate::Launch;
 pub(crate) use file::SharedFile;
@@ -94,15 +93,7 @@ impl SharedClock {
     pub(crate) fn attach(&self, launch: &mut Launch) -> io::Result<Waits> {
         let waits = Waits::create(&self.folder, Arc::clone(&self.skipped_nanos))?;
 
-        // The user's libraries come first, because sanitizers insist on that.
-        let own = launch.env.iter().rfind(|(name, _)| name == "LD_PRELOAD").map(|(_, value)| value.clone());
-        let mut preload: OsString = own.or_else(|| env::var_os("LD_PRELOAD")).unwrap_or_default();
-        if !preload.is_empty() {
-            preload.push(":");
-        }
-        preload.push(self.library.loadable_path());
-
-        launch.env.push(("LD_PRELOAD".into(), preload));
+        launch.preload(&self.library.loadable_path());
         launch.env.push(("TRIAL_CLOCK".into(), self.page.path().into()));
         launch.env.push(("TRIAL_CLOCK_WAITS".into(), waits.path().into()));
         Ok(waits)
