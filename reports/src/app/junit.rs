@@ -18,7 +18,10 @@ impl TestRecord {
             let title = self.title(tried);
             let number = *uses.entry(title.clone()).and_modify(|number| *number += 1).or_insert(1);
             let name = if number == 1 { title } else { format!("{title} ({number})") };
-            cases.push(JunitCase::new(self.app.clone(), name, self.result(tried)));
+            cases.push(
+                JunitCase::new(self.app.clone(), name, self.result(tried))
+                    .with_mistake(tried.mistake.clone()),
+            );
         }
 
         let is_red = self.tries.iter().any(|tried| tried.outcome.is_failure());
@@ -57,6 +60,7 @@ fn failure(tried: &TryRecord) -> CaseFailure {
     for sentence in tried.why.iter().chain(&tried.fix) {
         text += &format!("{sentence}\n");
     }
+    text.extend(tried.mistake.as_ref().map(|name| format!("mistake: {name}\n")));
     for harm in &tried.harms {
         text += &format!("{}\n", harm.tally());
         text.extend(harm.examples.iter().map(|example| format!("  {example}\n")));

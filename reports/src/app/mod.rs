@@ -1,5 +1,6 @@
 //! The record of `trial test`, and its forms for the terminal, the browser and CI servers.
 
+mod evidence;
 mod junit;
 mod page;
 mod record;

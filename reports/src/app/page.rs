@@ -2,7 +2,7 @@
 
 use trial_text::format::{count, seconds, span};
 
-use super::{HarmRecord, RECORD_FILE, TestRecord, TestVerdict, TryOutcome, TryRecord};
+use super::{HarmRecord, RECORD_FILE, TestRecord, TestVerdict, TryOutcome, TryRecord, evidence};
 use crate::layout::{
     Block, Cell, Column, PAGE_END, Section, Table, Text, ToHtml, blocks_to_html, esc, page_start, strip,
 };
@@ -21,6 +21,11 @@ const STYLE: &str = "\
 header .strip { margin-top: 20px; }
 #tries table { width: 100%; }
 #tries tbody th { white-space: nowrap; }
+.course, .harmed { width: 100%; }
+.course td:first-child { white-space: nowrap; }
+.course .strike td { background: var(--soft); color: var(--bad); font-weight: 600; }
+.harmed .input td { background: var(--soft); }
+.harmed td:last-child code { white-space: pre-wrap; overflow-wrap: anywhere; }
 #details summary + * { margin-top: 10px; }
 h4 { font-size: 13px; margin: 16px 0 2px; color: var(--label); }
 ";
@@ -33,7 +38,15 @@ impl TestRecord {
 
         let details = tries.iter().map(|tried| self.details(tried)).collect();
         let reservations = Vec::from_iter(self.reservations.iter().map(|it| it.what.clone()));
+        let failure = |tried| {
+            Section::new(
+                "failure",
+                Text::from("The failure in ").and(Text::code(&self.title(tried))),
+                course(tried),
+            )
+        };
         let sections = [
+            self.leading_try().map(failure).unwrap_or_default(),
             sentences("reservations", "Reservations", &reservations),
             sentences("checked", "What was checked", &self.checked),
             sentences("not-checked", "What was not checked", &self.not_checked),
@@ -61,7 +74,11 @@ impl TestRecord {
         let about = format!("{result} the promise {}, {}.", self.promise, self.extent());
 
         let mut blocks = vec![Block::Paragraph { class: "about", text: about.into() }];
-        blocks.extend(finding(self.why.as_deref(), self.fix.as_deref(), self.verdict == TestVerdict::Fail));
+        blocks.extend(finding(
+            self.why.as_deref(),
+            self.fix.as_ref().zip(self.mistake.as_ref()),
+            self.verdict == TestVerdict::Fail,
+        ));
         blocks.extend(self.repeat.as_deref().map(command));
 
         let took = span(self.wall_ns);
@@ -116,13 +133,14 @@ impl TestRecord {
             tried.seed
         );
         let mut blocks = vec![Block::paragraph(Text::from(&tried.about).aside(facts))];
-        blocks.extend(finding(tried.why.as_deref(), tried.fix.as_deref(), is_failure));
+        blocks.extend(finding(
+            tried.why.as_deref(),
+            tried.fix.as_ref().zip(tried.mistake.as_ref()),
+            is_failure,
+        ));
 
-        for harm in &tried.harms {
-            blocks.push(Block::Subheading(harm.tally().into()));
-            blocks.push(Block::list_of_class("evidence", &harm.examples));
-        }
-        blocks.extend(events(tried));
+        let is_leading = self.leading_try().is_some_and(|leading| std::ptr::eq(leading, tried));
+        blocks.extend(if is_leading { Vec::new() } else { course(tried) });
         blocks.extend(output(tried));
 
         let commands = tried.commands();
@@ -130,18 +148,22 @@ impl TestRecord {
         blocks.extend(commands.iter().map(|(_, words)| command(words)));
 
         let summary = Text::code(&self.title(tried)).aside(tried.outcome.word());
-        Block::Details { summary, is_open: is_failure, blocks }
+        Block::Details { summary, is_open: is_leading, blocks }
     }
+}
+
+fn course(tried: &TryRecord) -> Vec<Block> {
+    evidence::timeline(tried).into_iter().chain(tried.harms.iter().flat_map(evidence::harm)).collect()
 }
 
 fn sentences(id: &'static str, title: &str, sentences: &[String]) -> Section {
     Section::new(id, title, Vec::from_iter((!sentences.is_empty()).then(|| Block::list(sentences))))
 }
 
-fn finding(why: Option<&str>, fix: Option<&str>, is_failure: bool) -> Vec<Block> {
+fn finding(why: Option<&str>, fix: Option<(&String, &String)>, is_failure: bool) -> Vec<Block> {
     let class = if is_failure { "finding" } else { "finding open" };
     let why = why.map(|why| Block::Paragraph { class, text: why.into() });
-    let fix = fix.map(|fix| Block::paragraph(Text::bold("Fix: ").and(fix)));
+    let fix = fix.map(|(fix, name)| Block::paragraph(Text::bold("Fix: ").and(fix).aside(Text::code(name))));
     why.into_iter().chain(fix).collect()
 }
 
@@ -156,18 +178,6 @@ fn outcome(outcome: TryOutcome) -> Cell {
         TryOutcome::Missed => "outcome missed",
     };
     Cell::of_class(class, outcome.word())
-}
-
-fn events(tried: &TryRecord) -> Vec<Block> {
-    if tried.events.is_empty() {
-        return Vec::new();
-    }
-    let columns = [Column::figures("simulated time"), Column::words("event")];
-    let mut table = Table { class: "events", ..Table::new(columns) };
-    for event in &tried.events {
-        table.push([format!("{} s", seconds(event.at_ns)), event.what.clone()]);
-    }
-    vec![Block::Subheading("What happened".into()), Block::Table(table)]
 }
 
 fn output(tried: &TryRecord) -> [Block; 2] {

@@ -91,8 +91,12 @@ pub struct TryRecord {
     pub harms: Vec<HarmRecord>,
     /// The simulated time at which the fault first struck.
     pub fault_ns: Option<u64>,
+    /// The time for which the fault kept a process down or frozen.
+    pub downtime_ns: Option<u64>,
     /// The course of the try.
     pub events: Vec<TryEvent>,
+    /// The requests around the fault, if the try failed.
+    pub requests: Vec<RequestRecord>,
     /// The last lines of the application's output.
     pub output: Vec<OutputLine>,
     /// The recording, for `trial why` and `trial inspect`.
@@ -121,7 +125,7 @@ pub enum TryOutcome {
 /// All harm of one kind in a try.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct HarmRecord {
-    /// `lost`, `twice`, `invented`, `changed` or `out-of-order`.
+    /// `lost`, `partial`, `twice`, `invented`, `changed` or `out-of-order`.
     pub kind: &'static str,
     /// The number of inputs, outputs or keys concerned.
     pub count: u64,
@@ -129,6 +133,45 @@ pub struct HarmRecord {
     pub examples: Vec<String>,
     /// The first one's record, such as `out-0@8`, for `trial why --record`.
     pub record: Option<String>,
+    /// The inputs and outputs of the first ones.
+    pub records: Vec<ShownRecord>,
+}
+
+/// An input or an output with its content, which may be cut short.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct ShownRecord {
+    /// `input` or `output`.
+    pub role: &'static str,
+    /// The id, if it has one.
+    pub id: Option<String>,
+    /// A position such as `out-0@8`, or `database`, `request` or `reported`.
+    pub place: String,
+    /// The key.
+    pub key: Option<String>,
+    /// The value.
+    pub value: Option<String>,
+}
+
+/// A request of the application to Kafka, or of Trial to the application.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct RequestRecord {
+    /// The simulated time at which it was sent. For a fetch, it is that of the response.
+    pub at_ns: u64,
+    /// The sender.
+    pub host: String,
+    /// The request, in words.
+    pub what: String,
+    /// The response in words, if it reached the sender.
+    pub response: Option<String>,
+}
+
+/// A try that a test would make.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct PlannedTry {
+    /// See [`TryRecord::name`].
+    pub name: String,
+    /// The fault, in words.
+    pub about: String,
 }
 
 /// A step in the course of a try.

@@ -39,12 +39,34 @@ fn red(words: &str) -> TestRecord {
     let leading = TryRecord {
         about: text("about"),
         fix: Some(text("fix")),
+        mistake: Some("early-commit".to_owned()),
+        requests: vec![
+            RequestRecord {
+                at_ns: 6_100_000_000,
+                host: "Trial".to_owned(),
+                what: text("POST"),
+                response: Some(text("201")),
+            },
+            RequestRecord {
+                at_ns: 6_250_000_000,
+                host: "app-0".to_owned(),
+                what: text("EndTxn"),
+                response: None,
+            },
+        ],
         repeat: Some(text("trial test --")),
         harms: vec![HarmRecord {
             kind: "twice",
             count: 7,
             examples: vec![text("example")],
             record: Some("out-0@8".to_owned()),
+            records: vec![ShownRecord {
+                role: "output",
+                id: Some(text("id")),
+                place: "out-0@8".to_owned(),
+                key: Some(text("key")),
+                value: Some(text("value")),
+            }],
         }],
         fault_ns: Some(6_250_000_000),
         events: vec![TryEvent { at_ns: 6_250_000_000, what: text("event") }],
@@ -59,6 +81,7 @@ fn red(words: &str) -> TestRecord {
     record.verdict = TestVerdict::Fail;
     record.why.clone_from(&leading.why);
     record.fix.clone_from(&leading.fix);
+    record.mistake.clone_from(&leading.mistake);
     record.repeat.clone_from(&leading.repeat);
     record.leading = Some(3);
     record.tries.extend([tried("pause", TryOutcome::Stuck, Some("It stopped.\nlast line")), leading]);
@@ -173,7 +196,7 @@ fn junit_without_a_verdict_is_not_green() {
 }
 
 #[test]
-fn the_page_escapes_all_text_and_opens_failed_tries() {
+fn the_page_escapes_all_text_and_begins_with_the_failure() {
     let page = red("<script>").to_html();
     assert!(!page.contains("<script>"));
 

@@ -20,6 +20,9 @@ pub struct JunitCase {
     suite: String,
     name: String,
     result: CaseResult,
+    /// The name of an application's mistake. Only campaigns store their cases, and those have none.
+    #[serde(skip)]
+    mistake: Option<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -64,7 +67,11 @@ struct Counts {
 
 impl JunitCase {
     pub(crate) fn new(suite: String, name: String, result: CaseResult) -> JunitCase {
-        JunitCase { suite, name, result }
+        JunitCase { suite, name, result, mistake: None }
+    }
+
+    pub(crate) fn with_mistake(self, mistake: Option<String>) -> JunitCase {
+        JunitCase { mistake, ..self }
     }
 
     /// Describes a completed run. Its time is wall time, as CI servers expect.
@@ -87,7 +94,7 @@ impl JunitCase {
             output,
             failure: (record.verdict == Verdict::Fail).then(|| failure(record)),
         };
-        JunitCase { suite: suite_name(&record.scenario, &record.variant), name, result }
+        JunitCase::new(suite_name(&record.scenario, &record.variant), name, result)
     }
 
     /// Describes a test that has a verdict of its own.
@@ -99,16 +106,12 @@ impl JunitCase {
         failure: Option<CaseFailure>,
     ) -> JunitCase {
         let class = format!("trial.{suite}");
-        JunitCase { suite, name, result: CaseResult::Ended { class, wall_ns, output, failure } }
+        JunitCase::new(suite, name, CaseResult::Ended { class, wall_ns, output, failure })
     }
 
     /// Describes a run that aborted or never started. `variant` may be empty.
     pub fn aborted(name: String, scenario: &str, variant: &str, error: &str) -> JunitCase {
-        JunitCase {
-            suite: suite_name(scenario, variant),
-            name,
-            result: CaseResult::Aborted(error.to_owned()),
-        }
+        JunitCase::new(suite_name(scenario, variant), name, CaseResult::Aborted(error.to_owned()))
     }
 
     fn counts(&self) -> Counts {
@@ -120,6 +123,7 @@ impl JunitCase {
     fn test_case(&self, repeat: Option<&str>) -> TestCase {
         let repeat = repeat.map(|repeat| format!("repeat: {repeat}\n"));
         let mut case = TestCase::new(&self.name, TestCaseStatus::success());
+        case.add_properties(self.mistake.as_deref().map(|name| ("mistake", name)));
         match &self.result {
             CaseResult::Ended { class, wall_ns, output, failure } => {
                 case.set_classname(class).set_time(Duration::from_nanos(*wall_ns)).set_system_out(output);

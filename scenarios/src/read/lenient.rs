@@ -78,6 +78,10 @@ impl Reader<'_> {
                 return Ok(Fields::Table(Children::new(made.as_mut_slice(), self.findings)));
             }
         }
+        if let Some(topic) = self.node.text().filter(|_| name == "AppInput") {
+            *made = Some(Node::of_text("topic", self.node.at, &topic));
+            return Ok(Fields::Table(Children::new(made.as_mut_slice(), self.findings)));
+        }
         let Content::Table(entries) = &mut self.node.content else {
             return Err(ReadError::custom("expected a table"));
         };

@@ -127,12 +127,12 @@ fn mask_entry(entry: &mut Table, mask: &Mask) {
     for (key, value) in entry {
         match key.as_str() {
             "env" => mask_configs(value, mask),
-            "users" => {
+            "users" | "header" => {
                 for (_, password) in children(value) {
                     rewrite(password, |text| mask.config("password", text));
                 }
             }
-            "exec" | "heal" | "command" | "result" | "reset" => mask_command(value, mask),
+            "exec" | "heal" | "command" | "result" | "reset" | "send" | "http" => mask_command(value, mask),
             _ => {}
         }
     }

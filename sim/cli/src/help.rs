@@ -10,7 +10,7 @@ const GROUPS: [(&str, &[Listed]); 5] = [
     (
         "Test your application",
         &[
-            ("test", "in out promise instances input schema id result strict junit real"),
+            ("test", "in http out result promise instances input schema id list strict junit real"),
             ("serve", "listen all control record data-dir kafka exit-when-idle"),
             ("replay", ""),
             ("sql", "execute file format bootstrap command-config test"),

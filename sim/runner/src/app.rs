@@ -75,8 +75,7 @@ impl ProcessAction {
 impl Run {
     /// Adds the shared host, and one for each instance of the scenario's application.
     pub(crate) fn add_outside_hosts(&mut self) {
-        let instances = 0..self.scenario.app().map_or(0, |app| app.instances);
-        let apps = instances.map(|instance| (app_host(instance), Role::App(instance)));
+        let apps = self.scenario.app_hosts().zip((0..).map(Role::App));
 
         for (name, role) in [(OUTSIDE.to_owned(), Role::Outside)].into_iter().chain(apps) {
             let host = self.world.add_outside(&name);

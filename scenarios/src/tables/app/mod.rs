@@ -1,6 +1,7 @@
 //! The `[[app]]` table.
 
 mod check;
+mod join;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -9,24 +10,43 @@ use serde::de::value::SeqAccessDeserializer;
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use toml::{Spanned, Table};
+use trial_node::Span;
 use trial_sorted::SortedMap;
+use trial_text::quantity;
 
 use crate::Scenario;
 use crate::check::{Basis, Problems};
 
 /// A user's own application, which `trial test` starts.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AppEntry {
     /// The program and its arguments, or one string for `sh`. It runs in the folder of the scenario's file.
     #[serde(deserialize_with = "command")]
     pub command: Vec<String>,
-    /// The number of processes. Their hosts are `app-0`, `app-1`, and so on. Defaults to 1.
-    #[serde(default = "one")]
-    pub instances: u32,
-    /// The topic that it reads. Leave it out if it only produces.
-    #[serde(rename = "in")]
-    pub input_topic: Option<String>,
+    /// Its name in the results. Defaults to that of its script, jar or program.
+    pub name: Option<String>,
+    /// The number of processes. Their hosts are `app-0`, `app-1`, and so on, through all `[[app]]`. Defaults to 1.
+    pub instances: Option<u32>,
+    /// Marks a stand-in for a service that the others call. No try is aimed at it.
+    #[serde(default)]
+    pub mock: bool,
+    /// The topics that it reads, each as a name or as a table. Leave it out if it only produces.
+    #[serde(rename = "in", default)]
+    pub streams: Vec<AppInput>,
+    /// Like `in`, for topics that are filled before the application starts.
+    #[serde(rename = "table", default)]
+    pub tables: Vec<AppInput>,
+    /// In place of `in`: the path or URL to which each input is posted. A method may come first.
+    pub http: Option<String>,
+    /// The headers of those requests.
+    #[serde(rename = "header", default)]
+    pub headers: SortedMap<String, String>,
+    /// In place of `in`: a shell command that gets one input on stdin, and exits with 0 if it was accepted.
+    pub send: Option<String>,
+    /// More topics that must exist, such as those for retries.
+    #[serde(rename = "topic", default)]
+    pub other_topics: Vec<String>,
     /// The topics that it writes.
     #[serde(rename = "out", default)]
     pub output_topics: Vec<String>,
@@ -46,6 +66,8 @@ pub struct AppEntry {
     pub key_schema: Option<PathBuf>,
     /// The JSON field that identifies a record. Defaults to `id`.
     pub id: Option<String>,
+    /// The field that holds the id in inputs, if it is another one than in outputs.
+    pub in_id: Option<String>,
     /// Identifies records by their key instead.
     #[serde(default)]
     pub id_key: bool,
@@ -60,13 +82,78 @@ pub struct AppEntry {
     /// Also tries inputs that are sent twice.
     #[serde(default)]
     pub resend: bool,
-    /// In place of `out`: a shell command that prints one line for each output, with its id first.
+    /// A shell command that prints one line for each output that is not in Kafka, with its id first.
     pub result: Option<String>,
     /// A shell command that runs before each try.
     pub reset: Option<String>,
     /// More environment variables.
     #[serde(default)]
     pub env: SortedMap<String, String>,
+    /// The real time for which it may wait while it starts. Defaults to 2 min.
+    #[serde(default, with = "quantity::span::option")]
+    pub start_timeout: Option<Span>,
+    /// The longest time for which it holds a record back, as for a retry. Defaults to 65 min in a topic, and else to 6 min.
+    #[serde(default, with = "quantity::span::option")]
+    pub max_delay: Option<Span>,
+    /// The short downtime after a kill. Defaults to 5 s.
+    #[serde(default, with = "quantity::span::option")]
+    pub min_downtime: Option<Span>,
+    /// The limit of the long one, and of pauses. By default, they outlast its session and its transactions.
+    #[serde(default, with = "quantity::span::option")]
+    pub max_downtime: Option<Span>,
+    /// The only tries to make.
+    #[serde(default)]
+    pub only: Vec<String>,
+    /// The tries to leave out.
+    #[serde(default)]
+    pub skip: Vec<String>,
+    /// The number of tries at once.
+    pub jobs: Option<usize>,
+    /// The highest speed of its clock. Defaults to 100.
+    pub speed: Option<u32>,
+    /// Stops at the first failure.
+    #[serde(default)]
+    pub fail_fast: bool,
+    /// Accepts no pass with reservations.
+    #[serde(default)]
+    pub strict: bool,
+    /// The report folder, relative to the scenario's file.
+    pub report: Option<PathBuf>,
+    /// A file for the results as JUnit XML, relative to the scenario's file.
+    pub junit: Option<PathBuf>,
+    /// Each `[[app]]` as it was written, if this entry joins several.
+    #[serde(skip)]
+    pub parts: Vec<AppEntry>,
+    /// The topics that lead from one `[[app]]` to another. They are neither fed nor judged.
+    #[serde(skip)]
+    pub links: Vec<String>,
+}
+
+/// A topic that Trial fills for an application. The keys have the same meaning as in `[[app]]`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AppInput {
+    /// The topic.
+    pub topic: String,
+    /// A file with its records.
+    pub input: Option<PathBuf>,
+    /// The number of records to generate instead.
+    pub records: Option<usize>,
+    /// The schema of its values.
+    pub schema: Option<PathBuf>,
+    /// The Protobuf message of `schema`.
+    pub message: Option<String>,
+    /// The schema of its keys.
+    pub key_schema: Option<PathBuf>,
+    /// The JSON field that identifies its records.
+    pub id: Option<String>,
+}
+
+impl AppInput {
+    /// Describes a topic with generated records.
+    pub fn named(topic: &str) -> AppInput {
+        AppInput { topic: topic.to_owned(), ..AppInput::default() }
+    }
 }
 
 /// The promise of an application.
@@ -120,33 +207,6 @@ impl AppComparison {
     }
 }
 
-impl Default for AppEntry {
-    fn default() -> AppEntry {
-        AppEntry {
-            command: Vec::new(),
-            instances: one(),
-            input_topic: None,
-            output_topics: Vec::new(),
-            promise: None,
-            partitions: None,
-            input: None,
-            records: None,
-            schema: None,
-            message: None,
-            key_schema: None,
-            id: None,
-            id_key: false,
-            id_header: None,
-            compare: None,
-            ordered: false,
-            resend: false,
-            result: None,
-            reset: None,
-            env: SortedMap::new(),
-        }
-    }
-}
-
 impl AppEntry {
     /// The most instances that a user may ask for. A try may add one, so a file may have one more.
     pub const INSTANCES_MAX: u32 = 64;
@@ -164,23 +224,60 @@ impl AppEntry {
 
     /// Lists the topics that it reads and writes.
     pub fn topics(&self) -> impl Iterator<Item = &String> {
-        self.input_topic.iter().chain(&self.output_topics)
+        let inputs = self.streams.iter().chain(&self.tables).map(|input| &input.topic);
+        inputs.chain(&self.output_topics).chain(&self.links).chain(&self.other_topics)
+    }
+
+    /// Lists its parts, or else itself.
+    pub fn members(&self) -> impl Iterator<Item = &AppEntry> {
+        self.parts.iter().chain(self.parts.is_empty().then_some(self))
+    }
+
+    /// Counts the processes of all members.
+    pub fn hosts(&self) -> u32 {
+        self.members().map(|it| it.instances.unwrap_or(1)).fold(0, u32::saturating_add)
+    }
+
+    /// Returns true if its input comes by HTTP or by a command.
+    pub fn takes_requests(&self) -> bool {
+        self.http.is_some() || self.send.is_some()
+    }
+
+    /// Applies the keys of `[[app]]` that describe an input to one of its streams.
+    pub fn completed(&self, stream: &AppInput) -> AppInput {
+        let own = stream.clone();
+        let is_replaced = self.streams.len() == 1 && self.records.is_some();
+        let input = self.input.clone().or(own.input.filter(|_| !is_replaced));
+        AppInput {
+            topic: own.topic,
+            records: own.records.filter(|_| !is_replaced).or(self.records).filter(|_| input.is_none()),
+            input,
+            message: self.message.clone().or(own.message.filter(|_| self.schema.is_none())),
+            schema: self.schema.clone().or(own.schema),
+            key_schema: self.key_schema.clone().or(own.key_schema),
+            id: own.id.or(self.in_id.clone()),
+        }
+    }
+
+    /// Lists all paths, so that they can be made relative to another folder.
+    pub fn paths_mut(&mut self) -> Vec<&mut PathBuf> {
+        let mut paths =
+            vec![&mut self.input, &mut self.schema, &mut self.key_schema, &mut self.report, &mut self.junit];
+        for it in self.streams.iter_mut().chain(&mut self.tables) {
+            paths.extend([&mut it.input, &mut it.schema, &mut it.key_schema]);
+        }
+        paths.into_iter().flatten().collect()
     }
 
     /// Returns the fields that the rest of a scenario may refer to.
     pub(crate) fn outline(&self) -> Table {
         let mut table = Table::new();
         table.insert("command".to_owned(), self.command.clone().into());
-        table.insert("instances".to_owned(), self.instances.into());
-        table.extend(self.input_topic.clone().map(|topic| ("in".to_owned(), topic.into())));
-        table.insert("out".to_owned(), self.output_topics.clone().into());
+        table.insert("instances".to_owned(), self.hosts().into());
+        table.insert("topic".to_owned(), Vec::from_iter(self.topics().cloned()).into());
         table.insert("partitions".to_owned(), self.partitions().into());
         table
     }
-}
-
-fn one() -> u32 {
-    1
 }
 
 fn command<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
@@ -212,42 +309,52 @@ pub fn app_host(instance: u32) -> String {
 }
 
 impl Scenario {
-    /// The user's application, if the scenario has one.
+    /// The user's first application, if the scenario has any.
     pub fn app(&self) -> Option<&AppEntry> {
         self.apps.first().map(Spanned::get_ref)
     }
 
-    /// Lists the hosts of that application.
+    /// Lists the hosts of all applications.
     pub fn app_hosts(&self) -> impl Iterator<Item = String> + use<> {
         // The checks ask for hosts even if the number is wrong.
-        (0..self.app().map_or(0, |app| app.instances.min(AppEntry::INSTANCES_MAX + 1))).map(app_host)
+        let hosts = self.apps.iter().map(|app| app.get_ref().hosts()).fold(0, u32::saturating_add);
+        (0..hosts.min(AppEntry::INSTANCES_MAX + 1)).map(app_host)
     }
 
-    /// Lists its topics with their numbers of partitions. A `[[topic]]` of the same name takes precedence.
+    /// Lists their topics with their numbers of partitions. A `[[topic]]` of the same name takes precedence.
     pub(crate) fn app_topics(&self) -> impl Iterator<Item = (String, u32)> {
-        self.app().into_iter().flat_map(|app| app.topics().map(|topic| (topic.clone(), app.partitions())))
+        self.apps
+            .iter()
+            .map(Spanned::get_ref)
+            .flat_map(|app| app.topics().map(|topic| (topic.clone(), app.partitions())))
     }
 
     pub(crate) fn check_apps(&self, problems: &mut Problems) {
+        let spell = |key: &str| format!("`{key}`");
+        let (joined, conflicts) = join::joined(&self.apps);
         problems.of_each(&self.apps, |index, app, problems| {
-            if index > 0 {
-                let what = "a scenario can have one [[app]]; for more processes of it, set `instances`";
-                return problems.add("app", what.to_owned());
-            }
             if app.command.first().is_none_or(|program| program.trim().is_empty()) {
                 let what = "app: `command` is empty; write it as in [\"python\", \"app.py\"]";
                 problems.add_based_on(Basis::OwnEntry, "command", what.to_owned());
             }
-            problems.extend_about("app: ", app.mistakes(|key| format!("`{key}`")));
+            problems.extend_about("app: ", app.wrong_values(spell));
+            if index == 0 {
+                problems.extend_about("app: ", joined.misfits(spell));
+            }
+            for (_, key) in conflicts.iter().filter(|(of, _)| *of == index) {
+                let what = format!(
+                    "app: `{key}` holds for the whole test, and an earlier [[app]] has another; keep one"
+                );
+                problems.add(key, what);
+            }
         });
     }
 
-    /// Lets flags change the application, or describe one that the file lacks.
+    /// Joins the applications, and lets flags change the result or describe one that the file lacks.
     pub(crate) fn amend_app(&mut self, amend: &dyn Fn(&mut AppEntry)) {
-        if self.apps.is_empty() {
-            self.apps.push(Spanned::new(0..0, AppEntry::default()));
-        }
-        amend(self.apps[0].get_mut());
+        let (mut joined, _) = join::joined(&self.apps);
+        amend(&mut joined);
+        self.apps = vec![Spanned::new(self.apps.first().map_or(0..0, Spanned::span), joined)];
     }
 }
 

@@ -30,8 +30,8 @@ fn faults_need_a_duration() {
 
 #[test]
 fn mistakes_have_their_lines() {
-    let text = "[[app]]\ncommand = []\ninstances = 66\nin = 'a b'\nout = 'x'\nresult = 'y'\n\
-        promise = 'at-most-once'\nresend = true\n[[app]]\ncommand = 'b'";
+    let text = "[[app]]\ncommand = []\ninstances = 66\nin = 'a b'\nout = 'x'\nhttp = '/y'\n\
+        promise = 'at-most-once'\nresend = true\n[[app]]\ncommand = 'b'\npromise = 'at-least-once'";
     expect_test::expect![[r#"
         a.toml:2: app: `command` is empty; write it as in ["python", "app.py"]
                a.toml:3: app: `instances` must be from 1 to 64
@@ -54,7 +54,7 @@ fn faults_may_name_its_hosts_and_partitions() {
 fn flags_count_before_faults_are_checked_and_outlast_an_edit() {
     let flags = |app: &mut AppEntry| {
         app.command = vec!["a".to_owned()];
-        app.instances = 2;
+        app.instances = Some(2);
         app.output_topics = vec!["out".to_owned()];
         app.partitions = Some(4);
     };
@@ -69,7 +69,21 @@ fn flags_count_before_faults_are_checked_and_outlast_an_edit() {
 #[test]
 fn its_secrets_are_masked() {
     let text = "[[app]]\ncommand = ['a', '--token', 's3', '--db', 'pg://me:s3@db']\nreset = 'PGPASSWORD=s3 psql'\n\
+        http = '/a?token=s3'\nheader = { X-Shop = 's3' }\n\
         env = { API_KEY = 's3 s3', MODE = 'test' }";
     let masked = Scenario::to_serve("a.toml", text).unwrap().masked_text(&Mask::default());
     assert!(!masked.contains("s3") && masked.contains("MODE = \"test\""), "{masked}");
+}
+
+#[test]
+fn several_applications_make_one_test() {
+    let text = "[[app]]\ncommand = 'a'\ninstances = 2\nin = 'orders'\ninput = 'o.txt'\nout = 'mid'\n\
+        [[app]]\ncommand = 'b'\nin = ['mid', 'orders', { Topic = 'refunds', records = 7 }]\nout = 'out'\nmax-downtime = '9s'";
+    let scenario = Services::default().read_for(Purpose::Test(&|_| ()), None, "a.toml", text).unwrap();
+    let app = scenario.app().unwrap();
+
+    let orders = AppInput { input: Some("o.txt".into()), ..AppInput::named("orders") };
+    assert_eq!(app.streams, [orders, AppInput { records: Some(7), ..AppInput::named("refunds") }]);
+    assert_eq!([&app.links, &app.output_topics], [&["mid"], &["out"]]);
+    assert_eq!((app.max_downtime, scenario.app_hosts().count()), (Some(Span::from_secs(9)), 3));
 }

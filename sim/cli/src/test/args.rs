@@ -1,11 +1,13 @@
-//! The arguments of `trial test`, and the change that they make to a scenario's `[[app]]`.
+//! The arguments of `trial test`.
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use clap::builder::{RangedU64ValueParser, TypedValueParser};
 use clap::{Args, value_parser};
+use trial_node::Span;
 use trial_scenarios::{AppComparison, AppEntry, AppPromise};
+use trial_text::quantity::parse_span;
 
 use crate::flags::{self, Choice, Range, SessionFlags};
 
@@ -20,17 +22,37 @@ Examples:
   trial test --in in --out out --promise at-least-once -- java -jar app.jar
   trial test --in in --result ./ids.sh --reset ./empty.sh -- ./sink {bootstrap}
   trial test --in in --out out --schema order.avsc -- python pipeline.py
+  trial test --in orders --table users --input users=users.tsv --out out -- ./join
+  trial test --http /orders --out out --result ./ids.sh -- ./shop --port {port}
+  trial test                                             with the settings in trial.toml
   trial test mine.toml --strict --junit out.xml          the scenario's [[app]], for a CI server
 
 The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in INSTANCE.
 In its arguments and in --env, {bootstrap}, {instance} and {dir} are replaced.
 Exit codes: 0 it kept its promise, 1 it broke it or got stuck, 2 bad input, no verdict, or reservations with --strict.")]
 pub struct TestArgs {
-    /// A scenario with the cluster, more faults, or an [[app]] that these flags override. [default: three brokers]
+    /// A scenario with the cluster, more faults, or an [[app]] that these flags override. [default: three brokers, or
+    /// trial.toml if there is no command]
     pub scenario: Option<String>,
-    /// The topic that the application reads. Leave it out if it only produces.
-    #[arg(long = "in", visible_alias = "input-topic", value_name = "TOPIC")]
-    pub input_topic: Option<String>,
+    /// A topic that the application reads. Can be repeated. Leave it out if it only produces.
+    #[arg(long = "in", visible_alias = "input-topic", value_name = "TOPIC", value_delimiter = ',')]
+    pub streams: Vec<String>,
+    /// A topic that it reads, and that is filled before it starts. Can be repeated.
+    #[arg(long = "table", value_name = "TOPIC", value_delimiter = ',')]
+    pub tables: Vec<String>,
+    /// Another topic that must exist, such as one for retries. Can be repeated.
+    #[arg(long = "topic", value_name = "TOPIC", value_delimiter = ',')]
+    pub other_topics: Vec<String>,
+    /// In place of --in: post each input to this path or local URL. A method may come first. With a path, the application
+    /// finds its port in PORT and {port}. A status of 2xx means that the input is accepted.
+    #[arg(long, value_name = "PATH")]
+    pub http: Option<String>,
+    /// A header for --http. Can be repeated.
+    #[arg(long = "header", value_name = "NAME:VALUE", value_parser = header)]
+    pub headers: Vec<(String, String)>,
+    /// In place of --in: run this shell command for each input, which it gets on stdin. Exit code 0 means accepted.
+    #[arg(long, value_name = "COMMAND")]
+    pub send: Option<String>,
     /// A topic that it writes. Can be repeated.
     #[arg(long = "out", visible_alias = "output-topic", value_name = "TOPIC", value_delimiter = ',')]
     pub output_topics: Vec<String>,
@@ -56,25 +78,28 @@ pub struct TestArgs {
     /// Run a worker of Kafka Connect, as [connect] in a scenario does. Its address is in KAFKA_CONNECT_URL.
     #[arg(long)]
     pub connect: bool,
-    /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array.
-    #[arg(long, value_name = "FILE")]
-    pub input: Option<PathBuf>,
+    /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array. With several inputs, name the topic.
+    #[arg(long, value_name = "[TOPIC=]FILE")]
+    pub input: Vec<String>,
     /// The number of inputs to generate. [default: 120]
     #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..=trial_app::RECORDS_MAX as u64))]
     pub records: Option<usize>,
     /// Write the input's values in this Avro, Protobuf or JSON Schema. Generated inputs are random values of it.
     /// Implies --registry.
-    #[arg(long, alias = "value-schema", value_name = "FILE")]
-    pub schema: Option<PathBuf>,
+    #[arg(long, alias = "value-schema", value_name = "[TOPIC=]FILE")]
+    pub schema: Vec<String>,
     /// The Protobuf message of --schema. [default: the file's first]
-    #[arg(long, value_name = "NAME")]
-    pub message: Option<String>,
+    #[arg(long, value_name = "[TOPIC=]NAME")]
+    pub message: Vec<String>,
     /// Like --schema, for the input's keys.
-    #[arg(long, value_name = "FILE")]
-    pub key_schema: Option<PathBuf>,
+    #[arg(long, value_name = "[TOPIC=]FILE")]
+    pub key_schema: Vec<String>,
     /// The JSON field that identifies a record in inputs and outputs, such as order.id. [default: id]
     #[arg(long, value_name = "FIELD")]
     pub id: Option<String>,
+    /// The field that holds the id in inputs, if it is another one than in outputs.
+    #[arg(long, value_name = "[TOPIC=]FIELD")]
+    pub in_id: Vec<String>,
     /// Identify records by their key.
     #[arg(long)]
     pub id_key: bool,
@@ -90,7 +115,7 @@ pub struct TestArgs {
     /// Also try inputs that are sent twice, which must be written once.
     #[arg(long)]
     pub resend: bool,
-    /// In place of --out: a shell command that prints one line for each output, with its id first.
+    /// A shell command that prints one line for each output that is not in Kafka, with its id first.
     #[arg(long, value_name = "COMMAND")]
     pub result: Option<String>,
     /// A shell command to run before each try, such as one that empties a database.
@@ -99,6 +124,24 @@ pub struct TestArgs {
     /// Set an environment variable for the application. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = variable)]
     pub env: Vec<(String, String)>,
+    /// The real time for which the application may wait while it starts. Time in which it computes counts a tenth. [default: 2m]
+    #[arg(long, value_name = "TIME", value_parser = parse_span)]
+    pub start_timeout: Option<Span>,
+    /// The longest time for which it holds a record back, as for a retry. [default: 65m in a topic, else 6m]
+    #[arg(long, value_name = "TIME", value_parser = parse_span)]
+    pub max_delay: Option<Span>,
+    /// The short downtime after a kill. [default: 5s]
+    #[arg(long, value_name = "TIME", value_parser = parse_span)]
+    pub min_downtime: Option<Span>,
+    /// The limit of the long downtime, and of pauses. [default: beyond its session and its transactions]
+    #[arg(long, value_name = "TIME", value_parser = parse_span)]
+    pub max_downtime: Option<Span>,
+    /// Run the application once without faults, and list the tries instead of making them.
+    #[arg(long, conflicts_with_all = ["junit", "report"])]
+    pub list: bool,
+    /// Stop at the first try that fails.
+    #[arg(long)]
+    pub fail_fast: bool,
     /// Make only these tries, besides the runs without faults. `kill` also selects kill-after:EndTxn.
     #[arg(long, value_name = "TRY,...", value_delimiter = ',', value_parser = try_name)]
     pub only: Vec<String>,
@@ -159,43 +202,6 @@ impl TestArgs {
         }
     }
 
-    /// Overrides the settings of `app`. A flag also replaces the setting's alternatives, as `--out` does `result`.
-    pub(super) fn amend(&self, app: &mut AppEntry) {
-        if !self.command.is_empty() {
-            app.command.clone_from(&self.command);
-        }
-        app.instances = self.instances.unwrap_or(app.instances);
-        app.env.extend(self.env.iter().cloned());
-        app.reset = self.reset.clone().or(app.reset.take());
-
-        app.input_topic = self.input_topic.clone().or(app.input_topic.take());
-        app.partitions = self.partitions.or(app.partitions);
-        if !self.output_topics.is_empty() || self.result.is_some() {
-            app.output_topics.clone_from(&self.output_topics);
-            app.result.clone_from(&self.result);
-        }
-        if self.input.is_some() || self.records.is_some() {
-            app.input.clone_from(&self.input);
-            app.records = self.records;
-        }
-        if self.schema.is_some() {
-            app.schema.clone_from(&self.schema);
-            app.message = None;
-        }
-        app.message = self.message.clone().or(app.message.take());
-        app.key_schema = self.key_schema.clone().or(app.key_schema.take());
-
-        if self.id.is_some() || self.id_key || self.id_header.is_some() {
-            app.id.clone_from(&self.id);
-            app.id_key = self.id_key;
-            app.id_header.clone_from(&self.id_header);
-        }
-        app.promise = self.promise.or(app.promise);
-        app.compare = self.compare.or(app.compare);
-        app.ordered |= self.ordered;
-        app.resend |= self.resend;
-    }
-
     /// Returns the seeds of the try `scenario`.
     pub(super) fn seed_range(&self) -> Range {
         let seed = self.seed.unwrap_or(SEED);
@@ -225,6 +231,11 @@ fn comparison() -> impl TypedValueParser<Value = AppComparison> {
 fn variable(text: &str) -> Result<(String, String), &'static str> {
     let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE, as in MODE=test")?;
     Ok((name.to_owned(), value.to_owned()))
+}
+
+fn header(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once([':', '=']).ok_or("expected NAME:VALUE, as in 'X-Api-Key: test'")?;
+    Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 
 fn try_name(text: &str) -> Result<String, &'static str> {

@@ -1,5 +1,6 @@
 //! `trial test`: reads what to test, lets `trial_app` make the tries, and reports them.
 
+mod amend;
 mod args;
 mod plan;
 mod real;
@@ -12,18 +13,22 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, anyhow, bail};
-use trial_app::{Keeper, Progress, Secrets, TestPlan};
+use trial_app::{Keeper, Obstacle, Progress, Secrets, Subject, TestPlan};
 use trial_reports::app::{TestRecord, TestVerdict};
 use trial_text::format::count;
 
 pub use self::args::{Caller, TestArgs};
 use self::results::{Folder, Suite};
+use crate::input;
 use crate::out::status::Status;
 use crate::out::{complain, say, stale, try_complaint};
 use crate::version::BUILD;
 
 /// The advice for a command line in which the application's command may stand among Trial's arguments.
 pub const SEPARATOR_ADVICE: &str = "the application's command goes last, after `--`, as in: trial test --in in --out out -- python pipeline.py";
+
+/// The scenario that holds a project's settings. It is read if neither a scenario nor a command is given.
+const SETTINGS_FILE: &str = "trial.toml";
 
 /// The first argument of a keeper.
 const KEEPER: &str = "keeper";
@@ -32,21 +37,31 @@ static STOP: AtomicBool = AtomicBool::new(false);
 
 /// Tests the application. Returns true if it kept its promise; having no verdict is an error.
 pub fn test(mut args: TestArgs) -> Result<bool> {
+    if args.scenario.is_none() && args.command.is_empty() && input::is_file(SETTINGS_FILE) {
+        args.scenario = Some(SETTINGS_FILE.to_owned());
+    }
     let mut suite = Suite::create(&args)?;
-    args.real
-        .brokers
-        .adopt_version(&mut args.options.0.changes.kafka)
-        .inspect_err(|error| suite.abort(error))?;
-    let args = &args;
-    let record = judge(args, &mut suite).inspect_err(|error| suite.abort(error))?;
+    let subject = prepare(&mut args).inspect_err(|error| suite.abort(error))?;
+    if args.list {
+        return list(&args, &subject).map(|()| true);
+    }
+
+    // The file may ask for these too.
+    let is_strict = subject.app.strict;
+    args.report.clone_from(&subject.app.report);
+    if args.junit != subject.app.junit {
+        args.junit.clone_from(&subject.app.junit);
+        suite = Suite::create(&args)?;
+    }
+    let record = judge(&args, &subject, &mut suite).inspect_err(|error| suite.abort(error))?;
 
     if args.json {
         say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
     } else {
         say!("{}", record.summary());
     }
-    suite.end(&record, args.options.strict)?;
-    if let Some(verdict) = record.reserved_pass().filter(|_| args.options.strict) {
+    suite.end(&record, is_strict)?;
+    if let Some(verdict) = record.reserved_pass().filter(|_| is_strict) {
         bail!("--strict does not accept this verdict on {}: {verdict}", record.app);
     }
 
@@ -90,26 +105,48 @@ pub fn lacks_separator(words: &[OsString]) -> bool {
     words.get(1).is_some_and(|word| word == "test") && words.iter().all(|word| word != "--")
 }
 
-/// Makes the tries and writes the report.
-fn judge(args: &TestArgs, suite: &mut Suite) -> Result<TestRecord> {
+/// Reads what to test. No earlier report may outlive a failure of that.
+fn prepare(args: &mut TestArgs) -> Result<Subject> {
     if let Some(folder) = &args.report {
         results::remove_earlier(folder);
     }
-    let subject = plan::subject(args)?;
+    args.real.brokers.adopt_version(&mut args.options.0.changes.kafka)?;
+    plan::subject(args)
+}
+
+/// Prints the tries that a test would make.
+fn list(args: &TestArgs, subject: &Subject) -> Result<()> {
+    let plan = plan::plan(subject, args, keeper()?)?;
+    ctrlc::set_handler(interrupt).context("cannot install the signal handler")?;
+    let tries =
+        with_progress(&subject.name(), &Secrets::of(&plan), |show| trial_app::list(&plan, &STOP, show))?;
+
+    if args.json {
+        say!("{}", serde_json::json!({ "schema": "trial.tries/1", "tries": tries }));
+    } else {
+        let width = tries.iter().map(|it| it.name.len()).max().unwrap_or(0);
+        for it in tries {
+            say!("{:width$}  {}", it.name, it.about);
+        }
+    }
+    Ok(())
+}
+
+/// Makes the tries and writes the report.
+fn judge(args: &TestArgs, subject: &Subject, suite: &mut Suite) -> Result<TestRecord> {
     let name = subject.name();
     suite.name.clone_from(&name);
 
-    let mut plan = plan::plan(&subject, args, keeper()?)?;
+    let mut plan = plan::plan(subject, args, keeper()?)?;
     let folder = Folder::prepare(args, &name)?;
     plan.sessions = folder.as_ref().map(Folder::sessions);
 
     let secrets = Secrets::of(&plan);
     ctrlc::set_handler(interrupt).context("cannot install the signal handler")?;
+    let sweep = |plan: &TestPlan| with_progress(&name, &secrets, |show| trial_app::test(plan, &STOP, show));
     let mut record = match args.real.is_wanted {
-        false => sweep(&plan, &name, &secrets)?,
-        true => real::repeat(&args.real.brokers, plan.clone(), folder.as_ref().map(Folder::path), &|plan| {
-            sweep(plan, &name, &secrets)
-        })?,
+        false => sweep(&plan)?,
+        true => real::repeat(&args.real.brokers, plan.clone(), folder.as_ref().map(Folder::path), &sweep)?,
     };
     secrets.hide_in(&mut record);
     record.app = name;
@@ -122,8 +159,12 @@ fn judge(args: &TestArgs, suite: &mut Suite) -> Result<TestRecord> {
     Ok(record)
 }
 
-/// Makes the tries, and shows their progress.
-fn sweep(plan: &TestPlan, name: &str, secrets: &Secrets) -> Result<TestRecord> {
+/// Shows the progress of some tries.
+fn with_progress<T>(
+    name: &str,
+    secrets: &Secrets,
+    make: impl FnOnce(&mut dyn FnMut(Progress<'_>)) -> Result<T, Obstacle>,
+) -> Result<T> {
     let mut status = Status::new();
     let mut failed = 0;
     let show = &mut |progress: Progress<'_>| match progress {
@@ -142,7 +183,7 @@ fn sweep(plan: &TestPlan, name: &str, secrets: &Secrets) -> Result<TestRecord> {
             ));
         }
     };
-    trial_app::test(plan, &STOP, show).map_err(|obstacle| anyhow!(secrets.output(&obstacle.to_string())))
+    make(show).map_err(|obstacle| anyhow!(secrets.output(&obstacle.to_string())))
 }
 
 /// The keepers end the application however Trial ends, so a second signal need not wait for anything.

@@ -10,7 +10,7 @@ use trial_campaign::command::absolute;
 use trial_runner::ReadScenario;
 use trial_scenarios::{AppEntry, Scenario};
 
-use super::{Caller, SEPARATOR_ADVICE, TestArgs};
+use super::{Caller, SEPARATOR_ADVICE, SETTINGS_FILE, TestArgs};
 use crate::input;
 use crate::out::complain;
 use crate::version::BUILD;
@@ -26,10 +26,11 @@ pub fn subject(args: &TestArgs) -> Result<Subject> {
     };
 
     let home = args.scenario.as_deref().filter(|_| !app.command.is_empty()).and_then(folder_of);
-    for file in [&mut app.input, &mut app.schema, &mut app.key_schema].into_iter().flatten() {
+    for file in app.paths_mut() {
         *file = home.clone().unwrap_or_default().join(&file);
     }
     args.amend(&mut app);
+    args.check_aims(&app)?;
     check_command(args, &app)?;
 
     // A command that the user has just typed means the files that the shell would.
@@ -42,10 +43,9 @@ pub fn subject(args: &TestArgs) -> Result<Subject> {
 
 /// Reads the input and describes the test, which so far keeps no recordings.
 pub fn plan(subject: &Subject, args: &TestArgs, keeper: Keeper) -> Result<TestPlan> {
-    let selection = selection(args, subject.scenario.as_ref())?;
+    let selection = selection(args, subject)?;
     let read = |file: &Path| input::any_text(file).map_err(|error| format!("{error:#}"));
-    let plan = subject.plan(selection, keeper, BUILD.clone(), &read, &|note| complain!("note: {note}"))?;
-    Ok(TestPlan { jobs: args.jobs, speed: args.speed.unwrap_or(plan.speed), ..plan })
+    Ok(subject.plan(selection, keeper, BUILD.clone(), &read, &|note| complain!("note: {note}"))?)
 }
 
 /// Returns the scenario, and its application as it was written.
@@ -124,7 +124,9 @@ fn folder_of(named: &str) -> Option<PathBuf> {
 fn check_command(args: &TestArgs, app: &AppEntry) -> Result<()> {
     match (app.command.first(), &args.scenario) {
         (Some(program), _) => ensure!(!program.trim().is_empty(), "the command is empty; {SEPARATOR_ADVICE}"),
-        (None, None) => bail!("there is nothing to test; {SEPARATOR_ADVICE}"),
+        (None, None) => {
+            bail!("there is nothing to test, and no {SETTINGS_FILE} in this folder; {SEPARATOR_ADVICE}")
+        }
         (None, Some(named)) if args.caller == Caller::Test => {
             bail!("{named} has no [[app]]; {SEPARATOR_ADVICE}")
         }
@@ -139,14 +141,15 @@ fn services(args: &TestArgs) -> Vec<&'static str> {
     flags.into_iter().filter_map(|(is_set, service)| is_set.then_some(service)).collect()
 }
 
-fn selection(args: &TestArgs, scenario: Option<&Scenario>) -> Result<Selection> {
+fn selection(args: &TestArgs, Subject { app, scenario, .. }: &Subject) -> Result<Selection> {
     let seeds = args.seed_range();
     let more = Some(seeds.last - seeds.first).filter(|more| *more < SEEDS_MAX);
     let more =
         more.with_context(|| format!("--seeds: an application can be tried with at most {SEEDS_MAX} seeds"))?;
 
-    let has_faults =
-        scenario.is_some_and(|it| !it.faults.is_empty() || it.nemesis.is_some() || !it.admin.is_empty());
+    let has_faults = scenario
+        .as_ref()
+        .is_some_and(|it| !it.faults.is_empty() || it.nemesis.is_some() || !it.admin.is_empty());
     ensure!(
         has_faults || args.caller == Caller::Test,
         "the scenario has no faults to run its [[app]] under; add some, or let `trial test` choose them"
@@ -155,5 +158,11 @@ fn selection(args: &TestArgs, scenario: Option<&Scenario>) -> Result<Selection> 
         has_faults || more == 0,
         "--seeds repeats a scenario's own faults; name one that has some, or use --seed"
     );
-    Ok(Selection { only: args.only.clone(), skip: args.skip.clone(), seed: seeds.first, seeds: more + 1 })
+    Ok(Selection {
+        only: app.only.clone(),
+        skip: app.skip.clone(),
+        fails_fast: app.fail_fast,
+        seed: seeds.first,
+        seeds: more + 1,
+    })
 }

@@ -3,10 +3,11 @@
 use std::fmt::Display;
 use std::path::Path;
 
+use trial_app::is_plain_header;
 use trial_reports::app::{TestRecord, TryRecord};
 use trial_reports::words::shell_word;
 use trial_runner::spec::options;
-use trial_scenarios::secret::Mask;
+use trial_scenarios::secret::{HIDDEN, Mask};
 
 use super::args::SEED;
 use super::{Caller, TestArgs};
@@ -52,7 +53,15 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.list.extend(args.scenario.clone());
     words.switch("allow-apps", args.caller != Caller::Test);
 
-    words.value("in", args.input_topic.as_ref());
+    words.value("in", &args.streams);
+    words.value("table", &args.tables);
+    words.value("topic", &args.other_topics);
+    words.value("http", args.http.as_deref().map(|url| mask.text(url)));
+    let header = |(name, value): &(String, String)| {
+        format!("{name}:{}", if is_plain_header(name) { value } else { HIDDEN })
+    };
+    words.value("header", args.headers.iter().map(header));
+    words.value("send", args.send.as_deref().map(|script| mask.text(script)));
     words.value("out", &args.output_topics);
     words.value("promise", args.promise.map(|promise| promise.name()));
     words.value("instances", args.instances);
@@ -61,13 +70,14 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.switch("rest", args.rest);
     words.switch("ksql", args.ksql);
     words.switch("connect", args.connect);
-    words.value("input", args.input.as_deref().map(|file| lasting(file, folder)));
+    words.value("input", args.input.iter().map(|file| lasting(file, folder)));
     words.value("records", args.records);
-    words.value("schema", args.schema.as_deref().map(|file| lasting(file, folder)));
-    words.value("message", args.message.as_ref());
-    words.value("key-schema", args.key_schema.as_deref().map(|file| lasting(file, folder)));
+    words.value("schema", args.schema.iter().map(|file| lasting(file, folder)));
+    words.value("message", &args.message);
+    words.value("key-schema", args.key_schema.iter().map(|file| lasting(file, folder)));
 
     words.value("id", args.id.as_ref());
+    words.value("in-id", &args.in_id);
     words.switch("id-key", args.id_key);
     words.value("id-header", args.id_header.as_ref());
     words.value("compare", args.compare.map(|comparison| comparison.name()));
@@ -78,6 +88,10 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("reset", args.reset.as_deref().map(|script| mask.text(script)));
     words.value("env", args.env.iter().map(|(name, value)| format!("{name}={}", mask.config(name, value))));
 
+    words.value("start-timeout", args.start_timeout);
+    words.value("max-delay", args.max_delay);
+    words.value("min-downtime", args.min_downtime);
+    words.value("max-downtime", args.max_downtime);
     words.value("skip", &args.skip);
     words.value("jobs", args.jobs);
     words.value("speed", args.speed);
@@ -91,9 +105,11 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
 }
 
 /// Returns a name under which a file can be read again, which for a pipe is that of a copy.
-fn lasting(file: &Path, folder: Option<&Path>) -> String {
+fn lasting(value: &str, folder: Option<&Path>) -> String {
+    let (topic, file) = value.split_at(value.find('=').map_or(0, |at| at + 1));
+    let file = Path::new(file);
     let copy = input::piped(file).zip(folder).and_then(|(bytes, folder)| keep(&bytes, folder).ok());
-    copy.as_deref().unwrap_or(file).display().to_string()
+    format!("{topic}{}", copy.as_deref().unwrap_or(file).display())
 }
 
 /// A command line without quotes.
@@ -152,9 +168,11 @@ mod tests {
 
     #[test]
     fn every_flag_about_the_application_is_kept() {
-        let flags = "--in a --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --rest --ksql --connect \
-            --input f --records 5 --schema v --message M --key-schema k \
-            --id=-x --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b --skip k \
+        let flags = "--in a --in d --table t --topic r --http /a --header Accept:x --send s \
+            --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --rest --ksql --connect \
+            --input a=f --records 5 --schema v --message M --key-schema k \
+            --id=-x --in-id i --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b \
+            --start-timeout 9s --max-delay 8s --min-downtime 2s --max-downtime 3s --skip k \
             --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1 --strict";
         let line = format!("trial test {flags} --only kill-after:EndTxn");
         assert_eq!(repeated(&line.replace(' ', "|"), Caller::Test, 1), line);
@@ -162,9 +180,9 @@ mod tests {
 
     #[test]
     fn secrets_are_hidden() {
-        let line = "trial|test|--env|DB_PASSWORD=s3 cret|--reset|psql pg://me:s3@db|--|app|--token|s3|-Dpassword=s3 x";
+        let line = "trial|test|--env|DB_PASSWORD=s3 cret|--header|X-Shop: s3|--reset|psql pg://me:s3@db|--|app|--token|s3|-Dpassword=s3 x";
         let command = repeated(line, Caller::Test, 1);
         assert!(!command.contains("s3") && !command.contains("cret"), "{command}");
-        assert_eq!(command.matches("(hidden)").count(), 4, "{command}");
+        assert_eq!(command.matches("(hidden)").count(), 5, "{command}");
     }
 }

@@ -91,8 +91,9 @@ impl Suite {
         let name = "trial test".to_owned();
         let Some(path) = &args.junit else { return Ok(Suite { name, file: None }) };
 
-        let named = args.scenario.iter().chain(&args.command).map(PathBuf::from);
-        let inputs: Vec<PathBuf> = named.chain(args.input.clone()).collect();
+        let named = args.scenario.iter().chain(&args.command).chain(&args.input).map(String::as_str);
+        let of_topics = args.input.iter().filter_map(|value| Some(value.split_once('=')?.1));
+        let inputs: Vec<PathBuf> = named.chain(of_topics).map(PathBuf::from).collect();
         input::not_among("--junit", path, inputs.iter())?;
 
         let file = JunitFile::create(path, &name).with_context(|| unwritten(path))?;

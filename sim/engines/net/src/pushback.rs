@@ -102,7 +102,7 @@ fn remedy(code: ErrorCode, api: ApiKey) -> Option<&'static str> {
 }
 
 /// Visits the error codes in a response to a producer or consumer.
-fn for_each_error(response: &ResponseKind, visit: &mut impl FnMut(i16)) {
+pub fn for_each_error(response: &ResponseKind, visit: &mut impl FnMut(i16)) {
     macro_rules! of_partitions {
         ($topics:expr, $partitions:ident, $code:ident) => {
             for partition in $topics.iter().flat_map(|topic| &topic.$partitions) {
@@ -125,6 +125,10 @@ fn for_each_error(response: &ResponseKind, visit: &mut impl FnMut(i16)) {
         }
         ResponseKind::OffsetFetch(r) => {
             visit(r.groups.first().map_or(r.error_code, |group| group.error_code))
+        }
+        ResponseKind::ShareAcknowledge(r) => {
+            visit(r.error_code);
+            of_partitions!(r.responses, partitions, error_code);
         }
         ResponseKind::JoinGroup(r) => visit(r.error_code),
         ResponseKind::ConsumerGroupHeartbeat(r) => visit(r.error_code),

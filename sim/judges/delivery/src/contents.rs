@@ -63,7 +63,8 @@ fn values(outputs: &[&Entry], name: &str) -> Vec<String> {
 }
 
 fn fields(output: &Entry) -> SortedMap<String, String> {
-    let Some(value) = &output.value else { return SortedMap::new() };
+    // A database may number its rows with gaps, so only records are compared by value.
+    let (Some(value), Some(_)) = (&output.value, &output.place) else { return SortedMap::new() };
     match serde_json::from_slice(value) {
         Ok(Json::Object(fields)) => {
             fields.into_iter().map(|(name, value)| (name, value.to_string())).collect()

@@ -80,6 +80,11 @@ impl IdSource {
 }
 
 impl Entry {
+    /// The topic; `None` for a row.
+    pub fn topic(&self) -> Option<&str> {
+        self.place.as_ref().map(|place| place.topic.as_str())
+    }
+
     /// Reads a line that lists a row. Its first field is its id and its key, and the rest is its value.
     pub fn of_row(line: &str) -> Option<Entry> {
         let line = line.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
@@ -98,7 +103,7 @@ impl Entry {
 }
 
 /// Shows a key or a value for people: as text if it is text, and otherwise in hexadecimal.
-pub(crate) fn shown(bytes: &[u8]) -> String {
+pub fn shown(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) if !text.contains(|c: char| c.is_control() && !c.is_whitespace()) => text.to_owned(),
         _ => bytes.iter().fold("0x".to_owned(), |hex, byte| format!("{hex}{byte:02x}")),

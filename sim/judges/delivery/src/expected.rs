@@ -85,11 +85,8 @@ impl Expected {
             return Err(Unlearnable::Differ(difference.what));
         }
 
-        // A database may number its rows with gaps, so only records are compared by value.
-        let are_records = first.outputs.iter().all(|output| output.place.is_some());
         if let Results::PerId(PerId { contents, .. }) = &mut expected.0
             && comparison == Comparison::Values
-            && are_records
         {
             *contents = Contents::learn(&by_id(&first.outputs), &by_id(&second.outputs));
         }
@@ -149,21 +146,6 @@ impl Expected {
     }
 }
 
-/// Lists all harm to an application that only produces. An id may be there `copies_max` times.
-pub fn judge_acknowledged<'a>(
-    acknowledged: impl Iterator<Item = &'a String>,
-    outputs: &[Entry],
-    copies_max: usize,
-) -> Vec<Harm> {
-    let found = by_id(outputs);
-    let missing = acknowledged.filter(|id| !found.contains_key(id.as_str()));
-    let lost =
-        missing.map(|id| harm(HarmKind::Lost, format!("id {id} was acknowledged and is not there"), None));
-
-    let repeated = found.iter().filter(|(_, copies)| copies.len() > copies_max);
-    lost.chain(repeated.map(|(id, copies)| twice(&format!("id {id}"), copies))).collect()
-}
-
 impl PerId {
     fn judge(&self, run: &Delivered) -> Vec<Harm> {
         let outputs = by_id(&run.outputs);
@@ -175,14 +157,15 @@ impl PerId {
         // An input that the cluster lost after the application had read it is not the application's invention.
         for (id, found) in outputs.iter().filter(|(id, _)| !self.topics.contains_key(**id)) {
             let what = format!("id {id}{} belongs to no committed input", places(found));
-            harms.push(harm(HarmKind::Invented, what, Some(found[0])));
+            harms.push(Harm::new(HarmKind::Invented, what, None, found));
         }
         for output in run.outputs.iter().filter(|output| output.id.is_none() && !self.has_outputs_without_id)
         {
-            harms.push(harm(
+            harms.push(Harm::new(
                 HarmKind::Invented,
                 format!("{output}{} has no id", places(&[output])),
-                Some(output),
+                None,
+                &[output],
             ));
         }
         harms
@@ -191,33 +174,31 @@ impl PerId {
     fn judge_input(&self, input: &Entry, id: &str, found: &[&Entry]) -> Option<Harm> {
         let expected = self.topics.get(id)?;
         let actual = topics(found);
-        let count = |topics: &[Option<String>], topic| topics.iter().filter(|it| *it == topic).count();
-        let is_short = expected.iter().any(|topic| count(&actual, topic) < count(expected, topic));
         // It went where it goes in no run without faults: through a filter, or to a topic for failures.
         let is_diverted = actual.iter().any(|topic| !expected.contains(topic));
 
-        if is_short && !is_diverted {
+        if let Some(sink) = lacking(&actual, expected).filter(|_| !is_diverted) {
             let what = format!(
-                "id {id}{} lacks outputs: it has {} and should have {}",
+                "id {id}{} lacks outputs in {sink}: it has {} and should have {}",
                 places(&[input]),
                 found.len(),
                 expected.len()
             );
-            Some(harm(HarmKind::Lost, what, Some(input)))
+            Some(Harm::new(HarmKind::Lost, what, Some(input), found))
         } else if found.len() > expected.len().max(1) {
-            Some(twice(&format!("id {id}"), found))
+            Some(twice(&format!("id {id}"), Some(input), found))
         } else if is_diverted {
             let what = format!("id {id} has an output{} that it has not without faults", places(found));
-            (!self.unsettled.contains(id)).then(|| harm(HarmKind::Changed, what, Some(found[0])))
+            (!self.unsettled.contains(id)).then(|| Harm::new(HarmKind::Changed, what, Some(input), found))
         } else {
             let what = self.contents.difference(id, found)?;
-            Some(harm(HarmKind::Changed, what, found.first().copied()))
+            Some(Harm::new(HarmKind::Changed, what, Some(input), found))
         }
     }
 }
 
-fn topics(outputs: &[&Entry]) -> Vec<Option<String>> {
-    let mut topics = Vec::from_iter(outputs.iter().map(|output| topic(output).map(str::to_owned)));
+pub(crate) fn topics(outputs: &[&Entry]) -> Vec<Option<String>> {
+    let mut topics = Vec::from_iter(outputs.iter().map(|output| output.topic().map(str::to_owned)));
     topics.stable_sort();
     topics
 }
@@ -226,19 +207,22 @@ fn as_bags(expected: &[Entry], outputs: &[Entry]) -> Vec<Harm> {
     let mut bags: SortedMap<_, [Vec<&Entry>; 2]> = SortedMap::new();
     for (side, entries) in [expected, outputs].into_iter().enumerate() {
         for entry in entries {
-            bags.entry((topic(entry), &entry.key, &entry.value)).or_default()[side].push(entry);
+            bags.entry((entry.topic(), &entry.key, &entry.value)).or_default()[side].push(entry);
         }
     }
 
     let differ = |[expected, found]: [Vec<&Entry>; 2]| match (expected.first(), found.len()) {
         (None, _) => {
             let what = format!("{}{} is no output of a run without faults", found[0], places(&found));
-            Some(harm(HarmKind::Invented, what, Some(found[0])))
+            Some(Harm::new(HarmKind::Invented, what, None, &found))
         }
-        (Some(entry), count) if count < expected.len() => {
-            Some(harm(HarmKind::Lost, format!("{entry} is there {count} of {} times", expected.len()), None))
-        }
-        (Some(entry), count) => (count > expected.len()).then(|| twice(&entry.to_string(), &found)),
+        (Some(entry), count) if count < expected.len() => Some(Harm::new(
+            HarmKind::Lost,
+            format!("{entry} is there {count} of {} times", expected.len()),
+            None,
+            &found,
+        )),
+        (Some(entry), count) => (count > expected.len()).then(|| twice(&entry.to_string(), None, &found)),
     };
     bags.into_values().filter_map(differ).collect()
 }
@@ -257,21 +241,17 @@ fn as_tables(expected: &[Entry], outputs: &[Entry]) -> Vec<Harm> {
             let [key, value, wanted_value] = [Some(&key[..]), value, wanted_value].map(excerpt);
             format!("key {key} ends at {value}, and at {wanted_value} without faults")
         };
-        (value != wanted_value).then(|| harm(HarmKind::Changed, what(), last))
+        (value != wanted_value).then(|| Harm::new(HarmKind::Changed, what(), None, last.as_slice()))
     };
     keys.into_iter().filter_map(differ).collect()
 }
 
 /// Finds the last entry of each key in each topic.
 fn table(outputs: &[Entry]) -> SortedMap<(Option<&str>, &Bytes), &Entry> {
-    outputs.iter().filter_map(|output| Some(((topic(output), output.key.as_ref()?), output))).collect()
+    outputs.iter().filter_map(|output| Some(((output.topic(), output.key.as_ref()?), output))).collect()
 }
 
-fn topic(entry: &Entry) -> Option<&str> {
-    entry.place.as_ref().map(|place| place.topic.as_str())
-}
-
-fn by_id(entries: &[Entry]) -> ById<'_> {
+pub(crate) fn by_id(entries: &[Entry]) -> ById<'_> {
     let mut by_id = ById::new();
     for entry in entries {
         if let Some(id) = &entry.id {
@@ -281,13 +261,24 @@ fn by_id(entries: &[Entry]) -> ById<'_> {
     by_id
 }
 
-fn twice(subject: &str, copies: &[&Entry]) -> Harm {
-    let what = format!("{subject} has {} outputs{}", copies.len(), places(copies));
-    harm(HarmKind::Twice, what, copies.last().copied())
+pub(crate) fn twice(subject: &str, input: Option<&Entry>, copies: &[&Entry]) -> Harm {
+    Harm::new(
+        HarmKind::Twice,
+        format!("{subject} has {} outputs{}", copies.len(), places(copies)),
+        input,
+        copies,
+    )
 }
 
-fn harm(kind: HarmKind, what: String, entry: Option<&Entry>) -> Harm {
-    Harm { kind, what, place: entry.and_then(|entry| entry.place.clone()) }
+/// Counts the outputs that went to a topic, or the rows.
+pub(crate) fn count(topics: &[Option<String>], topic: &Option<String>) -> usize {
+    topics.iter().filter(|it| *it == topic).count()
+}
+
+/// Names the first topic, or the database, in which there are fewer outputs than expected.
+pub(crate) fn lacking(actual: &[Option<String>], expected: &[Option<String>]) -> Option<String> {
+    let short = expected.iter().find(|topic| count(actual, topic) < count(expected, topic))?;
+    Some(short.as_ref().map_or("the database".to_owned(), |topic| format!("`{topic}`")))
 }
 
 /// Lists the first few places in brackets. Rows have none.

@@ -6,12 +6,12 @@ use crate::entry::excerpt;
 use crate::{Delivered, Harm, HarmKind};
 
 /// Finds the outputs that come after those of a later input with the same key. Only the first output of an id
-/// counts, since a repeat may go back. Kafka orders nothing across partitions, so each is checked alone.
+/// counts, since a repeat may go back. Kafka orders nothing across topics or partitions, so each is checked alone.
 pub fn judge_order(run: &Delivered) -> Vec<Harm> {
     let mut inputs = SortedMap::new();
     for (position, input) in run.inputs.iter().enumerate() {
         if let (Some(id), Some(key)) = (&input.id, &input.key) {
-            inputs.entry(id).or_insert((key, position));
+            inputs.entry(id).or_insert(((input.topic(), key), position));
         }
     }
 
@@ -30,8 +30,8 @@ pub fn judge_order(run: &Delivered) -> Vec<Harm> {
         let (last, last_id) = latest.entry((key, partition)).or_insert((position, id));
         if position < *last {
             let what =
-                format!("id {id} comes after id {last_id}, a later input of key {}", excerpt(Some(key)));
-            harms.push(Harm { kind: HarmKind::OutOfOrder, what, place: output.place.clone() });
+                format!("id {id} comes after id {last_id}, a later input of key {}", excerpt(Some(key.1)));
+            harms.push(Harm::new(HarmKind::OutOfOrder, what, Some(&run.inputs[*position]), &[output]));
         } else {
             (*last, *last_id) = (position, id);
         }

@@ -106,12 +106,69 @@ fn order_counts_within_a_key_and_for_first_outputs() {
     assert_eq!(kinds(judge_order(&run("a:3 b:2 a:1"))), [OutOfOrder]);
 }
 
+/// Makes requests from their ids. One that ends in `?` was not accepted.
+fn requests(ids: &str) -> Vec<Offer> {
+    let offer = |(number, id): (usize, &str)| Offer {
+        number: Some(number),
+        entry: Entry { id: Some(id.replace('?', "")), ..Entry::default() },
+        is_accepted: !id.ends_with('?'),
+    };
+    ids.split(' ').enumerate().map(offer).collect()
+}
+
+fn rows_and_events(rows: &str, events: &str) -> Vec<Entry> {
+    rows.split(' ').filter_map(Entry::of_row).chain(records("out", events)).collect()
+}
+
 #[test]
 fn a_producer_is_held_to_its_acknowledgements() {
-    let acknowledged = ["1", "2"].map(str::to_owned);
+    let reports =
+        |ids| Vec::from_iter(requests(ids).into_iter().map(|offer| Offer { number: None, ..offer }));
     let outputs = records("out", "a:1 a:1 a:3");
-    assert_eq!(kinds(judge_acknowledged(acknowledged.iter(), &outputs, 1)), [Lost, Twice]);
-    assert_eq!(kinds(judge_acknowledged(acknowledged.iter(), &outputs, 2)), [Lost]);
+    let spread = Spread::learn(&reports("1 2"), &outputs);
+
+    assert_eq!(kinds(spread.judge(&reports("1 2"), &outputs, 1)), [Twice, Lost]);
+    assert_eq!(kinds(spread.judge(&reports("1 2"), &outputs, 2)), [Lost]);
+    assert_eq!(kinds(spread.judge(&reports("1 1 3 3"), &outputs, 2)), [Lost], "two starts have reported 3");
+}
+
+#[test]
+fn a_request_has_all_its_outputs_or_if_it_was_not_accepted_none() {
+    let spread = Spread::learn(&requests("1 2 3"), &rows_and_events("1 2", "a:1 a:2"));
+    for (sent, rows, events, harms) in [
+        ("7 8 9", "7 8", "a:7 a:8", &[][..]),
+        ("7 8? 9", "7", "a:7", &[]),
+        ("7 ? 9", "7 8", "a:7 a:8", &[]),
+        ("7 ? 9", "7 8", "a:7", &[HarmKind::Partial]),
+        ("7 8? 9", "7", "a:7 a:8", &[HarmKind::Partial]),
+        ("7 8 9", "7 8", "a:7", &[Lost]),
+        ("7 8 9", "7", "a:7", &[Lost]),
+        ("7 8? 9", "7 8", "a:7 a:7 a:8 a:8", &[Twice, Twice]),
+    ] {
+        let found = spread.judge(&requests(sent), &rows_and_events(rows, events), 1);
+        assert_eq!(kinds(found), harms, "{sent} | {rows} | {events}");
+    }
+}
+
+#[test]
+fn updates_of_one_row_each_owe_an_event() {
+    let spread = Spread::learn(&requests("1 1 1"), &rows_and_events("1", "a:1 a:1 a:1"));
+    let judged = |sent, events| kinds(spread.judge(&requests(sent), &rows_and_events("1", events), 1));
+
+    assert_eq!(judged("1 1? 1", "a:1 a:1"), []);
+    assert_eq!(judged("1 1 1", "a:1 a:1"), [Lost]);
+    assert_eq!(judged("1 1? 1", "a:1 a:1 a:1 a:1"), [Twice]);
+}
+
+#[test]
+fn a_row_does_not_make_up_for_an_event() {
+    let both = |rows, events| Delivered { outputs: rows_and_events(rows, events), ..run("") };
+    let calm = both("1 2 3", "a:1:1 b:2 a:3");
+    let harms =
+        Expected::learn(Comparison::Values, &calm, &calm).unwrap().judge(&both("1 2 2 3", "a:1:5 a:3"));
+
+    assert!(harms[1].what.contains("lacks outputs in `out`"), "{harms:?}");
+    assert_eq!(kinds(harms), [Changed, Lost]);
 }
 
 #[test]

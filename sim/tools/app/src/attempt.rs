@@ -3,29 +3,29 @@
 use std::path::Path;
 use std::time::Instant;
 
-use trial_delivery::{Delivered, Harm, HarmKind, Promise, judge_acknowledged, judge_order};
+use trial_delivery::{Promise, judge_order};
 use trial_node::Span;
-use trial_reports::app::{HarmRecord, TryEvent, TryOutcome, TryRecord};
+use trial_reports::app::{TryEvent, TryOutcome, TryRecord};
 use trial_reports::{Reservation, ReservationKind, RunRecord};
-use trial_sorted::Sort;
+use trial_sorted::{Sort, SortedSet};
 use trial_text::format::listed;
 
-use crate::TestPlan;
 use crate::baseline::Baseline;
-use crate::catch_up::{Goal, Stall, catch_up, finish_producer, is_missing, is_passed_over};
+use crate::catch_up::streams::Goal;
+use crate::catch_up::{Caught, accepted, streams};
 use crate::conduct::Conduct;
 use crate::diagnosis::{Evidence, excuse_for_stall, mistake};
-use crate::feed::{Feed, committed};
+use crate::feed::{Feed, WAVES};
 use crate::input::Prepared;
 use crate::obstacle::{Halt, Obstacle};
-use crate::rig::{ClusterSetup, Oversight, Rig, Seen, shares_state};
+use crate::plan::Drive;
+use crate::reading::{committed, unfed};
+use crate::rig::{ClusterSetup, Oversight, Rig, Seen};
 use crate::script::{Player, Strike};
 use crate::share_group::ShareGroup;
-use crate::tries::{Script, Try};
-use crate::words;
+use crate::tries::{Script, Try, WriteRates};
+use crate::{TestPlan, evidence, words};
 
-/// The number of examples for each kind of harm.
-const EXAMPLES: usize = 5;
 /// A varied run has another date, hour and minute, so that no time in an output passes for a result.
 const VARIED_CLOCK: Span = Span::from_secs(26 * 3600 + 7 * 60);
 
@@ -46,19 +46,22 @@ pub(crate) struct Attempt {
 
 /// The facts of a try, before they are put into words.
 pub(crate) struct Findings {
-    pub delivered: Delivered,
-    pub conduct: Conduct,
-    pub share_group: Option<ShareGroup>,
+    /// Its harms are only those that break the promise, the gravest first.
+    pub caught: Caught,
+    /// By application.
+    pub conducts: Vec<Conduct>,
+    /// By application. Only the first run has them.
+    pub writes: Vec<WriteRates>,
+    pub share_groups: Vec<ShareGroup>,
     pub strike: Option<Strike>,
     /// The faults that found nothing to strike, in words.
     pub idle_faults: Vec<String>,
-    /// The harm that breaks the promise, the gravest first.
-    pub harms: Vec<Harm>,
-    /// The number of expected outputs that the application never got to.
-    pub unreached: usize,
-    pub stall: Option<Stall>,
-    /// See [`Caught::has_idled`](crate::catch_up::Caught::has_idled).
-    pub has_idled: bool,
+    /// See [`unfed`].
+    pub unfed: SortedSet<String>,
+    /// The last answer to a request that was no success.
+    pub last_refusal: Option<String>,
+    /// The sign that the application needs another version of Kafka.
+    pub version_hint: Option<String>,
     /// True if it ended with the offset of each partition's last record committed, and not the next one.
     pub commits_one_short: bool,
 }
@@ -76,14 +79,13 @@ pub(crate) fn attempt(
         seed: it.seed,
         is_as_written: it.script == Script::AsWritten,
         clock_shift: if is_varied { VARIED_CLOCK } else { Span::ZERO },
-        share_group: baseline.and_then(|baseline| baseline.share_group.as_ref()),
+        baseline,
+        input: shared.input,
+        target: it.target,
     };
     let mut rig = Rig::new(shared.plan, setup, session, shared.oversight).map_err(Halt::Blocked)?;
-    rig.seeks_peers = baseline.is_none();
-    rig.seen.has_other_peers =
-        shares_state(shared.plan) || baseline.is_some_and(|baseline| baseline.has_other_peers);
 
-    let findings = match find(&mut rig, shared.input, &it.script, baseline) {
+    let findings = match find(&mut rig, shared.input, it) {
         Ok(findings) => findings,
         Err(Halt::Blocked(mut obstacle)) if obstacle.output.is_empty() => {
             // All instances would get the same hint.
@@ -104,15 +106,13 @@ pub(crate) fn attempt(
 
     events.extend(seen.events.iter().cloned());
     events.stable_sort_by_key(|event| event.at_ns);
-    let inputs = if shared.plan.input_topic.is_some() {
-        findings.delivered.inputs.len()
-    } else {
-        seen.acknowledged.len()
-    };
+    let caught = &findings.caught;
     let mut record = TryRecord {
-        inputs: inputs as u64,
-        outputs: findings.delivered.outputs.len() as u64,
-        harms: harm_records(&findings.harms),
+        inputs: (caught.delivered.inputs.len() + caught.offers.iter().filter(|it| it.is_accepted).count())
+            as u64,
+        outputs: caught.delivered.outputs.len() as u64,
+        harms: evidence::harms(&caught.harms),
+        downtime_ns: it.script.downtime().map(|downtime| downtime.0),
         fault_ns: findings.strike.as_ref().map(|strike| strike.at.0),
         reservations: reservations(&cluster, &it.script),
         events,
@@ -120,21 +120,27 @@ pub(crate) fn attempt(
         session: session.map(Path::to_owned),
         simulated_ns,
         wall_ns: began.elapsed().as_nanos() as u64,
-        ..blank_record(it)
+        ..blank_record(shared.plan, it)
     };
 
-    let own_group = cluster.share_groups.iter().find(|it| Some(&it.group) == findings.conduct.group.as_ref());
+    let conduct = &findings.conducts[it.target];
+    let own_group = cluster.share_groups.iter().find(|it| Some(&it.group) == conduct.group.as_ref());
     let exhausted = own_group.map_or(0, |group| group.exhausted);
     let evidence = Evidence {
         plan: shared.plan,
         script: &it.script,
+        target: it.target,
+        conduct,
         findings: &findings,
         seen: &seen,
         baseline,
         exhausted,
     };
     let broken = cluster.violations.first().map(|violation| violation.property.to_string());
-    conclude(&mut record, &evidence, broken);
+    conclude(&mut record, it, &evidence, broken);
+    if record.outcome.is_failure() {
+        record.requests = evidence::requests_around(&seen.requests, &record);
+    }
     if is_overloaded && record.outcome == TryOutcome::Stuck {
         return Err(Halt::because(trial_confirm::TOO_SLOW));
     }
@@ -142,84 +148,72 @@ pub(crate) fn attempt(
 }
 
 /// Describes a try that has shown nothing yet.
-pub(crate) fn blank_record(it: &Try) -> TryRecord {
-    TryRecord {
-        name: it.name.clone(),
-        about: words::fault(&it.script, "an instance"),
-        seed: it.seed,
-        ..TryRecord::default()
-    }
+pub(crate) fn blank_record(plan: &TestPlan, it: &Try) -> TryRecord {
+    TryRecord { name: it.name.clone(), about: words::about(plan, it), seed: it.seed, ..TryRecord::default() }
 }
 
-fn find(
-    rig: &mut Rig<'_>,
-    input: &[Prepared],
-    script: &Script,
-    baseline: Option<&Baseline>,
-) -> Result<Findings, Halt> {
+fn find(rig: &mut Rig<'_>, input: &[Prepared], it: &Try) -> Result<Findings, Halt> {
+    let (plan, baseline) = (rig.plan, rig.baseline);
     let unknown = Conduct::default();
-    let usual = baseline.map_or(&unknown, |baseline| &baseline.conduct);
-    let feed = Feed::new(input, *script == Script::Calm { is_varied: true });
-    let strike = Player { rig, feed, usual }.play(script)?;
+    let usual = baseline.map_or(&unknown, |baseline| &baseline.conducts[it.target]);
+    // Requests have no partitions or offsets to vary, and their order matters.
+    let feed = Feed::new(
+        plan,
+        input,
+        it.script == Script::Calm { is_varied: true } && plan.drive() == Drive::Streams,
+    );
+    let (waves, first_wave) = (feed.waves_left(), feed.peek().len());
+    let strike = Player { rig, feed, usual, focus: it.focus.as_ref() }.play(&it.script)?;
+    rig.count_writes();
+    let fed_writes = rig.seen.writes.clone();
 
-    let known = baseline.filter(|_| !matches!(script, Script::Calm { .. }));
-    let goal = known.and_then(|baseline| {
-        Some(Goal {
-            expected: baseline.expected.as_ref()?,
-            inputs: &baseline.inputs,
-            commits: usual.commit().is_some(),
-        })
+    let known = baseline.filter(|_| !matches!(it.script, Script::Calm { .. }));
+    let goal = known.and_then(|it| {
+        Some(Goal { expected: it.expected.as_ref()?, inputs: &it.inputs, commits: it.commits(plan) })
     });
-    let plan = rig.plan;
-    let caught = match plan.input_topic {
-        Some(_) => catch_up(rig, goal)?,
-        None => finish_producer(rig, known.is_some_and(|baseline| baseline.never_idles))?,
+    let mut caught = match plan.drive() {
+        Drive::Streams => streams::catch_up(rig, goal)?,
+        Drive::Requests | Drive::Itself => accepted::catch_up(rig)?,
     };
-
-    let mut harms = match goal {
-        Some(goal) => goal.expected.judge(&caught.delivered),
-        None if plan.input_topic.is_some() => Vec::new(),
-        None => {
-            let copies_max = if rig.seen.repeats_ids { rig.seen.starts } else { 1 };
-            judge_acknowledged(rig.seen.acknowledged.keys(), &caught.delivered.outputs, copies_max)
-        }
-    };
-    let is_unreached = |harm: &mut Harm| {
-        goal.is_some_and(|it| is_missing(harm, plan.comparison) && !is_passed_over(rig, harm, it.commits))
-    };
-    let unreached = harms.extract_if(.., is_unreached).count();
-
     if plan.ordered {
-        harms.extend(judge_order(&caught.delivered));
+        caught.harms.extend(judge_order(&caught.delivered));
     }
-    harms.retain(|harm| harm.kind.breaks(plan.promise));
-    harms.stable_sort_by_key(|harm| harm.kind);
+    caught.harms.retain(|harm| harm.kind.breaks(plan.promise));
+    caught.harms.stable_sort_by_key(|harm| harm.kind);
 
+    let records = (caught.delivered.inputs.len() + caught.offers.len()).saturating_sub(first_wave);
+    let rates =
+        rig.seen.first_writes.iter().zip(fed_writes).zip(&rig.seen.writes).map(|((first, fed), last)| {
+            match plan.drive() {
+                Drive::Itself => WriteRates::of([*first, *last, *last], WAVES, records),
+                Drive::Streams | Drive::Requests => WriteRates::of([*first, fed, *last], waves - 1, records),
+            }
+        });
     let idle_faults = rig.run().spans.iter().filter(|span| span.had_no_effect).map(|span| span.what.clone());
     let last_offsets = &rig.clients.feeder.last_offsets;
     Ok(Findings {
-        commits_one_short: !last_offsets.is_empty() && committed(rig) == *last_offsets,
-        delivered: caught.delivered,
-        conduct: rig.conduct().clone(),
-        share_group: ShareGroup::of(rig),
+        caught,
+        conducts: rig.conducts().to_vec(),
+        writes: rates.collect(),
+        share_groups: rig.conducts().iter().filter_map(|conduct| ShareGroup::of(rig, conduct)).collect(),
         strike,
         idle_faults: idle_faults.collect(),
-        harms,
-        unreached,
-        has_idled: caught.has_idled,
-        stall: caught.stall,
+        unfed: unfed(rig),
+        last_refusal: rig.requests.last_refusal.clone(),
+        version_hint: rig.version_hints().into_iter().next(),
+        commits_one_short: !last_offsets.is_empty() && committed(rig) == *last_offsets,
     })
 }
 
 /// Fills in the outcome and its reason. `broken` is a property that the cluster itself broke.
-fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<String>) {
+fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: Option<String>) {
     let Evidence { plan, script, findings, .. } = *evidence;
-    let moment = words::moment(script, findings.strike.as_ref());
-    let is_stuck =
-        findings.stall.is_some() || (findings.unreached > 0 && plan.promise != Promise::AtMostOnce);
+    let moment = words::moment(plan, it, findings.strike.as_ref());
+    let is_stuck = findings.caught.stall.is_some()
+        || (findings.caught.unreached > 0 && plan.promise != Promise::AtMostOnce);
 
-    (record.outcome, record.why) = if !findings.harms.is_empty() {
-        (TryOutcome::Harmed, Some(format!("{}, {moment}.", words::harm(plan, &findings.harms))))
+    (record.outcome, record.why) = if !findings.caught.harms.is_empty() {
+        (TryOutcome::Harmed, Some(format!("{}, {moment}.", words::harm(plan, &findings.caught.harms))))
     } else if is_stuck {
         let stall = words::stall(findings, &moment);
         match excuse_for_stall(evidence) {
@@ -230,7 +224,7 @@ fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<Stri
         let why = if evidence.seen.lacks_spare {
             "One more instance did not come up beside the others; each needs ports and files of its own."
         } else {
-            "The fault never struck, because the request that it waited for did not come."
+            "The fault never struck, because the request or the write that it waited for did not come."
         };
         (TryOutcome::Missed, Some(why.to_owned()))
     } else if *script == Script::AsWritten && !findings.idle_faults.is_empty() {
@@ -244,9 +238,9 @@ fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<Stri
             *why += &format!(" The cluster itself broke `{property}` in this try.")
         }
         _ => {
-            let found = mistake(evidence);
-            record.mistake = found.map(|it| it.name());
-            record.fix = found.map(|it| it.to_string());
+            if let Some(found) = mistake(evidence) {
+                found.note_in(record);
+            }
         }
     }
 }
@@ -259,14 +253,4 @@ fn reservations(cluster: &RunRecord, script: &Script) -> Vec<Reservation> {
         ReservationKind::NotJudged => false,
     });
     relevant.cloned().collect()
-}
-
-fn harm_records(harms: &[Harm]) -> Vec<HarmRecord> {
-    let of_kind = |harms: &[Harm]| HarmRecord {
-        kind: HarmKind::name(harms[0].kind),
-        count: harms.len() as u64,
-        examples: harms.iter().take(EXAMPLES).map(|harm| harm.what.clone()).collect(),
-        record: harms.iter().find_map(|harm| Some(harm.place.as_ref()?.to_string())),
-    };
-    harms.chunk_by(|a, b| a.kind == b.kind).map(of_kind).collect()
 }

@@ -1,27 +1,51 @@
 //! Learns from runs without faults what the application sends and what it should write.
 
-use trial_delivery::{Comparison, Entry, Expected, Unlearnable};
+use std::time::Duration;
 
-use crate::attempt::Attempt;
+use trial_delivery::{Comparison, Entry, Expected, Offer, Spread, Unlearnable};
+use trial_node::Span;
+use trial_sorted::SortedSet;
+
+use crate::TestPlan;
+use crate::attempt::{Attempt, Findings};
 use crate::conduct::Conduct;
 use crate::obstacle::Obstacle;
+use crate::plan::Drive;
 use crate::share_group::ShareGroup;
-use crate::{Sink, TestPlan};
+use crate::tries::WriteRates;
+
+const NO_ROWS: &str =
+    "the command of --result printed nothing after a run without faults; it must print one id per line";
 
 /// The application as it is without faults.
 #[derive(Clone, Debug)]
 pub(crate) struct Baseline {
-    pub conduct: Conduct,
-    pub share_group: Option<ShareGroup>,
+    /// By application.
+    pub conducts: Vec<Conduct>,
+    /// By application.
+    pub writes: Vec<WriteRates>,
+    pub share_groups: Vec<ShareGroup>,
+    /// See [`Seen::start_took`](crate::rig::Seen::start_took).
+    pub start_took: Duration,
+    /// See [`Seen::lull`](crate::rig::Seen::lull).
+    pub lull: Span,
+    /// The topics that it never read to their end. No later try waits for those.
+    pub unfinished: SortedSet<String>,
+    /// See [`unfed`](crate::reading::unfed).
+    pub unfed: SortedSet<String>,
+    /// The topics of `--out` that got nothing.
+    pub empty_outputs: Vec<String>,
     /// True if its clock cannot skip.
     pub is_slow: bool,
     /// True if it talks to a database or another service.
     pub has_other_peers: bool,
     /// True if it has no input, and either ends by itself or keeps producing.
     pub never_idles: bool,
-    /// `None` for an application without input, which is held to its own acknowledgements.
+    /// `None` for an application without a stream, which is held to `spread`.
     pub expected: Option<Expected>,
     pub inputs: Vec<Entry>,
+    pub spread: Spread,
+    pub offers: Vec<Offer>,
     /// See [`Findings::commits_one_short`](crate::attempt::Findings::commits_one_short).
     pub commits_one_short: bool,
 }
@@ -30,8 +54,9 @@ impl Baseline {
     /// Takes the first run as it is, unless it already shows that the application cannot be judged.
     pub fn of_first(plan: &TestPlan, first: &Attempt) -> Result<Baseline, Obstacle> {
         let Attempt { findings, seen, .. } = first;
-        let refuse = |what: String| Obstacle::new(what).with_output(&seen.output);
-        if findings.stall.is_some() {
+        let hint = findings.version_hint.as_ref().map(|hint| format!("\nhint: {hint}")).unwrap_or_default();
+        let refuse = |what: String| Obstacle::new(what + &hint).with_output(&seen.output);
+        if findings.caught.stall.is_some() && plan.drive() == Drive::Streams {
             let how = seen
                 .exits
                 .last()
@@ -39,82 +64,178 @@ impl Baseline {
             return Err(refuse(format!(
                 "even without faults the application never catches up with the input: it {how}; if it needs other \
                  records than {}, give them with --input FILE",
-                findings.delivered.inputs.first().map_or("these".to_owned(), |input| format!("({input})"))
+                findings
+                    .caught
+                    .delivered
+                    .inputs
+                    .first()
+                    .map_or("these".to_owned(), |input| format!("({input})"))
             )));
         }
 
-        let expected = match plan.input_topic {
-            Some(_) => Expected::of_run(plan.comparison, &findings.delivered).map(Some),
-            None if seen.acknowledged.is_empty() => {
-                return Err(refuse(
-                    "the application reported no ids; without --in it must print a line `acked ID` for each record that \
-                     Kafka has acknowledged"
-                        .to_owned(),
-                ));
+        let caught = &findings.caught;
+        let unlearnable = |why| refuse(explain(plan, &findings.conducts, &why));
+        let spread = Spread::learn(&caught.offers, &caught.delivered.outputs);
+        let expected = match plan.drive() {
+            Drive::Streams => {
+                Some(Expected::of_run(plan.comparison, &caught.delivered).map_err(unlearnable)?)
             }
-            None => match findings.delivered.outputs.first() {
-                None => Err(Unlearnable::NoOutputs),
-                Some(output) if output.id.is_none() => Err(Unlearnable::NoIds(output.clone().into())),
-                Some(_) => Ok(None),
-            },
+            Drive::Requests | Drive::Itself => {
+                check_offers(plan, findings).map_err(refuse)?;
+                check_matches(plan, &spread, &caught.delivered.outputs).map_err(unlearnable)?;
+                None
+            }
         };
 
+        // A topic for failures may stay empty, but a query that finds nothing is wrong.
+        if plan.sink.command.is_some() && caught.delivered.outputs.iter().all(|output| output.place.is_some())
+        {
+            return Err(refuse(NO_ROWS.to_owned()));
+        }
+        let is_empty = |topic: &&String| caught.delivered.outputs.iter().all(|it| it.topic() != Some(topic));
+
         Ok(Baseline {
-            expected: expected.map_err(|why| refuse(explain(plan, &findings.conduct, &why)))?,
-            conduct: findings.conduct.clone(),
-            share_group: findings.share_group.clone(),
-            is_slow: seen.follows_clock != Some(true),
+            expected,
+            spread,
+            offers: caught.offers.clone(),
+            conducts: findings.conducts.clone(),
+            share_groups: findings.share_groups.clone(),
+            writes: findings.writes.clone(),
+            is_slow: seen.follows_clock() != Some(true),
             has_other_peers: seen.has_other_peers,
-            never_idles: !findings.has_idled,
-            inputs: findings.delivered.inputs.clone(),
+            start_took: seen.start_took,
+            lull: seen.lull,
+            never_idles: !caught.has_idled,
+            inputs: caught.delivered.inputs.clone(),
             commits_one_short: findings.commits_one_short,
+            unfinished: caught.unfinished.clone(),
+            unfed: findings.unfed.clone(),
+            empty_outputs: plan.sink.topics.iter().filter(is_empty).cloned().collect(),
         })
+    }
+
+    /// Returns true if the readers of the streams commit their offsets in Kafka.
+    pub fn commits(&self, plan: &TestPlan) -> bool {
+        self.conducts
+            .iter()
+            .any(|it| it.commit().is_some() && plan.streams().any(|stream| it.fetches(stream)))
+    }
+
+    /// Returns true if there are outputs outside Kafka, and no write to them was seen.
+    pub fn misses_writes(&self, plan: &TestPlan) -> bool {
+        plan.sink.command.is_some() && self.writes.iter().all(WriteRates::is_empty)
     }
 
     /// Compares a later run with the first, and keeps only what both agree on.
     pub fn confirmed(&self, plan: &TestPlan, first: &Attempt, later: &Attempt) -> Result<Baseline, Obstacle> {
         if self.expected.is_none() {
-            return Ok(self.clone());
+            // A report without its record is wrong in any run, but the outputs of a request are only learned.
+            return match later.findings.caught.harms.first().filter(|_| plan.drive() == Drive::Requests) {
+                Some(harm) => {
+                    Err(Obstacle::new(explain(plan, &self.conducts, &Unlearnable::Differ(harm.what.clone()))))
+                }
+                None => Ok(self.clone()),
+            };
         }
-        let expected = Expected::learn(plan.comparison, &first.findings.delivered, &later.findings.delivered);
-        let expected = expected.map_err(|why| Obstacle::new(explain(plan, &self.conduct, &why)))?;
+        let expected = Expected::learn(
+            plan.comparison,
+            &first.findings.caught.delivered,
+            &later.findings.caught.delivered,
+        );
+        let expected = expected.map_err(|why| Obstacle::new(explain(plan, &self.conducts, &why)))?;
         Ok(Baseline { expected: Some(expected), ..self.clone() })
     }
 }
 
-fn explain(plan: &TestPlan, conduct: &Conduct, why: &Unlearnable) -> String {
+/// Checks that the application has accepted something that can be looked for.
+fn check_offers(plan: &TestPlan, findings: &Findings) -> Result<(), String> {
+    let accepted = Vec::from_iter(findings.caught.offers.iter().filter(|offer| offer.is_accepted));
+    if accepted.is_empty() && plan.drive() == Drive::Itself {
+        Err("the application reported no ids; without --in, --http or --send it must print a line `acked ID` for each \
+             record that it promises to deliver".to_owned())
+    } else if accepted.is_empty() || findings.caught.stall.is_some() {
+        Err(format!(
+            "even without faults the application accepted only {} of the first {} requests; the last answer was: {}. If it \
+             needs other records, give them with --input FILE",
+            accepted.len(),
+            findings.caught.offers.len(),
+            findings.last_refusal.as_deref().unwrap_or("none"),
+        ))
+    } else if accepted.iter().all(|offer| offer.entry.id.is_none()) {
+        Err(format!(
+            "neither the requests nor their answers have an id in {}; name its field with --id, or with --in-id if the \
+             outputs have it in another place",
+            plan.inputs.last().map_or(&plan.id, |input| &input.id)
+        ))
+    } else {
+        Ok(())
+    }
+}
+
+/// Checks that each place with outputs has some of an accepted id. Otherwise nothing would be expected there.
+fn check_matches(plan: &TestPlan, spread: &Spread, outputs: &[Entry]) -> Result<(), Unlearnable> {
+    let first = outputs.first().ok_or(Unlearnable::NoOutputs)?;
+    let unmatched = match plan.drive() {
+        Drive::Itself if first.id.is_none() => Some(first),
+        Drive::Itself => outputs.iter().find(|output| output.place.is_none() && !spread.reaches(None)),
+        _ => outputs.iter().find(|output| !spread.reaches(output.topic())),
+    };
+    match unmatched {
+        Some(output) if output.id.is_none() => Err(Unlearnable::NoIds(output.clone().into())),
+        Some(output) => Err(Unlearnable::ForeignId(output.clone().into())),
+        None => Ok(()),
+    }
+}
+
+fn explain(plan: &TestPlan, conducts: &[Conduct], why: &Unlearnable) -> String {
     const WITHOUT_IDS: &str = "or compare without ids: --compare outputs takes all outputs, and --compare table the \
                                last value of each key";
     let id = &plan.id;
+    let otherwise = if plan.drive() == Drive::Streams {
+        WITHOUT_IDS
+    } else {
+        "and its field in requests or answers with --in-id"
+    };
 
-    match (why, &plan.sink) {
-        (Unlearnable::NoOutputs, Sink::Command(_)) => {
-            "the command of --result printed nothing after a run without faults; it must print one id per line".to_owned()
-        }
-        (Unlearnable::NoOutputs, Sink::Topics(topics)) => {
-            let others = conduct.writes.iter().filter_map(|write| write.topic.as_deref());
+    match (why, &plan.sink.topics[..]) {
+        (Unlearnable::NoOutputs, []) => NO_ROWS.to_owned(),
+        (Unlearnable::NoOutputs, topics) => {
+            let others = conducts.iter().flat_map(Conduct::written).map(String::as_str);
             let others = Vec::from_iter(others.filter(|topic| !topics.iter().any(|own| own == topic)));
             let hint = match &others[..] {
                 [] => "if it needs other records, give them with --input FILE; if it waits for a full batch, raise --records".to_owned(),
                 _ => format!("it writes to `{}`, so check --out", others.join("`, `")),
             };
-            format!("the application committed nothing to `{}` in a run without faults; {hint}", topics.join("`, `"))
+            format!(
+                "the application committed nothing to `{}` in a run without faults; {hint}",
+                topics.join("`, `")
+            )
         }
-        (Unlearnable::NoIds(output), _) if output.value.as_ref().is_some_and(|value| value.starts_with(&[0])) => format!(
-            "the outputs have no id in {id}; the first has {output}. If it has a schema, add --registry and let the \
-             application use SCHEMA_REGISTRY_URL. Otherwise use --id-key or --id-header NAME, {WITHOUT_IDS}"
-        ),
+        (Unlearnable::NoIds(output), _)
+            if output.value.as_ref().is_some_and(|value| value.starts_with(&[0])) =>
+        {
+            format!(
+                "the outputs have no id in {id}; the first has {output}. If it has a schema, add --registry and let the \
+             application use SCHEMA_REGISTRY_URL. Otherwise use --id-key or --id-header NAME, {otherwise}"
+            )
+        }
         (Unlearnable::NoIds(output), _) => format!(
             "the outputs have no id in {id}; the first has {output}. Name the id's place with --id FIELD, --id-key or \
-             --id-header NAME, {WITHOUT_IDS}"
+             --id-header NAME, {otherwise}"
         ),
         (Unlearnable::ForeignId(output), _) => format!(
             "an output has an id that no input has in {id}: {output}. Name the place of the input's id with --id \
-             FIELD, --id-key or --id-header NAME, {WITHOUT_IDS}"
+             FIELD, --id-key or --id-header NAME, {otherwise}"
         ),
-        (Unlearnable::NoKeys, _) => "--compare table: the outputs have no keys; try --compare outputs".to_owned(),
+        (Unlearnable::NoKeys, _) => {
+            "--compare table: the outputs have no keys; try --compare outputs".to_owned()
+        }
         (Unlearnable::Differ(difference), _) => {
-            let table = if plan.comparison == Comparison::Table { "" } else { "; for an aggregate, use --compare table" };
+            let table = match plan.streams().count() {
+                2.. => "; if one input must be there before another, give it with --table",
+                1 if plan.comparison != Comparison::Table => "; for an aggregate, use --compare table",
+                _ => "",
+            };
             format!(
                 "Trial cannot judge this application, because two runs without faults differ: {difference}. If it \
                  keeps state between runs, remove that with --reset COMMAND or keep it in $TRIAL_DIR; if it holds \

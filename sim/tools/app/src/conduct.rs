@@ -4,10 +4,15 @@
 use trial_node::Span;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::request_api;
-use trial_wire::messages::{FetchRequest, ProduceRequest, ShareFetchResponse};
+use trial_wire::messages::{FetchRequest, OffsetFetchRequest, ProduceRequest, ShareFetchResponse};
 use trial_wire::{ApiKey, Batch, RequestKind, ResponseKind, TopicName, Uuid};
 
-use crate::Sink;
+use crate::{Input, Sink, TestPlan};
+
+/// A topic and the index of a partition.
+pub(crate) type Partition = (String, i32);
+/// An offset for each of some partitions.
+pub(crate) type Offsets = SortedMap<Partition, i64>;
 
 const DEFAULT_SESSION: Span = Span::from_secs(45);
 /// The long absence with Kafka's default timeouts.
@@ -24,46 +29,70 @@ pub(crate) struct Write {
     pub followed_by: Option<ApiKey>,
 }
 
-/// The facts from the requests of one try.
+/// The facts from the requests of one application in one try.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Conduct {
     /// In the order of their first use.
     pub writes: Vec<Write>,
     /// The request with which it joins a group, if it does.
     pub join: Option<ApiKey>,
+    /// The group in which it last committed.
     pub group: Option<String>,
+    /// The group in which it reads each topic. A member asks for its offsets long before it commits any.
+    pub groups: SortedMap<String, String>,
+    /// The topics from which it got work, in the order of their first records.
+    pub sources: Vec<String>,
     pub transactional_id: Option<String>,
     /// The topics that it has fetched or asked about.
     pub named_topics: SortedSet<String>,
-    /// The offset that it last fetched from, for each partition of the input. In a share group, it is the end of
+    /// The offset that it last fetched from, for each partition. In a share group, it is the end of
     /// what was delivered.
-    pub positions: SortedMap<i32, i64>,
+    pub positions: Offsets,
     /// The number of responses that brought it input.
     pub deliveries: u64,
     pub aborts: u64,
     pub is_java: bool,
+    /// True once it has looked for the coordinator of a group, or has fetched anything but a table.
+    pub has_consumer: bool,
     pub reads_uncommitted: bool,
     /// True if it wrote with `acks` 0 or 1.
     pub has_weak_acks: bool,
     pub has_writes_without_idempotence: bool,
     /// True if it sent offsets to a transaction without its generation in the group.
     pub has_unfenced_offsets: bool,
+    pub transaction_timeout: Option<Span>,
+    /// True if its Produce requests are new enough for TRANSACTION_ABORTABLE (KIP-890).
+    pub knows_abortable: bool,
 
     /// Its `session.timeout.ms`, which only the classic protocol tells.
     session: Option<Span>,
-    transaction_timeout: Option<Span>,
     is_librdkafka: bool,
     /// True between its AddOffsetsToTxn and the next request about that transaction.
     owes_offsets: bool,
-    input_topic: Option<String>,
+    /// The streams and the links.
+    fed: Vec<String>,
+    tables: Vec<String>,
     topic_names: SortedMap<Uuid, String>,
     /// The index of the latest write, unless input has arrived since.
     last_write: Option<usize>,
 }
 
 impl Conduct {
-    pub fn new(input_topic: Option<String>) -> Conduct {
-        Conduct { input_topic, ..Conduct::default() }
+    pub fn new(plan: &TestPlan) -> Conduct {
+        Conduct {
+            fed: plan.streams().chain(&plan.links).cloned().collect(),
+            tables: plan.inputs.iter().filter(|it| it.is_table()).filter_map(Input::topic).cloned().collect(),
+            ..Conduct::default()
+        }
+    }
+
+    pub fn fetches(&self, topic: &str) -> bool {
+        self.positions.keys().any(|(own, _)| own == topic)
+    }
+
+    /// Lists the topics that it writes.
+    pub fn written(&self) -> impl Iterator<Item = &String> {
+        self.writes.iter().filter_map(|write| write.topic.as_ref())
     }
 
     pub fn write(&self, api: ApiKey) -> Option<&Write> {
@@ -96,7 +125,7 @@ impl Conduct {
     /// Counts its requests that write to the output.
     pub fn writes_to(&self, sink: &Sink) -> u64 {
         let is_output =
-            |write: &&Write| write.topic.as_ref().is_some_and(|topic| sink.topics().contains(topic));
+            |write: &&Write| write.topic.as_ref().is_some_and(|topic| sink.topics.contains(topic));
         self.writes.iter().filter(is_output).map(|write| write.count).sum()
     }
 
@@ -118,7 +147,7 @@ impl Conduct {
         self.is_librdkafka && self.owes_offsets
     }
 
-    pub fn request(&mut self, request: &RequestKind) {
+    pub fn request(&mut self, request: &RequestKind, version: i16) {
         let api = request_api(request);
         if matches!(
             api,
@@ -128,7 +157,10 @@ impl Conduct {
         }
 
         match request {
-            RequestKind::Produce(produce) => self.produce(produce),
+            RequestKind::Produce(produce) => {
+                self.knows_abortable |= version >= 11;
+                self.produce(produce);
+            }
             RequestKind::Fetch(fetch) => self.fetch(fetch),
             RequestKind::ApiVersions(hello) => {
                 self.is_java |= &*hello.client_software_name == "apache-kafka-java";
@@ -140,6 +172,7 @@ impl Conduct {
                 let names = metadata.topics.iter().flatten().filter_map(|topic| topic.name.as_ref());
                 self.named_topics.extend(names.map(|name| name.to_string()));
             }
+            RequestKind::FindCoordinator(lookup) => self.has_consumer |= lookup.key_type == 0,
             RequestKind::JoinGroup(join) => {
                 self.join = Some(api);
                 self.session = self.session.max(timeout(join.session_timeout_ms));
@@ -158,16 +191,15 @@ impl Conduct {
                 self.transaction_timeout = self.transaction_timeout.max(timeout(init.transaction_timeout_ms));
             }
 
-            RequestKind::OffsetCommit(commit)
-                if commit.topics.iter().any(|it| self.is_input(&it.name, it.topic_id)) =>
-            {
-                self.group = Some(commit.group_id.to_string());
-                self.wrote(api, None);
+            RequestKind::OffsetFetch(fetch) => self.asked_for_offsets(fetch),
+            RequestKind::OffsetCommit(commit) => {
+                let topics = commit.topics.iter().map(|it| (&it.name, it.topic_id));
+                if self.committed(&commit.group_id, topics) {
+                    self.wrote(api, None);
+                }
             }
             RequestKind::TxnOffsetCommit(commit) => {
-                if commit.topics.iter().any(|topic| self.is_input(&topic.name, topic.topic_id)) {
-                    self.group = Some(commit.group_id.to_string());
-                }
+                self.committed(&commit.group_id, commit.topics.iter().map(|it| (&it.name, it.topic_id)));
                 self.has_unfenced_offsets |= commit.generation_id < 0;
                 self.wrote(api, None);
             }
@@ -191,17 +223,17 @@ impl Conduct {
                 false
             }
             ResponseKind::Fetch(fetch) => {
-                let topics =
-                    fetch.responses.iter().filter(|topic| self.is_input(&topic.topic, topic.topic_id));
-                let mut records =
-                    topics.flat_map(|topic| &topic.partitions).filter_map(|part| part.records.as_ref());
-                let has_input = records.any(|records| !records.is_empty());
-
-                if has_input {
-                    self.deliveries += 1;
-                    self.last_write = None;
+                let before = self.deliveries;
+                for topic in &fetch.responses {
+                    let name = self.name(&topic.topic, topic.topic_id).to_owned();
+                    let mut records = topic.partitions.iter().filter_map(|part| part.records.as_ref());
+                    if records.any(|it| !it.is_empty())
+                        && (self.fed.contains(&name) || self.groups.contains_key(&name))
+                    {
+                        self.got_work(&name);
+                    }
                 }
-                has_input
+                self.deliveries > before
             }
             ResponseKind::ShareFetch(fetch) => self.share_fetched(fetch),
             _ => false,
@@ -212,24 +244,50 @@ impl Conduct {
     fn share_fetched(&mut self, fetch: &ShareFetchResponse) -> bool {
         let mut has_input = false;
         for topic in &fetch.responses {
-            if !self.is_input(&TopicName::default(), topic.topic_id) {
-                continue;
-            }
+            let name = self.name(&TopicName::default(), topic.topic_id).to_owned();
             for data in &topic.partitions {
                 let Some(last) = data.acquired_records.iter().map(|range| range.last_offset).max() else {
                     continue;
                 };
-                let position = self.positions.entry(data.partition_index).or_default();
+                let position = self.positions.entry((name.clone(), data.partition_index)).or_default();
                 *position = (last + 1).max(*position);
+                self.got_work(&name);
                 has_input = true;
             }
         }
-
-        if has_input {
-            self.deliveries += 1;
-            self.last_write = None;
-        }
         has_input
+    }
+
+    fn got_work(&mut self, topic: &String) {
+        self.deliveries += 1;
+        self.last_write = None;
+        if !self.sources.contains(topic) {
+            self.sources.push(topic.clone());
+        }
+    }
+
+    /// Notes the group of a commit. Returns false if it names only tables.
+    fn committed<'a>(&mut self, group: &str, topics: impl Iterator<Item = (&'a TopicName, Uuid)>) -> bool {
+        let mut names = Vec::from_iter(topics.map(|(name, id)| self.name(name, id).to_owned()));
+        names.retain(|name| !self.tables.contains(name));
+        for name in &names {
+            self.group = Some(group.to_owned());
+            self.groups.insert(name.clone(), group.to_owned());
+        }
+        !names.is_empty()
+    }
+
+    fn asked_for_offsets(&mut self, request: &OffsetFetchRequest) {
+        let single = request.topics.iter().flatten().map(|it| (&request.group_id, &it.name, Uuid::default()));
+        let batched = request.groups.iter().flat_map(|group| {
+            group.topics.iter().flatten().map(move |it| (&group.group_id, &it.name, it.topic_id))
+        });
+        for (group, name, id) in single.chain(batched) {
+            let name = self.name(name, id).to_owned();
+            if !self.tables.contains(&name) {
+                self.groups.entry(name).or_insert_with(|| group.to_string());
+            }
+        }
     }
 
     fn produce(&mut self, produce: &ProduceRequest) {
@@ -246,13 +304,12 @@ impl Conduct {
 
     fn fetch(&mut self, fetch: &FetchRequest) {
         for topic in &fetch.topics {
-            if self.is_input(&topic.topic, topic.topic_id) {
-                self.reads_uncommitted |= fetch.isolation_level == 0;
-                self.positions
-                    .extend(topic.partitions.iter().map(|part| (part.partition, part.fetch_offset)));
-            } else {
-                self.named_topics.insert(self.name(&topic.topic, topic.topic_id).to_owned());
-            }
+            let name = self.name(&topic.topic, topic.topic_id).to_owned();
+            self.has_consumer |= !self.tables.contains(&name);
+            self.reads_uncommitted |= fetch.isolation_level == 0 && self.fed.contains(&name);
+            self.positions
+                .extend(topic.partitions.iter().map(|it| ((name.clone(), it.partition), it.fetch_offset)));
+            self.named_topics.insert(name);
         }
     }
 
@@ -273,12 +330,8 @@ impl Conduct {
         }
     }
 
-    fn is_input(&self, name: &TopicName, id: Uuid) -> bool {
-        self.input_topic.as_deref() == Some(self.name(name, id))
-    }
-
     /// Newer requests have a topic's id in place of its name.
-    fn name<'a>(&'a self, name: &'a TopicName, id: Uuid) -> &'a str {
+    pub fn name<'a>(&'a self, name: &'a TopicName, id: Uuid) -> &'a str {
         if name.is_empty() { self.topic_names.get(&id).map_or("", String::as_str) } else { name }
     }
 }

@@ -1,21 +1,27 @@
 //! Names the mistake behind a harm, where the requests show it. Saying nothing is better than a false cause.
 
-use trial_delivery::{Comparison, HarmKind};
+use trial_delivery::{Comparison, Harm, HarmKind};
+use trial_process::WriteKind;
 use trial_wire::ApiKey;
 
+use crate::TestPlan;
 use crate::attempt::Findings;
 use crate::baseline::Baseline;
 use crate::catch_up::Stall;
+use crate::conduct::Conduct;
 use crate::mistake::Mistake;
+use crate::plan::Drive;
 use crate::rig::Seen;
 use crate::tries::{BrokerFault, Script};
-use crate::{Sink, TestPlan};
 
 /// All that is known about one try.
 #[derive(Clone, Copy)]
 pub(crate) struct Evidence<'a> {
     pub plan: &'a TestPlan,
     pub script: &'a Script,
+    /// The application at which the try was aimed, and its requests.
+    pub target: usize,
+    pub conduct: &'a Conduct,
     pub findings: &'a Findings,
     pub seen: &'a Seen,
     pub baseline: Option<&'a Baseline>,
@@ -29,12 +35,12 @@ pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
     let gravest = findings.strike.as_ref().and(evidence.gravest())?;
 
     match script {
-        Script::AbortedInput if findings.conduct.is_in_share_group() => Some(Mistake::ShareGroupReadsAborted),
-        Script::AbortedInput => findings.conduct.reads_uncommitted.then_some(Mistake::ReadsUncommitted),
+        Script::AbortedInput if evidence.conduct.is_in_share_group() => Some(Mistake::ShareGroupReadsAborted),
+        Script::AbortedInput => evidence.conduct.reads_uncommitted.then_some(Mistake::ReadsUncommitted),
         Script::Resend => (gravest != HarmKind::Lost).then_some(Mistake::NoDeduplication),
         // Several faults struck, so the requests of the whole try do not tell which mistake mattered.
         Script::AsWritten => None,
-        _ if gravest == HarmKind::Lost => of_loss(evidence),
+        _ if matches!(gravest, HarmKind::Lost | HarmKind::Partial) => of_loss(evidence, gravest),
         _ if gravest == HarmKind::Twice || evidence.plan.comparison == Comparison::Table => {
             of_repeat(evidence)
         }
@@ -48,7 +54,7 @@ pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
 /// Returns the reason why a stall that a restart mended is no mistake of the application, if it is none.
 pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> {
     let Evidence { script, findings, .. } = *evidence;
-    match (script, findings.stall.filter(|_| findings.unreached == 0)?) {
+    match (script, findings.caught.stall.filter(|_| findings.caught.unreached == 0)?) {
         (Script::Error(aim, _), Stall::Silent) if aim.api == ApiKey::Produce => Some(
             "Kafka's clients may treat that error as fatal, so this is not counted. Let the process exit then.",
         ),
@@ -61,9 +67,14 @@ pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> 
     }
 }
 
-fn of_loss(evidence: &Evidence<'_>) -> Option<Mistake> {
-    let conduct = &evidence.findings.conduct;
-    let has_input = evidence.plan.input_topic.is_some();
+fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
+    let plan = evidence.plan;
+    let has_both = plan.sink.command.is_some() && evidence.conduct.writes_to(&plan.sink) > 0;
+    let was_committed = evidence
+        .was_committed_before_kill()
+        .filter(|_| evidence.conduct.sends(ApiKey::OffsetCommit) && !evidence.has_checkpoints());
+    let conduct = evidence.conduct;
+    let has_input = !conduct.sources.is_empty();
     let is_transactional = conduct.sends(ApiKey::EndTxn);
 
     Some(match evidence.script {
@@ -84,20 +95,34 @@ fn of_loss(evidence: &Evidence<'_>) -> Option<Mistake> {
             Mistake::CommitAfterFailedWrite
         }
         Script::RefuseWrites(..) if has_input && !is_transactional => Mistake::CommitAfterRefusedWrite,
-        _ if has_input && evidence.was_committed_before_kill() && conduct.sends(ApiKey::OffsetCommit) => {
-            Mistake::EarlyCommit
+        _ if was_committed == Some(true) => Mistake::EarlyCommit,
+        _ if has_both && evidence.harms_of(kind).all(is_only_stored) => Mistake::DualWrite,
+        _ if was_committed == Some(false) && evidence.writes_to(WriteKind::Database) => {
+            Mistake::DoneBeforeWritten
         }
-        Script::RefuseWrites(..) | Script::KillWhileRefused(..) if !has_input => Mistake::UncheckedDelivery,
+        _ if has_input => return None,
+        _ if has_both && evidence.harms_of(kind).all(is_only_sent) => Mistake::EventBeforeRow,
+        _ if plan.apps[evidence.target].takes_requests
+            && evidence.harms_of(kind).all(|it| it.outputs.is_empty()) =>
+        {
+            Mistake::EarlyAnswer
+        }
+        Script::RefuseWrites(..) | Script::KillWhileRefused(..) if plan.drive() == Drive::Itself => {
+            Mistake::UncheckedDelivery
+        }
         _ => return None,
     })
 }
 
 fn of_repeat(evidence: &Evidence<'_>) -> Option<Mistake> {
-    let conduct = &evidence.findings.conduct;
-    let has_input = evidence.plan.input_topic.is_some();
+    let conduct = evidence.conduct;
+    let has_input = !conduct.sources.is_empty();
     let is_transactional = conduct.sends(ApiKey::EndTxn);
     let has_own_offsets = conduct.sends(ApiKey::TxnOffsetCommit);
-    let writes_topics = matches!(evidence.plan.sink, Sink::Topics(_));
+    let writes_topics = conduct.sends(ApiKey::Produce);
+    let rows = |harm: &Harm| harm.outputs.iter().filter(|output| output.place.is_none()).count();
+    let repeats_rows = has_input && evidence.harms_of(HarmKind::Twice).any(|harm| rows(harm) > 1);
+    let repeats_rows = repeats_rows || (has_input && !writes_topics && evidence.plan.sink.topics.is_empty());
     let has_restarted = evidence.has_restarted();
 
     Some(match evidence.script {
@@ -106,10 +131,14 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<Mistake> {
         }
         _ if conduct.is_in_share_group() => Mistake::ShareGroupRedelivers,
         _ if evidence.baseline.is_some_and(|baseline| baseline.commits_one_short) => Mistake::CommitOneShort,
+        _ if is_transactional && evidence.has_careless_reader() => Mistake::ReaderSeesAborted,
+        _ if repeats_rows && evidence.writes_to(WriteKind::Http) => Mistake::CallNotIdempotent,
+        _ if repeats_rows && evidence.writes_to(WriteKind::Database) => Mistake::WriteNotIdempotent,
+        _ if !has_input && has_restarted && evidence.writes_to(WriteKind::Database) => Mistake::OutboxRepeats,
         Script::LoseResponses(..) if !has_restarted && (has_own_offsets || !has_input) => {
             Mistake::RewriteAfterTimeout
         }
-        _ if is_transactional && !has_own_offsets && conduct.sends(ApiKey::OffsetCommit) => {
+        _ if is_transactional && conduct.sends(ApiKey::OffsetCommit) && !evidence.has_checkpoints() => {
             Mistake::OffsetsOutsideTransaction
         }
         Script::Zombie(_) | Script::Join(_) if conduct.has_unfenced_offsets && conduct.join.is_some() => {
@@ -124,7 +153,7 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<Mistake> {
 impl Evidence<'_> {
     /// Returns the kind of harm that needs a cause, if there is one such kind.
     fn gravest(&self) -> Option<HarmKind> {
-        let harms = &self.findings.harms;
+        let harms = &self.findings.caught.harms;
         let count = |kind| harms.iter().filter(|harm| harm.kind == kind).count();
 
         // Without ids, an output with another value shows as one that is lost and one that is invented.
@@ -138,19 +167,51 @@ impl Evidence<'_> {
 
     /// Returns true if one and the same process aborted a transaction and wrote more.
     fn went_on_after_abort(&self) -> bool {
-        self.findings.conduct.aborts > 0 && !self.has_restarted()
+        self.conduct.aborts > 0 && !self.has_restarted()
     }
 
     fn has_restarted(&self) -> bool {
-        self.seen.starts > self.plan.app.instances as usize
+        self.seen.starts > self.plan.instances() as usize
     }
 
-    /// Returns true if the offsets of all lost inputs were committed when the process died.
-    fn was_committed_before_kill(&self) -> bool {
-        let Some(committed) = &self.seen.committed_at_kill else { return false };
-        let lost = self.findings.harms.iter().filter(|harm| harm.kind == HarmKind::Lost);
-
-        lost.map(|harm| harm.place.as_ref())
-            .all(|place| place.is_some_and(|place| committed.get(&place.partition) > Some(&place.offset)))
+    /// Tells whether the offsets of the lost inputs were committed when the process died. Returns `None` if they differ in
+    /// that, or if the process does not read them itself.
+    fn was_committed_before_kill(&self) -> Option<bool> {
+        let committed = self.seen.committed_at_kill.as_ref()?;
+        let mut answers = self.harms_of(HarmKind::Lost).map(|harm| {
+            let place = harm.place.as_ref().filter(|place| self.conduct.fetches(&place.topic))?;
+            Some(committed.get(&(place.topic.clone(), place.partition)) > Some(&place.offset))
+        });
+        let first = answers.next()?;
+        first.filter(|_| answers.all(|answer| answer == first))
     }
+
+    /// Returns true if it seems to keep its offsets in files, as Flink does. Its commits then only inform others.
+    fn has_checkpoints(&self) -> bool {
+        self.conduct.join.is_none() && self.writes_to(WriteKind::File)
+    }
+
+    fn harms_of(&self, kind: HarmKind) -> impl Iterator<Item = &Harm> {
+        self.findings.caught.harms.iter().filter(move |harm| harm.kind == kind)
+    }
+
+    fn writes_to(&self, kind: WriteKind) -> bool {
+        self.baseline.is_some_and(|baseline| baseline.writes[self.target].has(kind))
+    }
+
+    /// Returns true if another application reads what this one writes, aborted records included.
+    fn has_careless_reader(&self) -> bool {
+        let mut links = self.conduct.written().filter(|topic| self.plan.links.contains(topic));
+        links.any(|link| self.findings.conducts.iter().any(|it| it.reads_uncommitted && it.fetches(link)))
+    }
+}
+
+/// Returns true if an input has rows and no records.
+pub(crate) fn is_only_stored(harm: &Harm) -> bool {
+    !harm.outputs.is_empty() && harm.outputs.iter().all(|output| output.place.is_none())
+}
+
+/// Returns true if it has records and no rows.
+pub(crate) fn is_only_sent(harm: &Harm) -> bool {
+    !harm.outputs.is_empty() && harm.outputs.iter().all(|output| output.place.is_some())
 }

@@ -4,15 +4,18 @@ use std::collections::VecDeque;
 
 use trial_client::errors;
 use trial_client::producer::ProducerTransactionState as State;
-use trial_node::{Span, TopicPartition};
-use trial_sorted::{Sort, SortedMap};
+use trial_node::Span;
+use trial_sorted::Sort;
 
+use crate::TestPlan;
 use crate::input::Prepared;
 use crate::obstacle::Halt;
-use crate::rig::{self, Patience, Rig};
+use crate::plan::Drive;
+use crate::reading::has_fetched_all;
+use crate::rig::{Patience, Rig};
 
-/// The number of waves in a try.
-const WAVES: usize = 10;
+/// The number of waves of each input.
+pub(crate) const WAVES: usize = 10;
 /// The most waves of a trickle.
 const TRICKLES_MAX: usize = 500;
 /// The time for which an application may leave a wave unread before the next one comes.
@@ -30,17 +33,32 @@ pub(crate) struct Feed {
 }
 
 impl Feed {
-    /// A varied feed has other waves and favors other partitions. The order within a partition stays.
-    pub fn new(input: &[Prepared], is_varied: bool) -> Feed {
-        let mut input = input.to_vec();
-        let mut size = input.len().div_ceil(WAVES).max(1);
-        if is_varied {
-            for block in input.chunks_mut(size * 3) {
-                block.stable_sort_by_key(|record| -record.partition);
+    /// Each wave has records of one input, and the inputs take turns. A varied feed has other waves, favors other
+    /// partitions and begins with the last input. The order within a partition stays.
+    pub fn new(plan: &TestPlan, records: &[Prepared], is_varied: bool) -> Feed {
+        let mut waves = Vec::new();
+        let inputs =
+            records.chunk_by(|a, b| a.input == b.input).filter(|it| !plan.inputs[it[0].input].is_table());
+        for (turn, input) in (0..).zip(inputs) {
+            let mut input = input.to_vec();
+            let mut size = input.len().div_ceil(WAVES);
+            if is_varied {
+                for block in input.chunks_mut(size * 3) {
+                    block.stable_sort_by_key(|record| -record.partition);
+                }
+                size += size / 2 + 1;
             }
-            size += size / 2 + 1;
+            let turn = if is_varied { -turn } else { turn };
+            waves.extend(input.chunks(size).enumerate().map(|(round, wave)| ((round, turn), wave.to_vec())));
         }
-        Feed { waves: input.chunks(size).map(<[_]>::to_vec).collect(), last: Vec::new() }
+
+        waves.stable_sort_by_key(|(place, _)| *place);
+        Feed { waves: waves.into_iter().map(|(_, wave)| wave).collect(), last: Vec::new() }
+    }
+
+    /// Counts the waves before the next one of an input. Returns 0 if there is none.
+    pub fn waves_before(&self, input: usize) -> usize {
+        self.waves.iter().position(|wave| wave[0].input == input).unwrap_or(0)
     }
 
     /// Splits what is left into many small waves.
@@ -58,10 +76,13 @@ impl Feed {
         self.waves.front().unwrap_or(&self.last)
     }
 
-    /// Hands the next wave, if any, to Trial's producer.
+    /// Hands the next wave, if any, to Trial's clients.
     pub fn send(&mut self, rig: &mut Rig<'_>) {
         if let Some(wave) = self.waves.pop_front() {
-            rig.clients.feeder.send(wave.clone());
+            match rig.plan.drive() {
+                Drive::Requests => rig.requests.queue(&wave),
+                Drive::Streams | Drive::Itself => rig.clients.feeder.send(wave.clone()),
+            }
             self.last = wave;
         }
     }
@@ -89,9 +110,11 @@ impl Feed {
 
     /// Sends all that is left, and waits until the cluster has it.
     pub fn finish(&mut self, rig: &mut Rig<'_>) -> Result<(), Halt> {
+        rig.requests.forget_failures();
         while !self.waves.is_empty() {
             self.wave(rig)?;
         }
+        rig.finish_requests()?;
 
         let is_written = rig.wait(CLUSTER_PATIENCE, |rig| rig.clients.feeder.is_idle())?;
         match rig.clients.feeder.error {
@@ -136,39 +159,4 @@ pub(crate) fn transact(rig: &mut Rig<'_>, records: Vec<Prepared>, commits: bool)
         rig.clients.transactor.producer.abort_transaction();
     }
     reach(rig, State::Ready)
-}
-
-/// Returns true if the application has asked for what comes after the last input.
-pub(crate) fn has_fetched_all(rig: &Rig<'_>) -> bool {
-    let positions = &rig.conduct().positions;
-    let mut ends = rig.clients.feeder.last_offsets.iter();
-    rig.clients.feeder.is_idle() && ends.all(|(partition, last)| positions.get(partition) > Some(last))
-}
-
-/// Returns true if it has committed all input. Outside a share group, the last record of each partition may be left.
-pub(crate) fn has_committed_all(rig: &Rig<'_>) -> bool {
-    let committed = committed(rig);
-    let beyond = i64::from(rig.conduct().is_in_share_group());
-    let mut ends = rig.clients.feeder.last_offsets.iter();
-    rig.clients.feeder.is_idle()
-        && ends.all(|(partition, last)| committed.get(partition) >= Some(&(last + beyond)))
-}
-
-/// Returns the offsets that the application has committed in the input, by partition. A share group has one from
-/// the moment at which it starts in a partition.
-pub(crate) fn committed(rig: &Rig<'_>) -> SortedMap<i32, i64> {
-    if rig.conduct().is_in_share_group()
-        && let Some((group, topic)) = rig.conduct().group.as_ref().zip(rig.plan.input_topic.as_ref())
-    {
-        let position = |partition| {
-            let tp = TopicPartition::new(topic.clone(), partition);
-            Some((partition, rig.run().share_group_position(group, &tp)?.0))
-        };
-        return (0..rig::partitions(rig.plan, topic) as i32).filter_map(position).collect();
-    }
-
-    let all = rig.run().committed_offsets().into_iter();
-    let own = all.filter(|((group, _), _)| Some(group) == rig.conduct().group.as_ref());
-    let of_input = own.filter(|((_, tp), _)| Some(tp.topic.as_str()) == rig.plan.input_topic.as_deref());
-    of_input.map(|((_, tp), offset)| (tp.partition, offset.0)).collect()
 }

@@ -1,5 +1,7 @@
 //! Makes the input, which is the same in every try.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use serde_json::Value as Json;
 use trial_client::producer::partition_for_key;
@@ -10,10 +12,10 @@ use trial_workloads::{ProduceEntry, UserSchema, Workload};
 
 use crate::encoding::{Encoder, PROVISIONAL_ID, is_uuid};
 use crate::obstacle::Obstacle;
-use crate::{InputRecord, InputSource, TestPlan};
+use crate::{Input, InputRecord, InputSource, Route, TestPlan, rig};
 
 /// The number of keys in generated input. One wave of the default input has each once.
-const KEYS: usize = 12;
+pub(crate) const KEYS: usize = 12;
 /// Sets the ids of aborted records apart from all others.
 const ABORTED_IDS: i64 = 1_000_000;
 /// The same for ids that are UUIDs, which start with this.
@@ -23,6 +25,8 @@ const ABORTED_UUIDS: &str = "ab047ed0";
 #[derive(Clone, Debug)]
 pub(crate) struct Prepared {
     pub record: InputRecord,
+    /// Its index in [`TestPlan::inputs`].
+    pub input: usize,
     pub partition: i32,
     /// The same in every try, so that windows are too.
     pub timestamp: i64,
@@ -36,10 +40,10 @@ pub(crate) struct Encoders<'a> {
 }
 
 impl Encoders<'_> {
-    pub fn of(plan: &TestPlan) -> Encoders<'_> {
+    pub fn of(input: &Input) -> Encoders<'_> {
         Encoders {
-            key: plan.key_schema.as_ref().map(Encoder::new),
-            value: plan.value_schema.as_ref().map(Encoder::new),
+            key: input.key_schema.as_ref().map(Encoder::new),
+            value: input.value_schema.as_ref().map(Encoder::new),
         }
     }
 
@@ -64,9 +68,14 @@ impl Encoders<'_> {
     }
 
     /// Replaces the parts of generated records that have a schema with random values. They keep their numbers.
-    fn fill(&self, mut records: Vec<InputRecord>, source: &IdSource) -> Result<Vec<InputRecord>, Obstacle> {
+    fn fill(
+        &self,
+        mut records: Vec<InputRecord>,
+        source: &IdSource,
+        first_id: usize,
+    ) -> Result<Vec<InputRecord>, Obstacle> {
         let field = if let IdSource::Field(path) = source { Some(path.as_str()) } else { None };
-        for (id, record) in (1..).zip(&mut records) {
+        for (id, record) in (first_id..).zip(&mut records) {
             let key = if *source == IdSource::Key { id } else { id % KEYS + 1 };
             for (bytes, encoder, number, path) in
                 [(&mut record.key, &self.key, key, Some("")), (&mut record.value, &self.value, id, field)]
@@ -97,42 +106,64 @@ impl Encoders<'_> {
     }
 }
 
-/// Returns the input for a topic with this many partitions. Its timestamps end at `now_ms`.
-pub(crate) fn prepare(
-    plan: &TestPlan,
-    topic: &str,
-    partitions: usize,
-    now_ms: i64,
-) -> Result<Vec<Prepared>, Obstacle> {
-    let encoders = Encoders::of(plan);
-    let records = match &plan.input {
+/// Returns the records of all inputs. Those of each stream are spread evenly over one time, which ends at `now_ms`.
+/// Those of tables are older.
+pub(crate) fn prepare(plan: &TestPlan, now_ms: i64) -> Result<Vec<Prepared>, Obstacle> {
+    let mut first_id = 1;
+    let mut all = Vec::new();
+    for input in &plan.inputs {
+        // Each stream has ids of its own, so that a loss in one cannot hide behind another.
+        let records = records_of(plan, input, first_id)?;
+        first_id += if input.is_table() { 0 } else { records.len() };
+        all.push(records);
+    }
+
+    let length_ms = all.iter().map(Vec::len).max().unwrap_or(0) as i64;
+    let mut prepared = Vec::new();
+    for (index, (input, records)) in plan.inputs.iter().zip(all).enumerate() {
+        let partitions = input.topic().map_or(1, |topic| rig::partitions(plan, topic));
+        let first_ms = now_ms - length_ms * if input.is_table() { 2 } else { 1 };
+        let count = records.len() as i64;
+        prepared.extend(records.into_iter().enumerate().map(|(number, record)| {
+            Prepared {
+                input: index,
+                partition: record
+                    .key
+                    .as_ref()
+                    .map_or(number % partitions, |key| partition_for_key(key, partitions) as usize)
+                    as i32,
+                timestamp: first_ms + number as i64 * length_ms / count,
+                record,
+            }
+        }));
+    }
+    Ok(prepared)
+}
+
+fn records_of(plan: &TestPlan, input: &Input, first_id: usize) -> Result<Vec<InputRecord>, Obstacle> {
+    let encoders = Encoders::of(input);
+    let records = match &input.source {
         InputSource::Given(records) => encoders.encode(records.clone())?,
-        InputSource::Generated(count) => match of_workload(plan, topic, *count)? {
+        InputSource::Generated(count) => match of_workload(plan, input, *count)? {
             Some(records) => records,
-            None => encoders.fill(generated(&plan.id, *count), &plan.id)?,
+            None => encoders.fill(generated(&input.id, first_id..first_id + count), &input.id, first_id)?,
         },
     };
 
+    // The id of a request may come with its response.
     let needs_ids = matches!(plan.comparison, Comparison::Values | Comparison::Ids);
-    if needs_ids && records.iter().all(|record| encoders.id_of(record, &plan.id).is_none()) {
-        return Err(Obstacle::new(format!(
-            "the input has no ids in {}; name their place with --id FIELD or --id-key, or do without them with \
-             --compare outputs or --compare table",
-            plan.id
-        )));
+    match &input.route {
+        Route::Stream(topic)
+            if needs_ids && records.iter().all(|it| encoders.id_of(it, &input.id).is_none()) =>
+        {
+            Err(Obstacle::new(format!(
+                "the input has no ids in {} of `{topic}`; name their place with --id FIELD, --in-id FIELD or --id-key, or do \
+                 without them with --compare outputs or --compare table. If it only serves for lookups, give it with --table",
+                input.id
+            )))
+        }
+        _ => Ok(records),
     }
-
-    let first_ms = now_ms - records.len() as i64;
-    let prepared = records.into_iter().enumerate().map(|(index, record)| Prepared {
-        partition: record
-            .key
-            .as_ref()
-            .map_or(index % partitions, |key| partition_for_key(key, partitions) as usize)
-            as i32,
-        timestamp: first_ms + index as i64,
-        record,
-    });
-    Ok(prepared.collect())
 }
 
 /// Copies a record for a transaction that will be aborted, with an id that no committed input has. If the schema
@@ -177,7 +208,8 @@ fn field_mut<'a>(json: &'a mut Json, path: &str) -> &'a mut Json {
 }
 
 /// Returns the records that the scenario's producer of the input describes, if it does.
-fn of_workload(plan: &TestPlan, topic: &str, count: usize) -> Result<Option<Vec<InputRecord>>, Obstacle> {
+fn of_workload(plan: &TestPlan, input: &Input, count: usize) -> Result<Option<Vec<InputRecord>>, Obstacle> {
+    let Some(topic) = input.topic() else { return Ok(None) };
     let mut described =
         producers(plan.scenario.as_ref(), topic).filter_map(|it| Some((it, it.records.as_ref()?)));
     let Some((produce, records)) = described.next() else { return Ok(None) };
@@ -188,8 +220,8 @@ fn of_workload(plan: &TestPlan, topic: &str, count: usize) -> Result<Option<Vec<
     let text = |schema: &Option<UserSchema>| schema.as_ref().map(|it| it.schema().canonical().to_owned());
     let own = produce.first_schemas();
     let own = [&own.key, &own.value].map(text);
-    if own == [None, None] || own != [&plan.key_schema, &plan.value_schema].map(text) {
-        return Encoders::of(plan)
+    if own == [None, None] || own != [&input.key_schema, &input.value_schema].map(text) {
+        return Encoders::of(input)
             .encode(records.sample(topic, count).into_iter().map(record).collect())
             .map(Some);
     }
@@ -212,7 +244,7 @@ pub fn producers<'a>(
     })
 }
 
-fn generated(source: &IdSource, count: usize) -> Vec<InputRecord> {
+fn generated(source: &IdSource, ids: Range<usize>) -> Vec<InputRecord> {
     let mut rng = Rng::named(0, "amounts");
     let record = |id: usize| {
         let path = if let IdSource::Field(path) = source { path.as_str() } else { "id" };
@@ -229,7 +261,7 @@ fn generated(source: &IdSource, count: usize) -> Vec<InputRecord> {
         };
         InputRecord { key: Some(key.into()), value: Some(value.into()), headers }
     };
-    (1..=count).map(record).collect()
+    ids.map(record).collect()
 }
 
 #[cfg(test)]

@@ -16,8 +16,8 @@
 //! the cluster, or its tries share a database, its clock runs at most 10 times as fast. If its waits do not
 //! follow the skips, the test starts again on the real clock.
 //!
-//! An application that only produces is not started again after a kill. After a crash it is, and each start
-//! may then write the same ids once.
+//! A test may have several *apps*, each with its instances. A try is aimed at one of them, its *target*. A *stream* is
+//! a topic that Trial feeds during a try, a *table* one that it fills before, and a *link* leads from one app to another.
 
 #![allow(clippy::disallowed_types, reason = "the application runs in real time")]
 
@@ -25,14 +25,18 @@ mod attempt;
 mod baseline;
 mod catch_up;
 mod conduct;
+mod contrast;
 mod diagnosis;
 mod encoding;
+mod evidence;
 mod feed;
+mod http;
 mod input;
 mod mistake;
 mod obstacle;
 mod plan;
 mod pool;
+mod reading;
 mod rig;
 mod script;
 mod secrets;
@@ -46,14 +50,15 @@ mod words;
 
 use std::sync::atomic::AtomicBool;
 
+pub use http::HttpTarget;
 pub use obstacle::Obstacle;
-pub use plan::{App, InputRecord, InputSource, Selection, Sink, TestPlan};
+pub use plan::{App, Input, InputRecord, InputSource, Route, Selection, Sink, TestPlan, Timing};
 pub use rig::DEFAULT_CLUSTER;
-pub use secrets::Secrets;
+pub use secrets::{Secrets, is_plain_header};
 pub use subject::{ReadText, Subject};
 pub use trial_delivery::{Comparison, IdSource, Promise};
 pub use trial_process::{Keeper, keep};
-use trial_reports::app::{TestRecord, TryRecord};
+use trial_reports::app::{PlannedTry, TestRecord, TryRecord};
 
 /// The default of [`TestPlan::speed`].
 pub const SPEED: u32 = 100;
@@ -93,4 +98,16 @@ pub fn test(
     let began = std::time::Instant::now();
     let record = sweep::run(plan, stop, progress)?;
     Ok(TestRecord { wall_ns: began.elapsed().as_nanos() as u64, ..record })
+}
+
+/// Runs the application once without faults, and lists the tries that a test would make.
+///
+/// # Errors
+/// [`Obstacle`].
+pub fn list(
+    plan: &TestPlan,
+    stop: &AtomicBool,
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> Result<Vec<PlannedTry>, Obstacle> {
+    sweep::list(plan, stop, progress)
 }

@@ -1,6 +1,7 @@
 //! The mistakes that Trial can name in an application.
 
 use serde::Serialize;
+use trial_reports::app::TryRecord;
 
 /// A mistake. It displays with its usual fix. CI jobs match on the names, so those must not change.
 #[derive(Clone, Copy, Debug, Serialize, thiserror::Error)]
@@ -91,9 +92,64 @@ pub(crate) enum Mistake {
          transaction (in Kafka Streams: processing.guarantee=exactly_once_v2)."
     )]
     NoTransactions,
+    #[error(
+        "The application that reads its output has isolation.level=read_uncommitted, and so sees the transactions that \
+         this one aborts. Set read_committed there."
+    )]
+    ReaderSeesAborted,
+    #[error(
+        "Its transaction timed out while it was away, and it does not write those records again. Raise \
+         transaction.timeout.ms, and the brokers' transaction.max.timeout.ms, above your longest downtime."
+    )]
+    TransactionExpired,
+    #[error(
+        "It commits a row, and nothing makes sure that the row's event reaches Kafka. Store the event in the same database \
+         transaction (an outbox), and remove it only after Kafka has acknowledged it."
+    )]
+    DualWrite,
+    #[error(
+        "It sends an event before the event's row is committed. Store the event in the same database transaction (an \
+         outbox), and send it from there."
+    )]
+    EventBeforeRow,
+    #[error(
+        "It answers a request before the result is safe. Answer only after the database has committed it or Kafka has \
+         acknowledged it, and check both."
+    )]
+    EarlyAnswer,
+    #[error(
+        "After a restart it sends a record again that Kafka already has, as every outbox does. Promise at-least-once, \
+         and let the readers drop repeats by id."
+    )]
+    OutboxRepeats,
+    #[error(
+        "It stores an input again when Kafka delivers it again. Give the row a unique key from the input's id, or store \
+         the offsets in the same database transaction."
+    )]
+    WriteNotIdempotent,
+    #[error(
+        "It calls its HTTP service again when Kafka delivers an input again. Send the input's id as an idempotency key, \
+         and let the service drop repeats."
+    )]
+    CallNotIdempotent,
+    #[error(
+        "It stores a result, and notes in another transaction that the input is done. Make both writes in one database \
+         transaction."
+    )]
+    TwoTransactions,
+    #[error(
+        "It takes an input for done before its result is safe, and skips it when Kafka delivers it again. Note that it is \
+         done in the result's own transaction, or afterwards."
+    )]
+    DoneBeforeWritten,
 }
 
 impl Mistake {
+    pub fn note_in(self, record: &mut TryRecord) {
+        record.mistake = Some(self.name());
+        record.fix = Some(self.to_string());
+    }
+
     /// Returns its name in `test.json`, such as `early-commit`.
     pub fn name(self) -> String {
         serde_json::json!(self).as_str().expect("a variant without fields is a string").to_owned()

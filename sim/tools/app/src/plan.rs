@@ -1,33 +1,41 @@
 //! The description of a test: the application, its promise, its input and the tries to make.
 
 use std::num::NonZeroUsize;
+use std::ops::Range;
 use std::path::PathBuf;
 
 use bytes::Bytes;
 use trial_delivery::{Comparison, IdSource, Promise};
+use trial_node::Span;
 use trial_process::Keeper;
 use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
 use trial_workloads::UserSchema;
 
+use crate::HttpTarget;
+
 /// Everything that `trial test` was asked.
 #[derive(Clone, Debug)]
 pub struct TestPlan {
-    /// The application.
-    pub app: App,
-    /// The topic that it reads; `None` if it only produces.
-    pub input_topic: Option<String>,
-    /// The place of its outputs.
+    /// The applications, which work together; at least one.
+    pub apps: Vec<App>,
+    /// The working folder of all commands. Defaults to Trial's.
+    pub folder: Option<PathBuf>,
+    /// A shell command that runs before each try.
+    pub reset: Option<String>,
+    /// The tables, and then either the streams or one input of requests. An application that only produces has neither.
+    pub inputs: Vec<Input>,
+    /// The topics that lead from one application to another.
+    pub links: Vec<String>,
+    /// All topics that must exist.
+    pub topics: Vec<String>,
+    /// The place of the outputs.
     pub sink: Sink,
-    /// The input.
-    pub input: InputSource,
-    /// The schema of the input's keys. Without it, they are sent as they are.
-    pub key_schema: Option<UserSchema>,
-    /// The same for its values. Either schema needs a registry.
-    pub value_schema: Option<UserSchema>,
+    /// The times that the user may set.
+    pub timing: Timing,
     /// Its promise.
     pub promise: Promise,
-    /// The place of the id in inputs and outputs.
+    /// The place of the id in outputs.
     pub id: IdSource,
     /// The way to compare with a run without faults.
     pub comparison: Comparison,
@@ -57,33 +65,162 @@ pub struct TestPlan {
     pub build: Build,
 }
 
+/// The thing that sets an application to work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Drive {
+    /// Records in topics. It is held to a run without faults.
+    Streams,
+    /// Requests by HTTP or by a command. It is held to those that it accepts.
+    Requests,
+    /// Nothing. It is held to the ids that it prints.
+    Itself,
+}
+
+impl TestPlan {
+    pub(crate) fn drive(&self) -> Drive {
+        match self.inputs.last().map(|input| &input.route) {
+            Some(Route::Stream(_)) => Drive::Streams,
+            Some(Route::Http(_) | Route::Command(_)) => Drive::Requests,
+            Some(Route::Table(_)) | None => Drive::Itself,
+        }
+    }
+
+    pub(crate) fn streams(&self) -> impl Iterator<Item = &String> {
+        self.inputs.iter().filter(|input| !input.is_table()).filter_map(Input::topic)
+    }
+
+    pub(crate) fn is_stream(&self, topic: &str) -> bool {
+        self.streams().any(|stream| stream == topic)
+    }
+
+    /// Returns the index of the stream or table in this topic.
+    pub(crate) fn input_in(&self, topic: &str) -> Option<usize> {
+        self.inputs.iter().position(|input| input.topic().is_some_and(|own| own == topic))
+    }
+
+    /// Counts the instances of all applications. That is also the index of the spare one.
+    pub(crate) fn instances(&self) -> u32 {
+        self.apps.iter().map(|app| app.instances).sum()
+    }
+
+    pub(crate) fn instances_of(&self, app: usize) -> Range<u32> {
+        let first = self.apps[..app].iter().map(|app| app.instances).sum();
+        first..first + self.apps[app].instances
+    }
+
+    /// Returns the name of an application, if it must be told from others.
+    pub(crate) fn name_among_others(&self, app: usize) -> Option<&str> {
+        (self.apps.len() > 1).then_some(&self.apps[app].name)
+    }
+
+    /// Returns true if the requests of all tries go to one place, so that only one copy of the application can run.
+    pub(crate) fn has_fixed_address(&self) -> bool {
+        self.inputs.iter().any(|input| match &input.route {
+            Route::Http(target) => target.port.is_some(),
+            Route::Command(command) => !is_of_one_try(command),
+            Route::Stream(_) | Route::Table(_) => false,
+        })
+    }
+}
+
+/// Returns true if a command names a folder or a port that each try has for itself.
+pub(crate) fn is_of_one_try(command: &str) -> bool {
+    ["{port", "{dir}", "TRIAL_DIR"].iter().any(|own| command.contains(own))
+}
+
 /// A user's application.
 #[derive(Clone, Debug)]
 pub struct App {
-    /// The program and its arguments; not empty. `{bootstrap}`, `{registry}`, `{instance}` and `{dir}` are replaced.
+    /// Its name, which no other one has.
+    pub name: String,
+    /// The program and its arguments; not empty. `{bootstrap}`, `{registry}`, `{instance}`, `{dir}`, `{port}` and
+    /// `{port:NAME}` are replaced.
     pub command: Vec<String>,
     /// More environment variables, with the same replacements.
     pub env: Vec<(String, String)>,
-    /// The working folder of all commands. Defaults to Trial's.
-    pub folder: Option<PathBuf>,
     /// The number of processes, at least 1.
     pub instances: u32,
-    /// A shell command that runs before each try.
-    pub reset: Option<String>,
+    /// The streams and links that it must read.
+    pub reads: Vec<String>,
+    /// True if the requests go to it.
+    pub takes_requests: bool,
+    /// True if it has started once its port is open.
+    pub listens: bool,
+    /// True if no try is aimed at it.
+    pub is_mock: bool,
 }
 
-/// The place of an application's outputs.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Sink {
-    /// These topics; at least one.
-    Topics(Vec<String>),
-    /// Somewhere else. This shell command prints one line for each output, with its id first.
+/// One input of a test.
+#[derive(Clone, Debug)]
+pub struct Input {
+    /// Its way to the application.
+    pub route: Route,
+    /// Its records.
+    pub source: InputSource,
+    /// The schema of its keys. Without it, they are sent as they are.
+    pub key_schema: Option<UserSchema>,
+    /// The same for its values. Either schema needs a registry.
+    pub value_schema: Option<UserSchema>,
+    /// The place of the id in its records.
+    pub id: IdSource,
+}
+
+/// The way of an input to the application.
+#[derive(Clone, Debug)]
+pub enum Route {
+    /// This topic, while the application runs.
+    Stream(String),
+    /// This topic, before it starts.
+    Table(String),
+    /// One request for each record.
+    Http(HttpTarget),
+    /// One run of this shell command for each record.
     Command(String),
 }
 
+impl Input {
+    pub(crate) fn topic(&self) -> Option<&String> {
+        if let Route::Stream(topic) | Route::Table(topic) = &self.route { Some(topic) } else { None }
+    }
+
+    pub(crate) fn is_table(&self) -> bool {
+        matches!(self.route, Route::Table(_))
+    }
+}
+
+/// The places of the outputs; at least one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sink {
+    /// The topics.
+    pub topics: Vec<String>,
+    /// A shell command that prints one line for each output that is somewhere else, with its id first.
+    pub command: Option<String>,
+}
+
 impl Sink {
-    pub(crate) fn topics(&self) -> &[String] {
-        if let Sink::Topics(topics) = self { topics } else { &[] }
+    /// Lists the topics, and `None` for the command.
+    pub(crate) fn each(&self) -> impl Iterator<Item = Option<&str>> {
+        self.topics.iter().map(|topic| Some(topic.as_str())).chain(self.command.as_ref().map(|_| None))
+    }
+}
+
+/// The times of a test that the user may set.
+#[derive(Clone, Copy, Debug)]
+pub struct Timing {
+    /// The real time for which an application may wait while it starts.
+    pub start_timeout: Span,
+    /// The longest time for which it holds a record back, if the user has said so.
+    pub max_delay: Option<Span>,
+    /// The shortest downtime.
+    pub min_downtime: Span,
+    /// The longest downtime or pause.
+    pub max_downtime: Option<Span>,
+}
+
+impl Timing {
+    /// Keeps a downtime within the bounds.
+    pub(crate) fn bounded(&self, downtime: Span) -> Span {
+        self.max_downtime.map_or(downtime, |max| max.min(downtime)).max(self.min_downtime)
     }
 }
 
@@ -120,4 +257,6 @@ pub struct Selection {
     pub seed: u64,
     /// The number of consecutive seeds for the try `scenario`, at least 1.
     pub seeds: u64,
+    /// Ends the test at the first failure if true.
+    pub fails_fast: bool,
 }

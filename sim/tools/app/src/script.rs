@@ -8,11 +8,13 @@ use trial_server::FaultId;
 use trial_wire::ApiKey;
 
 use crate::conduct::Conduct;
-use crate::feed::{self, CLUSTER_PATIENCE, Feed, has_committed_all, has_fetched_all};
+use crate::feed::{self, CLUSTER_PATIENCE, Feed};
 use crate::obstacle::Halt;
+use crate::plan::Drive;
+use crate::reading::{backlog, has_committed_all, has_fetched_all};
 use crate::rig::{Patience, Rig};
-use crate::tries::{Aim, BrokerFault, Script};
-use crate::{input, start};
+use crate::tries::{Aim, BrokerFault, Moment, Script};
+use crate::{input, start, words};
 
 /// The time for an application to commit or flush. Kafka Streams does so every 30 s.
 const COMMIT: Patience = Patience::of(35, 6, 100);
@@ -38,14 +40,18 @@ pub(crate) struct Strike {
     pub at: Time,
     /// The instance that it hit, if it hit one.
     pub instance: u32,
+    /// The file or port of the write at which it struck.
+    pub place: Option<String>,
 }
 
 /// Plays a script on a rig.
 pub(crate) struct Player<'r, 'a> {
     pub rig: &'r mut Rig<'a>,
     pub feed: Feed,
-    /// The application's requests without faults. It is empty in the first run.
+    /// The target's requests without faults. It is empty in the first run.
     pub usual: &'r Conduct,
+    /// See [`Try::focus`](crate::tries::Try::focus).
+    pub focus: Option<&'r String>,
 }
 
 impl Player<'_, '_> {
@@ -54,18 +60,24 @@ impl Player<'_, '_> {
         let strike = match script {
             Script::Calm { is_varied } => self.calm(*is_varied).map(|()| None),
             Script::AsWritten => self.as_written(),
-            Script::Kill(aim) => self.kill(aim, json!({ "kill": "sender" })),
-            Script::KillWhileProcessing(percents) => self.kill_while_processing(percents),
-            Script::Restart(Some(aim)) => self.kill(aim, json!({ "restart": "sender" })),
-            Script::Restart(None) => self.restart_when_idle(),
-            Script::Pause(aim) => self.outage(aim, json!({ "pause": "sender" }), self.usual.long_absence()),
-            Script::Zombie(aim) => self.zombie(aim),
+            Script::Kill(moment, downtime) => self.absence(moment, "kill", *downtime),
+            Script::KillWhileProcessing(percents, downtime) => {
+                self.kill_while_processing(percents, *downtime)
+            }
+            Script::Restart(Some(aim), downtime) => {
+                self.absence(&Moment::Request(aim.clone()), "restart", *downtime)
+            }
+            Script::Restart(None, downtime) => {
+                self.warm_up().and_then(|()| self.take_down("restart", *downtime)).map(Some)
+            }
+            Script::Pause(moment, downtime) => self.absence(moment, "pause", *downtime),
+            Script::Zombie(moment) => self.zombie(moment),
             Script::Join(aim) => self.join(aim.as_ref()),
             Script::CloseAfter(aim) => self.strike(aim, json!({ "close_connection": true })),
             Script::LoseResponses(aim, lasts) => self.outage(aim, json!({ "drop_response": true }), *lasts),
             Script::Error(aim, error) => self.strike(aim, json!({ "answer_error": error })),
             Script::RefuseWrites(aim, lasts) => self.outage(aim, refusal(self.usual), *lasts),
-            Script::KillWhileRefused(aim, lasts) => self.kill_while_refused(aim, *lasts),
+            Script::KillWhileRefused(aim, lasts, downtime) => self.kill_while_refused(aim, *lasts, *downtime),
             Script::AbortedInput => self.aborted_input(),
             Script::Resend => self.resend(),
             Script::Broker(aim, fault) => self.outage(aim, broker_fault(fault), BROKER_OUTAGE),
@@ -82,15 +94,21 @@ impl Player<'_, '_> {
     }
 
     fn calm(&mut self, is_varied: bool) -> Result<(), Halt> {
-        // Without a group, the number may decide which partitions an instance reads.
-        let is_renumbered = is_varied && self.usual.join.is_some();
-        start::start_all(self.rig, u32::from(is_renumbered))?;
-        if is_varied { self.feed.wave_in_transaction(self.rig) } else { Ok(()) }
+        start::start_all(self.rig, is_varied)?;
+        if is_varied && self.rig.plan.drive() == Drive::Streams {
+            return self.feed.wave_in_transaction(self.rig);
+        }
+
+        // The first records may cause writes that never come again, as when a library is unpacked.
+        self.feed.wave(self.rig)?;
+        self.rig.count_writes();
+        self.rig.seen.first_writes.clone_from(&self.rig.seen.writes);
+        Ok(())
     }
 
     /// Spreads the input over the scenario's duration, while its own faults strike.
     fn as_written(&mut self) -> Result<Option<Strike>, Halt> {
-        start::start_all(self.rig, 0)?;
+        start::start_all(self.rig, false)?;
         let duration = Time::ZERO + self.rig.run().scenario.duration;
         self.feed.trickle();
         while self.feed.waves_left() > WAVES_RESERVED {
@@ -107,98 +125,164 @@ impl Player<'_, '_> {
         let first =
             self.rig.run().spans.iter().find(|span| !span.had_no_effect).map(|span| Time(span.from_ns));
         let first_step = self.rig.run().scenario.admin.first().map(|step| Time::ZERO + step.get_ref().at);
-        Ok(first.or(first_step).map(|at| Strike { at, instance: 0 }))
+        Ok(first.or(first_step).map(|at| Strike { at, ..self.struck(0) }))
     }
 
-    /// Starts the application and lets it work through one wave, so that it has offsets to go back to.
+    /// Starts the application and lets it work through one wave of each input, so that it has offsets to go back to. The next
+    /// wave is then one of the focus.
     fn warm_up(&mut self) -> Result<(), Halt> {
-        start::start_all(self.rig, 0)?;
-        self.feed.wave(self.rig)?;
+        start::start_all(self.rig, false)?;
+        for _ in 0..self.rig.plan.streams().count().max(1) {
+            self.feed.wave(self.rig)?;
+        }
+
+        let topic = self.focus.or(self.usual.sources.first());
+        let input = topic.and_then(|topic| self.rig.plan.input_in(topic));
+        for _ in 0..input.map_or(0, |input| self.feed.waves_before(input)) {
+            self.feed.wave(self.rig)?;
+        }
         self.wait_for_commit(COMMIT)
     }
 
     fn wait_for_commit(&mut self, patience: Patience) -> Result<(), Halt> {
-        let commits = self.usual.commit().is_some();
-        self.rig
-            .wait(patience, |rig| if commits { has_committed_all(rig) } else { has_fetched_all(rig) })
-            .map(drop)
+        let plan = self.rig.plan;
+        let commits = self.rig.baseline.is_some_and(|baseline| baseline.commits(plan));
+        let is_done = |rig: &mut Rig<'_>| {
+            (if commits { has_committed_all(rig) } else { has_fetched_all(rig) })
+                && (plan.links.is_empty()
+                    || (rig.is_output_read() && backlog(rig).iter().all(|it| !plan.links.contains(it))))
+        };
+        self.rig.wait(patience, is_done).map(drop)
     }
 
     /// Starts the application, arms a fault and feeds input until it strikes.
     fn strike(&mut self, aim: &Aim, fault: Json) -> Result<Option<Strike>, Halt> {
-        let has_input = self.rig.plan.input_topic.is_some();
+        let has_input = self.rig.plan.drive() != Drive::Itself;
         if has_input {
             self.warm_up()?;
         }
         let armed = self.arm(aim, fault)?;
         if !has_input {
-            start::start_all(self.rig, 0)?;
+            start::start_all(self.rig, false)?;
         }
         self.feed_until_fired(armed)
     }
 
+    /// Kills or pauses the process that reaches a moment. Without a downtime, that lasts until it is healed.
+    fn hit(&mut self, moment: &Moment, how: &str, downtime: Option<Span>) -> Result<Option<Strike>, Halt> {
+        let fault = |host: &str| downtime.into_iter().fold(json!({ how: host }), lasting);
+        let aim = match moment {
+            Moment::Request(aim) => return self.strike(aim, fault("sender")),
+            Moment::Write(aim) => *aim,
+        };
+
+        self.rig.watches_writes = true;
+        self.warm_up()?;
+        self.rig.hold_at_write(aim)?;
+        self.feed_until(&|rig| rig.held_at_write().is_some())?;
+
+        let mut strike = None;
+        if let Some((instance, place)) = self.rig.held_at_write() {
+            self.rig.event(format!("{} was {}", self.rig.who(instance), words::at_write(aim, Some(&place))));
+            strike = Some(Strike { place: Some(place), ..self.struck(instance) });
+            self.rig.inject(&fault(&app_host(instance)))?;
+        }
+        self.rig.release_writes().map(|()| strike)
+    }
+
     fn arm(&mut self, aim: &Aim, mut fault: Json) -> Result<FaultId, Halt> {
         fault["when"] = aim.to_json();
+        if self.rig.plan.apps.len() > 1 {
+            fault["when"]["client"] = app_host(self.first_instance()).into();
+        }
         self.rig.inject(&fault)
     }
 
-    fn feed_until_fired(&mut self, FaultId(id): FaultId) -> Result<Option<Strike>, Halt> {
-        let is_over = |rig: &Rig<'_>| rig.run().fired(id).is_some() || has_nothing_to_show(rig);
-        loop {
+    fn feed_until(&mut self, has_struck: &dyn Fn(&Rig<'_>) -> bool) -> Result<(), Halt> {
+        let is_over = |rig: &Rig<'_>| has_struck(rig) || has_nothing_to_show(rig);
+        // The application may write only now and then.
+        let patience = COMMIT.plus(self.rig.baseline.map_or(Span::ZERO, |baseline| baseline.lull));
+
+        // The retries of the warm-up are still to come, and new input would get ahead of them.
+        if self.focus.is_some_and(|topic| self.usual.written().any(|own| own == topic)) {
+            self.rig.wait(patience, |rig| is_over(rig))?;
+        }
+        while !is_over(self.rig) {
             self.feed.wave_until(self.rig, is_over)?;
-            // The application may write only now and then.
-            let has_fired = self.rig.wait(COMMIT, |rig| is_over(rig))?;
-            if has_fired || self.feed.waves_left() <= 1 {
+            self.rig.wait(patience, |rig| is_over(rig))?;
+            if self.feed.waves_left() <= 1 {
                 break;
             }
         }
-
-        let mut hit = self.rig.run().spans.iter().rev().flat_map(|span| &span.hosts);
-        let instance =
-            hit.find_map(|host| (0..=self.rig.plan.app.instances).find(|it| app_host(*it) == *host));
-        Ok(self.rig.run().fired(id).map(|at| Strike { at, instance: instance.unwrap_or(0) }))
+        Ok(())
     }
 
-    /// Lets a fault last for a while, in which input keeps coming.
+    fn feed_until_fired(&mut self, FaultId(id): FaultId) -> Result<Option<Strike>, Halt> {
+        self.feed_until(&|rig| rig.run().fired(id).is_some())?;
+
+        let mut hit = self.rig.run().spans.iter().rev().flat_map(|span| &span.hosts);
+        let instance = hit.find_map(|host| (0..=self.rig.plan.instances()).find(|it| app_host(*it) == *host));
+        Ok(self
+            .rig
+            .run()
+            .fired(id)
+            .map(|at| Strike { at, ..self.struck(instance.unwrap_or(self.first_instance())) }))
+    }
+
+    /// Lets a fault of a request or of a broker last for a while.
     fn outage(&mut self, aim: &Aim, fault: Json, lasts: Span) -> Result<Option<Strike>, Halt> {
         let Some(strike) = self.strike(aim, lasting(fault, lasts))? else { return Ok(None) };
+        self.sit_out(&strike, lasts).map(|()| Some(strike))
+    }
+
+    /// Keeps a process away for a while.
+    fn absence(&mut self, moment: &Moment, how: &str, downtime: Span) -> Result<Option<Strike>, Halt> {
+        let Some(strike) = self.hit(moment, how, Some(downtime))? else { return Ok(None) };
+        self.sit_out(&strike, downtime)?;
+        self.wait_for_return(strike.instance).map(|()| Some(strike))
+    }
+
+    /// Waits for the end of a fault, while input keeps coming.
+    fn sit_out(&mut self, strike: &Strike, lasts: Span) -> Result<(), Halt> {
         for _ in 0..2 {
             self.feed.wave(self.rig)?;
         }
-
         let left = (strike.at + lasts).since(self.rig.now());
-        self.rig.wait(Patience::exactly(left), |rig| has_nothing_to_show(rig))?;
-        Ok(Some(strike))
+        self.rig.wait(Patience::exactly(left), |rig| has_nothing_to_show(rig)).map(drop)
     }
 
-    fn kill(&mut self, aim: &Aim, fault: Json) -> Result<Option<Strike>, Halt> {
-        if self.rig.plan.input_topic.is_some() {
-            return self.outage(aim, fault, self.usual.long_absence());
-        }
-        // A second start could write the ids that the first one lost.
-        let strike = self.strike(aim, lasting(fault, self.usual.long_absence()))?;
-        self.rig.stop_restarting();
-        Ok(strike)
+    /// After a short downtime, a member gets its partitions only when its old session has ended.
+    fn wait_for_return(&mut self, instance: u32) -> Result<(), Halt> {
+        self.rig.wait_for_shutdowns()?;
+        self.rig.wait(self.rig.start_patience(), |rig| rig.is_up(instance) || !rig.is_running(instance))?;
+        self.rig
+            .wait(RECOVERY, |rig| has_nothing_to_show(rig) || (rig.is_up(instance) && has_fetched_all(rig)))
+            .map(drop)
     }
 
-    /// Hits the first instance now. It is back after a long absence.
-    fn take_down(&mut self, how: &str) -> Result<Strike, Halt> {
-        let at = self.rig.now();
-        self.rig.inject(&lasting(json!({ how: app_host(0) }), self.usual.long_absence()))?;
-        if self.rig.plan.input_topic.is_none() {
-            self.rig.stop_restarting();
-        }
-        self.rig.pass(self.usual.long_absence())?;
-        Ok(Strike { at, instance: 0 })
+    /// Hits the target's first instance now, and waits for its return.
+    fn take_down(&mut self, how: &str, downtime: Span) -> Result<Strike, Halt> {
+        let strike = self.struck(self.first_instance());
+        self.rig.inject(&lasting(json!({ how: app_host(strike.instance) }), downtime))?;
+        self.rig.pass(downtime)?;
+        self.wait_for_return(strike.instance).map(|()| strike)
     }
 
-    fn restart_when_idle(&mut self) -> Result<Option<Strike>, Halt> {
-        self.warm_up()?;
-        self.take_down("restart").map(Some)
+    fn first_instance(&self) -> u32 {
+        self.rig.plan.instances_of(self.rig.target).start
+    }
+
+    /// The `INSTANCE` of one more member of the target's group.
+    fn next_number(&self) -> u32 {
+        self.rig.plan.apps[self.rig.target].instances
+    }
+
+    fn struck(&self, instance: u32) -> Strike {
+        Strike { at: self.rig.now(), instance, place: None }
     }
 
     /// An application may hold a batch back for any time, so the kills are placed by its work and not by the clock.
-    fn kill_while_processing(&mut self, percents: &[u64]) -> Result<Option<Strike>, Halt> {
+    fn kill_while_processing(&mut self, percents: &[u64], downtime: Span) -> Result<Option<Strike>, Halt> {
         self.warm_up()?;
         let Some(whole) = self.work_on_wave(u64::MAX)? else { return Ok(None) };
 
@@ -207,10 +291,9 @@ impl Player<'_, '_> {
             if self.work_on_wave((whole * percent).div_ceil(100))?.is_none() {
                 break;
             }
-            first.get_or_insert(self.take_down("kill")?);
+            first.get_or_insert(self.take_down("kill", downtime)?);
 
             // The next kill is timed for a fresh wave, not for what this one left.
-            self.rig.wait(RECOVERY, |rig| rig.has_connected(0))?;
             self.wait_for_commit(COMMIT)?;
         }
         Ok(first)
@@ -219,40 +302,43 @@ impl Player<'_, '_> {
     /// Sends a wave, and waits until the application has committed it or was busy at `enough` looks. Returns the
     /// number of those, or `None` if it does not fetch the wave.
     fn work_on_wave(&mut self, enough: u64) -> Result<Option<u64>, Halt> {
-        let deliveries = self.rig.conduct().deliveries;
+        let deliveries = self.rig.conducts()[self.rig.target].deliveries;
         self.feed.send(self.rig);
-        if !self.rig.wait(COMMIT, |rig| rig.conduct().deliveries > deliveries)? {
+        if !self.rig.wait(COMMIT, |rig| rig.conducts()[rig.target].deliveries > deliveries)? {
             return Ok(None);
         }
 
         let before = self.rig.seen.busy_looks;
         let work = |rig: &Rig<'_>| rig.seen.busy_looks - before;
+        let is_first = self.usual.sources.iter().any(|topic| self.rig.plan.is_stream(topic));
         self.rig.is_watching_closely = true;
-        self.rig.wait(BATCH, |rig| work(rig) >= enough || has_committed_all(rig))?;
+        self.rig.wait(BATCH, |rig| work(rig) >= enough || (is_first && has_committed_all(rig)))?;
         self.rig.is_watching_closely = false;
         Ok(Some(work(self.rig)))
     }
 
     /// Shows offsets that are committed while their outputs are still on the way.
-    fn kill_while_refused(&mut self, aim: &Aim, lasts: Span) -> Result<Option<Strike>, Halt> {
+    fn kill_while_refused(&mut self, aim: &Aim, lasts: Span, downtime: Span) -> Result<Option<Strike>, Halt> {
         if self.outage(aim, lasting(refusal(self.usual), lasts + BATCH_DELAY), lasts)?.is_none() {
             return Ok(None);
         }
-        self.take_down("kill").map(Some)
+        self.take_down("kill", downtime).map(Some)
     }
 
-    fn zombie(&mut self, aim: &Aim) -> Result<Option<Strike>, Halt> {
-        let Some(strike) = self.strike(aim, json!({ "pause": "sender" }))? else { return Ok(None) };
+    fn zombie(&mut self, moment: &Moment) -> Result<Option<Strike>, Halt> {
+        let Some(strike) = self.hit(moment, "pause", None)? else { return Ok(None) };
         self.rig.pass(Span(self.usual.session().0.saturating_sub(HEAD_START.0)))?;
 
         // Outside a group, only the same number makes it take over the same partitions.
         let is_member = self.usual.join.is_some();
-        let spare = self.rig.plan.app.instances;
-        if !self.start_spare(if is_member { spare } else { strike.instance })? {
+        let spare = self.rig.plan.instances();
+        let number = if is_member { self.next_number() } else { self.rig.number_of(strike.instance) };
+        if !start::start_spare(self.rig, number)? {
             return Ok(None);
         }
         self.feed.wave(self.rig)?;
-        self.wait_for_commit(RECOVERY)?;
+        let left = self.rig.plan.timing.max_downtime.map(|max| (strike.at + max).since(self.rig.now()));
+        self.wait_for_commit(left.filter(|left| *left < RECOVERY.fast).map_or(RECOVERY, Patience::exactly))?;
 
         self.rig.heal_all()?;
         self.feed.wave(self.rig)?;
@@ -265,14 +351,15 @@ impl Player<'_, '_> {
 
     fn join(&mut self, aim: Option<&Aim>) -> Result<Option<Strike>, Halt> {
         self.warm_up()?;
-        let spare = self.rig.plan.app.instances;
+        let spare = self.rig.plan.instances();
         let api = self.usual.join.unwrap_or(ApiKey::JoinGroup);
 
         // A start takes too long to aim with, so the newcomer waits at its first request to join.
         let when = json!({ "before": format!("{api:?}"), "client": app_host(spare) });
         let gate = self.rig.inject(&json!({ "when": when, "pause": "sender" }))?;
         let is_over = |rig: &Rig<'_>| rig.run().fired(gate.0).is_some() || !rig.is_running(spare);
-        if !self.start_spare(spare)?
+        let number = self.next_number();
+        if !start::start_spare(self.rig, number)?
             || !self.rig.wait(RECOVERY, |rig| is_over(rig))?
             || !self.rig.is_running(spare)
         {
@@ -287,7 +374,7 @@ impl Player<'_, '_> {
             }
         }
         self.rig.heal(gate)?;
-        let strike = Strike { at: self.rig.now(), instance: spare };
+        let strike = self.struck(spare);
 
         self.feed.trickle();
         let trickled = self.feed.waves_left() * 3 / 4;
@@ -299,31 +386,18 @@ impl Player<'_, '_> {
         Ok(Some(strike))
     }
 
-    /// Starts one more instance. Returns false if it does not connect, as when its port is taken.
-    fn start_spare(&mut self, number: u32) -> Result<bool, Halt> {
-        let spare = self.rig.plan.app.instances;
-        self.rig.start(spare, number)?;
-        match start::wait_for_connection(self.rig, spare) {
-            Err(Halt::Blocked(_)) => {
-                self.rig.seen.lacks_spare = true;
-                self.rig.discard(spare).map(|()| false)
-            }
-            other => other.map(|()| true),
-        }
-    }
-
     fn aborted_input(&mut self) -> Result<Option<Strike>, Halt> {
         self.warm_up()?;
         let at = self.rig.now();
-        let encoders = input::Encoders::of(self.rig.plan);
-        let records = Vec::from_iter(
-            self.feed.peek().iter().map(|it| input::to_abort(it, &self.rig.plan.id, &encoders)),
-        );
+        let stream = &self.rig.plan.inputs[self.feed.peek()[0].input];
+        let encoders = input::Encoders::of(stream);
+        let records =
+            Vec::from_iter(self.feed.peek().iter().map(|it| input::to_abort(it, &stream.id, &encoders)));
 
         self.rig
             .event(format!("{} inputs were written in a transaction that is then aborted", records.len()));
         feed::transact(self.rig, records, false)?;
-        Ok(Some(Strike { at, instance: 0 }))
+        Ok(Some(Strike { at, ..self.struck(0) }))
     }
 
     fn resend(&mut self) -> Result<Option<Strike>, Halt> {
@@ -336,7 +410,7 @@ impl Player<'_, '_> {
         let again = [first, self.feed.last.clone()].concat();
         self.rig.event(format!("{} inputs were sent again", again.len()));
         self.rig.clients.feeder.send(again);
-        Ok(Some(Strike { at, instance: 0 }))
+        Ok(Some(Strike { at, ..self.struck(0) }))
     }
 
     fn rolling_restart(&mut self) -> Result<Option<Strike>, Halt> {
@@ -349,13 +423,13 @@ impl Player<'_, '_> {
             self.rig.pass(Span::from_secs(3))?;
             self.rig.wait(CLUSTER_PATIENCE, |rig| rig.run().is_fully_replicated())?;
         }
-        Ok(Some(Strike { at, instance: 0 }))
+        Ok(Some(Strike { at, ..self.struck(0) }))
     }
 }
 
 /// Returns true if an application without input has ended, or has written more than a try needs.
 pub(crate) fn has_nothing_to_show(rig: &Rig<'_>) -> bool {
-    rig.live_instances().is_empty() || rig.seen.acknowledged.len() > ACKNOWLEDGED_MAX
+    rig.live_instances().is_empty() || rig.seen.reports.count > ACKNOWLEDGED_MAX
 }
 
 /// A fault that has a duration already keeps it.

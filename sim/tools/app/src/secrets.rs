@@ -3,14 +3,25 @@
 use std::cmp::Reverse;
 
 use trial_reports::app::{OutputLine, TestRecord, TryRecord};
+use trial_reports::layout::shortened;
 use trial_scenarios::Scenario;
 use trial_scenarios::secret::{HIDDEN, Mask};
 use trial_sorted::{Sort, SortedSet};
 
-use crate::{Sink, TestPlan};
+use crate::{Route, TestPlan};
 
 /// A shorter secret is hidden only next to its name, since it may also be a topic, an id or a word.
 const BARE_LENGTH_MIN: usize = 6;
+
+/// The lengths at which a record and a request are cut, once they are masked.
+const RECORD_MAX: usize = 2_000;
+const REQUEST_MAX: usize = 200;
+
+/// Returns true for the headers that surely hold no credential. Any other name may be a service's own.
+pub fn is_plain_header(name: &str) -> bool {
+    ["content-type", "accept", "host", "user-agent", "idempotency-key"]
+        .contains(&&*name.trim().to_ascii_lowercase())
+}
 
 /// Hides all that looks like a secret, and the secrets that the application was given wherever they turn up.
 pub struct Secrets {
@@ -22,15 +33,27 @@ pub struct Secrets {
 impl Secrets {
     /// Finds the secrets in the plan's commands and environment.
     pub fn of(plan: &TestPlan) -> Secrets {
-        let mut words = plan.app.command.clone();
-        words.extend(plan.app.env.iter().map(|(name, value)| format!("{name}={value}")));
+        let mut words = Vec::new();
+        for app in &plan.apps {
+            words.extend(app.command.clone());
+            words.extend(app.env.iter().map(|(name, value)| format!("{name}={value}")));
+        }
         // The application inherits the environment, which is how CI servers pass secrets.
         words.extend(
             std::env::vars_os().map(|(name, value)| format!("{}={}", name.display(), value.display())),
         );
-        words.extend(plan.app.reset.clone());
-        if let Sink::Command(script) = &plan.sink {
-            words.push(script.clone());
+        words.extend(plan.reset.iter().chain(&plan.sink.command).cloned());
+        match plan.inputs.last().map(|input| &input.route) {
+            Some(Route::Command(script)) => words.push(script.clone()),
+            Some(Route::Http(target)) => {
+                words.push(target.path.clone());
+                let values = target.headers.iter().filter(|(name, _)| !is_plain_header(name.as_str()));
+                // The last word is the credential itself, as after `Bearer`.
+                words.extend(values.filter_map(|(_, value)| {
+                    Some(format!("token={}", value.to_str().ok()?.rsplit(' ').next()?))
+                }));
+            }
+            _ => {}
         }
         Secrets::among(&words, plan.scenario.as_ref().map(Scenario::mask).unwrap_or_default())
     }
@@ -74,6 +97,14 @@ impl Secrets {
             tried.why.iter_mut().chain(&mut tried.fix).chain([&mut tried.about]).chain(examples).chain(events)
         {
             *text = self.output(text);
+        }
+        for record in tried.harms.iter_mut().flat_map(|harm| &mut harm.records) {
+            for text in [&mut record.id, &mut record.key, &mut record.value].into_iter().flatten() {
+                *text = shortened(&self.output(text), RECORD_MAX);
+            }
+        }
+        for text in tried.requests.iter_mut().flat_map(|it| it.response.iter_mut().chain([&mut it.what])) {
+            *text = shortened(&self.output(text), REQUEST_MAX);
         }
         self.hide_in_lines(&mut tried.output);
     }

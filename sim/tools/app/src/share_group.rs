@@ -3,6 +3,7 @@
 use toml::{Table, Value, toml};
 use trial_scenarios::write::tables;
 
+use crate::conduct::Conduct;
 use crate::rig::Rig;
 
 const OFFSET_RESET: &str = "share.auto.offset.reset";
@@ -19,8 +20,8 @@ pub(crate) struct ShareGroup {
 
 impl ShareGroup {
     /// Returns `None` unless the application is a share consumer.
-    pub fn of(rig: &Rig<'_>) -> Option<ShareGroup> {
-        let name = rig.conduct().group.clone().filter(|_| rig.conduct().is_in_share_group())?;
+    pub fn of(rig: &Rig<'_>, conduct: &Conduct) -> Option<ShareGroup> {
+        let name = conduct.group.clone().filter(|_| conduct.is_in_share_group())?;
         let has = |config| rig.run().group_config(&name, config).is_some();
         Some(ShareGroup {
             has_offset_reset: has(OFFSET_RESET),

@@ -3,17 +3,20 @@
 use trial_process::Exit;
 use trial_text::format::listed;
 
-use crate::feed::committed;
 use crate::obstacle::Halt;
+use crate::reading::{committed_by, has_fetched};
 use crate::rig::{self, Oddity, Patience, Rig};
+use crate::words::seconds;
 
-/// The idle time in which a process must send its first request.
-const CONNECT: Patience = Patience::of(0, 0, 8_000);
-/// The time in which it must then begin to read.
+/// The idle time after which the user hears that a start is slow.
+const QUICK_START: Patience = Patience::of(0, 0, 8_000);
+/// The time in which a consumer must begin to read.
 const FIRST_FETCH: Patience = Patience::of(70, 15, 4_000);
+/// The time in which it is taken to put the rows that it has fetched into its tables.
+const TABLES_STORED: Patience = Patience::of(3, 2, 50);
 
-/// Starts all instances, numbered from `first_number`, and waits until they read the input.
-pub(crate) fn start_all(rig: &mut Rig<'_>, first_number: u32) -> Result<(), Halt> {
+/// Starts all instances, and waits until they are ready for input. If `is_renumbered`, the members of a group count from 1.
+pub(crate) fn start_all(rig: &mut Rig<'_>, is_renumbered: bool) -> Result<(), Halt> {
     if rig.rows().is_ok_and(|rows| !rows.is_empty()) {
         return Err(Halt::because(
             "the command of --result prints rows before the application has run; empty the database with --reset \
@@ -21,74 +24,154 @@ pub(crate) fn start_all(rig: &mut Rig<'_>, first_number: u32) -> Result<(), Halt
         ));
     }
 
-    let instances = 0..rig.plan.app.instances;
-    for instance in instances.clone() {
-        rig.start(instance, first_number + instance)?;
+    let (plan, began) = (rig.plan, rig.mark());
+    // The others may call a mock at once.
+    for are_mocks in [true, false] {
+        let apps = (0..plan.apps.len()).filter(|app| plan.apps[*app].is_mock == are_mocks);
+        for app in apps.clone() {
+            // Without a group, the number may decide which partitions an instance reads.
+            let is_member = rig.baseline.is_some_and(|baseline| baseline.conducts[app].join.is_some());
+            for (number, instance) in (u32::from(is_renumbered && is_member)..).zip(plan.instances_of(app)) {
+                rig.start(instance, number)?;
+            }
+        }
+        apps.flat_map(|app| plan.instances_of(app))
+            .try_for_each(|instance| wait_until_ready(rig, instance))?;
     }
-    for instance in instances {
-        wait_for_connection(rig, instance)?;
+
+    for (index, app) in plan.apps.iter().enumerate() {
+        app.reads.iter().try_for_each(|topic| wait_for_reading(rig, index, topic))?;
     }
-    wait_for_reading(rig)
+    wait_for_tables(rig)?;
+    rig.seen.start_took = rig.mark().fair - began.fair;
+    Ok(())
 }
 
-/// Waits for an instance's first request.
-pub(crate) fn wait_for_connection(rig: &mut Rig<'_>, instance: u32) -> Result<(), Halt> {
+/// Starts one more instance of the target. Returns false if it does not come up, as when its port is taken.
+pub(crate) fn start_spare(rig: &mut Rig<'_>, number: u32) -> Result<bool, Halt> {
+    let spare = rig.plan.instances();
+    rig.start(spare, number)?;
+
+    // It may wait for a lock for ever, which is no mistake.
+    let patience = Patience { fair: QUICK_START.fair + rig.usual_start() * 2, ..QUICK_START };
+    rig.wait(patience, |rig| rig.is_up(spare) || !rig.is_running(spare))?;
+    let is_up = rig.seen.come_up.contains_key(&spare);
+    if !is_up {
+        rig.seen.lacks_spare = true;
+        rig.discard(spare)?;
+    }
+    Ok(is_up)
+}
+
+/// Waits for up to the user's limit, and tells them if that takes long.
+fn wait_for_start(rig: &mut Rig<'_>, is_over: &dyn Fn(&Rig<'_>) -> bool) -> Result<(), Halt> {
+    let began = rig.mark();
+    rig.wait(rig.start_patience(), |rig| {
+        if rig.is_over(QUICK_START, began) {
+            rig.notice(Oddity::StartsSlowly);
+        }
+        is_over(rig)
+    })
+    .map(drop)
+}
+
+fn wait_until_ready(rig: &mut Rig<'_>, instance: u32) -> Result<(), Halt> {
+    let app = rig.app_of(instance);
     let exit = |rig: &Rig<'_>| rig.seen.exits.iter().find(|(of, _)| *of == instance).map(|(_, exit)| *exit);
     let floods = |rig: &Rig<'_>| rig.seen.oddities.contains(&Oddity::Floods);
-    let has_spoken = |rig: &Rig<'_>| rig.seen.connected.contains(&instance);
-    rig.wait(CONNECT, |rig| has_spoken(rig) || exit(rig).is_some() || floods(rig))?;
-    if has_spoken(rig) {
+    // A producer may have ended already.
+    let is_ready = |rig: &Rig<'_>| {
+        if app.listens { rig.is_ready(instance) } else { rig.seen.come_up.contains_key(&instance) }
+    };
+    wait_for_start(rig, &|rig| is_ready(rig) || exit(rig).is_some() || floods(rig))?;
+    if is_ready(rig) {
         return Ok(());
     }
 
-    let number = rig.number_of(instance);
-    let what = match exit(rig) {
-        Some(exit) => format!("{exit} before it connected to Kafka"),
-        None if floods(rig) => "floods its output and has not connected to Kafka".to_owned(),
-        None => "did not connect to Kafka".to_owned(),
+    let (to_do, done, advice) = match app.listens {
+        true if rig.plan.has_fixed_address() => {
+            ("open its port", "opened its port", "listen on the port of --http")
+        }
+        true => (
+            "open its port",
+            "opened its port",
+            "take its port from PORT, or from {port} in its arguments or in --env",
+        ),
+        false => (
+            "connect to Kafka",
+            "connected to Kafka",
+            "take the brokers' address from KAFKA_BOOTSTRAP_SERVERS, or from {bootstrap} in its arguments or in --env",
+        ),
     };
-    Err(Halt::because(format!(
-        "the application, as INSTANCE {number}, {what}; it must take the brokers' address from KAFKA_BOOTSTRAP_SERVERS, or from \
-         {{bootstrap}} in its arguments or in --env"
-    )))
+    let what = match exit(rig) {
+        Some(exit) => format!("{exit} before it {done}"),
+        None if floods(rig) => format!("floods its output and has not {done}"),
+        None => {
+            format!("did not {to_do} within {} (--start-timeout)", seconds(rig.plan.timing.start_timeout))
+        }
+    };
+    let who = if rig.plan.apps.len() > 1 { &app.name } else { "the application" };
+    Err(Halt::because(format!("{who}, as INSTANCE {}, {what}; it must {advice}", rig.number_of(instance))))
 }
 
-fn wait_for_reading(rig: &mut Rig<'_>) -> Result<(), Halt> {
-    let Some(topic) = &rig.plan.input_topic else { return Ok(()) };
+fn wait_for_tables(rig: &mut Rig<'_>) -> Result<(), Halt> {
+    if rig.table_ends.is_empty() {
+        return Ok(());
+    }
+
+    // One that loads a table once stops at its last record, and never asks for the next.
+    rig.wait(Patience::of(15, 5, 200), |rig| has_fetched(rig, &rig.table_ends))?;
+    let unread = |rig: &Rig<'_>| {
+        let mut topics = rig.table_ends.keys().map(|(topic, _)| topic);
+        topics.find(|topic| !rig.conducts().iter().any(|it| it.fetches(topic))).cloned()
+    };
+    rig.wait(FIRST_FETCH, |rig| unread(rig).is_none())?;
+    match unread(rig) {
+        Some(topic) => Err(Halt::because(format!("the application does not read `{topic}`; check --table"))),
+        None => rig.wait(TABLES_STORED, |_| false).map(drop),
+    }
+}
+
+fn wait_for_reading(rig: &mut Rig<'_>, app: usize, topic: &String) -> Result<(), Halt> {
     let partitions = rig::partitions(rig.plan, topic);
 
     // An application may start at the end of the log, so no input is sent before it has a position.
-    let positions = |rig: &Rig<'_>| match rig.conduct().is_in_share_group() {
-        true => committed(rig).len(),
-        false => rig.conduct().positions.len(),
+    let positions = |rig: &Rig<'_>| {
+        let conduct = &rig.conducts()[app];
+        let shared = conduct.is_in_share_group().then(|| committed_by(rig, conduct));
+        shared.as_ref().unwrap_or(&conduct.positions).keys().filter(|(own, _)| own == topic).count()
     };
-    let reads_all = |rig: &Rig<'_>| positions(rig) >= partitions;
-    rig.wait(FIRST_FETCH, |rig| reads_all(rig) || rig.seen.exits.len() >= 2)?;
+    let is_over = |rig: &Rig<'_>| positions(rig) >= partitions || rig.seen.exits.len() >= 2;
+    // It may connect early, to create its topics, and start its consumer much later.
+    wait_for_start(rig, &|rig| is_over(rig) || rig.conducts()[app].has_consumer)?;
+    rig.wait(FIRST_FETCH, |rig| is_over(rig))?;
     let read = positions(rig);
-    if reads_all(rig) {
+    if read >= partitions {
         return Ok(());
     }
 
-    let others = rig.conduct().named_topics.iter().filter(|name| *name != topic && !name.is_empty());
+    let conduct = &rig.conducts()[app];
+    let who = rig.plan.name_among_others(app).unwrap_or("the application");
+    let others = conduct.named_topics.iter().filter(|name| *name != topic && !name.is_empty());
     let others = Vec::from_iter(others.map(|name| format!("`{name}`")));
     // A consumer whose topic does not exist is as silent as one that lacks an API.
-    let wants_only_others = !others.is_empty() && !rig.conduct().named_topics.contains(topic);
+    let wants_only_others = !others.is_empty() && !conduct.named_topics.contains(topic);
     Err(Halt::because(match rig.seen.exits.last() {
         _ if read > 0 => format!(
-            "the application reads only {read} of the {partitions} partitions of `{topic}`; set --partitions or --instances"
+            "{who} reads only {read} of the {partitions} partitions of `{topic}`; set --partitions or --instances"
         ),
         Some((_, exit)) if *exit != Exit::Code(0) => {
-            format!("the application {exit} before it read `{topic}`")
+            format!("{who} {exit} before it read `{topic}`")
         }
         // The hint itself follows every obstacle.
         _ if !wants_only_others && !rig.version_hints().is_empty() => {
-            format!("the application does not read `{topic}`, and seems to need a later version of Kafka")
+            format!("{who} does not read `{topic}`, and seems to need another version of Kafka")
         }
         _ if others.is_empty() => {
-            format!("the application connected, but does not read `{topic}`; check --in")
+            format!("{who} connected, but does not read `{topic}`; check --in, or raise --start-timeout")
         }
         _ => format!(
-            "the application does not read `{topic}`, but asks for {}; check --in",
+            "{who} does not read `{topic}`, but asks for {}; check --in. If those must exist first, name them with --topic",
             listed(&others, 5)
         ),
     }))

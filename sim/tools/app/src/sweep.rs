@@ -4,7 +4,8 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use trial_reports::app::{TestRecord, TryOutcome, TryRecord};
+use trial_process::WriteKind;
+use trial_reports::app::{PlannedTry, TestRecord, TryOutcome, TryRecord};
 use trial_sorted::{SortedMap, SortedSet};
 
 use crate::attempt::{Attempt, Shared, attempt, blank_record};
@@ -15,7 +16,7 @@ use crate::pool::{self, News};
 use crate::rig::{self, Brakes, Oddity};
 use crate::tries::{self, Script, Try};
 use crate::verdict::{self, Coverage};
-use crate::{Progress, TestPlan};
+use crate::{Progress, TestPlan, contrast, words};
 
 /// The tries at once for each core. A try often waits for a few milliseconds.
 const JOBS_PER_CORE: usize = 2;
@@ -42,22 +43,9 @@ pub(crate) fn run(
     stop: &AtomicBool,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Result<TestRecord, Obstacle> {
-    let prepare =
-        |topic: &str| input::prepare(plan, topic, rig::partitions(plan, topic), rig::wall_clock_ms());
-    let input = plan.input_topic.as_deref().map(prepare).transpose()?.unwrap_or_default();
     let on_real_clock = TestPlan { speed: 1, ..plan.clone() };
-    let has_left_clock = AtomicBool::new(false);
-    let mut sweep = Sweep {
-        plan,
-        input,
-        brakes: Brakes { stop, has_left_clock: &has_left_clock },
-        progress,
-        records: Vec::new(),
-        numbered: 0,
-        total: None,
-        blocked: None,
-        oddities: SortedSet::new(),
-    };
+    let [has_left_clock, has_failed] = &[false; 2].map(AtomicBool::new);
+    let mut sweep = Sweep::new(plan, Brakes { stop, has_left_clock, has_failed }, progress)?;
 
     let judged = sweep.judge(Vec::new());
     if !has_left_clock.swap(false, Ordering::Relaxed) {
@@ -68,11 +56,33 @@ pub(crate) fn run(
         "some waits of the application do not follow the skipped clock, so the test starts again on the real one; \
          some tries take a minute or two",
     ));
+    has_failed.store(false, Ordering::Relaxed);
     // Harmed records are a fact on any clock. A try that held or was stuck has to be made again.
     let mut harmed = judged.map(|record| record.tries).unwrap_or_default();
     harmed.retain(|tried| tried.outcome == TryOutcome::Harmed);
     Sweep { plan: &on_real_clock, records: Vec::new(), total: None, oddities: SortedSet::new(), ..sweep }
         .judge(harmed)
+}
+
+pub(crate) fn list(
+    plan: &TestPlan,
+    stop: &AtomicBool,
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> Result<Vec<PlannedTry>, Obstacle> {
+    let [has_left_clock, has_failed] = &[false; 2].map(AtomicBool::new);
+    let calm = Script::Calm { is_varied: false }.with_seed(plan.selection.seed);
+    let first = Sweep::new(plan, Brakes { stop, has_left_clock, has_failed }, progress)?.alone(&calm, None);
+    let baseline = match first {
+        Ok(first) => Baseline::of_first(plan, &first)?,
+        Err(Halt::Blocked(obstacle)) => return Err(obstacle),
+        Err(Halt::Stopped) if stop.load(Ordering::Relaxed) => {
+            return Err(Obstacle::new("stopped before the tries were known"));
+        }
+        Err(Halt::Stopped) => return list(&TestPlan { speed: 1, ..plan.clone() }, stop, progress),
+    };
+
+    let selected = tries::select(tries::all(plan, &baseline), &plan.selection)?;
+    Ok(selected.into_iter().map(|it| PlannedTry { about: words::about(plan, &it), name: it.name }).collect())
 }
 
 fn jobs(plan: &TestPlan, baseline: &Baseline) -> usize {
@@ -81,7 +91,25 @@ fn jobs(plan: &TestPlan, baseline: &Baseline) -> usize {
     plan.jobs.map_or((cores * per_core).min(32), NonZeroUsize::get)
 }
 
-impl Sweep<'_> {
+impl<'a> Sweep<'a> {
+    fn new(
+        plan: &'a TestPlan,
+        brakes: Brakes<'a>,
+        progress: &'a mut dyn FnMut(Progress<'_>),
+    ) -> Result<Sweep<'a>, Obstacle> {
+        Ok(Sweep {
+            plan,
+            input: input::prepare(plan, rig::wall_clock_ms())?,
+            brakes,
+            progress,
+            records: Vec::new(),
+            numbered: 0,
+            total: None,
+            blocked: None,
+            oddities: SortedSet::new(),
+        })
+    }
+
     /// Makes all tries, and sums them up together with `earlier` ones.
     fn judge(&mut self, earlier: Vec<TryRecord>) -> Result<TestRecord, Obstacle> {
         let plan = self.plan;
@@ -122,16 +150,17 @@ impl Sweep<'_> {
         }
 
         // Two at once show whether they get in each other's way, through a port or a file.
-        let tries_overlap = self.plan.jobs.map_or(!rig::shares_state(self.plan), |jobs| jobs.get() > 1);
+        let tries_overlap = !self.plan.has_fixed_address()
+            && self.plan.jobs.map_or(!rig::shares_state(self.plan), |jobs| jobs.get() > 1);
         if tries_overlap {
             let mut pair = SortedMap::new();
             self.make(&[varied.clone(), plain], Some(&baseline), 2, |_, index, result| {
                 drop(pair.insert(index, result))
             });
             if let (Some(Ok(second)), Some(Ok(third))) = (pair.remove(&0), pair.remove(&1))
-                && [&second, &third]
-                    .iter()
-                    .all(|run| run.findings.stall.is_none() && run.seen.crashes() <= first.seen.crashes())
+                && [&second, &third].iter().all(|run| {
+                    run.findings.caught.stall.is_none() && run.seen.crashes() <= first.seen.crashes()
+                })
                 && baseline.confirmed(self.plan, &first, &third).is_ok()
                 && let Ok(confirmed) = baseline.confirmed(self.plan, &first, &second)
             {
@@ -186,7 +215,7 @@ impl Sweep<'_> {
                         outcome: TryOutcome::Missed,
                         why: Some(why),
                         output,
-                        ..blank_record(&tries[index])
+                        ..blank_record(self.plan, &tries[index])
                     }
                 }
             };
@@ -194,8 +223,34 @@ impl Sweep<'_> {
             made.insert(index, record);
         }
 
+        self.make_twin(tries, baseline, &mut made);
+        let mut made = Vec::from_iter(made.into_iter().map(|(index, record)| (&tries[index], record)));
+        // A file that was written once need not be written again, as a cache or a log is not.
+        made.retain(|(it, record)| {
+            record.outcome != TryOutcome::Missed
+                || it.script.write().is_none_or(|aim| aim.kind != WriteKind::File)
+        });
+        contrast::refine(self.plan, baseline, &mut made);
         self.records.truncate(known);
-        self.records.extend(made.into_values());
+        self.records.extend(made.into_iter().map(|(_, record)| record));
+    }
+
+    /// After an early end, makes the short kill that tells whether a long one failed only for its length.
+    fn make_twin(&mut self, tries: &[Try], baseline: &Baseline, made: &mut SortedMap<usize, TryRecord>) {
+        if !self.brakes.has_failed.swap(false, Ordering::Relaxed) {
+            return;
+        }
+
+        let failed =
+            made.iter().find(|(_, record)| record.outcome.is_failure()).map(|(index, _)| &tries[*index]);
+        let twin =
+            failed.and_then(|failed| tries.iter().position(|it| contrast::is_twin(self.plan, failed, it)));
+        if let Some(index) = twin.filter(|index| !made.contains_key(index))
+            && let Ok(attempt) = self.alone(&tries[index], Some(baseline))
+        {
+            made.insert(index, attempt.record);
+        }
+        self.brakes.has_failed.store(true, Ordering::Relaxed);
     }
 
     /// Makes tries, and hands each result to `take` with its index.
@@ -221,8 +276,11 @@ impl Sweep<'_> {
         pool::run(tries.len(), jobs, self.brakes, &job, &mut |news| {
             match news {
                 News::Done(index, result) => take(self, index, result),
-                // Before the first run has ended, an obstacle may say the same.
-                News::Oddity(oddity, lines) if baseline.is_some() && self.oddities.insert(oddity) => {
+                // Before the first run has ended, an obstacle may soon say the same.
+                News::Oddity(oddity, lines)
+                    if (baseline.is_some() || oddity == Oddity::StartsSlowly)
+                        && self.oddities.insert(oddity) =>
+                {
                     (self.progress)(Progress::Note(&format!(
                         "{}{}",
                         verdict::describe(oddity),
@@ -237,11 +295,14 @@ impl Sweep<'_> {
 
     fn session_file(&mut self, it: &Try) -> Option<PathBuf> {
         self.numbered += 1;
-        let name = format!("{:02}-{}.trial", self.numbered, it.name.replace(':', "-"));
+        let name = format!("{:02}-{}.trial", self.numbered, it.name.replace([':', '/'], "-"));
         self.plan.sessions.as_ref().map(|folder| folder.join(name))
     }
 
     fn keep(&mut self, record: TryRecord) {
+        if self.plan.selection.fails_fast && record.outcome.is_failure() {
+            self.brakes.has_failed.store(true, Ordering::Relaxed);
+        }
         (self.progress)(Progress::Tried(&record));
         self.records.push(record);
     }

@@ -5,13 +5,14 @@ use trial_reports::app::{SCHEMA, TestRecord, TestVerdict, TryOutcome, TryRecord}
 use trial_reports::{Reservation, ReservationKind};
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
-use trial_wire::ApiKey;
 
 use crate::TestPlan;
 use crate::baseline::Baseline;
+use crate::conduct::Conduct;
+use crate::plan::Drive;
 use crate::rig::Oddity;
 use crate::share_group::ShareGroup;
-use crate::tries::OUTAGE_MAX_SLOW;
+use crate::tries::{OUTAGE_MAX_SLOW, WriteRates};
 use crate::words::seconds;
 
 const STOPPED: &str = "The test was stopped before all tries were made.";
@@ -79,6 +80,9 @@ pub(crate) fn describe(oddity: Oddity) -> &'static str {
         Oddity::IgnoresSigterm => {
             "the application does not end after SIGTERM, so Trial kills it; a clean shutdown is not tested"
         }
+        Oddity::StartsSlowly => {
+            "the application is slow to start, or has the wrong address; Trial keeps waiting until --start-timeout"
+        }
         Oddity::Floods => {
             "the application floods its output, which slows the test; Trial keeps only the last lines"
         }
@@ -100,9 +104,15 @@ fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Str
         Promise::AtLeastOnce => "lost",
         Promise::AtMostOnce => "written twice",
     };
-    let inputs = counted((baseline.inputs.len() - without_ids(plan, baseline)) as u64, "input");
+    let inputs = counted(baseline.inputs.len().saturating_sub(without_ids(plan, baseline)) as u64, "input");
     let how = match plan.comparison {
-        _ if plan.input_topic.is_none() => format!("whether an acknowledged record is {harms}"),
+        _ if plan.drive() == Drive::Requests => {
+            format!(
+                "{} by id: whether an accepted one is {harms}",
+                counted(baseline.offers.len() as u64, "request")
+            )
+        }
+        _ if plan.drive() == Drive::Itself => format!("whether an acknowledged record is {harms}"),
         Comparison::Values | Comparison::Ids => {
             format!("{inputs} by id: whether one is {harms}, or an output invented")
         }
@@ -117,6 +127,11 @@ fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Str
     let fields = baseline.expected.as_ref().and_then(Expected::shape).unwrap_or_default().fields;
     if !fields.is_empty() && plan.promise == Promise::ExactlyOnce {
         checked.push(format!("that outputs have the same {} as without faults", listed(&fields, 6)));
+    }
+    let filled = Vec::from_iter(plan.sink.topics.iter().filter(|it| !baseline.empty_outputs.contains(it)));
+    let is_by_id = matches!(plan.comparison, Comparison::Values | Comparison::Ids);
+    if plan.sink.command.is_some() && !filled.is_empty() && is_by_id && plan.promise != Promise::AtMostOnce {
+        checked.push(format!("that no id reaches only the database, or only {}", quoted(filled)));
     }
     if plan.ordered {
         checked.push("the order of each input key within an output partition".to_owned());
@@ -141,6 +156,12 @@ fn reservations(baseline: &Baseline, tries: &[TryRecord]) -> Vec<Reservation> {
         all.push(ReservationKind::FaultMissed.because(format!("no fault struck in {}", listed(&missed, 6))));
     }
 
+    if !baseline.unfinished.is_empty() {
+        all.push(ReservationKind::NotJudged.because(format!(
+            "the application never committed the last records of {}; if it only delays them, raise --max-delay",
+            quoted(&baseline.unfinished)
+        )));
+    }
     if baseline.is_slow {
         all.push(ReservationKind::NotJudged.because(format!(
             "the application ran on the real clock, so timeouts of more than {} were not checked",
@@ -154,7 +175,9 @@ fn reservations(baseline: &Baseline, tries: &[TryRecord]) -> Vec<Reservation> {
 fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
     let mut limits = Vec::new();
     let shape = baseline.expected.as_ref().and_then(Expected::shape).unwrap_or_default();
-    for (count, outputs) in [(shape.filtered, "no output"), (shape.multiplied, "several outputs")] {
+    for (count, outputs) in
+        [(shape.filtered + baseline.spread.filtered(), "no output"), (shape.multiplied, "several outputs")]
+    {
         if count > 0 {
             let inputs = counted(count as u64, "input");
             limits.push(format!(
@@ -171,22 +194,25 @@ fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
         limits.push("the outputs without an id".to_owned());
     }
 
-    let written = baseline.conduct.writes.iter().filter(|write| write.api == ApiKey::Produce);
-    let others = Vec::from_iter(
-        written.filter_map(|write| write.topic.clone()).filter(|topic| !plan.sink.topics().contains(topic)),
-    );
-    if !others.is_empty() {
-        limits.push(format!("what it writes to {}", listed(&others, 4)));
+    limits.extend(limits_of_topics(plan, baseline));
+    limits.extend(limits_of_faults(plan, baseline));
+    let refused = baseline.offers.iter().filter(|offer| !offer.is_accepted).count() as u64;
+    if refused > 0 {
+        limits.push(format!("{} that it refuses even without faults", counted(refused, "request")));
     }
 
-    if plan.input_topic.is_some() {
+    if plan.drive() == Drive::Requests {
+        limits.push(
+            "the contents and the order of outputs; requests that overlap or are sent twice".to_owned(),
+        );
+    } else if plan.drive() == Drive::Streams {
         let unasked =
             [(plan.ordered, "order (--ordered)"), (plan.resend, "inputs that are sent twice (--resend)")];
         let unasked =
             Vec::from_iter(unasked.into_iter().filter(|(is_asked, _)| !is_asked).map(|(_, what)| what));
         limits.extend((!unasked.is_empty()).then(|| unasked.join("; ")));
     }
-    limits.extend(baseline.share_group.iter().flat_map(ShareGroup::limits));
+    limits.extend(baseline.share_groups.iter().flat_map(ShareGroup::limits));
     if baseline.is_slow {
         limits.push(format!(
             "timeouts of more than {}, because the application runs on the real clock",
@@ -196,10 +222,58 @@ fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
     limits
 }
 
+fn limits_of_topics(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
+    let mut limits = Vec::new();
+    if !baseline.unfed.is_empty() {
+        limits.push(format!(
+            "what it does with {}, which it asks for and which got no input (--in, --table)",
+            quoted(&baseline.unfed)
+        ));
+    }
+    if !baseline.empty_outputs.is_empty() {
+        limits.push(format!("{}, to which it wrote nothing without faults", quoted(&baseline.empty_outputs)));
+    }
+
+    let written = baseline.conducts.iter().flat_map(Conduct::written);
+    let others = SortedSet::from_iter(written.filter(|topic| !plan.sink.topics.contains(topic)).cloned());
+    if !others.is_empty() {
+        limits.push(format!("what it writes to {}", listed(&Vec::from_iter(others), 4)));
+    }
+    limits
+}
+
+fn limits_of_faults(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
+    let mut limits = Vec::from_iter(plan.timing.max_downtime.map(|max| {
+        format!(
+            "downtimes and pauses of more than {} (--max-downtime), and the zombies that those make",
+            seconds(max)
+        )
+    }));
+    if baseline.misses_writes(plan) {
+        limits.push(
+            "the gaps between its writes outside Kafka: Trial cannot see those, as in a Go program"
+                .to_owned(),
+        );
+    }
+    if baseline.writes.iter().any(WriteRates::is_cut_short) {
+        limits
+            .push("the gaps between the later writes for one record, of which it makes very many".to_owned());
+    }
+    if plan.has_fixed_address() {
+        limits.push("a second instance, since the requests go to a fixed address".to_owned());
+    }
+    limits
+}
+
+fn quoted<'a>(topics: impl IntoIterator<Item = &'a String>) -> String {
+    listed(&Vec::from_iter(topics.into_iter().map(|topic| format!("`{topic}`"))), 8)
+}
+
 /// Counts the inputs that cannot be matched.
 fn without_ids(plan: &TestPlan, baseline: &Baseline) -> usize {
     let needs_ids = matches!(plan.comparison, Comparison::Values | Comparison::Ids);
-    baseline.inputs.iter().filter(|input| needs_ids && input.id.is_none()).count()
+    let accepted = baseline.offers.iter().filter(|offer| offer.is_accepted).map(|offer| &offer.entry);
+    baseline.inputs.iter().chain(accepted).filter(|input| needs_ids && input.id.is_none()).count()
 }
 
 /// Lists what these tries did not show.

@@ -2,6 +2,7 @@
 
 use trial_delivery::{Comparison, Harm, HarmKind};
 use trial_node::Span;
+use trial_process::{WriteAim, WriteKind};
 use trial_scenarios::app_host;
 use trial_text::format::counted;
 use trial_wire::ApiKey;
@@ -9,24 +10,32 @@ use trial_wire::ApiKey;
 use crate::TestPlan;
 use crate::attempt::Findings;
 use crate::catch_up::Stall;
+use crate::diagnosis::{is_only_sent, is_only_stored};
+use crate::plan::Drive;
 use crate::script::Strike;
-use crate::tries::{Aim, BrokerFault, Script};
+use crate::tries::{Aim, BrokerFault, Moment, Script, Try, side};
 
 /// Describes what a script does, in the past tense. `who` is the instance that it hits.
-pub(crate) fn fault(script: &Script, who: &str) -> String {
+fn fault(script: &Script, who: &str, place: Option<&str>) -> String {
+    let when = |moment: &Moment| match moment {
+        Moment::Request(aim) => at(aim),
+        Moment::Write(aim) => at_write(*aim, place),
+    };
     match script {
         Script::Calm { is_varied: false } => "there were no faults".to_owned(),
         Script::Calm { is_varied: true } => {
             "there were no faults, and the input came in other batches".to_owned()
         }
-        Script::Kill(aim) => format!("{who} was killed {}", at(aim)),
-        Script::KillWhileProcessing(kills) => {
+        Script::Kill(moment, _) => format!("{who} was killed {}", when(moment)),
+        Script::KillWhileProcessing(kills, _) => {
             format!("{who} was killed {} times, each while it processed input", kills.len())
         }
-        Script::Restart(Some(aim)) => format!("{who} got SIGTERM {}, and was started again", at(aim)),
-        Script::Restart(None) => format!("{who} got SIGTERM while idle, and was started again"),
-        Script::Pause(aim) => format!("{who} was frozen {}, for longer than its session", at(aim)),
-        Script::Zombie(aim) => format!("{who} was frozen {}, and woke up beside its replacement", at(aim)),
+        Script::Restart(Some(aim), _) => format!("{who} got SIGTERM {}, and was started again", at(aim)),
+        Script::Restart(None, _) => format!("{who} got SIGTERM while idle, and was started again"),
+        Script::Pause(moment, lasts) => format!("{who} was frozen {}, for {}", when(moment), seconds(*lasts)),
+        Script::Zombie(moment) => {
+            format!("{who} was frozen {}, and woke up beside its replacement", when(moment))
+        }
         Script::Join(Some(aim)) => {
             format!("{who} joined the group while another member waited for its {:?}", aim.api)
         }
@@ -37,7 +46,7 @@ pub(crate) fn fault(script: &Script, who: &str) -> String {
         }
         Script::Error(aim, error) => format!("one {:?} was answered with {error}", aim.api),
         Script::RefuseWrites(aim, lasts) => format!("{} refused writes for {}", topic(aim), seconds(*lasts)),
-        Script::KillWhileRefused(aim, _) => format!("{who} was killed while {} refused writes", topic(aim)),
+        Script::KillWhileRefused(aim, ..) => format!("{who} was killed while {} refused writes", topic(aim)),
         Script::AbortedInput => "a transaction in the input was aborted".to_owned(),
         Script::Resend => "some inputs were sent twice".to_owned(),
         Script::Broker(_, BrokerFault::KillLeader(partition)) => {
@@ -61,11 +70,42 @@ pub(crate) fn fault(script: &Script, who: &str) -> String {
 }
 
 /// Names the moment of a harm, as the end of a sentence.
-pub(crate) fn moment(script: &Script, strike: Option<&Strike>) -> String {
-    match strike {
-        Some(strike) => format!("after {}", fault(script, &app_host(strike.instance))),
-        None => "without any fault".to_owned(),
+pub(crate) fn moment(plan: &TestPlan, it: &Try, strike: Option<&Strike>) -> String {
+    let Some(strike) = strike else { return "without any fault".to_owned() };
+    let fault = fault(&it.script, &who(plan, it.target, strike.instance), strike.place.as_deref());
+    match it.script {
+        Script::Kill(_, downtime) if downtime > plan.timing.min_downtime => {
+            format!("after {fault}, for {}", seconds(downtime))
+        }
+        _ => format!("after {fault}"),
     }
+}
+
+/// Describes a try with all that tells it from others of its name.
+pub(crate) fn about(plan: &TestPlan, it: &Try) -> String {
+    let mut about = fault(&it.script, plan.name_among_others(it.target).unwrap_or("an instance"), None);
+    if let Script::Kill(_, downtime) = it.script {
+        about += &format!(", for {}", seconds(downtime));
+    }
+    about.extend(it.focus.as_ref().map(|topic| format!("; aimed at the records of `{topic}`")));
+    about
+}
+
+/// Names an instance of an application.
+pub(crate) fn who(plan: &TestPlan, app: usize, instance: u32) -> String {
+    let host = app_host(instance);
+    plan.name_among_others(app).map_or(host.clone(), |name| format!("{name} ({host})"))
+}
+
+/// `place` is the file or the port, once the write has been reached.
+pub(crate) fn at_write(aim: WriteAim, place: Option<&str>) -> String {
+    let to = match aim.kind {
+        WriteKind::Database => "a database",
+        WriteKind::Http => "an HTTP service",
+        WriteKind::File => "a file",
+    };
+    let place = place.map(|place| format!(" ({place})")).unwrap_or_default();
+    format!("just {} write {} of a batch to {to}{place}", side(aim.is_after), aim.nth)
 }
 
 fn at(aim: &Aim) -> String {
@@ -91,13 +131,21 @@ fn topic(aim: &Aim) -> String {
 pub(crate) fn harm(plan: &TestPlan, harms: &[Harm]) -> String {
     let of_kind = |harms: &[Harm]| {
         let subject = match plan.comparison {
-            _ if plan.input_topic.is_none() => "record",
+            _ if plan.drive() == Drive::Itself => "record",
+            _ if plan.drive() == Drive::Requests => "request",
             Comparison::Values | Comparison::Ids => "input",
             Comparison::Outputs | Comparison::Table => "output",
         };
+        let lost = match (harms.iter().all(is_only_stored), harms.iter().all(is_only_sent)) {
+            (true, _) if !plan.sink.topics.is_empty() => "stored, but lost on the way to Kafka",
+            (_, true) if plan.sink.command.is_some() => "sent to Kafka, but lost in the database",
+            _ => "lost",
+        };
         let (subject, verb, rest) = match harms[0].kind {
-            HarmKind::Lost if plan.input_topic.is_none() => ("acknowledged record", true, "lost"),
-            HarmKind::Lost => (subject, true, "lost"),
+            HarmKind::Lost if plan.drive() == Drive::Requests => ("accepted request", true, lost),
+            HarmKind::Partial => ("unconfirmed request", false, "took effect only in part"),
+            HarmKind::Lost if plan.drive() == Drive::Itself => ("acknowledged record", true, lost),
+            HarmKind::Lost => (subject, true, lost),
             HarmKind::Twice => (subject, true, "written twice"),
             HarmKind::Invented if plan.comparison == Comparison::Outputs => {
                 ("output", true, "not among those of a run without faults")
@@ -118,6 +166,13 @@ pub(crate) fn harm(plan: &TestPlan, harms: &[Harm]) -> String {
 
 /// Describes an application that stopped making progress.
 pub(crate) fn stall(findings: &Findings, moment: &str) -> String {
+    let hint = findings.version_hint.as_ref().map(|hint| format!(" Hint: {hint}.")).unwrap_or_default();
+    let (refusal, findings) = (findings.last_refusal.as_deref().unwrap_or("none"), &findings.caught);
+    if findings.stall == Some(Stall::Refusing) {
+        return format!(
+            "The application accepted no more requests {moment}. Its last answer was: {refusal}{hint}"
+        );
+    }
     if findings.has_idled {
         return format!("The application acknowledged nothing more {moment}.");
     }
@@ -126,7 +181,8 @@ pub(crate) fn stall(findings: &Findings, moment: &str) -> String {
         if findings.stall == Some(Stall::Crashing) { "kept failing" } else { "stopped making progress" };
     let cure = match findings.unreached {
         0 => "It caught up only when Trial restarted it.".to_owned(),
+        count if !findings.offers.is_empty() => format!("{} never came.", counted(count as u64, "result")),
         count => format!("A restart did not help; {} never came.", counted(count as u64, "result")),
     };
-    format!("The application {how} {moment}. {cure}")
+    format!("The application {how} {moment}. {cure}{hint}")
 }

@@ -16,8 +16,8 @@ fn schema(text: &str) -> UserSchema {
 
 /// Returns the ids of the seventh generated record, and of its aborted copy.
 fn ids(source: &IdSource, encoders: &Encoders<'_>) -> [String; 2] {
-    let record = encoders.fill(generated(source, 7), source).unwrap().pop().unwrap();
-    let input = Prepared { record, partition: 0, timestamp: 0 };
+    let record = encoders.fill(generated(source, 5..8), source, 5).unwrap().pop().unwrap();
+    let input = Prepared { record, input: 0, partition: 0, timestamp: 0 };
     [&input, &to_abort(&input, source, encoders)].map(|input| encoders.id_of(&input.record, source).unwrap())
 }
 

@@ -10,7 +10,7 @@ use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Now,
 use trial_runner::{OutsideHost, Run};
 use trial_serdes::{RegistryClient, RegistryConfig};
 use trial_server::ServedCluster;
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::frame::encode_request_frame;
 use trial_wire::{ErrorCode, RecordRef, StrBytes};
 use trial_workloads::{conn_of, topic_name};
@@ -18,18 +18,21 @@ use trial_world::HostCore;
 
 use super::schemas::{Decoder, RawRecord};
 use super::tap::Tap;
+use crate::TestPlan;
+use crate::conduct::Offsets;
 use crate::encoding::stamp;
 use crate::input::Prepared;
 
-/// Writes records to the input topic.
+/// Writes records to the streams and the tables.
 pub(crate) struct Feeder {
     pub producer: Producer,
-    topic: String,
+    /// By input.
+    topics: Vec<String>,
     unsent: VecDeque<Prepared>,
-    /// The ids of the key's and the value's schema, if Trial has encoded them.
-    pub schema_ids: [Option<u32>; 2],
+    /// The ids of the key's and the value's schema in each input, if Trial has encoded them.
+    pub schema_ids: Vec<[Option<u32>; 2]>,
     /// The offset of the last acknowledged record in each partition.
-    pub last_offsets: SortedMap<i32, i64>,
+    pub last_offsets: Offsets,
     /// The number of acknowledged records.
     pub written: usize,
     /// The first error that cost a record.
@@ -39,10 +42,14 @@ pub(crate) struct Feeder {
 /// Reads the committed records of some topics from their start.
 pub(crate) struct Reader {
     consumer: Consumer,
-    topics: Vec<String>,
+    /// The topics whose records it keeps, each with the place of their ids.
+    kept: SortedMap<String, IdSource>,
+    /// More topics, of which it notes only the last offsets.
+    pub followed: SortedSet<String>,
+    /// The offset of the last committed record in each partition.
+    pub last_offsets: Offsets,
     /// The assigned partitions, by the consumer's index.
     assigned: Vec<(String, i32)>,
-    id: IdSource,
     decoder: Decoder,
     /// Keys and values with a schema id are JSON here.
     pub entries: Vec<Entry>,
@@ -71,7 +78,7 @@ fn bootstrap(run: &Run) -> Vec<Endpoint> {
 }
 
 impl Feeder {
-    fn new(run: &Run, topic: &str, more: &[(&str, &str)]) -> Feeder {
+    fn new(run: &Run, plan: &TestPlan, more: &[(&str, &str)]) -> Feeder {
         // Input must outlast every fault.
         let patient =
             [("linger.ms", "0"), ("delivery.timeout.ms", "86400000"), ("request.timeout.ms", "5000")];
@@ -80,9 +87,9 @@ impl Feeder {
             config.and_then(|config| Producer::new(config, StrBytes::from("trial-input"), bootstrap(run)));
         Feeder {
             producer: producer.expect("the config is valid"),
-            topic: topic.to_owned(),
+            topics: plan.inputs.iter().filter_map(|input| input.topic().cloned()).collect(),
             unsent: VecDeque::new(),
-            schema_ids: [None, None],
+            schema_ids: Vec::new(),
             last_offsets: SortedMap::new(),
             written: 0,
             error: None,
@@ -90,8 +97,8 @@ impl Feeder {
     }
 
     pub fn send(&mut self, records: impl IntoIterator<Item = Prepared>) {
-        let [key_id, value_id] = self.schema_ids;
         for mut input in records {
+            let [key_id, value_id] = self.schema_ids[input.input];
             stamp(&mut input.record.key, key_id);
             stamp(&mut input.record.value, value_id);
             self.unsent.push_back(input);
@@ -104,7 +111,7 @@ impl Feeder {
     }
 
     fn step(&mut self, now: Now, io: &mut Io<'_>) {
-        while let Some(Prepared { record, partition, timestamp }) = self.unsent.front() {
+        while let Some(Prepared { record, input, partition, timestamp }) = self.unsent.front() {
             let headers = Vec::from_iter(record.headers.iter().map(|(name, value)| (&name[..], &value[..])));
             let record = ProducerRecord {
                 timestamp: *timestamp,
@@ -112,10 +119,10 @@ impl Feeder {
                 value: record.value.as_deref(),
                 partition: Some(*partition),
                 headers: &headers,
-                token: 0,
+                token: *input as u64,
             };
 
-            let topic = self.producer.topic(&topic_name(&self.topic));
+            let topic = self.producer.topic(&topic_name(&self.topics[*input]));
             match self.producer.send(now, io, topic, &record) {
                 Ok(()) => {}
                 Err(SendError::NoMetadata | SendError::BufferFull) => break,
@@ -129,7 +136,10 @@ impl Feeder {
             match report.outcome {
                 Ok(base) => {
                     self.written += report.tokens.len();
-                    self.last_offsets.insert(report.partition, base.0 + report.tokens.len() as i64 - 1);
+                    let input = report.tokens.iter().next().expect("a batch has a record");
+                    let topic = self.topics[input as usize].clone();
+                    self.last_offsets
+                        .insert((topic, report.partition), base.0 + report.tokens.len() as i64 - 1);
                 }
                 Err(failure) => self.error = self.error.or(Some(failure.error)),
             }
@@ -138,7 +148,9 @@ impl Feeder {
 }
 
 impl Reader {
-    pub fn new(run: &Run, topics: Vec<String>, id: IdSource) -> Reader {
+    pub fn new<'a>(run: &Run, plan: &TestPlan, topics: impl Iterator<Item = &'a String>) -> Reader {
+        let id_in =
+            |topic: &str| plan.input_in(topic).map_or(&plan.id, |input| &plan.inputs[input].id).clone();
         let config = ConsumerConfig::from_properties(&properties(&[
             ("isolation.level", "read_committed"),
             ("auto.offset.reset", "earliest"),
@@ -150,9 +162,10 @@ impl Reader {
             config.and_then(|config| Consumer::new(config, StrBytes::from("trial-reader"), bootstrap(run)));
         Reader {
             consumer: consumer.expect("the config is valid"),
-            topics,
+            kept: topics.map(|topic| (topic.clone(), id_in(topic))).collect(),
+            followed: SortedSet::new(),
+            last_offsets: Offsets::new(),
             assigned: Vec::new(),
-            id,
             decoder: Decoder::default(),
             entries: Vec::new(),
         }
@@ -161,7 +174,9 @@ impl Reader {
     /// Returns true if it has read to the end of every log, so that no transaction is open there.
     pub fn is_at_end(&mut self, run: &Run) -> bool {
         let ends = run.log_ends();
-        let wanted = ends.keys().filter(|tp| self.topics.iter().any(|topic| topic == tp.topic.as_str()));
+        let wanted = ends.keys().filter(|tp| {
+            self.kept.contains_key(tp.topic.as_str()) || self.followed.contains(tp.topic.as_str())
+        });
         for tp in wanted {
             let partition = (tp.topic.to_string(), tp.partition);
             if !self.assigned.contains(&partition) {
@@ -194,6 +209,10 @@ impl Reader {
         let copy = Bytes::copy_from_slice;
         let mut keep = |index: usize, record: &RecordRef<'_>| {
             let (topic, partition) = self.assigned[index].clone();
+            self.last_offsets.insert((topic.clone(), partition), record.offset);
+            if !self.kept.contains_key(&topic) {
+                return;
+            }
             self.decoder.waiting.push_back(RawRecord {
                 key: record.key.map(copy),
                 value: record.value.map(copy),
@@ -205,7 +224,9 @@ impl Reader {
             });
         };
         while self.consumer.take(now, &mut keep) > 0 {}
-        while let Some(entry) = self.decoder.next(registries, &self.id) {
+        while let Some(id) = self.decoder.waiting.front().map(|record| &self.kept[&record.place.topic])
+            && let Some(entry) = self.decoder.next(registries, id)
+        {
             self.entries.push(entry);
         }
 
@@ -215,13 +236,13 @@ impl Reader {
 }
 
 impl OwnClients {
-    pub fn new(run: &Run, input_topic: &str, reader: Reader, wall_start_ms: i64) -> OwnClients {
+    pub fn new(run: &Run, plan: &TestPlan, wall_start_ms: i64) -> OwnClients {
         let ports = Some(run.scenario.registry_ports()).filter(|ports| !ports.is_empty());
         let configs = ports.into_iter().flat_map(RegistryConfig::any_then_each);
         OwnClients {
-            feeder: Feeder::new(run, input_topic, &[]),
-            transactor: Feeder::new(run, input_topic, &[("transactional.id", "trial-input")]),
-            reader,
+            feeder: Feeder::new(run, plan, &[]),
+            transactor: Feeder::new(run, plan, &[("transactional.id", "trial-input")]),
+            reader: Reader::new(run, plan, plan.sink.topics.iter()),
             registries: configs.map(RegistryClient::new).collect(),
             host: HostCore::new(0, "trial".to_owned(), Vec::new(), wall_start_ms),
             conns: SortedMap::new(),

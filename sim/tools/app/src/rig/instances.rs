@@ -5,16 +5,18 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use trial_node::{Span, Time};
-use trial_process::{Exit, Line, Process};
+use trial_process::{Exit, Line, Process, WriteWatch};
 use trial_reports::app::OutputLine;
 use trial_runner::{AppOrder, ProcessAction};
 use trial_scenarios::{HttpService, app_host};
 use trial_server::ControlCommand;
 
-use super::pace::{Activity, Mark, Patience};
-use super::{Oddity, Rig};
-use crate::feed::committed;
+use super::pace::{Activity, Mark, Patience, Skipping};
+use super::{Oddity, Rig, writes};
+use crate::conduct::LONG_ABSENCE_MIN;
 use crate::obstacle::Halt;
+use crate::plan::Drive;
+use crate::reading::committed;
 
 /// The time that a process gets after SIGTERM: 30 s, as in Kubernetes, where that can be skipped.
 const SHUTDOWN: Patience = Patience::of(30, 10, 3_000);
@@ -23,7 +25,7 @@ const RESTART_SOON: Span = Span::from_secs(1);
 /// The idle time after which a process that has not connected is taken to sleep.
 const START_IDLE_MAX: Duration = Duration::from_secs(2);
 /// The time between two readings of CPU time or of sockets.
-const READ_INTERVAL: Duration = Duration::from_millis(20);
+pub(super) const READ_INTERVAL: Duration = Duration::from_millis(20);
 /// The output of one process that counts as a flood, in bytes.
 const FLOOD: u64 = 32 << 20;
 /// The number of output lines that a try keeps.
@@ -34,6 +36,8 @@ pub(super) struct Instance {
     /// The value of `INSTANCE`.
     pub number: u32,
     pub bootstrap: String,
+    /// The port on which it may listen.
+    pub port: u16,
     /// The scenario's services, each with its URLs.
     pub services: Vec<(HttpService, String)>,
     pub tmp: PathBuf,
@@ -47,12 +51,15 @@ pub(super) struct Instance {
 
 /// A process, paused or not.
 pub(super) struct Running {
-    process: Process,
-    started: Mark,
-    is_paused: bool,
-    /// Known once it has sent a request.
+    pub process: Process,
+    pub writes: Option<WriteWatch>,
+    pub started: Mark,
+    pub is_paused: bool,
+    /// Known once it is up.
     pub follows_clock: Option<bool>,
-    terminated: Option<Mark>,
+    pub is_listening: bool,
+    pub port_tried: Instant,
+    pub terminated: Option<Mark>,
     cpu: Duration,
     cpu_read: Instant,
     peers_read: Instant,
@@ -72,6 +79,8 @@ impl Rig<'_> {
 
     /// Sends SIGTERM to these instances and waits for their end. They stay down.
     pub fn stop(&mut self, instances: &[u32]) -> Result<(), Halt> {
+        // The writes of a shutdown cannot be aimed at.
+        self.count_writes();
         for &instance in instances {
             self.instances[instance as usize].is_wanted = false;
             self.follow(AppOrder { at: self.now(), instance, action: ProcessAction::Terminate })?;
@@ -94,17 +103,13 @@ impl Rig<'_> {
 
     /// Kills an instance, which stays down.
     pub fn discard(&mut self, instance: u32) -> Result<(), Halt> {
+        self.count_writes();
         self.instances[instance as usize].is_wanted = false;
         if self.reap(instance) {
             self.command(&ControlCommand::AppExited(instance)).map(drop)
         } else {
             Ok(())
         }
-    }
-
-    /// Lets every instance stay down once it ends.
-    pub fn stop_restarting(&mut self) {
-        self.instances.iter_mut().for_each(|instance| instance.is_wanted = false);
     }
 
     /// Lists the instances that run or will run again, with their numbers.
@@ -121,14 +126,6 @@ impl Rig<'_> {
 
     pub fn is_running(&self, instance: u32) -> bool {
         self.instances[instance as usize].running.is_some()
-    }
-
-    /// Returns true if the instance's present process has sent a request.
-    pub fn has_connected(&self, instance: u32) -> bool {
-        self.instances[instance as usize]
-            .running
-            .as_ref()
-            .is_some_and(|running| running.follows_clock.is_some())
     }
 
     /// Does to a process what a fault did to its host.
@@ -163,7 +160,7 @@ impl Rig<'_> {
                 "woke up"
             }
         };
-        self.event(format!("{} {what}", app_host(instance)));
+        self.event(format!("{} {what}", self.who(instance)));
         Ok(())
     }
 
@@ -186,14 +183,15 @@ impl Rig<'_> {
             let exit = running.process.exit();
             let lines = running.process.take_lines();
             let is_flood = running.process.output_bytes() > FLOOD;
-            if self.seeks_peers && running.peers_read.elapsed() >= READ_INTERVAL {
+            if self.baseline.is_none() && running.peers_read.elapsed() >= READ_INTERVAL {
                 running.peers_read = Instant::now();
-                self.seen.has_other_peers |=
-                    running.process.new_peer_ports().iter().any(|port| !self.ports.contains(port));
+                let is_foreign = |port: &u16| !self.ports.contains(port) && !self.app_ports.contains(port);
+                self.seen.has_other_peers |= running.process.new_peer_ports().iter().any(is_foreign);
             }
             let terminated = running.terminated.filter(|_| !running.is_paused);
             self.keep_lines(instance, lines);
 
+            self.look_if_up(instance);
             if is_flood {
                 self.notice(Oddity::Floods);
             }
@@ -208,27 +206,21 @@ impl Rig<'_> {
         Ok(())
     }
 
-    /// Notes that an instance has sent a request.
-    pub(super) fn heard_from(&mut self, instance: u32) {
-        let Some(running) = &mut self.instances[instance as usize].running else { return };
-        if running.follows_clock.is_none() {
-            let follows = self.pace.shared.is_some() && running.process.follows_clock();
-            running.follows_clock = Some(follows);
-            self.seen.follows_clock = Some(follows);
-            self.seen.connected.insert(instance);
-        }
-    }
-
-    /// Returns the state of all instances, and whether those that run can follow a skip.
-    pub(super) fn activity(&mut self) -> (Activity, bool) {
+    /// Returns the state of all instances, and the skips that suit those that run.
+    pub(super) fn activity(&mut self) -> (Activity, Skipping) {
         let fair = self.pace.fair;
         let mut activity = Activity::Absent;
-        let mut may_skip = true;
+        let mut skipping = Skipping::Full;
 
         let all = self.instances.iter_mut().filter_map(|instance| instance.running.as_mut());
         for running in all.filter(|running| !running.is_paused) {
             let sleeps = self.pace.shared.is_some() && fair - running.started.fair > START_IDLE_MAX;
-            may_skip &= running.follows_clock.unwrap_or(sleeps);
+            skipping = skipping.min(match running.follows_clock {
+                Some(true) if !self.seen.has_other_peers => Skipping::Full,
+                Some(true) => Skipping::Slow,
+                None if sleeps => Skipping::Slow,
+                _ => Skipping::None,
+            });
 
             activity = match (activity, running.process.is_busy()) {
                 (Activity::Busy(cpu), _) => Activity::Busy(cpu),
@@ -236,7 +228,7 @@ impl Rig<'_> {
                 (_, false) => Activity::Idle,
             };
         }
-        (activity, may_skip)
+        (activity, skipping)
     }
 
     fn spawn(&mut self, instance: u32) -> Result<(), Halt> {
@@ -244,12 +236,21 @@ impl Rig<'_> {
         if slot.running.is_some() {
             return Ok(());
         }
-        let launch = self.surroundings(instance).instance(slot.number, &slot.tmp);
+        let mut launch = self.surroundings(instance).instance(slot.number, &slot.tmp);
+        let writes = match self.watches_writes {
+            true => {
+                WriteWatch::attach(&mut launch, self.scratch.path(), &self.ports).map_err(writes::unusable)?
+            }
+            false => None,
+        };
         let process =
             Process::start(&self.plan.keeper, &launch, self.pace.shared.as_ref()).map_err(Halt::because)?;
 
         let running = Running {
             process,
+            writes,
+            is_listening: false,
+            port_tried: Instant::now(),
             started: self.mark(),
             is_paused: false,
             follows_clock: None,
@@ -261,7 +262,7 @@ impl Rig<'_> {
         self.instances[instance as usize].running = Some(running);
         self.seen.starts += 1;
         self.instances[instance as usize].start = self.seen.starts;
-        self.event(format!("{} started", app_host(instance)));
+        self.event(format!("{} started", self.who(instance)));
         Ok(())
     }
 
@@ -279,36 +280,35 @@ impl Rig<'_> {
             self.cluster.senders.clear();
         }
         let Some(running) = &self.instances[instance as usize].running else { return Ok(()) };
-        if running.terminated.is_none() {
+        let is_unasked = running.terminated.is_none();
+        if is_unasked {
+            self.count_writes();
             self.seen.exits.push((instance, exit));
         }
         self.reap(instance);
 
         // A producer that ends well has sent all that it had.
-        if self.plan.input_topic.is_none() && exit == Exit::Code(0) {
+        if self.plan.drive() == Drive::Itself && is_unasked && exit == Exit::Code(0) {
             self.instances[instance as usize].is_wanted = false;
         }
         self.after_end(instance, &exit.to_string())
     }
 
     fn after_end(&mut self, instance: u32, how: &str) -> Result<(), Halt> {
-        self.event(format!("{} {how}", app_host(instance)));
+        self.event(format!("{} {how}", self.who(instance)));
 
         // Each start costs real time, so an instance that keeps failing waits longer, as under any supervisor.
         let is_soon = self.is_fast() && self.seen.exits.len() <= 1;
-        let delay = if is_soon { RESTART_SOON } else { self.conduct().long_absence() };
+        let delay = if is_soon { RESTART_SOON } else { self.plan.timing.bounded(LONG_ABSENCE_MIN) };
         self.instances[instance as usize].restart_at = Some(self.now() + delay);
         self.command(&ControlCommand::AppExited(instance)).map(drop)
     }
 
     fn keep_lines(&mut self, instance: u32, lines: Vec<Line>) {
-        if self.plan.input_topic.is_none() {
+        if self.plan.drive() == Drive::Itself {
             // A kill may cut an id in two.
-            for id in lines.iter().filter(|line| line.is_whole).filter_map(|line| acknowledged_id(&line.text))
-            {
-                let start = self.instances[instance as usize].start;
-                self.seen.repeats_ids |=
-                    self.seen.acknowledged.insert(id, start).is_some_and(|earlier| earlier != start);
+            for line in lines.iter().filter(|line| line.is_whole) {
+                self.seen.reports.read(&line.text, self.instances[instance as usize].start);
             }
         }
 
@@ -333,27 +333,5 @@ impl Running {
         self.cpu_read = Instant::now();
         let before = std::mem::replace(&mut self.cpu, self.process.cpu_time());
         self.cpu.saturating_sub(before)
-    }
-}
-
-/// Finds the id in a line that ends in `acked 7`, so that a logger may put its own words first.
-fn acknowledged_id(line: &str) -> Option<String> {
-    let mut words = line.split([' ', '\t', ':', '=']).filter(|word| !word.is_empty()).rev();
-    let id = words.next()?.trim();
-    let verb = words.next()?.to_ascii_lowercase();
-    let is_denied = words.next().is_some_and(|word| word.eq_ignore_ascii_case("not"));
-    (matches!(verb.as_str(), "acked" | "acknowledged") && !is_denied).then(|| id.to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn acknowledgements_are_found_in_log_lines() {
-        for line in ["acked 7", "ACKED: 7\r", "12:00:01 INFO main acknowledged=7"] {
-            assert_eq!(super::acknowledged_id(line).as_deref(), Some("7"), "{line}");
-        }
-        for line in ["", "7", "unacked 7", "not acked 7", "acked 7 records"] {
-            assert_eq!(super::acknowledged_id(line), None, "{line}");
-        }
     }
 }

@@ -1,6 +1,7 @@
-//! Builds the commands of a try: the application's, `--reset` and `--result`.
+//! Builds the commands of a try: the application's, `--send`, `--reset` and `--result`.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
+use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,15 +11,20 @@ use trial_reports::app::OutputLine;
 use trial_scenarios::HttpService;
 
 use crate::obstacle::Obstacle;
-use crate::{Sink, TestPlan};
+use crate::plan::{Drive, is_of_one_try};
+use crate::{App, TestPlan};
 
-const COMMAND_TIME_MAX: Duration = Duration::from_secs(120);
+pub(super) const COMMAND_TIME_MAX: Duration = Duration::from_secs(120);
 /// A try is over before the optimizing compiler pays off, and the counters would leave a file after each kill.
 const JVM_OPTIONS: &str = "-XX:TieredStopAtLevel=1 -XX:-UsePerfData";
 
 /// The things that differ between tries.
 pub(super) struct Surroundings<'a> {
     pub plan: &'a TestPlan,
+    pub app: &'a App,
+    pub port: u16,
+    /// The port of each application's first instance.
+    pub ports: Vec<u16>,
     /// The folder that is the application's to use.
     pub dir: &'a Path,
     pub bootstrap: &'a str,
@@ -29,18 +35,9 @@ impl Surroundings<'_> {
     /// Describes an instance. `tmp` is its own temporary folder, where Kafka Streams keeps its state by default.
     pub fn instance(&self, number: u32, tmp: &Path) -> Launch {
         let number = number.to_string();
-        let registry = self.services.iter().find(|(service, _)| service.name == "registry");
-        let fill = |text: &String| {
-            let dir = self.dir.to_string_lossy();
-            OsString::from(
-                text.replace("{bootstrap}", self.bootstrap)
-                    .replace("{registry}", registry.map_or("{registry}", |(_, urls)| urls))
-                    .replace("{instance}", &number)
-                    .replace("{dir}", &dir),
-            )
-        };
+        let fill = |text: &String| OsString::from(self.fill(text).replace("{instance}", &number));
         let given =
-            Vec::from_iter(self.plan.app.env.iter().map(|(name, value)| (OsString::from(name), fill(value))));
+            Vec::from_iter(self.app.env.iter().map(|(name, value)| (OsString::from(name), fill(value))));
 
         // The user's own options come last, so that they win.
         let jvm = "JAVA_TOOL_OPTIONS";
@@ -54,40 +51,68 @@ impl Surroundings<'_> {
         env.push(("TMPDIR".into(), tmp.into()));
         // Into a pipe, Python would hold back its lines until the kill that loses them.
         env.push(("PYTHONUNBUFFERED".into(), "1".into()));
+        env.extend(self.app.listens.then(|| ("PORT".into(), self.port.to_string().into())));
         env.extend(given);
         env.push((jvm.into(), jvm_options));
 
-        let mut words = self.plan.app.command.iter().map(fill);
+        let mut words = self.app.command.iter().map(fill);
         let program = words.next().expect("a command has a program");
-        Launch { program, args: words.collect(), env, folder: self.plan.app.folder.clone() }
+        Launch { program, args: words.collect(), env, folder: self.plan.folder.clone() }
     }
 
     pub fn reset(&self) -> Result<(), Obstacle> {
-        self.plan.app.reset.as_ref().map_or(Ok(()), |command| self.shell("--reset", command).map(drop))
+        self.plan.reset.as_ref().map_or(Ok(()), |command| self.shell("--reset", command).map(drop))
     }
 
     /// Lists the rows that `--result` prints, if there is such a command.
     pub fn rows(&self) -> Result<Vec<Entry>, Obstacle> {
-        let Sink::Command(command) = &self.plan.sink else { return Ok(Vec::new()) };
+        let Some(command) = &self.plan.sink.command else { return Ok(Vec::new()) };
         Ok(self.shell("--result", command)?.lines().filter_map(Entry::of_row).collect())
     }
 
-    fn shell(&self, flag: &str, command: &str) -> Result<String, Obstacle> {
-        let mut env = self.common_env();
-        env.extend(
-            self.plan.app.env.iter().map(|(name, value)| {
-                (name.into(), value.replace("{dir}", &self.dir.to_string_lossy()).into())
-            }),
+    /// Describes the command that sends one input. The record stays data, since it travels in variables.
+    pub fn sender(&self, command: &str, input: &Entry) -> Launch {
+        let mut launch = self.script(&format!("printf '%s\\n' \"$TRIAL_VALUE\" | {{ {command}\n}}"));
+        let parts = [
+            ("TRIAL_ID", input.id.as_deref().map(str::as_bytes)),
+            ("TRIAL_KEY", input.key.as_deref()),
+            ("TRIAL_VALUE", input.value.as_deref()),
+        ];
+        launch.env.extend(
+            parts.map(|(name, bytes)| (name.into(), OsStr::from_bytes(bytes.unwrap_or_default()).into())),
         );
-        let script = command.replace("{dir}", &self.dir.to_string_lossy());
-        let launch = Launch {
-            program: "sh".into(),
-            args: vec!["-c".into(), script.into()],
-            env,
-            folder: self.plan.app.folder.clone(),
-        };
+        launch
+    }
 
-        let ran = run_to_end(&self.plan.keeper, &launch, COMMAND_TIME_MAX);
+    fn script(&self, command: &str) -> Launch {
+        // The variables of this instance's application come last, so that they win.
+        let given = self.plan.apps.iter().chain([self.app]).flat_map(|app| &app.env);
+        let mut env = self.common_env();
+        env.extend(given.map(|(name, value)| (name.into(), self.fill(value).into())));
+        let args = vec!["-c".into(), self.fill_places(command).into()];
+        Launch { program: "sh".into(), args, env, folder: self.plan.folder.clone() }
+    }
+
+    fn fill(&self, text: &str) -> String {
+        let registry = self.services.iter().find(|(service, _)| service.name == "registry");
+        let text = text.replace("{bootstrap}", self.bootstrap);
+        self.fill_places(&text.replace("{registry}", registry.map_or("{registry}", |(_, urls)| urls)))
+    }
+
+    fn fill_places(&self, text: &str) -> String {
+        let mut text = text.to_owned();
+        // A test that needs no ports may have a script with a variable of that name.
+        if self.plan.drive() == Drive::Requests || self.plan.apps.len() > 1 {
+            text = text.replace("{port}", &self.port.to_string());
+            for (app, port) in self.plan.apps.iter().zip(&self.ports) {
+                text = text.replace(&format!("{{port:{}}}", app.name), &port.to_string());
+            }
+        }
+        text.replace("{dir}", &self.dir.to_string_lossy())
+    }
+
+    fn shell(&self, flag: &str, command: &str) -> Result<String, Obstacle> {
+        let ran = run_to_end(&self.plan.keeper, &self.script(command), COMMAND_TIME_MAX);
         let ran = ran.map_err(|error| Obstacle::new(format!("{flag}: {error}")))?;
         if ran.exit == Exit::Code(0) {
             return Ok(trial_text::decode_text(&ran.stdout));
@@ -111,7 +136,5 @@ impl Surroundings<'_> {
 
 /// Returns true if the plan's commands show that two tries would use the same database.
 pub(crate) fn shares_state(plan: &TestPlan) -> bool {
-    let result = if let Sink::Command(command) = &plan.sink { Some(command) } else { None };
-    let mut commands = result.into_iter().chain(&plan.app.reset);
-    commands.any(|command| !command.contains("TRIAL_DIR") && !command.contains("{dir}"))
+    plan.sink.command.iter().chain(&plan.reset).any(|command| !is_of_one_try(command))
 }

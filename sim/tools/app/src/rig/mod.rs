@@ -6,9 +6,15 @@ mod clients;
 mod instances;
 mod launch;
 mod pace;
+mod ports;
+mod readiness;
+mod reports;
+mod requests;
 mod schemas;
 mod setup;
 mod tap;
+mod traffic;
+mod writes;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -20,7 +26,7 @@ use trial_delivery::Entry;
 use trial_node::{Span, Time};
 use trial_process::{Exit, SharedClock};
 use trial_reports::RunRecord;
-use trial_reports::app::{OutputLine, TryEvent};
+use trial_reports::app::{OutputLine, RequestRecord, TryEvent};
 use trial_runner::{OutsideHost, Run};
 use trial_scenarios::app_host;
 use trial_server::session::{SessionEntry, SessionOutcome};
@@ -36,11 +42,14 @@ pub(crate) use setup::{ClusterSetup, partitions};
 
 use self::instances::Instance;
 use self::launch::Surroundings;
-use self::pace::{Activity, Pace, TICK};
+use self::pace::{Activity, Pace, Skipping, TICK};
+use self::reports::Reports;
+use self::requests::Requests;
 use self::tap::Tap;
-use crate::TestPlan;
-use crate::conduct::Conduct;
+use crate::baseline::Baseline;
+use crate::conduct::{Conduct, Offsets};
 use crate::obstacle::{Halt, Obstacle};
+use crate::{App, TestPlan, reading, words};
 
 /// The time that the cluster runs ahead after a request, so that its answer costs no real wait.
 const LEAD_STEP: Span = Span::from_millis(1);
@@ -54,6 +63,7 @@ const SLEEP_MAX: Duration = Duration::from_millis(20);
 pub(crate) enum Oddity {
     IgnoresSigterm,
     Floods,
+    StartsSlowly,
 }
 
 /// The flags that end all tries of a sweep.
@@ -63,11 +73,13 @@ pub(crate) struct Brakes<'a> {
     pub stop: &'a AtomicBool,
     /// Set by a try in which a wait of the application did not follow the skipped clock.
     pub has_left_clock: &'a AtomicBool,
+    /// Set at the first failure, if the user wants no more.
+    pub has_failed: &'a AtomicBool,
 }
 
 impl Brakes<'_> {
     pub fn are_on(self) -> bool {
-        self.stop.load(Ordering::Relaxed) || self.has_left_clock.load(Ordering::Relaxed)
+        [self.stop, self.has_left_clock, self.has_failed].iter().any(|flag| flag.load(Ordering::Relaxed))
     }
 }
 
@@ -86,16 +98,21 @@ pub(crate) struct Seen {
     pub starts: usize,
     /// The ends that nobody asked for, with their instances.
     pub exits: Vec<(u32, Exit)>,
-    /// The instances that have sent a request.
-    pub connected: SortedSet<u32>,
-    /// Known once an instance has sent a request.
-    pub follows_clock: Option<bool>,
-    /// The ids that an application without input has reported, each with the start that did so last.
-    pub acknowledged: SortedMap<String, usize>,
-    /// True if it reported an id again after another start, so that each start may write the same ids.
-    pub repeats_ids: bool,
+    /// The requests that change something or bring records.
+    pub requests: Vec<RequestRecord>,
+    /// The instances that have come up, each with whether it follows the skipped clock.
+    pub come_up: SortedMap<u32, bool>,
+    /// The idle time until all instances were at work.
+    pub start_took: Duration,
+    /// The longest time without progress after which the application went on, once it had all input.
+    pub lull: Span,
+    pub reports: Reports,
+    /// The writes of each application to anything but Kafka, by kind, if they are watched.
+    pub writes: Vec<[u32; 3]>,
+    /// The same after the first wave of a run without faults.
+    pub first_writes: Vec<[u32; 3]>,
     /// The committed offsets when a fault first killed an instance.
-    pub committed_at_kill: Option<SortedMap<i32, i64>>,
+    pub committed_at_kill: Option<Offsets>,
     /// True if a try needed one more instance, which did not come up.
     pub lacks_spare: bool,
     /// True if a process was seen with a TCP connection to anything but the cluster.
@@ -106,6 +123,11 @@ pub(crate) struct Seen {
 }
 
 impl Seen {
+    /// Returns `None` until an instance is up.
+    pub fn follows_clock(&self) -> Option<bool> {
+        self.come_up.values().copied().min()
+    }
+
     /// Counts the exits with an error.
     pub fn crashes(&self) -> usize {
         self.exits.iter().filter(|(_, exit)| *exit != Exit::Code(0)).count()
@@ -115,15 +137,24 @@ impl Seen {
 /// See the [module](self).
 pub(crate) struct Rig<'a> {
     pub plan: &'a TestPlan,
+    /// `None` in the first run.
+    pub baseline: Option<&'a Baseline>,
+    /// The application at which the try is aimed.
+    pub target: usize,
     pub clients: OwnClients,
+    pub requests: Requests,
+    /// The last offsets of the tables.
+    pub table_ends: Offsets,
     pub seen: Seen,
     /// Looks at the processes at every tick, even on the real clock.
     pub is_watching_closely: bool,
-    /// Looks for connections to anything but the cluster, which is too slow for every try.
-    pub seeks_peers: bool,
+    /// Watches the writes of new processes, which costs a system call for each.
+    pub watches_writes: bool,
     oversight: Oversight<'a>,
     /// The cluster's ports.
     ports: Vec<u16>,
+    /// Those of the instances. Trial sees a process there at work, so a call needs no slower clock.
+    app_ports: Vec<u16>,
     cluster: Tap,
     real: Option<trial_confirm::Started>,
     server: Server,
@@ -132,14 +163,14 @@ pub(crate) struct Rig<'a> {
     pace: Pace,
     /// The folder that the application may use.
     dir: PathBuf,
-    _scratch: TempDir,
+    scratch: TempDir,
 }
 
 impl<'a> Rig<'a> {
     /// Starts a cluster and runs `--reset`. The recording goes to `session`, or is thrown away.
     pub fn new(
         plan: &'a TestPlan,
-        setup: ClusterSetup<'_>,
+        setup: ClusterSetup<'a>,
         session: Option<&Path>,
         oversight: Oversight<'a>,
     ) -> Result<Rig<'a>, Obstacle> {
@@ -158,11 +189,10 @@ impl<'a> Rig<'a> {
             session.unwrap_or(&unkept),
             wall_clock_ms() + setup.clock_shift.as_millis().cast_signed(),
         )?;
-        let mut cluster = Tap::new(recorded, Conduct::new(plan.input_topic.clone()));
-        let reader = Reader::new(cluster.run(), plan.sink.topics().to_vec(), plan.id.clone());
-        let topic = plan.input_topic.as_deref().unwrap_or_default();
-        let mut clients = OwnClients::new(cluster.run(), topic, reader, wall_start_ms);
+        let mut cluster = Tap::new(recorded, plan, setup.target);
+        let mut clients = OwnClients::new(cluster.run(), plan, wall_start_ms);
         setup::register_schemas(plan, &mut clients, &mut cluster)?;
+        let table_ends = setup::load_tables(plan, setup.input, &mut clients, &mut cluster)?;
 
         let run = cluster.run();
         let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
@@ -190,6 +220,7 @@ impl<'a> Rig<'a> {
             instances.push(Instance {
                 number,
                 bootstrap,
+                port: ports::choose(plan, &plan.apps[cluster.apps[number as usize]])?,
                 services,
                 tmp,
                 is_wanted: false,
@@ -205,9 +236,18 @@ impl<'a> Rig<'a> {
         let mut rig = Rig {
             plan,
             clients,
-            seen: Seen::default(),
+            baseline: setup.baseline,
+            target: setup.target,
+            requests: Requests::default(),
+            table_ends,
+            seen: Seen {
+                has_other_peers: shares_state(plan) || setup.baseline.is_some_and(|it| it.has_other_peers),
+                writes: vec![[0; 3]; plan.apps.len()],
+                ..Seen::default()
+            },
+            app_ports: instances.iter().map(|instance| instance.port).collect(),
             is_watching_closely: false,
-            seeks_peers: false,
+            watches_writes: setup.baseline.is_none(),
             oversight,
             ports,
             pace: Pace::new(shared, plan.speed, cluster.now()),
@@ -216,7 +256,7 @@ impl<'a> Rig<'a> {
             server,
             instances,
             dir: folder("dir")?,
-            _scratch: scratch,
+            scratch,
         };
         rig.pace.shift_application(setup.clock_shift);
         rig.surroundings(0).reset()?;
@@ -227,7 +267,7 @@ impl<'a> Rig<'a> {
         self.cluster.run()
     }
 
-    /// Returns the signs that the application needs a newer version of Kafka.
+    /// Returns the signs that the application needs another version of Kafka.
     pub fn version_hints(&self) -> Vec<String> {
         self.cluster.cluster.cluster().last_hints()
     }
@@ -237,8 +277,23 @@ impl<'a> Rig<'a> {
         self.real.as_ref().is_some_and(|real| real.status().is_overloaded)
     }
 
-    pub fn conduct(&self) -> &Conduct {
-        &self.cluster.conduct
+    /// By application.
+    pub fn conducts(&self) -> &[Conduct] {
+        &self.cluster.conducts
+    }
+
+    pub fn app_of(&self, instance: u32) -> &'a App {
+        &self.plan.apps[self.cluster.apps[instance as usize]]
+    }
+
+    /// Names an instance for people.
+    pub fn who(&self, instance: u32) -> String {
+        words::who(self.plan, self.cluster.apps[instance as usize], instance)
+    }
+
+    /// Returns true if all input so far is written or answered.
+    pub fn is_fed(&self) -> bool {
+        self.clients.feeder.is_idle() && self.requests.is_idle()
     }
 
     pub fn now(&self) -> Time {
@@ -251,7 +306,7 @@ impl<'a> Rig<'a> {
 
     /// Returns true if time can be skipped while the application runs.
     pub fn is_fast(&self) -> bool {
-        self.seen.follows_clock == Some(true)
+        self.seen.follows_clock() == Some(true)
     }
 
     pub fn is_over(&self, patience: Patience, since: Mark) -> bool {
@@ -259,8 +314,10 @@ impl<'a> Rig<'a> {
         self.now().since(since.at) >= simulated && self.pace.fair - since.fair >= patience.fair
     }
 
-    /// Returns true if Trial has read all output, and no transaction is open there.
+    /// Returns true if Trial has read all output and all inner sources, and no transaction is open there.
     pub fn is_output_read(&mut self) -> bool {
+        let inner = self.conducts().iter().flat_map(|conduct| reading::inner_sources(self, conduct));
+        self.clients.reader.followed = inner.cloned().collect();
         self.clients.reader.is_at_end(self.cluster.run())
     }
 
@@ -319,15 +376,16 @@ impl<'a> Rig<'a> {
         }
 
         let is_absent = self.look()?;
+        self.step_requests();
         // A scenario's faults have fixed times, so its clock waits for the first request, however late that is.
-        if self.seen.follows_clock.is_none() && self.plan.real.is_none() {
+        if self.seen.follows_clock().is_none() && self.plan.real.is_none() {
             self.pace.hold_at(self.now());
         }
         self.advance(self.pace.now())?;
 
         let wait = if is_absent {
             Duration::ZERO
-        } else if self.seen.follows_clock == Some(false)
+        } else if self.seen.follows_clock() == Some(false)
             && !self.is_watching_closely
             && self.plan.real.is_none()
         {
@@ -347,6 +405,7 @@ impl<'a> Rig<'a> {
         self.server.close(&mut self.cluster);
         self.command(&ControlCommand::CancelManualFaults)?;
 
+        self.seen.requests = self.cluster.traffic.requests;
         let (served, journal) = self.cluster.cluster.end();
         let record = served.run.finish(&mut |_| ()).map_err(Halt::because)?.record;
         // Real brokers give no trace hash.
@@ -367,17 +426,14 @@ impl<'a> Rig<'a> {
         }
 
         self.supervise()?;
-        let (activity, may_skip) = self.activity();
+        let (activity, skipping) = self.activity();
         self.seen.busy_looks += u64::from(matches!(activity, Activity::Busy(_)));
-        if self.seen.has_other_peers {
-            self.pace.slow_down();
-        }
         if self.plan.real.is_some() && activity == Activity::Absent {
             // Real brokers cannot skip the time until the application is back.
-            self.pace.look(Activity::Idle, false);
+            self.pace.look(Activity::Idle, Skipping::None);
             return Ok(false);
         }
-        self.pace.look(activity, may_skip);
+        self.pace.look(activity, skipping);
         Ok(activity == Activity::Absent)
     }
 
@@ -389,7 +445,7 @@ impl<'a> Rig<'a> {
         }
 
         for index in 0..self.cluster.senders.len() {
-            self.heard_from(self.cluster.senders[index]);
+            self.note_up(self.cluster.senders[index]);
         }
         self.advance(self.lead()).map(|()| true)
     }
@@ -444,7 +500,7 @@ impl<'a> Rig<'a> {
         self.is_running(instance) && self.host_state(instance) == HostState::Running
     }
 
-    fn notice(&mut self, oddity: Oddity) {
+    pub fn notice(&mut self, oddity: Oddity) {
         if self.seen.oddities.insert(oddity) {
             (self.oversight.notice)(oddity, &self.seen.output);
         }
@@ -453,6 +509,11 @@ impl<'a> Rig<'a> {
     fn surroundings(&self, instance: u32) -> Surroundings<'_> {
         Surroundings {
             plan: self.plan,
+            app: self.app_of(instance),
+            port: self.instances[instance as usize].port,
+            ports: (0..self.plan.apps.len())
+                .map(|app| self.app_ports[self.plan.instances_of(app).start as usize])
+                .collect(),
             dir: &self.dir,
             bootstrap: &self.instances[instance as usize].bootstrap,
             services: &self.instances[instance as usize].services,

@@ -18,8 +18,19 @@ const SPIN_AFTER: Duration = Duration::from_secs(2);
 /// The share of a process's CPU time that counts as waiting, and the speed of a spinning one's clock.
 const SPIN_RATIO: u32 = 10;
 
-/// See [`Pace::slow_down`].
-const SPEED_WITH_PEERS: u32 = 10;
+/// See [`Skipping::Slow`].
+const SLOW_SPEED: u32 = 10;
+
+/// The skips that suit the running instances.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Skipping {
+    /// One would not follow a skip, or has just begun to start.
+    None,
+    /// One may be waiting for a database or another service. It looks idle then, and at full speed each call would use up
+    /// its timeouts.
+    Slow,
+    Full,
+}
 
 /// The state of all instances together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,6 +69,10 @@ impl Patience {
             slow: Span::from_secs(slow_s),
             fair: Duration::from_millis(fair_ms),
         }
+    }
+
+    pub fn plus(self, extra: Span) -> Patience {
+        Patience { fast: self.fast + extra, slow: self.slow + extra, ..self }
     }
 
     pub const fn exactly(span: Span) -> Patience {
@@ -104,12 +119,6 @@ impl Pace {
         (self.base, self.began) = (at, Instant::now());
     }
 
-    /// Lowers the speed for an application that talks to a database or another service. While it waits for one it
-    /// looks idle, and at full speed each call would use up its timeouts.
-    pub fn slow_down(&mut self) {
-        self.speed = self.speed.min(SPEED_WITH_PEERS);
-    }
-
     /// Moves the application's clock ahead of the real one, before it starts.
     pub fn shift_application(&mut self, by: Span) {
         if let Some(shared) = &mut self.shared {
@@ -127,9 +136,10 @@ impl Pace {
         self.not_spinning = Instant::now();
     }
 
-    /// Counts the time since the last look. `may_skip` is false while a running instance would not follow a skip,
-    /// or is starting.
-    pub fn look(&mut self, activity: Activity, may_skip: bool) {
+    /// Counts the time since the last look.
+    pub fn look(&mut self, activity: Activity, skipping: Skipping) {
+        let may_skip = skipping != Skipping::None;
+        let speed = if skipping == Skipping::Full { self.speed } else { self.speed.min(SLOW_SPEED) };
         let passed = std::mem::replace(&mut self.looked, Instant::now()).elapsed();
         if !matches!(activity, Activity::Busy(_)) {
             self.not_spinning = self.looked;
@@ -141,7 +151,7 @@ impl Pace {
                 // Trial itself may have waited for a core, and cannot tell what the application did meanwhile.
                 self.fair += passed.min(TICK * 25);
                 if may_skip {
-                    let skip = self.next_skip.min(span(passed.min(TICK * 2) * self.speed.saturating_sub(1)));
+                    let skip = self.next_skip.min(span(passed.min(TICK * 2) * speed.saturating_sub(1)));
                     self.next_skip = skip.times(GROWTH).max(SKIP_MIN);
                     self.skip(skip);
                 }
@@ -149,7 +159,7 @@ impl Pace {
             Activity::Busy(cpu) => {
                 self.fair += cpu / SPIN_RATIO;
                 if may_skip && self.not_spinning.elapsed() > SPIN_AFTER {
-                    self.skip(span(cpu * SPIN_RATIO.min(self.speed - 1)));
+                    self.skip(span(cpu * SPIN_RATIO.min(speed - 1)));
                 }
             }
         }

@@ -19,8 +19,10 @@ use super::OwnClients;
 use super::schemas::patiently;
 use super::tap::Tap;
 use crate::TestPlan;
+use crate::baseline::Baseline;
+use crate::conduct::Offsets;
+use crate::input::Prepared;
 use crate::obstacle::Obstacle;
-use crate::share_group::ShareGroup;
 
 /// The cluster of a test without a scenario. Few internal partitions keep idle time cheap to simulate.
 pub const DEFAULT_CLUSTER: &str = r#"
@@ -42,8 +44,8 @@ nodes = 3
 latency = "10us"
 "#;
 
-/// The simulated time that the registry has to take the input's schemas.
-const REGISTRY_PATIENCE: Span = Span::from_secs(120);
+/// The simulated time that the cluster has to take the schemas, and again for the tables.
+const PATIENCE: Span = Span::from_secs(120);
 
 /// The choices for one try's cluster.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +56,11 @@ pub(crate) struct ClusterSetup<'a> {
     /// The time by which its clock and the application's are ahead of the real one.
     pub clock_shift: Span,
     /// Known after the first run.
-    pub share_group: Option<&'a ShareGroup>,
+    pub baseline: Option<&'a Baseline>,
+    /// The records of all inputs.
+    pub input: &'a [Prepared],
+    /// The application at which the try is aimed.
+    pub target: usize,
 }
 
 /// Returns the number of partitions that a topic has in every try.
@@ -109,9 +115,9 @@ pub(super) fn register_schemas(
     clients: &mut OwnClients,
     tap: &mut Tap,
 ) -> Result<(), Obstacle> {
-    let deadline = tap.now() + REGISTRY_PATIENCE;
-    let mut register = |schema: &UserSchema, is_key| {
-        let subject = subject_of(plan.input_topic.as_deref().unwrap_or_default(), is_key);
+    let deadline = tap.now() + PATIENCE;
+    let mut register = |topic: &str, schema: &UserSchema, is_key| {
+        let subject = subject_of(topic, is_key);
         let refused =
             |why: String| Obstacle::new(format!("cannot register {} as {subject}: {why}", schema.name()));
 
@@ -120,18 +126,47 @@ pub(super) fn register_schemas(
             if let Poll::Ready(id) = patiently(|| schema.register(registry, "", &subject)) {
                 return id.map_err(|error| refused(error.to_string()));
             }
-            tap.run_until(tap.now() + Span::from_millis(1)).map_err(Obstacle::new)?;
-            // The application has no connection yet, so all arrivals are Trial's own.
-            tap.arrivals();
-            clients.step(tap);
+            step(clients, tap)?;
         }
         Err(refused("the registry does not answer; check the scenario's faults".to_owned()))
     };
 
-    let key = plan.key_schema.as_ref().map(|schema| register(schema, true)).transpose()?;
-    let value = plan.value_schema.as_ref().map(|schema| register(schema, false)).transpose()?;
-    clients.feeder.schema_ids = [key, value];
-    clients.transactor.schema_ids = [key, value];
+    let mut ids = Vec::new();
+    for (input, topic) in plan.inputs.iter().filter_map(|input| Some((input, input.topic()?))) {
+        let key = input.key_schema.as_ref().map(|schema| register(topic, schema, true)).transpose()?;
+        let value = input.value_schema.as_ref().map(|schema| register(topic, schema, false)).transpose()?;
+        ids.push([key, value]);
+    }
+    clients.feeder.schema_ids.clone_from(&ids);
+    clients.transactor.schema_ids = ids;
+    Ok(())
+}
+
+/// Fills the tables before the application starts. Returns their last offsets.
+pub(super) fn load_tables(
+    plan: &TestPlan,
+    input: &[Prepared],
+    clients: &mut OwnClients,
+    tap: &mut Tap,
+) -> Result<Offsets, Obstacle> {
+    let deadline = tap.now() + PATIENCE;
+    clients.feeder.send(input.iter().filter(|record| plan.inputs[record.input].is_table()).cloned());
+    while !clients.feeder.is_idle() {
+        if tap.now() >= deadline {
+            return Err(Obstacle::new("the cluster did not take the tables; check the scenario's faults"));
+        }
+        step(clients, tap)?;
+    }
+
+    clients.feeder.written = 0;
+    Ok(std::mem::take(&mut clients.feeder.last_offsets))
+}
+
+/// Lets Trial's clients work for a moment. The application has no connection yet, so all arrivals are theirs.
+fn step(clients: &mut OwnClients, tap: &mut Tap) -> Result<(), Obstacle> {
+    tap.run_until(tap.now() + Span::from_millis(1)).map_err(Obstacle::new)?;
+    tap.arrivals();
+    clients.step(tap);
     Ok(())
 }
 
@@ -151,10 +186,10 @@ fn scenario_table(plan: &TestPlan, setup: ClusterSetup<'_>) -> Table {
         table.insert("duration".to_owned(), format!("{}ms", warmup_ms + 1_000).into());
     }
     add_topics(&mut table, plan);
-    if let Some(group) = setup.share_group {
+    for group in setup.baseline.iter().flat_map(|baseline| &baseline.share_groups) {
         group.add_offset_reset(&mut table);
     }
-    let has_schema = plan.key_schema.is_some() || plan.value_schema.is_some();
+    let has_schema = plan.inputs.iter().any(|it| it.key_schema.is_some() || it.value_schema.is_some());
     for service in built_in::services().with_ports() {
         if plan.services.contains(&service.name) || (has_schema && service.name == "registry") {
             table.entry(service.name).or_insert(vec![service.one_instance()].into());
@@ -162,7 +197,7 @@ fn scenario_table(plan: &TestPlan, setup: ClusterSetup<'_>) -> Table {
     }
 
     // A recording is passed around and starts nothing, so it has no command. The other tries need a spare host.
-    let instances = plan.app.instances + u32::from(!setup.is_as_written);
+    let instances = plan.instances() + u32::from(!setup.is_as_written);
     table.insert("app".to_owned(), vec![toml! { command = ["(not recorded)"] instances = instances }].into());
     table
 }
@@ -172,7 +207,7 @@ fn remove_input_workloads(table: &mut Table, plan: &TestPlan) {
     let Some(Value::Array(workloads)) = table.get_mut("workload") else { return };
     workloads.retain(|workload| {
         let field = |key| workload.get(key).and_then(Value::as_str);
-        field("kind") != Some("produce") || field("topic") != plan.input_topic.as_deref()
+        field("kind") != Some("produce") || field("topic").and_then(|topic| plan.input_in(topic)).is_none()
     });
 }
 
@@ -181,7 +216,7 @@ fn add_topics(table: &mut Table, plan: &TestPlan) {
     let replicas = plan.scenario.as_ref().map_or(3, |scenario| scenario.cluster.nodes.min(3));
 
     let mut topics = Vec::from_iter(tables(table, "topic").cloned());
-    for name in plan.input_topic.iter().chain(plan.sink.topics()).map(String::as_str) {
+    for name in plan.topics.iter().map(String::as_str) {
         if topics.iter().all(|topic| topic.get("name").and_then(Value::as_str) != Some(name)) {
             topics.push(toml! { name = name partitions = partitions replication_factor = replicas });
         }

@@ -11,6 +11,8 @@ use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::{MessageError, request_api};
 use trial_workloads::conn_of;
 
+use super::traffic::Traffic;
+use crate::TestPlan;
 use crate::conduct::Conduct;
 
 /// The requests that an idle client sends.
@@ -27,7 +29,11 @@ const IDLE_APIS: [ApiKey; 7] = [
 /// A recorded cluster whose traffic is watched.
 pub(super) struct Tap {
     pub cluster: Recorded<ServedRun>,
-    pub conduct: Conduct,
+    /// By application.
+    pub conducts: Vec<Conduct>,
+    /// The application of each instance.
+    pub apps: Vec<usize>,
+    pub traffic: Traffic,
     /// The inputs for Trial's own clients.
     pub own_arrivals: Vec<Input>,
     /// The instances that have sent a request since this was last emptied.
@@ -37,8 +43,18 @@ pub(super) struct Tap {
 }
 
 impl Tap {
-    pub fn new(cluster: Recorded<ServedRun>, conduct: Conduct) -> Tap {
-        Tap { cluster, conduct, own_arrivals: Vec::new(), senders: Vec::new(), has_worked: false }
+    /// The spare instance belongs to `target`.
+    pub fn new(cluster: Recorded<ServedRun>, plan: &TestPlan, target: usize) -> Tap {
+        let apps = (0..plan.apps.len()).flat_map(|app| plan.instances_of(app).map(move |_| app));
+        Tap {
+            cluster,
+            conducts: vec![Conduct::new(plan); plan.apps.len()],
+            apps: apps.chain([target]).collect(),
+            traffic: Traffic::default(),
+            own_arrivals: Vec::new(),
+            senders: Vec::new(),
+            has_worked: false,
+        }
     }
 
     pub fn run(&self) -> &Run {
@@ -53,7 +69,9 @@ impl ServedCluster for Tap {
         if let OutsideHost::App(instance) = OutsideHost::of(conn) {
             self.senders.push(instance);
             self.has_worked |= !IDLE_APIS.contains(&request_api(&request.body));
-            self.conduct.request(&request.body);
+            let conduct = &mut self.conducts[self.apps[instance as usize]];
+            conduct.request(&request.body, request.api_version);
+            self.traffic.request(self.cluster.now(), instance, conn, &request, conduct);
         }
         self.cluster.request(conn, request, frame)
     }
@@ -75,7 +93,13 @@ impl ServedCluster for Tap {
 
         for input in &arrivals {
             self.has_worked |= match input {
-                Input::Response { response, .. } => self.conduct.response(&response.body),
+                Input::Response { conn, response, .. }
+                    if let OutsideHost::App(instance) = OutsideHost::of(*conn) =>
+                {
+                    let conduct = &mut self.conducts[self.apps[instance as usize]];
+                    self.traffic.response(self.cluster.now(), instance, *conn, response, conduct);
+                    conduct.response(&response.body)
+                }
                 other => matches!(other, Input::HttpResponse { .. }),
             };
         }
@@ -104,6 +128,10 @@ impl ServedCluster for Tap {
 
     fn close(&mut self, conn: ConnId) {
         self.cluster.close(conn);
+    }
+
+    fn note_unsupported(&mut self, hint: String) {
+        self.cluster.note_unsupported(hint);
     }
 
     fn unread(&self, conn: ConnId) -> u64 {

@@ -1,17 +1,23 @@
 //! Checks the description of an application, reads its files and makes a [`TestPlan`] of them.
 
+mod inputs;
 mod name;
 mod records;
 
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
+use trial_node::Span;
 use trial_runner::spec::Build;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario, read_schema};
-use trial_workloads::ProduceEntry;
+use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario};
 
-use crate::input::producers;
-use crate::{App, Comparison, IdSource, InputSource, Keeper, Obstacle, Promise, Selection, Sink, TestPlan};
+use crate::{App, Comparison, IdSource, Keeper, Obstacle, Promise, Selection, Sink, TestPlan, Timing};
+
+/// The default of [`Timing::start_timeout`], which has room for a migration or a slow config server.
+const START_TIMEOUT: Span = Span::from_secs(120);
+/// The default of [`Timing::min_downtime`]: about the time in which a supervisor restarts a container.
+const SHORT_DOWNTIME: Span = Span::from_secs(5);
 
 /// Returns the text of a file, which may be a pipe, or the reason why it cannot be read.
 pub type ReadText<'a> = &'a dyn Fn(&Path) -> Result<String, String>;
@@ -24,7 +30,7 @@ pub struct Subject {
     pub scenario: Option<Scenario>,
     /// See [`TestPlan::services`].
     pub services: Vec<&'static str>,
-    /// See [`App::folder`].
+    /// See [`TestPlan::folder`].
     pub folder: Option<PathBuf>,
     /// True if the command is that of the scenario's `[[app]]`.
     pub is_from_file: bool,
@@ -33,8 +39,7 @@ pub struct Subject {
 impl Subject {
     /// Returns the name by which a person would call it.
     pub fn name(&self) -> String {
-        let folder = self.folder.clone().or_else(|| std::env::current_dir().ok());
-        name::of(&Mask::default().words(&self.app.command), &folder.unwrap_or_default())
+        Vec::from_iter(self.apps().into_iter().filter(|app| !app.is_mock).map(|app| app.name)).join("+")
     }
 
     /// Checks that the settings fit together.
@@ -53,8 +58,14 @@ impl Subject {
                 "Trial needs to see the outputs; name their topic with --out, or a command that prints their ids \
                  with --result{or_in_file}"
             )
-        } else if app.instances > AppEntry::INSTANCES_MAX {
-            format!("app: `instances` must be from 1 to {}", AppEntry::INSTANCES_MAX)
+        } else if app.hosts() > AppEntry::INSTANCES_MAX {
+            format!("app: `instances` must be from 1 to {}, in all [[app]] together", AppEntry::INSTANCES_MAX)
+        } else if app.speed.is_some_and(|speed| !(1..=crate::SPEED_MAX).contains(&speed)) {
+            format!("app: `speed` must be from 1 to {}", crate::SPEED_MAX)
+        } else if app.jobs == Some(0) {
+            "app: `jobs` must be at least 1".to_owned()
+        } else if let Some(what) = self.wrong_name() {
+            what
         } else if self.lacks_registry() {
             "the application is to be told {registry}, but there is none; add --registry, or [registry] to the \
              scenario".to_owned()
@@ -64,7 +75,7 @@ impl Subject {
         Err(Obstacle::new(what))
     }
 
-    /// Reads the input and the schemas. The plan has the default speed and jobs, and keeps no recordings.
+    /// Reads the input and the schemas. The plan keeps no recordings.
     ///
     /// # Errors
     /// [`Obstacle`] if a file is unusable.
@@ -77,36 +88,23 @@ impl Subject {
         note: &dyn Fn(&str),
     ) -> Result<TestPlan, Obstacle> {
         let app = &self.app;
-        let input = match &app.input {
-            Some(file) => InputSource::Given(records::read(file, read, note)?),
-            None => InputSource::Generated(app.records.unwrap_or(crate::RECORDS)),
+        let short = app.max_downtime.map_or(SHORT_DOWNTIME, |max| max.min(SHORT_DOWNTIME));
+        let timing = Timing {
+            start_timeout: app.start_timeout.unwrap_or(START_TIMEOUT),
+            max_delay: app.max_delay,
+            min_downtime: app.min_downtime.unwrap_or(short),
+            max_downtime: app.max_downtime,
         };
-
-        let schema = |flag: &str, file: &Path, message: Option<&str>| {
-            read(file)
-                .map_err(|why| format!("{} cannot be read: {why}", file.display()))
-                .and_then(|text| read_schema(file, text, message))
-                .map_err(|why| Obstacle::new(format!("{flag}: {why}")))
-        };
-        let key_schema = app.key_schema.as_deref().map(|file| schema("--key-schema", file, None));
-        let value_schema = app.schema.as_deref().map(|file| schema("--schema", file, app.message.as_deref()));
-
-        let mut producers = producers(self.scenario.as_ref(), app.input_topic.as_deref().unwrap_or_default());
-        let lent = producers.next().map(ProduceEntry::first_schemas).unwrap_or_default();
 
         Ok(TestPlan {
-            app: App {
-                command: app.command.clone(),
-                env: app.env.clone().into_iter().collect(),
-                folder: self.folder.clone(),
-                instances: app.instances,
-                reset: app.reset.clone(),
-            },
-            input_topic: app.input_topic.clone(),
+            apps: self.apps(),
+            folder: self.folder.clone(),
+            reset: app.reset.clone(),
+            inputs: inputs::read(app, self.scenario.as_ref(), read, note)?,
+            links: app.links.clone(),
+            topics: app.topics().cloned().collect(),
             sink: sink(app),
-            input,
-            key_schema: key_schema.transpose()?.or(lent.key),
-            value_schema: value_schema.transpose()?.or(lent.value),
+            timing,
             promise: promise(app.promise.unwrap_or_default()),
             id: id_source(app),
             comparison: comparison(app.compare.unwrap_or_default()),
@@ -116,8 +114,8 @@ impl Subject {
             services: self.services.clone(),
             partitions: app.partitions(),
             selection,
-            jobs: None,
-            speed: crate::SPEED,
+            jobs: app.jobs.and_then(NonZeroUsize::new),
+            speed: app.speed.unwrap_or(crate::SPEED),
             sessions: None,
             keeper,
             real: None,
@@ -125,17 +123,69 @@ impl Subject {
         })
     }
 
+    fn apps(&self) -> Vec<App> {
+        let whole = &self.app;
+        let folder = self.folder.clone().or_else(|| std::env::current_dir().ok()).unwrap_or_default();
+        let serving =
+            whole.members().position(AppEntry::takes_requests).or(whole.members().position(|it| !it.mock));
+
+        let app = |(index, own): (usize, &AppEntry)| {
+            let takes_requests = whole.takes_requests() && Some(index) == serving;
+            let name =
+                own.name.clone().unwrap_or_else(|| name::of(&Mask::default().words(&own.command), &folder));
+            let is_called =
+                whole.members().flat_map(texts).any(|text| text.contains(&format!("{{port:{name}}}")));
+            let topics = whole.streams.iter().map(|it| &it.topic).chain(&whole.links);
+            App {
+                command: own.command.clone(),
+                env: own.env.clone().into_iter().collect(),
+                instances: own.instances.unwrap_or(1),
+                reads: topics
+                    .filter(|topic| own.streams.iter().any(|it| it.topic == **topic))
+                    .cloned()
+                    .collect(),
+                takes_requests,
+                listens: is_called
+                    || (takes_requests && whole.send.as_ref().is_none_or(|it| it.contains("{port}"))),
+                is_mock: own.mock,
+                name,
+            }
+        };
+        whole.members().enumerate().map(app).collect()
+    }
+
+    /// Finds a name that two of several applications have, or that none has.
+    fn wrong_name(&self) -> Option<String> {
+        let names = Vec::from_iter(self.apps().into_iter().map(|app| app.name));
+        if let Some((_, twice)) =
+            names.iter().enumerate().find(|(index, name)| names[..*index].contains(name))
+        {
+            return Some(format!("two [[app]] are called {twice:?}; give each its own `name`"));
+        }
+
+        let ends = self.app.parts.iter().flat_map(texts).flat_map(|text| text.split("{port:").skip(1));
+        let (unknown, _) =
+            ends.filter_map(|end| end.split_once('}')).find(|(name, _)| names.iter().all(|it| it != name))?;
+        Some(format!("{{port:{unknown}}}: no [[app]] has that name; there are {}", names.join(", ")))
+    }
+
     fn lacks_registry(&self) -> bool {
         let Subject { app, scenario, services, .. } = self;
         let has_registry = services.contains(&"registry")
             || app.schema.is_some()
             || app.key_schema.is_some()
+            || app.streams.iter().chain(&app.tables).any(|it| it.schema.is_some() || it.key_schema.is_some())
             || scenario.as_ref().is_some_and(|it| !it.registry_ports().is_empty());
 
         // A script may have a variable of that name.
         let names_it = |text: &String| text.replace("${registry}", "").contains("{registry}");
-        !has_registry && app.command.iter().chain(app.env.values()).any(names_it)
+        !has_registry && app.members().flat_map(texts).any(names_it)
     }
+}
+
+/// Lists the texts in which Trial fills in names such as `{port}`.
+fn texts(app: &AppEntry) -> impl Iterator<Item = &String> {
+    app.command.iter().chain(app.env.values()).chain(&app.send).chain(&app.result)
 }
 
 fn sink(app: &AppEntry) -> Sink {
@@ -145,7 +195,7 @@ fn sink(app: &AppEntry) -> Sink {
             topics.push(topic.clone());
         }
     }
-    app.result.clone().map_or(Sink::Topics(topics), Sink::Command)
+    Sink { topics, command: app.result.clone() }
 }
 
 fn id_source(app: &AppEntry) -> IdSource {

@@ -1,0 +1,53 @@
+//! Picks what the report shows of a failed try.
+
+use trial_delivery::{Entry, Harm, shown};
+use trial_reports::app::{HarmRecord, RequestRecord, ShownRecord, TryRecord};
+
+/// The number of examples in words for each kind of harm.
+const EXAMPLES: usize = 5;
+/// The number of cases whose records are shown, and the most outputs of each.
+const CASES: usize = 20;
+const OUTPUTS_MAX: usize = 6;
+/// The number of requests before the fault, after it, and after the application's return.
+const REQUESTS: usize = 12;
+
+/// Sums up harms that are sorted by kind.
+pub(crate) fn harms(harms: &[Harm]) -> Vec<HarmRecord> {
+    let of_kind = |harms: &[Harm]| HarmRecord {
+        kind: harms[0].kind.name(),
+        count: harms.len() as u64,
+        examples: harms.iter().take(EXAMPLES).map(|harm| harm.what.clone()).collect(),
+        record: harms.iter().find_map(|harm| Some(harm.place.as_ref()?.to_string())),
+        records: harms.iter().take(CASES).flat_map(records).collect(),
+    };
+    harms.chunk_by(|a, b| a.kind == b.kind).map(of_kind).collect()
+}
+
+/// The contents are whole, so that no cut hides a secret from [`Secrets`](crate::Secrets), which shortens them.
+fn records(harm: &Harm) -> Vec<ShownRecord> {
+    let record = |role, entry: &Entry, elsewhere: &str| ShownRecord {
+        role,
+        id: entry.id.clone(),
+        place: entry.place.as_ref().map_or(elsewhere.to_owned(), ToString::to_string),
+        key: entry.key.as_deref().map(shown),
+        value: entry.value.as_deref().map(shown),
+    };
+    let input = harm
+        .input
+        .iter()
+        .map(|it| record("input", it, if it.value.is_some() { "request" } else { "reported" }));
+    input.chain(harm.outputs.iter().take(OUTPUTS_MAX).map(|it| record("output", it, "database"))).collect()
+}
+
+/// Picks the requests just before and after the fault, and the first ones after its downtime.
+pub(crate) fn requests_around(all: &[RequestRecord], tried: &TryRecord) -> Vec<RequestRecord> {
+    let Some(fault_ns) = tried.fault_ns else { return Vec::new() };
+    let [fault, back] = [0, tried.downtime_ns.unwrap_or(0)]
+        .map(|later| all.partition_point(|it| it.at_ns <= fault_ns + later));
+
+    let is_near = |index: &usize| {
+        (fault.saturating_sub(REQUESTS)..fault + REQUESTS).contains(index)
+            || (back..back + REQUESTS).contains(index)
+    };
+    (0..all.len()).filter(is_near).map(|index| all[index].clone()).collect()
+}

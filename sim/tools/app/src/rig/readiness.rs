@@ -1,0 +1,83 @@
+//! Tells when a process has started.
+//!
+//! It is *up* once it has sent a request to Kafka, or has opened the port on which it should listen. One that reads no
+//! topic may connect only when it has work, so it is also up once it rests.
+
+use std::time::{Duration, Instant};
+
+use super::instances::{READ_INTERVAL, Running};
+use super::{Patience, Rig, ports};
+use crate::plan::Drive;
+
+/// The idle time after which a process rests.
+const REST: Duration = Duration::from_millis(300);
+
+impl Rig<'_> {
+    pub fn is_up(&self, instance: u32) -> bool {
+        self.running(instance).is_some_and(|running| running.follows_clock.is_some())
+    }
+
+    /// Returns true if it is up, and listens if it should.
+    pub fn is_ready(&self, instance: u32) -> bool {
+        self.is_up(instance)
+            && self.running(instance).is_some_and(|it| it.is_listening || !self.app_of(instance).listens)
+    }
+
+    /// Returns true while some process may still be starting, so that its silence means nothing.
+    pub fn is_starting(&self) -> bool {
+        (0..self.instances.len() as u32).any(|instance| {
+            let allowed =
+                if self.is_ready(instance) { self.usual_start() * 2 } else { self.start_patience().fair };
+            self.running(instance).is_some_and(|running| self.pace.fair - running.started.fair < allowed)
+        })
+    }
+
+    /// The user's limit for a start.
+    pub fn start_patience(&self) -> Patience {
+        Patience::of(0, 0, self.plan.timing.start_timeout.as_millis())
+    }
+
+    /// The idle time that the start took without faults.
+    pub fn usual_start(&self) -> Duration {
+        self.baseline.map_or(self.seen.start_took, |baseline| baseline.start_took)
+    }
+
+    pub(super) fn ready_for_requests(&self) -> Vec<u32> {
+        let serves = |instance: &u32| {
+            self.app_of(*instance).takes_requests
+                && self.is_ready(*instance)
+                && self.running(*instance).is_some_and(|it| !it.is_paused && it.terminated.is_none())
+        };
+        (0..self.instances.len() as u32).filter(serves).collect()
+    }
+
+    /// Looks for the signs that do not reach the cluster.
+    pub(super) fn look_if_up(&mut self, instance: u32) {
+        let app = self.app_of(instance);
+        let may_rest =
+            !app.listens && app.reads.is_empty() && (self.plan.drive() != Drive::Itself || app.is_mock);
+        let slot = &mut self.instances[instance as usize];
+        let Some(running) = slot.running.as_mut().filter(|running| !running.is_paused) else { return };
+
+        if app.listens && !running.is_listening && running.port_tried.elapsed() >= READ_INTERVAL {
+            running.port_tried = Instant::now();
+            running.is_listening = ports::is_open(slot.port);
+        }
+        if running.is_listening || (may_rest && self.pace.fair - running.started.fair > REST) {
+            self.note_up(instance);
+        }
+    }
+
+    pub(super) fn note_up(&mut self, instance: u32) {
+        let Some(running) = &mut self.instances[instance as usize].running else { return };
+        if running.follows_clock.is_none() {
+            let follows = self.pace.shared.is_some() && running.process.follows_clock();
+            running.follows_clock = Some(follows);
+            self.seen.come_up.insert(instance, follows);
+        }
+    }
+
+    fn running(&self, instance: u32) -> Option<&Running> {
+        self.instances[instance as usize].running.as_ref()
+    }
+}

@@ -1,0 +1,42 @@
+//! Counts the application's writes to databases, files and HTTP services, and holds it at one of them.
+
+use trial_process::{WriteAim, WriteWatch};
+
+use super::Rig;
+use crate::obstacle::Halt;
+
+impl Rig<'_> {
+    /// Notes the writes of the running processes in [`Seen::writes`](super::Seen::writes).
+    pub fn count_writes(&mut self) {
+        for app in 0..self.plan.apps.len() {
+            let all = Vec::from_iter(self.watches(app).map(|(_, watch)| watch.counts()));
+            for (kind, count) in self.seen.writes[app].iter_mut().enumerate() {
+                // The counts of a process end with it.
+                *count = all.iter().map(|counts| counts[kind]).sum::<u32>().max(*count);
+            }
+        }
+    }
+
+    /// Lets each instance of the target stand still when it reaches a write.
+    pub fn hold_at_write(&self, aim: WriteAim) -> Result<(), Halt> {
+        self.watches(self.target).try_for_each(|(_, watch)| watch.hold_at(aim)).map_err(unusable)
+    }
+
+    /// Returns an instance that has reached it, and the file or port.
+    pub fn held_at_write(&self) -> Option<(u32, String)> {
+        self.watches(self.target).find_map(|(instance, watch)| Some((instance, watch.held_at()?)))
+    }
+
+    pub fn release_writes(&self) -> Result<(), Halt> {
+        self.watches(self.target).try_for_each(|(_, watch)| watch.release()).map_err(unusable)
+    }
+
+    fn watches(&self, app: usize) -> impl Iterator<Item = (u32, &WriteWatch)> {
+        let watch = |instance: u32| self.instances[instance as usize].running.as_ref()?.writes.as_ref();
+        self.plan.instances_of(app).filter_map(move |instance| Some((instance, watch(instance)?)))
+    }
+}
+
+pub(super) fn unusable(error: std::io::Error) -> Halt {
+    Halt::because(format!("cannot watch the application's writes: {error}; check TMPDIR"))
+}
