@@ -30,7 +30,8 @@ PER_THREAD Series renewed;
 static bool is_renewal(const Wait *wait) {
   int64_t drift = wait->began + wait->length - renewed.figure;
   int64_t drift_max = ROUNDING + (renewed.count < RENEWALS ? renewed.count : RENEWALS) * MILLISECOND / 2;
-  return wait->length > 0 && drift >= -ROUNDING && drift <= drift_max;
+  /* Very short waits in a row end at one moment on any clock, as those of a JVM do at a safepoint. */
+  return wait->length > drift_max && drift >= -ROUNDING && drift <= drift_max;
 }
 
 /* True if the thread keeps naming deadlines that are long past on the shifted clock, but ahead on the real one. One
