@@ -94,14 +94,7 @@ impl AppEntry {
     /// Finds settings of which only one can apply.
     fn alternatives(&self, spell: fn(&str) -> String) -> Vec<Mistake> {
         let groups: [(&[(&str, bool)], &str); 3] = [
-            (
-                &[
-                    ("in", !self.streams.is_empty()),
-                    ("http", self.http.is_some()),
-                    ("send", self.send.is_some()),
-                ],
-                "how the input arrives",
-            ),
+            (&[("http", self.http.is_some()), ("send", self.send.is_some())], "how the input arrives"),
             (&[("input", self.input.is_some()), ("records", self.records.is_some())], "what the input is"),
             (
                 &[
@@ -206,6 +199,24 @@ impl AppEntry {
         }
         if self.min_downtime.zip(self.max_downtime).is_some_and(|(min, max)| min > max) {
             add("min_downtime", format!("is longer than {}; swap them", spell("max_downtime")));
+        }
+        if self.streams.is_empty()
+            && !self.takes_requests()
+            && self.members().all(|it| it.mock || !it.streams.is_empty())
+            && !self.links.is_empty()
+        {
+            let what = "names only topics that an [[app]] writes, so Trial has none to feed; take the first one out of `out`";
+            add("in", what.to_owned());
+        }
+        if self.takes_requests() && !self.streams.is_empty() {
+            let (key, [input, topic]) =
+                (if self.http.is_some() { "http" } else { "send" }, ["in", "topic"].map(spell));
+            add(
+                key,
+                format!(
+                    "and {input} need a test each; in this one, name the topic with {topic}, or add the [[app]] that writes it"
+                ),
+            );
         }
         if self.members().all(|it| it.mock) {
             add("mock", "is set in every [[app]], so nothing is left to test".to_owned());

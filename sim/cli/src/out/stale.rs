@@ -49,7 +49,8 @@ pub fn report_bad_flags(words: &[OsString], error: &str) {
     }
 }
 
-fn is_xml(file: &Path) -> bool {
+/// Returns true for a file that may be an earlier JUnit file.
+pub fn is_xml(file: &Path) -> bool {
     let mut start = [0; 5];
     file.is_file()
         && std::fs::File::open(file).and_then(|mut file| file.read_exact(&mut start)).is_ok()

@@ -111,7 +111,7 @@ fn prepare(args: &mut TestArgs) -> Result<Subject> {
         results::remove_earlier(folder);
     }
     args.real.brokers.adopt_version(&mut args.options.0.changes.kafka)?;
-    plan::subject(args)
+    plan::subject(args).inspect_err(|error| results::spoil_written(args, error))
 }
 
 /// Prints the tries that a test would make.

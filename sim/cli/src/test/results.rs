@@ -7,6 +7,7 @@ use anyhow::{Context, Error, Result};
 use trial_campaign::JunitFile;
 use trial_reports::JunitCase;
 use trial_reports::app::{RECORD_FILE, TestRecord};
+use trial_scenarios::write::tables;
 
 use super::TestArgs;
 use crate::input;
@@ -74,6 +75,25 @@ pub fn remove_earlier(folder: &Path) {
         {
             // A folder that does not allow it gets its error when it is written.
             fs::remove_file(path).ok();
+        }
+    }
+}
+
+/// Replaces the earlier results that a refused scenario names, as far as it is TOML.
+pub fn spoil_written(args: &TestArgs, error: &Error) {
+    let Some(named) = args.scenario.as_deref().filter(|named| input::is_file(named) && !args.list) else {
+        return;
+    };
+    let file: toml::Table =
+        input::text(named).ok().and_then(|(_, text)| text.parse().ok()).unwrap_or_default();
+
+    for app in tables(&file, "app") {
+        let path = |key| Some(Path::new(named).parent()?.join(app.get(key)?.as_str()?));
+        if let Some(folder) = path("report").filter(|_| args.report.is_none()) {
+            remove_earlier(&folder);
+        }
+        if let Some(junit) = path("junit").filter(|file| args.junit.is_none() && stale::is_xml(file)) {
+            stale::report_bad_input(&junit, "trial test", &format!("{error:#}"));
         }
     }
 }

@@ -39,7 +39,13 @@ fn contradictions_are_refused_before_anything_starts() {
     fs::write(folder.join("in.txt"), "1\n").unwrap();
     let cases = [
         ("--in a", "name their topic with --out"),
-        ("--in a --out b --result x", "--out and --result both say"),
+        ("--in a --out b --http /x", "--http and --in need a test each"),
+        ("--out b --http /x --send y", "--http and --send both say"),
+        ("--out b --http http://shop.invalid:80/x", "only plain HTTP with this machine"),
+        ("--in a,c --out b --input in.txt", "--input must name its topic"),
+        ("--in a,c --out b --input c=in.txt --input c=in.txt", "--input is given twice"),
+        ("--in a --table a --out b", "is an input already"),
+        ("--in a --out b --min-downtime 9s --max-downtime 5s", "is longer than --max-downtime"),
         ("--in a --out b,a", "--out and --in both name \"a\""),
         ("--result x", "--result needs an input"),
         ("--out b --input in.txt", "--input needs an input"),
@@ -162,6 +168,19 @@ fn the_application_runs_beside_its_scenario_and_keeps_its_secrets() {
     let complaint = refusal(&folder, "test shop/app.toml --env MODE=flag");
     assert_eq!(fs::read_to_string(folder.join("shop/started")).unwrap(), "flag 7 hunter-two\n");
     assert!(complaint.contains("flag 7 (hidden)") && !complaint.contains("hunter-two"), "{complaint}");
+}
+
+#[test]
+fn the_settings_file_counts_only_without_a_command_and_leaves_no_green_results() {
+    let folder = folder("app-settings");
+    for (more, message) in [("promise = 'twice'", "trial.toml:"), ("", "before it connected")] {
+        fs::write(folder.join("trial.toml"), format!("{SCENARIO}junit = 'out.xml'\n{more}")).unwrap();
+        fs::write(folder.join("out.xml"), GREEN_JUNIT).unwrap();
+        assert_refusals(&folder, &[("test -- true", "needs to see the outputs")]);
+
+        assert!(refusal(&folder, "test").contains(message));
+        assert!(fs::read_to_string(folder.join("out.xml")).unwrap().contains(r#"errors="1""#));
+    }
 }
 
 #[test]

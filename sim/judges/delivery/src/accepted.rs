@@ -28,16 +28,22 @@ pub struct Spread {
     by_number: SortedMap<usize, Sinks>,
     /// All that occur, for requests whose number does not tell. None is empty.
     usual: SortedSet<Sinks>,
+    /// Those of ids that were not accepted, such as the row of a declined payment.
+    unasked: SortedSet<Sinks>,
 }
 
 impl Spread {
     /// Learns from a run without faults.
     pub fn learn(offers: &[Offer], outputs: &[Entry]) -> Spread {
-        let outputs = by_id(outputs);
+        let mut outputs = by_id(outputs);
         let mut spread = Spread::default();
         for (id, offers) in offers_by_id(offers) {
             let accepted = Vec::from_iter(offers.into_iter().filter(|offer| offer.is_accepted));
-            let mut sinks = topics(outputs.get(id).map_or(&[], Vec::as_slice));
+            if accepted.is_empty() {
+                continue;
+            }
+
+            let mut sinks = topics(&outputs.remove(id).unwrap_or_default());
             if accepted.iter().all(|offer| offer.number.is_none()) {
                 // A report stands for one record, so a second one is wrong even without faults.
                 sinks.dedup();
@@ -48,6 +54,10 @@ impl Spread {
                 spread.by_number.extend(offer.number.map(|number| (number, share.clone())));
                 spread.usual.extend((!share.is_empty()).then_some(share));
             }
+        }
+
+        if offers.iter().any(|offer| offer.number.is_some()) {
+            spread.unasked = outputs.values().map(|found| topics(found)).collect();
         }
         spread
     }
@@ -64,58 +74,89 @@ impl Spread {
 
     /// Lists all harm in a run. Each output may be there `copies_max` times.
     pub fn judge(&self, offers: &[Offer], outputs: &[Entry], copies_max: usize) -> Vec<Harm> {
-        let outputs = by_id(outputs);
-        let offers = offers_by_id(offers);
-        let ids = SortedSet::from_iter(offers.keys().chain(outputs.keys()));
+        let unconfirmed = Vec::from_iter(offers.iter().filter(|offer| !offer.is_accepted));
+        let (offers, outputs) = (offers_by_id(offers), by_id(outputs));
 
         let of_id = |id: &&str| {
+            let own = offers.get(id).map_or(&[][..], Vec::as_slice);
             let found = outputs.get(id).map_or(&[][..], Vec::as_slice);
-            self.judge_id(id, offers.get(id).map_or(&[], Vec::as_slice), found, copies_max)
+            let accepted = Vec::from_iter(own.iter().copied().filter(|offer| offer.is_accepted));
+            let input = accepted.first().or(own.first()).map(|offer| &offer.entry);
+            let actual = topics(found);
+
+            // An id that the application made up may belong to any request that got no answer.
+            let (kind, verb, lack) = match (&accepted[..], own) {
+                ([], []) if self.unasked.contains(&actual) => return None,
+                ([], []) => (
+                    HarmKind::Partial,
+                    "was not acknowledged, has outputs",
+                    self.half_done(&unconfirmed, &actual),
+                ),
+                ([], _) => {
+                    (HarmKind::Partial, "was not acknowledged, has outputs", self.half_done(own, &actual))
+                }
+                _ => (HarmKind::Lost, "was acknowledged", self.owed(&accepted, &actual)),
+            };
+            match lack {
+                Some(sink) => {
+                    Some(Harm::new(kind, format!("id {id} {verb} and is missing in {sink}"), input, found))
+                }
+                None => self
+                    .is_repeated(own, &actual, copies_max)
+                    .then(|| twice(&format!("id {id}"), input, found)),
+            }
         };
-        ids.into_iter().filter_map(of_id).collect()
+        SortedSet::from_iter(offers.keys().chain(outputs.keys())).into_iter().filter_map(of_id).collect()
     }
 
-    fn judge_id(&self, id: &str, offers: &[&Offer], found: &[&Entry], copies_max: usize) -> Option<Harm> {
-        let actual = topics(found);
-        let accepted = Vec::from_iter(offers.iter().filter(|offer| offer.is_accepted));
-        let input = accepted.first().copied().or(offers.first()).map(|offer| &offer.entry);
-        let harm = |kind, what| Some(Harm::new(kind, what, input, found));
+    /// Returns the outputs that these requests have together without faults, unless the actual ones went elsewhere. A request
+    /// that failed may change the way of a later one, as when it leaves more in stock.
+    fn expected(&self, offers: &[&Offer], actual: &Sinks) -> Option<Sinks> {
+        let each: Vec<_> =
+            offers.iter().map(|offer| self.by_number.get(&offer.number?).cloned()).collect::<Option<_>>()?;
+        Some(each.concat()).filter(|expected| actual.iter().all(|sink| expected.contains(sink)))
+    }
 
-        let known = |offer: &Offer| self.by_number.get(&offer.number?);
-        let promised = Vec::from_iter(accepted.iter().filter_map(|offer| known(offer)).flatten().cloned());
-        // A request that failed earlier may change the way of this one, as when it leaves more in stock.
-        let is_diverted = actual.iter().any(|sink| !promised.contains(sink));
-        let lack = match self.usual.iter().map(|usual| lacking(&actual, usual)).min() {
-            _ if !is_diverted && accepted.iter().any(|offer| known(offer).is_some()) => {
-                lacking(&actual, &promised)
-            }
-            Some(Some(lack)) => Some(lack),
-            _ => (found.len() < accepted.len() && promised.is_empty()).then(|| "the output".to_owned()),
-        };
-
-        let requests = offers.iter().filter(|offer| offer.number.is_some()).count().max(1);
-        let most = |of: &dyn Fn(&Sinks) -> usize| {
-            let own = offers
-                .iter()
-                .map(|offer| known(offer).map(of))
-                .sum::<Option<usize>>()
-                .filter(|sum| *sum > 0 && !is_diverted);
-            own.unwrap_or(self.usual.iter().map(of).max().unwrap_or(0).max(1) * requests) * copies_max
-        };
-        let is_repeated = actual.iter().any(|sink| count(&actual, sink) > most(&|sinks| count(sinks, sink)));
-
-        match lack {
-            Some(sink) if !accepted.is_empty() => {
-                harm(HarmKind::Lost, format!("id {id} was acknowledged and is missing in {sink}"))
-            }
-            Some(sink) if !found.is_empty() => harm(
-                HarmKind::Partial,
-                format!("id {id} was not acknowledged; it has outputs, but is missing in {sink}"),
-            ),
-            _ => (is_repeated || actual.len() > most(&Vec::len))
-                .then(|| twice(&format!("id {id}"), input, found)),
+    /// Names a place in which accepted requests lack an output.
+    fn owed(&self, accepted: &[&Offer], actual: &Sinks) -> Option<String> {
+        match self.expected(accepted, actual) {
+            Some(expected) => lacking(actual, &expected),
+            None => lacking_for_all(actual, self.usual.iter())
+                .or_else(|| (actual.len() < accepted.len()).then(|| "the output".to_owned())),
         }
     }
+
+    /// Names a place that lacks an output, if there are some and they are complete for none of the `suspects`.
+    fn half_done(&self, suspects: &[&Offer], actual: &Sinks) -> Option<String> {
+        if actual.is_empty() {
+            return None;
+        }
+
+        let (known, others): (Vec<&Offer>, Vec<_>) =
+            suspects.iter().partition(|it| it.number.is_some_and(|it| self.by_number.contains_key(&it)));
+        let mut shapes = Vec::from_iter(known.iter().filter_map(|offer| self.expected(&[offer], actual)));
+        if shapes.is_empty() || !others.is_empty() {
+            shapes.extend(self.usual.iter().chain(&self.unasked).cloned());
+        }
+        lacking_for_all(actual, shapes.iter())
+    }
+
+    fn is_repeated(&self, offers: &[&Offer], actual: &Sinks, copies_max: usize) -> bool {
+        let expected = self.expected(offers, actual);
+        let requests = offers.iter().filter(|offer| offer.number.is_some()).count().max(1);
+        let exceeds = |size: &dyn Fn(&Sinks) -> usize| {
+            let most = || self.usual.iter().chain(&self.unasked).map(size).fold(1, usize::max) * requests;
+            size(actual) > expected.as_ref().map_or_else(most, size) * copies_max
+        };
+        exceeds(&Vec::len) || actual.iter().any(|sink| exceeds(&|sinks| count(sinks, sink)))
+    }
+}
+
+/// Names a place that lacks an output, unless the outputs are complete for one of the shapes. Outputs in a place that no
+/// shape has, such as a topic for failures, are the application's way to give up.
+fn lacking_for_all<'a>(actual: &Sinks, shapes: impl Iterator<Item = &'a Sinks>) -> Option<String> {
+    let fitting = shapes.filter(|shape| actual.iter().all(|sink| shape.contains(sink)));
+    fitting.map(|shape| lacking(actual, shape)).min().flatten()
 }
 
 /// Deals the outputs of an id out to its requests. Three updates of one row with three events give the first request the

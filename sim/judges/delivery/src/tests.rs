@@ -151,6 +151,16 @@ fn a_request_has_all_its_outputs_or_if_it_was_not_accepted_none() {
 }
 
 #[test]
+fn requests_that_rightly_have_only_a_row_excuse_no_other() {
+    // 1 is a draft, and 2 is declined.
+    let spread = Spread::learn(&requests("1 2? 3"), &rows_and_events("1 2 3", "a:3"));
+    let judged = |sent, events| kinds(spread.judge(&requests(sent), &rows_and_events("1 2 3", events), 1));
+
+    assert_eq!(judged("1? 2? 3", "a:3"), []);
+    assert_eq!(judged("1 2? 3?", ""), [HarmKind::Partial]);
+}
+
+#[test]
 fn updates_of_one_row_each_owe_an_event() {
     let spread = Spread::learn(&requests("1 1 1"), &rows_and_events("1", "a:1 a:1 a:1"));
     let judged = |sent, events| kinds(spread.judge(&requests(sent), &rows_and_events("1", events), 1));

@@ -31,6 +31,8 @@ pub(crate) struct Baseline {
     pub lull: Span,
     /// The topics that it never read to their end. No later try waits for those.
     pub unfinished: SortedSet<String>,
+    /// See [`Seen::endless`](crate::rig::Seen::endless).
+    pub endless: SortedSet<String>,
     /// See [`unfed`](crate::reading::unfed).
     pub unfed: SortedSet<String>,
     /// The topics of `--out` that got nothing.
@@ -109,6 +111,7 @@ impl Baseline {
             inputs: caught.delivered.inputs.clone(),
             commits_one_short: findings.commits_one_short,
             unfinished: caught.unfinished.clone(),
+            endless: seen.endless.clone(),
             unfed: findings.unfed.clone(),
             empty_outputs: plan.sink.topics.iter().filter(is_empty).cloned().collect(),
         })
@@ -121,9 +124,12 @@ impl Baseline {
             .any(|it| it.commit().is_some() && plan.streams().any(|stream| it.fetches(stream)))
     }
 
-    /// Returns true if there are outputs outside Kafka, and no write to them was seen.
-    pub fn misses_writes(&self, plan: &TestPlan) -> bool {
-        plan.sink.command.is_some() && self.writes.iter().all(WriteRates::is_empty)
+    /// Returns true if there are outputs outside Kafka, and an application may write them unseen.
+    pub fn misses_writes(&self, plan: &TestPlan, app: usize) -> bool {
+        // A program that bypasses libc for its clock does so for its writes too.
+        let is_explained = !self.is_slow
+            && plan.apps.iter().zip(&self.writes).any(|(it, rates)| !it.is_mock && !rates.is_empty());
+        plan.sink.command.is_some() && !plan.apps[app].is_mock && self.writes[app].is_empty() && !is_explained
     }
 
     /// Compares a later run with the first, and keeps only what both agree on.

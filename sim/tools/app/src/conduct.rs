@@ -336,7 +336,7 @@ impl Conduct {
     }
 }
 
-/// A broker refuses more than its own limits, which are half an hour at most by default.
+/// A broker refuses more than its own limits, which an operator may raise to some hours.
 fn timeout(ms: i32) -> Option<Span> {
-    u64::try_from(ms).ok().filter(|ms| *ms <= 1_800_000).map(Span::from_millis)
+    u64::try_from(ms).ok().filter(|ms| *ms <= 4 * 3_600_000).map(Span::from_millis)
 }

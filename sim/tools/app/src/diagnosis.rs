@@ -103,6 +103,7 @@ fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
         _ if has_input => return None,
         _ if has_both && evidence.harms_of(kind).all(is_only_sent) => Mistake::EventBeforeRow,
         _ if plan.apps[evidence.target].takes_requests
+            && (plan.sink.command.is_some() || !evidence.writes_to(WriteKind::Database))
             && evidence.harms_of(kind).all(|it| it.outputs.is_empty()) =>
         {
             Mistake::EarlyAnswer
@@ -132,6 +133,13 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<Mistake> {
         _ if conduct.is_in_share_group() => Mistake::ShareGroupRedelivers,
         _ if evidence.baseline.is_some_and(|baseline| baseline.commits_one_short) => Mistake::CommitOneShort,
         _ if is_transactional && evidence.has_careless_reader() => Mistake::ReaderSeesAborted,
+        // Either may be only a lookup.
+        _ if repeats_rows
+            && evidence.writes_to(WriteKind::Http)
+            && evidence.writes_to(WriteKind::Database) =>
+        {
+            return None;
+        }
         _ if repeats_rows && evidence.writes_to(WriteKind::Http) => Mistake::CallNotIdempotent,
         _ if repeats_rows && evidence.writes_to(WriteKind::Database) => Mistake::WriteNotIdempotent,
         _ if !has_input && has_restarted && evidence.writes_to(WriteKind::Database) => Mistake::OutboxRepeats,
@@ -183,7 +191,10 @@ impl Evidence<'_> {
             Some(committed.get(&(place.topic.clone(), place.partition)) > Some(&place.offset))
         });
         let first = answers.next()?;
-        first.filter(|_| answers.all(|answer| answer == first))
+        // The offsets are those of the first kill, and may have moved before a later one.
+        first
+            .filter(|was| *was || !matches!(self.script, Script::KillWhileProcessing(..)))
+            .filter(|_| answers.all(|answer| answer == first))
     }
 
     /// Returns true if it seems to keep its offsets in files, as Flink does. Its commits then only inform others.

@@ -56,9 +56,9 @@ impl Feed {
         Feed { waves: waves.into_iter().map(|(_, wave)| wave).collect(), last: Vec::new() }
     }
 
-    /// Counts the waves before the next one of an input. Returns 0 if there is none.
-    pub fn waves_before(&self, input: usize) -> usize {
-        self.waves.iter().position(|wave| wave[0].input == input).unwrap_or(0)
+    /// Counts the waves before the second one of an input, or before its only one.
+    pub fn waves_before_second(&self, input: usize) -> Option<usize> {
+        (0..self.waves.len()).filter(|index| self.waves[*index][0].input == input).take(2).last()
     }
 
     /// Splits what is left into many small waves.

@@ -128,7 +128,7 @@ pub(crate) enum Mistake {
     )]
     WriteNotIdempotent,
     #[error(
-        "It calls its HTTP service again when Kafka delivers an input again. Send the input's id as an idempotency key, \
+        "It calls another service again when Kafka delivers an input again. Send the input's id as an idempotency key, \
          and let the service drop repeats."
     )]
     CallNotIdempotent,
@@ -153,5 +153,21 @@ impl Mistake {
     /// Returns its name in `test.json`, such as `early-commit`.
     pub fn name(self) -> String {
         serde_json::json!(self).as_str().expect("a variant without fields is a string").to_owned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    /// CI jobs match on the names, so a new or a renamed one must show in the manual.
+    #[test]
+    fn the_manual_has_every_name() {
+        let manual = include_str!("../../../../docs/reference/application-tests.md").replace('-', "");
+        let lines = include_str!("mistake.rs").lines().filter_map(|line| line.trim().strip_suffix(','));
+        let variants = Vec::from_iter(lines.filter(|word| word.chars().all(char::is_alphabetic)));
+
+        assert!(variants.contains(&"DualWrite") && super::Mistake::DualWrite.name() == "dual-write");
+        for variant in variants {
+            assert!(manual.contains(&format!("`{}`", variant.to_lowercase())), "{variant}");
+        }
     }
 }

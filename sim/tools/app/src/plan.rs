@@ -113,6 +113,20 @@ impl TestPlan {
         (self.apps.len() > 1).then_some(&self.apps[app].name)
     }
 
+    /// Returns true if `--result` needs an application under test to answer it.
+    pub(crate) fn asks_application(&self) -> bool {
+        let mut ports = Vec::from_iter(
+            self.apps.iter().filter(|app| !app.is_mock).map(|app| format!(":{{port:{}}}", app.name)),
+        );
+        ports.push(":{port}".to_owned());
+        if let Some(Route::Http(HttpTarget { port: Some(port), .. })) =
+            self.inputs.last().map(|input| &input.route)
+        {
+            ports.push(format!(":{port}"));
+        }
+        self.sink.command.as_ref().is_some_and(|command| ports.iter().any(|port| command.contains(port)))
+    }
+
     /// Returns true if the requests of all tries go to one place, so that only one copy of the application can run.
     pub(crate) fn has_fixed_address(&self) -> bool {
         self.inputs.iter().any(|input| match &input.route {

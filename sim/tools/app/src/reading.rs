@@ -28,19 +28,19 @@ pub(crate) fn has_committed_all(rig: &Rig<'_>) -> bool {
 
 /// Returns the committed offsets in the streams. Where several applications read one, the slowest counts.
 pub(crate) fn committed(rig: &Rig<'_>) -> Offsets {
+    let all = rig.conducts().iter().flat_map(|conduct| committed_by(rig, conduct));
     let mut slowest = Offsets::new();
-    for (partition, offset) in
-        all_committed(rig).into_iter().flatten().filter(|((topic, _), _)| rig.plan.is_stream(topic))
-    {
+    for (partition, offset) in all.filter(|((topic, _), _)| rig.plan.is_stream(topic)) {
         let known = slowest.entry(partition).or_insert(offset);
         *known = offset.min(*known);
     }
     slowest
 }
 
-/// Returns the offsets that each application has committed, in any topic.
-pub(crate) fn all_committed(rig: &Rig<'_>) -> Vec<Offsets> {
-    rig.conducts().iter().map(|conduct| committed_by(rig, conduct)).collect()
+/// Returns true for a topic whose end no try waits for, since the application never gets there.
+pub(crate) fn is_given_up(rig: &Rig<'_>, topic: &String) -> bool {
+    rig.seen.endless.contains(topic)
+        || rig.baseline.is_some_and(|it| it.endless.contains(topic) || it.unfinished.contains(topic))
 }
 
 /// A share group has an offset from the moment at which it starts in a partition.
@@ -63,13 +63,12 @@ pub(crate) fn committed_by(rig: &Rig<'_>, conduct: &Conduct) -> Offsets {
 
 /// Lists the topics that bring an application work which Trial has not written: links, and its own topics for retries.
 pub(crate) fn inner_sources<'a>(rig: &'a Rig<'_>, conduct: &'a Conduct) -> impl Iterator<Item = &'a String> {
-    let is_endless = |topic| rig.baseline.is_some_and(|baseline| baseline.unfinished.contains(topic));
     let in_groups = conduct.groups.keys().filter(|topic| conduct.fetches(topic));
     conduct
         .sources
         .iter()
         .chain(in_groups)
-        .filter(move |topic| !rig.plan.is_stream(topic) && !is_endless(*topic))
+        .filter(move |topic| !rig.plan.is_stream(topic) && !is_given_up(rig, topic))
 }
 
 /// Lists those of the inner sources in which records wait, as far as Trial has read them itself. A consumer fetches a

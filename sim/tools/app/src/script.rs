@@ -132,13 +132,10 @@ impl Player<'_, '_> {
     /// wave is then one of the focus.
     fn warm_up(&mut self) -> Result<(), Halt> {
         start::start_all(self.rig, false)?;
-        for _ in 0..self.rig.plan.streams().count().max(1) {
-            self.feed.wave(self.rig)?;
-        }
-
         let topic = self.focus.or(self.usual.sources.first());
         let input = topic.and_then(|topic| self.rig.plan.input_in(topic));
-        for _ in 0..input.map_or(0, |input| self.feed.waves_before(input)) {
+        let round = self.rig.plan.streams().count().max(1);
+        for _ in 0..input.and_then(|input| self.feed.waves_before_second(input)).unwrap_or(round) {
             self.feed.wave(self.rig)?;
         }
         self.wait_for_commit(COMMIT)

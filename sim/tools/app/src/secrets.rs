@@ -48,10 +48,11 @@ impl Secrets {
             Some(Route::Http(target)) => {
                 words.push(target.path.clone());
                 let values = target.headers.iter().filter(|(name, _)| !is_plain_header(name.as_str()));
-                // The last word is the credential itself, as after `Bearer`.
-                words.extend(values.filter_map(|(_, value)| {
-                    Some(format!("token={}", value.to_str().ok()?.rsplit(' ').next()?))
-                }));
+                // An application may print only a part, such as one cookie or what follows `Bearer`.
+                let parts = values
+                    .filter_map(|(_, value)| value.to_str().ok())
+                    .flat_map(|it| it.split([' ', ';', ',', '=']));
+                words.extend(parts.map(|part| format!("token={part}")));
             }
             _ => {}
         }

@@ -225,9 +225,13 @@ impl<'a> Sweep<'a> {
 
         self.make_twin(tries, baseline, &mut made);
         let mut made = Vec::from_iter(made.into_iter().map(|(index, record)| (&tries[index], record)));
-        // A file that was written once need not be written again, as a cache or a log is not.
+        // A file that was written once need not be written again, as a cache or a log is not. Only an output counts.
+        let may_be_output = |it: &Try| {
+            self.plan.sink.command.is_some() && !baseline.writes[it.target].has(WriteKind::Database)
+        };
         made.retain(|(it, record)| {
             record.outcome != TryOutcome::Missed
+                || may_be_output(it)
                 || it.script.write().is_none_or(|aim| aim.kind != WriteKind::File)
         });
         contrast::refine(self.plan, baseline, &mut made);

@@ -131,7 +131,10 @@ fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Str
     let filled = Vec::from_iter(plan.sink.topics.iter().filter(|it| !baseline.empty_outputs.contains(it)));
     let is_by_id = matches!(plan.comparison, Comparison::Values | Comparison::Ids);
     if plan.sink.command.is_some() && !filled.is_empty() && is_by_id && plan.promise != Promise::AtMostOnce {
-        checked.push(format!("that no id reaches only the database, or only {}", quoted(filled)));
+        checked.push(format!(
+            "that an id which reaches both the database and {} without faults never reaches only one",
+            quoted(filled)
+        ));
     }
     if plan.ordered {
         checked.push("the order of each input key within an output partition".to_owned());
@@ -147,11 +150,15 @@ fn reservations(baseline: &Baseline, tries: &[TryRecord]) -> Vec<Reservation> {
         }
     }
 
-    // Tries of one name differ only in timing or seed, so one that struck is enough.
-    let has_struck =
-        |name: &String| tries.iter().any(|it| it.name == *name && it.outcome != TryOutcome::Missed);
-    let names = SortedSet::from_iter(tries.iter().map(|it| it.name.clone()));
-    let missed = Vec::from_iter(names.into_iter().filter(|name| !has_struck(name)));
+    // Tries with one description differ only in timing or seed, so one that struck is enough.
+    let has_struck = |tried: &TryRecord| {
+        tries.iter().any(|it| {
+            (&it.name, &it.about) == (&tried.name, &tried.about) && it.outcome != TryOutcome::Missed
+        })
+    };
+    let missed = Vec::from_iter(SortedSet::from_iter(
+        tries.iter().filter(|it| !has_struck(it)).map(|it| it.name.clone()),
+    ));
     if !missed.is_empty() {
         all.push(ReservationKind::FaultMissed.because(format!("no fault struck in {}", listed(&missed, 6))));
     }
@@ -230,6 +237,9 @@ fn limits_of_topics(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
             quoted(&baseline.unfed)
         ));
     }
+    if !baseline.endless.is_empty() {
+        limits.push(format!("the end of {}, where its work never ends", quoted(&baseline.endless)));
+    }
     if !baseline.empty_outputs.is_empty() {
         limits.push(format!("{}, to which it wrote nothing without faults", quoted(&baseline.empty_outputs)));
     }
@@ -243,13 +253,13 @@ fn limits_of_topics(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
 }
 
 fn limits_of_faults(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
+    let longest =
+        baseline.conducts.iter().map(|it| plan.timing.bounded(it.long_absence())).max().unwrap_or_default();
     let mut limits = Vec::from_iter(plan.timing.max_downtime.map(|max| {
-        format!(
-            "downtimes and pauses of more than {} (--max-downtime), and the zombies that those make",
-            seconds(max)
-        )
+        let zombies = if longest == max { ", and zombies that need more (--max-downtime)" } else { "" };
+        format!("downtimes and pauses of more than {}{zombies}", seconds(longest))
     }));
-    if baseline.misses_writes(plan) {
+    if (0..plan.apps.len()).any(|app| baseline.misses_writes(plan, app)) {
         limits.push(
             "the gaps between its writes outside Kafka: Trial cannot see those, as in a Go program"
                 .to_owned(),

@@ -75,7 +75,7 @@ pub(crate) fn moment(plan: &TestPlan, it: &Try, strike: Option<&Strike>) -> Stri
     let fault = fault(&it.script, &who(plan, it.target, strike.instance), strike.place.as_deref());
     match it.script {
         Script::Kill(_, downtime) if downtime > plan.timing.min_downtime => {
-            format!("after {fault}, for {}", seconds(downtime))
+            format!("after {fault}, and stayed down for {}", seconds(downtime))
         }
         _ => format!("after {fault}"),
     }
@@ -85,7 +85,7 @@ pub(crate) fn moment(plan: &TestPlan, it: &Try, strike: Option<&Strike>) -> Stri
 pub(crate) fn about(plan: &TestPlan, it: &Try) -> String {
     let mut about = fault(&it.script, plan.name_among_others(it.target).unwrap_or("an instance"), None);
     if let Script::Kill(_, downtime) = it.script {
-        about += &format!(", for {}", seconds(downtime));
+        about += &format!(", and stayed down for {}", seconds(downtime));
     }
     about.extend(it.focus.as_ref().map(|topic| format!("; aimed at the records of `{topic}`")));
     about
@@ -136,13 +136,15 @@ pub(crate) fn harm(plan: &TestPlan, harms: &[Harm]) -> String {
             Comparison::Values | Comparison::Ids => "input",
             Comparison::Outputs | Comparison::Table => "output",
         };
-        let lost = match (harms.iter().all(is_only_stored), harms.iter().all(is_only_sent)) {
-            (true, _) if !plan.sink.topics.is_empty() => "stored, but lost on the way to Kafka",
-            (_, true) if plan.sink.command.is_some() => "sent to Kafka, but lost in the database",
-            _ => "lost",
+        let half = match (harms.iter().all(is_only_stored), harms.iter().all(is_only_sent)) {
+            (true, _) if !plan.sink.topics.is_empty() => Some("stored, but lost on the way to Kafka"),
+            (_, true) if plan.sink.command.is_some() => Some("sent to Kafka, but lost in the database"),
+            _ => None,
         };
+        let lost = half.unwrap_or("lost");
         let (subject, verb, rest) = match harms[0].kind {
             HarmKind::Lost if plan.drive() == Drive::Requests => ("accepted request", true, lost),
+            HarmKind::Partial if half.is_some() => ("unconfirmed request", true, lost),
             HarmKind::Partial => ("unconfirmed request", false, "took effect only in part"),
             HarmKind::Lost if plan.drive() == Drive::Itself => ("acknowledged record", true, lost),
             HarmKind::Lost => (subject, true, lost),

@@ -29,7 +29,7 @@ def verdict(command, **options):
     ("command", "message", "last_line"),
     [
         (["sh", "-c", "echo usage: app; exit 3"], "exited with code 3 before it connected", "usage: app"),
-        (["sh", "-c", "echo waiting; sleep 1000000"], "did not connect", "waiting"),
+        (["sh", "-c", "echo waiting; sleep 1000000"], "did not connect to Kafka within 5 s (--start-timeout)", "waiting"),
         (["yes", "noise"], "floods its output", "noise"),
         ([*QUIRKY, "other-topic"], "does not read `in`, but asks for `other`", "subscribed"),
         ([*QUIRKY, "other-output"], "it writes to `elsewhere`", "subscribed"),
@@ -38,7 +38,7 @@ def verdict(command, **options):
     ],
 )
 def test_what_cannot_be_judged_gets_one_message_with_its_last_lines(command, message, last_line):
-    ran = run(command)
+    ran = run(command, scenario=["--start-timeout", "5s"])
 
     assert ran.returncode == 2
     assert ran.stderr.count(message) == 1, ran.stderr
@@ -81,7 +81,7 @@ def test_times_and_instance_numbers_in_outputs_are_no_harm():
 
 
 def test_an_application_that_does_not_come_back_is_stuck():
-    result = verdict([*QUIRKY, "hangs-after-restart"])
+    result = verdict([*QUIRKY, "hangs-after-restart"], scenario=["--start-timeout", "5s", "--min-downtime", "75s"])
 
     assert (result["code"], result["tries"][-1]["outcome"]) == (1, "stuck")
 
@@ -121,7 +121,7 @@ def test_copies_that_disturb_each_other_run_one_by_one():
         port = free.getsockname()[1]
     result = verdict([*QUIRKY, "fixed-port", str(port)], only="kill-after")
 
-    assert [attempt["outcome"] for attempt in result["tries"]] == ["held"] * 4
+    assert [attempt["outcome"] for attempt in result["tries"]] == ["held"] * 6
     assert "one by one" in result["stderr"]
 
 

@@ -3,13 +3,14 @@
 use trial_delivery::{Entry, Harm, HarmKind, Offer, Spread};
 use trial_sorted::SortedSet;
 
+use super::commits::Commits;
 use super::{
-    Caught, FIRST_OUTPUT, FLUSHED, GIVEN_UP, IN_A_TOPIC, OUT_OF_SIGHT, SHORT, STUCK, Stall, Watched, delay,
-    look_at_outputs, read_all, stuck, usual_lull,
+    Caught, FLUSHED, GIVEN_UP, OUT_OF_SIGHT, SHORT, STUCK, Stall, Watched, delay, look_at_outputs, read_all,
+    stuck, usual_lull,
 };
 use crate::obstacle::Halt;
 use crate::plan::Drive;
-use crate::reading::{all_committed, backlog};
+use crate::reading::backlog;
 use crate::rig::Rig;
 use crate::script::has_nothing_to_show;
 
@@ -66,6 +67,7 @@ fn let_it_produce(rig: &mut Rig<'_>) -> Result<(Option<Stall>, bool), Halt> {
 /// Waits until nothing is missing, or until nothing more comes. Returns true in the first case.
 fn settle(rig: &mut Rig<'_>, scope: &Scope) -> Result<bool, Halt> {
     let mut outputs = Vec::new();
+    let mut commits = Commits::new(rig);
     let mut judged = Watched::new(None, rig.mark());
     let mut progress = Watched::new((Vec::new(), 0), rig.mark());
     let (mut missing, mut is_full) = (0, false);
@@ -88,21 +90,25 @@ fn settle(rig: &mut Rig<'_>, scope: &Scope) -> Result<bool, Halt> {
                 .all(|sink| outputs.iter().filter(|it| it.topic() == sink).count() >= accepted);
         }
 
-        // Neither outputs nor commits that never end are progress.
-        let is_endless = scope.0.is_some();
-        let offsets = if is_endless { Vec::new() } else { all_committed(rig) };
-        progress.set((offsets, outputs.len().min(10 * offers.len())), rig.mark());
+        // Outputs that never end are no progress, and neither is the work on ids beyond the scope.
+        let done = outputs.len().min(10 * offers.len());
+        let (offsets, backlog) =
+            if scope.0.is_some() { Default::default() } else { (commits.look(rig, done), backlog(rig)) };
+        progress.set((offsets, done), rig.mark());
         rig.seen.lull = progress.longest;
 
-        let has_backlog = !is_endless && !backlog(rig).is_empty();
-        let patience = match (rig.baseline, has_backlog) {
-            (None, true) => delay(rig, IN_A_TOPIC),
-            (None, false) if missing > 0 || !is_full => delay(rig, FIRST_OUTPUT),
-            (None, false) if !is_endless => FLUSHED,
-            (Some(_), _) if missing > 0 && (has_backlog || !is_read) => stuck(rig),
+        let is_busy = !backlog.is_empty() || (missing > 0 && !is_read);
+        let patience = match (rig.baseline, is_busy) {
+            // The first run cannot know what is still to come.
+            (None, true) => stuck(rig, &backlog),
+            (None, false) if missing > 0 || !is_full => delay(rig, OUT_OF_SIGHT),
+            (None, false) if scope.0.is_none() => FLUSHED,
+
+            (Some(_), true) if missing > 0 => stuck(rig, &backlog),
             (Some(_), false) if missing > 0 => delay(rig, OUT_OF_SIGHT).plus(usual_lull(rig)),
+            // If all outputs are there, a backlog may only be a commit that failed.
             (Some(_), true) => GIVEN_UP.plus(usual_lull(rig)),
-            _ => SHORT,
+            (_, false) => SHORT,
         };
         if rig.is_over(patience, progress.since) && (missing == 0 || !rig.is_starting()) {
             break;

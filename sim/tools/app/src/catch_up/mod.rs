@@ -1,6 +1,7 @@
 //! Waits until the application has done all that it is going to do with the input.
 
 pub(crate) mod accepted;
+mod commits;
 pub(crate) mod streams;
 
 use std::time::{Duration, Instant};
@@ -97,14 +98,26 @@ fn look_at_outputs(rig: &mut Rig<'_>) -> Result<Option<Vec<Entry>>, Halt> {
     {
         rig.tick()?;
     }
-    Ok(rig.rows().ok().map(|rows| [rig.clients.reader.entries.clone(), rows].concat()))
+    let is_serving = |app: usize| rig.is_ready(rig.plan.instances_of(app).start);
+    if !rig.plan.asks_application() || (0..rig.plan.apps.len()).all(is_serving) {
+        let Ok(rows) = rig.rows() else { return Ok(None) };
+        rig.seen.last_rows = rows;
+    }
+    Ok(Some([&rig.clients.reader.entries[..], &rig.seen.last_rows].concat()))
 }
 
-/// Adds the time by which the application's own timeouts are longer than the defaults.
-fn stuck(rig: &Rig<'_>) -> Patience {
+/// Returns the time without progress after which the application is stuck. It grows with its own timeouts and delays.
+fn stuck(rig: &Rig<'_>, backlog: &SortedSet<String>) -> Patience {
+    // A fault may send a record to a tier of retries that no run without faults has used.
+    let may_be_delayed =
+        backlog.iter().any(|topic| rig.baseline.is_none() || !rig.plan.links.contains(topic));
+    let base = if may_be_delayed && rig.plan.timing.max_delay.is_none() {
+        Patience { fair: STUCK.fair, ..IN_A_TOPIC }
+    } else {
+        STUCK
+    };
     let longest = rig.conducts().iter().map(Conduct::long_absence).max().unwrap_or(LONG_ABSENCE_MIN);
-    STUCK
-        .plus(longest - LONG_ABSENCE_MIN)
+    base.plus(longest - LONG_ABSENCE_MIN)
         .plus(usual_lull(rig))
         .plus(rig.plan.timing.max_delay.unwrap_or_default())
 }
@@ -144,7 +157,11 @@ fn read_all(rig: &mut Rig<'_>) -> Result<Caught, Halt> {
     let (inputs, mut outputs): (Vec<_>, Vec<_>) =
         rig.clients.reader.entries.iter().cloned().partition(is_input);
 
-    outputs.extend(rig.rows().map_err(Halt::Blocked)?);
+    outputs.extend(if rig.plan.asks_application() {
+        rig.seen.last_rows.clone()
+    } else {
+        rig.rows().map_err(Halt::Blocked)?
+    });
 
     let committed = committed(rig);
     let is_unsettled = |input: &&Entry| {

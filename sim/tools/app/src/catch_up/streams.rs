@@ -4,14 +4,16 @@
 //! and fallen silent; short of that, the application is stuck.
 
 use trial_delivery::{Comparison, Delivered, Entry, Expected, Harm, HarmKind, Promise};
+use trial_process::WriteKind;
 
+use super::commits::Commits;
 use super::{
-    Caught, FIRST_OUTPUT, FLUSHED, GIVEN_UP, IN_A_TOPIC, OUT_OF_SIGHT, SHORT, Stall, Watched, delay,
-    look_at_outputs, read_all, stuck, usual_lull,
+    Caught, FIRST_OUTPUT, FLUSHED, GIVEN_UP, OUT_OF_SIGHT, SHORT, Stall, Watched, delay, look_at_outputs,
+    read_all, stuck, usual_lull,
 };
 use crate::conduct::Conduct;
 use crate::obstacle::Halt;
-use crate::reading::{all_committed, backlog, committed, has_committed_all, has_fetched_all, inner_sources};
+use crate::reading::{backlog, committed, has_committed_all, has_fetched_all, inner_sources};
 use crate::rig::{Patience, Rig};
 
 /// The number of failures without progress after which it is stuck too.
@@ -121,6 +123,7 @@ fn settle(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
     let mut activity = Watched::new((Vec::new(), 0), rig.mark());
     let mut progress = Watched::new((Vec::new(), 0), rig.mark());
     let mut crashes_before = rig.seen.crashes();
+    let mut commits = Commits::new(rig);
     let mut harms = None;
     let mut fewest_missing = usize::MAX;
 
@@ -141,7 +144,8 @@ fn settle(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
         } else {
             outputs.value.len().min(10 * rig.clients.feeder.written)
         };
-        let (offsets, has_backlog) = (all_committed(rig), !backlog(rig).is_empty());
+        let (offsets, backlog) = (commits.look(rig, done), backlog(rig));
+        let has_backlog = !backlog.is_empty();
         if progress.set((offsets.clone(), done), rig.mark()) {
             crashes_before = rig.seen.crashes();
             rig.seen.lull = progress.longest;
@@ -184,9 +188,7 @@ fn settle(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
         if is_decided && rig.is_over(GIVEN_UP, progress.since) {
             return Ok(Ending::Complete);
         }
-        let may_be_delayed = rig.baseline.is_none()
-            && !rig.is_over(delay(rig, if has_backlog { IN_A_TOPIC } else { SHORT }), progress.since);
-        if rig.is_over(stuck(rig), progress.since) && !may_be_delayed && !rig.is_starting() {
+        if rig.is_over(stuck(rig, &backlog), progress.since) && !rig.is_starting() {
             let only_chatters = goal.is_none() && has_fetched_all(rig) && is_read;
             return Ok(if only_chatters { Ending::Complete } else { Ending::Stalled(Stall::Silent) });
         }
@@ -199,7 +201,11 @@ fn final_silence(rig: &Rig<'_>, outputs: &[Entry]) -> Patience {
     // It may commit a record from its retry topic at once, and keep it in memory until it is due.
     let has_own_source =
         |it: &Conduct| inner_sources(rig, it).any(|source| it.written().any(|own| own == source));
-    let may_hold_back = rig.plan.timing.max_delay.is_some() || rig.conducts().iter().any(has_own_source);
+    let lacks_records =
+        outputs.iter().filter(|output| output.place.is_some()).count() < rig.clients.feeder.written;
+    let may_hold_back = (lacks_records && may_have_outbox(rig))
+        || rig.plan.timing.max_delay.is_some()
+        || rig.conducts().iter().any(has_own_source);
 
     let patience = match has_committed_all(rig) {
         _ if rig.baseline.is_none() && may_hold_back => delay(rig, OUT_OF_SIGHT),
@@ -208,6 +214,15 @@ fn final_silence(rig: &Rig<'_>, outputs: &[Entry]) -> Patience {
         _ => FLUSHED,
     };
     patience.plus(usual_lull(rig))
+}
+
+/// Returns true if records may wait in a database on their way to the output.
+fn may_have_outbox(rig: &Rig<'_>) -> bool {
+    let has_database = match rig.baseline {
+        Some(baseline) => baseline.writes.iter().any(|rates| rates.has(WriteKind::Database)),
+        None => rig.seen.writes.iter().any(|counts| counts[WriteKind::Database as usize] > 0),
+    };
+    !rig.plan.sink.topics.is_empty() && (has_database || rig.plan.sink.command.is_some())
 }
 
 fn ending_of(
@@ -234,7 +249,8 @@ fn ending_of(
         return Some(Ending::Complete);
     }
     let is_lost = !may_lose && missing.iter().any(|harm| is_passed_over(rig, harm, goal.commits));
-    (is_lost && is_silent(delay(rig, GIVEN_UP).plus(usual_lull(rig)))).then_some(Ending::Incomplete)
+    let late = if may_have_outbox(rig) { OUT_OF_SIGHT } else { GIVEN_UP };
+    (is_lost && is_silent(delay(rig, late).plus(usual_lull(rig)))).then_some(Ending::Incomplete)
 }
 
 fn judge_so_far(goal: Goal<'_>, outputs: &[Entry]) -> Vec<Harm> {

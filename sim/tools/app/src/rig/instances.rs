@@ -98,7 +98,7 @@ impl Rig<'_> {
     }
 
     pub fn stop_all(&mut self) -> Result<(), Halt> {
-        self.stop(&Vec::from_iter(0..self.instances.len() as u32))
+        self.stop(&Vec::from_iter(self.live_instances().into_iter().map(|(instance, _)| instance)))
     }
 
     /// Kills an instance, which stays down.
@@ -112,10 +112,10 @@ impl Rig<'_> {
         }
     }
 
-    /// Lists the instances that run or will run again, with their numbers.
+    /// Lists the instances that run or will run again, with their numbers. Mocks run until the try is closed.
     pub fn live_instances(&self) -> Vec<(u32, u32)> {
         let all = (0..).zip(&self.instances);
-        all.filter(|(_, it)| it.is_wanted || it.running.is_some())
+        all.filter(|(index, it)| (it.is_wanted || it.running.is_some()) && !self.app_of(*index).is_mock)
             .map(|(index, it)| (index, it.number))
             .collect()
     }

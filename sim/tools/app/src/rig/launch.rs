@@ -11,7 +11,7 @@ use trial_reports::app::OutputLine;
 use trial_scenarios::HttpService;
 
 use crate::obstacle::Obstacle;
-use crate::plan::{Drive, is_of_one_try};
+use crate::plan::is_of_one_try;
 use crate::{App, TestPlan};
 
 pub(super) const COMMAND_TIME_MAX: Duration = Duration::from_secs(120);
@@ -102,7 +102,7 @@ impl Surroundings<'_> {
     fn fill_places(&self, text: &str) -> String {
         let mut text = text.to_owned();
         // A test that needs no ports may have a script with a variable of that name.
-        if self.plan.drive() == Drive::Requests || self.plan.apps.len() > 1 {
+        if self.app.listens || self.app.takes_requests || self.plan.apps.len() > 1 {
             text = text.replace("{port}", &self.port.to_string());
             for (app, port) in self.plan.apps.iter().zip(&self.ports) {
                 text = text.replace(&format!("{{port:{}}}", app.name), &port.to_string());

@@ -106,6 +106,10 @@ pub(crate) struct Seen {
     pub start_took: Duration,
     /// The longest time without progress after which the application went on, once it had all input.
     pub lull: Span,
+    /// The topics in which it commits for ever, without an output.
+    pub endless: SortedSet<String>,
+    /// The rows that `--result` last printed while the application ran.
+    pub last_rows: Vec<Entry>,
     pub reports: Reports,
     /// The writes of each application to anything but Kafka, by kind, if they are watched.
     pub writes: Vec<[u32; 3]>,
@@ -323,7 +327,8 @@ impl<'a> Rig<'a> {
 
     /// Runs `--result`.
     pub fn rows(&self) -> Result<Vec<Entry>, Obstacle> {
-        self.surroundings(0).rows()
+        let serving = self.plan.apps.iter().position(|app| app.listens && !app.is_mock);
+        self.surroundings(self.plan.instances_of(serving.unwrap_or(0)).start).rows()
     }
 
     pub fn event(&mut self, what: String) {

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 
 use trial_delivery::{Entry, Offer, shown};
 use trial_process::{Exit, run_to_end};
-use trial_reports::layout::shortened;
 
 use super::launch::COMMAND_TIME_MAX;
 use super::{Mark, Patience, Rig};
@@ -25,8 +24,8 @@ const ON_THE_WAY: Duration = Duration::from_millis(100);
 const ABSENCE: Patience = Patience::of(620, 90, 5_000);
 /// The number of failures in a row after which the application is stuck. The pauses between them add up to 7 minutes.
 const FAILURES_MAX: u32 = 12;
-/// The length at which a body is cut in a message.
-const SHOWN_MAX: usize = 400;
+/// The most words of a refusal in a message. A cut within a word could hide a secret from its mask.
+const WORDS_MAX: usize = 60;
 
 /// The requests of one try.
 #[derive(Default)]
@@ -176,7 +175,9 @@ impl Rig<'_> {
         if offer.is_accepted {
             requests.failures = 0;
         } else {
-            requests.last_refusal = Some(shortened(&in_words.unwrap_or_else(Clone::clone), SHOWN_MAX));
+            let refusal = in_words.unwrap_or_else(Clone::clone);
+            requests.last_refusal =
+                Some(Vec::from_iter(refusal.split_whitespace().take(WORDS_MAX)).join(" "));
         }
         if is_latest {
             // Without pauses, a short outage would use up the whole input.

@@ -135,6 +135,8 @@ impl Subject {
                 own.name.clone().unwrap_or_else(|| name::of(&Mask::default().words(&own.command), &folder));
             let is_called =
                 whole.members().flat_map(texts).any(|text| text.contains(&format!("{{port:{name}}}")));
+            let is_asked =
+                Some(index) == serving && whole.result.as_ref().is_some_and(|it| it.contains(":{port}"));
             let topics = whole.streams.iter().map(|it| &it.topic).chain(&whole.links);
             App {
                 command: own.command.clone(),
@@ -146,6 +148,7 @@ impl Subject {
                     .collect(),
                 takes_requests,
                 listens: is_called
+                    || is_asked
                     || (takes_requests && whole.send.as_ref().is_none_or(|it| it.contains("{port}"))),
                 is_mock: own.mock,
                 name,

@@ -61,11 +61,11 @@ impl<'a> Menu<'a> {
             input: conduct.sources.first().map(|topic| Aim::after_input(topic, conduct)),
             sources,
             writes: baseline.writes[app],
-            is_blind: baseline.misses_writes(plan),
+            is_blind: baseline.misses_writes(plan, app),
         }
     }
 
-    /// Each source may have code of its own, so each gets the kills. The rest is tried on the first.
+    /// Each source may have code of its own, so each gets the kills and the errors. The rest is tried on the first.
     pub fn tries(&self) -> Vec<Try> {
         let mut downtimes = vec![self.plan.timing.min_downtime, self.long_downtime()];
         downtimes.dedup();
@@ -83,8 +83,13 @@ impl<'a> Menu<'a> {
 
         for topic in self.sources.iter().skip(1) {
             let fetched = Moment::Request(Aim::after_input(topic, self.conduct));
-            let mut scripts =
-                [self.kills_at_requests(&[self.downtime()]), self.other_kills(), self.inputs(topic)].concat();
+            let mut scripts = [
+                self.kills_at_requests(&[self.downtime()]),
+                self.other_kills(),
+                self.requests(),
+                self.inputs(topic),
+            ]
+            .concat();
             scripts.push(Script::Pause(fetched, self.long_downtime()));
             tries.extend(scripts.into_iter().map(|script| self.aimed(script, Some(topic))));
         }
@@ -143,9 +148,12 @@ impl<'a> Menu<'a> {
                 continue;
             }
 
-            // These only announce a write, which itself gets all downtimes.
-            let is_announcement = matches!(write.api, ApiKey::AddPartitionsToTxn | ApiKey::AddOffsetsToTxn);
-            let downtimes = if is_announcement { &[self.downtime()] } else { downtimes };
+            // These leave a transaction open, as its Produce does, which gets all downtimes.
+            let is_preparation = matches!(
+                write.api,
+                ApiKey::AddPartitionsToTxn | ApiKey::AddOffsetsToTxn | ApiKey::TxnOffsetCommit
+            );
+            let downtimes = if is_preparation { &[self.downtime()] } else { downtimes };
             for aim in [Aim::before(write), Aim::after(write)] {
                 let moment = Moment::Request(self.midway(aim, write));
                 scripts.extend(downtimes.iter().map(|downtime| Script::Kill(moment.clone(), *downtime)));

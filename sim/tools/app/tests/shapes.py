@@ -1,0 +1,98 @@
+"""Small applications for test_shapes.py. The first argument names one."""
+
+import json
+import os
+import socket
+import sys
+import time
+import urllib.request
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+
+from confluent_kafka import Consumer, Producer
+
+SERVERS = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
+FOLDER = Path(os.environ["TRIAL_DIR"])
+
+
+def batches(*topics):
+    consumer = Consumer(SERVERS | {"group.id": "shapes", "auto.offset.reset": "earliest", "enable.auto.commit": False})
+    consumer.subscribe(list(topics))
+    while True:
+        batch = [message for message in consumer.consume(100, 0.2) if not message.error()]
+        yield [json.loads(message.value()) for message in batch if message.topic() == "in"]
+        if batch:
+            consumer.commit(asynchronous=False)
+
+
+def bank():
+    """Charges each key once, and lists the charges."""
+    charges = {}
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            if key := self.headers["Key"]:
+                charges[key] = self.path[1:]
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write("\n".join(charges.values()).encode())
+
+    HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Handler).serve_forever()
+
+
+def shop(port, key):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    for batch in batches("in"):
+        for order in batch:
+            headers = {"Key": str(order["id"]) if key == "id" else os.urandom(8).hex()}
+            opener.open(urllib.request.Request(f"http://127.0.0.1:{port}/{order['id']}", headers=headers)).read()
+
+
+def journal():
+    """Notes an id as done in one file before it writes it to another."""
+    done = FOLDER / "done"
+    done.touch()
+    for batch in batches("in"):
+        for order in batch:
+            for name in ["done", "rows"] * (str(order["id"]) not in done.read_text().split()):
+                with (FOLDER / name).open("a") as file:
+                    print(order["id"], file=file)
+
+
+def spool(expiry):
+    """Sends the files of a folder, but drops those that it saw more than `expiry` seconds ago."""
+    producer = Producer(SERVERS)
+    while True:
+        for file in FOLDER.glob("*.json"):
+            seen = file.with_suffix(".seen")
+            if not seen.exists():
+                seen.write_text(str(time.time()))
+            if time.time() - float(seen.read_text()) < float(expiry):
+                producer.produce("out", file.read_text())
+                producer.flush()
+            file.unlink()
+        time.sleep(0.5)
+
+
+def beating():
+    """Copies `in`, and keeps writing to a topic that it reads itself."""
+    producer = Producer(SERVERS)
+    for turn, batch in enumerate(batches("in", "beats", "unused")):
+        for order in batch:
+            producer.produce("out", json.dumps(order))
+        if turn % 20 == 0:
+            producer.produce("beats", "")
+        producer.flush()
+
+
+def outdated():
+    """Sends ApiVersions v0 and CreateTopics v1."""
+    host, port = SERVERS["bootstrap.servers"].split(",")[0].split(":")
+    with socket.create_connection((host, int(port))) as broker:
+        for request in ("0000000a 0012 0000 00000001 ffff", "00000013 0013 0001 00000002 ffff 00000000 000003e8 00"):
+            broker.sendall(bytes.fromhex(request))
+            broker.recv(9999)
+    sys.exit("cut off")
+
+
+globals()[sys.argv[1]](*sys.argv[2:])
