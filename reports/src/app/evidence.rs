@@ -24,7 +24,7 @@ pub(super) fn timeline(tried: &TryRecord) -> Vec<Block> {
     let requests = tried.requests.iter().map(|request| {
         let lane = hosts.iter().position(|host| **host == request.host).unwrap_or(0);
         let response = request.response.as_ref().map_or(Text::bold("no response"), Text::from);
-        row(request.at_ns, "", lane, Text::from(&request.what).aside(response))
+        row(request.at_ns, "", lane, Text::from(&request.what).and(" → ").and(response))
     });
     let events = tried.events.iter().map(|event| {
         let class = if Some(event.at_ns) == tried.fault_ns { "strike" } else { "" };

@@ -1,8 +1,9 @@
 //! The change that the flags of `trial test` make to a scenario's `[[app]]`.
 
 use std::num::NonZeroUsize;
+use std::path::Path;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use trial_scenarios::{AppEntry, AppInput};
 
 use super::TestArgs;
@@ -26,6 +27,10 @@ impl TestArgs {
         app.strict |= self.options.strict;
 
         app.other_topics.extend(self.other_topics.iter().cloned());
+        let has_other_route = self.send.is_some() || !self.streams.is_empty();
+        app.headers.retain(|name, _| {
+            !has_other_route && self.headers.iter().all(|(own, _)| !own.eq_ignore_ascii_case(name))
+        });
         app.headers.extend(self.headers.iter().cloned());
         for env in app.parts.iter_mut().map(|part| &mut part.env).chain([&mut app.env]) {
             env.extend(self.env.iter().cloned());
@@ -58,6 +63,13 @@ impl TestArgs {
                 topics.iter().enumerate().all(|(index, topic)| !topics[..index].contains(topic)),
                 "--{flag} is given twice for one input; put TOPIC= before each value, with a topic of --in or --table"
             );
+        }
+
+        for value in self.input.iter().chain(&self.schema).chain(&self.key_schema) {
+            let file = split(app, value).1;
+            if let Some((topic, _)) = file.split_once('=').filter(|_| !Path::new(file).exists()) {
+                bail!("{value}: there is no such file, and {topic:?} is no topic of --in or --table");
+            }
         }
 
         let is_for_one = !self.command.is_empty() || self.instances.is_some() || !self.streams.is_empty();

@@ -1,5 +1,6 @@
 //! The arguments of `trial test`.
 
+use std::convert::Infallible;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
@@ -233,8 +234,10 @@ fn variable(text: &str) -> Result<(String, String), &'static str> {
     Ok((name.to_owned(), value.to_owned()))
 }
 
-fn header(text: &str) -> Result<(String, String), &'static str> {
-    let (name, value) = text.split_once([':', '=']).ok_or("expected NAME:VALUE, as in 'X-Api-Key: test'")?;
+/// A header without a name is refused later, since an error here would quote the credential.
+fn header(text: &str) -> Result<(String, String), Infallible> {
+    let (name, value) =
+        text.split_once([':', '=']).filter(|(name, _)| !name.trim().contains(' ')).unwrap_or(("", text));
     Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 

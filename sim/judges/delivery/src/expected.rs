@@ -47,7 +47,7 @@ struct PerId {
 pub struct Shape {
     /// The number of input ids without an output.
     pub filtered: usize,
-    /// The number of input ids with several outputs.
+    /// The number of input ids with several records, or several rows.
     pub multiplied: usize,
     /// True if some outputs have no id, and so are not compared.
     pub has_outputs_without_id: bool,
@@ -130,7 +130,11 @@ impl Expected {
         let Results::PerId(expected) = &self.0 else { return None };
         Some(Shape {
             filtered: expected.topics.values().filter(|topics| topics.is_empty()).count(),
-            multiplied: expected.topics.values().filter(|topics| topics.len() > 1).count(),
+            multiplied: expected
+                .topics
+                .values()
+                .filter(|topics| topics.iter().flatten().count() > 1 || count(topics, &None) > 1)
+                .count(),
             has_outputs_without_id: expected.has_outputs_without_id,
             fields: expected.contents.names(),
         })

@@ -37,6 +37,8 @@ pub(crate) struct Baseline {
     pub unfed: SortedSet<String>,
     /// The topics of `--out` that got nothing.
     pub empty_outputs: Vec<String>,
+    /// True if `--result` prints more than ids.
+    pub has_wide_rows: bool,
     /// True if its clock cannot skip.
     pub is_slow: bool,
     /// True if it talks to a database or another service.
@@ -111,6 +113,11 @@ impl Baseline {
             inputs: caught.delivered.inputs.clone(),
             commits_one_short: findings.commits_one_short,
             unfinished: caught.unfinished.clone(),
+            has_wide_rows: caught
+                .delivered
+                .outputs
+                .iter()
+                .any(|it| it.place.is_none() && it.value.as_ref().is_some_and(|rest| !rest.is_empty())),
             endless: seen.endless.clone(),
             unfed: findings.unfed.clone(),
             empty_outputs: plan.sink.topics.iter().filter(is_empty).cloned().collect(),
@@ -162,7 +169,7 @@ fn check_offers(plan: &TestPlan, findings: &Findings) -> Result<(), String> {
     } else if accepted.is_empty() || findings.caught.stall.is_some() {
         Err(format!(
             "even without faults the application accepted only {} of the first {} requests; the last answer was: {}. If it \
-             needs other records, give them with --input FILE",
+             needs other records, give them with --input FILE; if it needs a login, add --header",
             accepted.len(),
             findings.caught.offers.len(),
             findings.last_refusal.as_deref().unwrap_or("none"),

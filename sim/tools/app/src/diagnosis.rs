@@ -69,6 +69,10 @@ pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> 
 
 fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
     let plan = evidence.plan;
+    let has_own_work = plan.apps[evidence.target].takes_requests
+        || plan.drive() == Drive::Itself
+        || evidence.conduct.has_consumer;
+    let is_relay = !has_own_work && evidence.conduct.sends(ApiKey::Produce);
     let has_both = plan.sink.command.is_some() && evidence.conduct.writes_to(&plan.sink) > 0;
     let was_committed = evidence
         .was_committed_before_kill()
@@ -96,6 +100,7 @@ fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
         }
         Script::RefuseWrites(..) if has_input && !is_transactional => Mistake::CommitAfterRefusedWrite,
         _ if was_committed == Some(true) => Mistake::EarlyCommit,
+        _ if is_relay && evidence.writes_to(WriteKind::Database) => Mistake::OutboxDrops,
         _ if has_both && evidence.harms_of(kind).all(is_only_stored) => Mistake::DualWrite,
         _ if was_committed == Some(false) && evidence.writes_to(WriteKind::Database) => {
             Mistake::DoneBeforeWritten

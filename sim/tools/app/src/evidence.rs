@@ -8,7 +8,7 @@ const EXAMPLES: usize = 5;
 /// The number of cases whose records are shown, and the most outputs of each.
 const CASES: usize = 20;
 const OUTPUTS_MAX: usize = 6;
-/// The number of requests before the fault, after it, and after the application's return.
+/// The number of requests before the fault and after it. The application's return gets twice as many, for its start.
 const REQUESTS: usize = 12;
 
 /// Sums up harms that are sorted by kind.
@@ -47,7 +47,7 @@ pub(crate) fn requests_around(all: &[RequestRecord], tried: &TryRecord) -> Vec<R
 
     let is_near = |index: &usize| {
         (fault.saturating_sub(REQUESTS)..fault + REQUESTS).contains(index)
-            || (back..back + REQUESTS).contains(index)
+            || (back..back + 2 * REQUESTS).contains(index)
     };
     (0..all.len()).filter(is_near).map(|index| all[index].clone()).collect()
 }

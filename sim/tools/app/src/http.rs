@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::IgnoredAny;
+use trial_scenarios::secret::HIDDEN;
 use ureq::Agent;
 use ureq::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Uri, header};
 
@@ -65,12 +66,6 @@ impl HttpTarget {
         };
         path.replace("{id}", "1").parse::<Uri>().map_err(|_| form())?;
 
-        let header = |(name, value): (&String, &String)| {
-            let pair = name.trim().parse::<HeaderName>().ok().zip(value.trim().parse::<HeaderValue>().ok());
-            pair.ok_or_else(|| {
-                format!("--header {name:?}: its name or its value has a character that HTTP does not allow")
-            })
-        };
         let headers = headers.into_iter().map(header).collect::<Result<_, _>>()?;
         Ok(HttpTarget { method, port, path: path.to_owned(), headers })
     }
@@ -99,6 +94,29 @@ impl HttpTarget {
             body: response.body_mut().read_to_vec()?,
         })
     }
+}
+
+/// Fills in the variables of a value such as `Bearer ${TOKEN}`, which keeps a credential out of a settings file.
+fn header((name, written): (&String, &String)) -> Result<(HeaderName, HeaderValue), String> {
+    let name: HeaderName = name.trim().parse().map_err(|_| "--header needs a name, a colon and a value")?;
+    if written.contains(HIDDEN) {
+        return Err(format!("--header {name} needs its real value in place of {HIDDEN}"));
+    }
+
+    let (mut value, mut rest) = (String::new(), written.as_str());
+    while let Some((before, end)) = rest.split_once("${")
+        && let Some((variable, after)) = end.split_once('}')
+    {
+        let content = std::env::var_os(variable)
+            .ok_or_else(|| format!("{variable} is not set, and --header needs it"))?;
+        value.extend([before, &content.to_string_lossy()]);
+        rest = after;
+    }
+    let value = (value + rest)
+        .trim()
+        .parse()
+        .map_err(|_| format!("--header {name} has a character that HTTP does not allow"))?;
+    Ok((name, value))
 }
 
 #[cfg(test)]

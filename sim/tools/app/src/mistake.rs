@@ -108,6 +108,11 @@ pub(crate) enum Mistake {
     )]
     DualWrite,
     #[error(
+        "Its relay lets go of an event that Kafka has not acknowledged. Mark an event as sent only after its delivery is \
+         confirmed, and do not count an outage against a limit of attempts."
+    )]
+    OutboxDrops,
+    #[error(
         "It sends an event before the event's row is committed. Store the event in the same database transaction (an \
          outbox), and send it from there."
     )]

@@ -107,7 +107,10 @@ fn wait_until_ready(rig: &mut Rig<'_>, instance: u32) -> Result<(), Halt> {
         Some(exit) => format!("{exit} before it {done}"),
         None if floods(rig) => format!("floods its output and has not {done}"),
         None => {
-            format!("did not {to_do} within {} (--start-timeout)", seconds(rig.plan.timing.start_timeout))
+            format!(
+                "did not {to_do} within {} (if it is only slow, raise --start-timeout)",
+                seconds(rig.plan.timing.start_timeout)
+            )
         }
     };
     let who = if rig.plan.apps.len() > 1 { &app.name } else { "the application" };

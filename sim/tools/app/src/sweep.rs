@@ -81,7 +81,7 @@ pub(crate) fn list(
         Err(Halt::Stopped) => return list(&TestPlan { speed: 1, ..plan.clone() }, stop, progress),
     };
 
-    let selected = tries::select(tries::all(plan, &baseline), &plan.selection)?;
+    let selected = tries::select(tries::all(plan, &baseline), plan)?;
     Ok(selected.into_iter().map(|it| PlannedTry { about: words::about(plan, &it), name: it.name }).collect())
 }
 
@@ -122,7 +122,7 @@ impl<'a> Sweep<'a> {
         };
 
         let all = tries::all(plan, &baseline);
-        let selected = tries::select(all.clone(), &plan.selection)?;
+        let selected = tries::select(all.clone(), plan)?;
         self.total = Some(self.records.len() + selected.len());
         self.try_all(&selected, &baseline, if may_overlap { jobs(plan, &baseline) } else { 1 });
 
@@ -131,7 +131,7 @@ impl<'a> Sweep<'a> {
             left_out: all.len() - selected.len(),
             oddities: &self.oddities,
             blocked: self.blocked.take(),
-            is_whole: !self.brakes.are_on(),
+            is_whole: !self.brakes.are_on() || self.total == Some(self.records.len()),
         };
         Ok(verdict::of(plan, std::mem::take(&mut self.records), Some(coverage)))
     }

@@ -68,7 +68,7 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
     }
 
     if let Some(coverage) = coverage {
-        record.reservations = reservations(coverage.baseline, &tries);
+        record.reservations = reservations(plan, coverage.baseline, &tries);
         record.checked = checked(plan, coverage.baseline, &tries);
         record.not_checked = [limits(plan, coverage.baseline), gaps(&coverage, &tries)].concat();
     }
@@ -142,7 +142,7 @@ fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Str
     checked
 }
 
-fn reservations(baseline: &Baseline, tries: &[TryRecord]) -> Vec<Reservation> {
+fn reservations(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Reservation> {
     let mut all = Vec::new();
     for reservation in tries.iter().flat_map(|it| &it.reservations) {
         if !all.contains(reservation) {
@@ -163,6 +163,19 @@ fn reservations(baseline: &Baseline, tries: &[TryRecord]) -> Vec<Reservation> {
         all.push(ReservationKind::FaultMissed.because(format!("no fault struck in {}", listed(&missed, 6))));
     }
 
+    let is_dead_end = |topic: &&String| {
+        !plan.topics.contains(topic)
+            && !topic.ends_with("-changelog")
+            && baseline.conducts.iter().all(|it| !it.fetches(topic))
+    };
+    let dead_ends = Vec::from_iter(baseline.conducts.iter().flat_map(Conduct::written).filter(is_dead_end));
+    if !baseline.empty_outputs.is_empty() && !dead_ends.is_empty() {
+        all.push(ReservationKind::NotJudged.because(format!(
+            "it wrote nothing to {}, but to {}; check --out, or name the latter with --topic",
+            quoted(&baseline.empty_outputs),
+            quoted(dead_ends)
+        )));
+    }
     if !baseline.unfinished.is_empty() {
         all.push(ReservationKind::NotJudged.because(format!(
             "the application never committed the last records of {}; if it only delays them, raise --max-delay",
@@ -201,6 +214,9 @@ fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
         limits.push("the outputs without an id".to_owned());
     }
 
+    if baseline.has_wide_rows && baseline.expected.as_ref().is_some_and(|it| it.shape().is_some()) {
+        limits.push("the rest of each row, after its id (--compare table or outputs)".to_owned());
+    }
     limits.extend(limits_of_topics(plan, baseline));
     limits.extend(limits_of_faults(plan, baseline));
     let refused = baseline.offers.iter().filter(|offer| !offer.is_accepted).count() as u64;

@@ -73,6 +73,7 @@ fn fault(script: &Script, who: &str, place: Option<&str>) -> String {
 pub(crate) fn moment(plan: &TestPlan, it: &Try, strike: Option<&Strike>) -> String {
     let Some(strike) = strike else { return "without any fault".to_owned() };
     let fault = fault(&it.script, &who(plan, it.target, strike.instance), strike.place.as_deref());
+    let fault = fault + &it.focus.as_ref().map(|topic| format!(" (aimed at `{topic}`)")).unwrap_or_default();
     match it.script {
         Script::Kill(_, downtime) if downtime > plan.timing.min_downtime => {
             format!("after {fault}, and stayed down for {}", seconds(downtime))

@@ -29,7 +29,7 @@ def verdict(command, **options):
     ("command", "message", "last_line"),
     [
         (["sh", "-c", "echo usage: app; exit 3"], "exited with code 3 before it connected", "usage: app"),
-        (["sh", "-c", "echo waiting; sleep 1000000"], "did not connect to Kafka within 5 s (--start-timeout)", "waiting"),
+        (["sh", "-c", "echo waiting; sleep 1000000"], "did not connect to Kafka within 5 s", "waiting"),
         (["yes", "noise"], "floods its output", "noise"),
         ([*QUIRKY, "other-topic"], "does not read `in`, but asks for `other`", "subscribed"),
         ([*QUIRKY, "other-output"], "it writes to `elsewhere`", "subscribed"),

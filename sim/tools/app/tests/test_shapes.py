@@ -52,6 +52,12 @@ def test_a_try_waits_for_delayed_retries(mistake, expected):
     assert (result["verdict"], result["tries"][0]["outputs"]) == (expected, 120)
 
 
+def test_a_retry_topic_refuses_writes_too():
+    listed = verdict("--in in --topic retry --out out --max-delay 5s --only refuse-writes --list", example("retry"))
+
+    assert any(each["about"].startswith("`retry` refused") for each in listed["tries"])
+
+
 @pytest.mark.parametrize(("mistake", "expected"), [(None, "pass"), ("dual-write", "fail")])
 def test_an_outbox_is_green_and_a_dual_write_red(mistake, expected, tmp_path):
     flags = f"--http /payments --out out --result {ROWS} --promise at-least-once --records 40 --only kill-before:Produce"

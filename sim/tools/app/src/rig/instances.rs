@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use trial_node::{Span, Time};
 use trial_process::{Exit, Line, Process, WriteWatch};
-use trial_reports::app::OutputLine;
+use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{AppOrder, ProcessAction};
 use trial_scenarios::{HttpService, app_host};
 use trial_server::ControlCommand;
@@ -129,7 +129,7 @@ impl Rig<'_> {
     }
 
     /// Does to a process what a fault did to its host.
-    pub(super) fn follow(&mut self, AppOrder { instance, action, .. }: AppOrder) -> Result<(), Halt> {
+    pub(super) fn follow(&mut self, AppOrder { at, instance, action }: AppOrder) -> Result<(), Halt> {
         if action == ProcessAction::Start {
             return if self.instances[instance as usize].is_wanted { self.spawn(instance) } else { Ok(()) };
         }
@@ -160,7 +160,7 @@ impl Rig<'_> {
                 "woke up"
             }
         };
-        self.event(format!("{} {what}", self.who(instance)));
+        self.seen.events.push(TryEvent { at_ns: at.0, what: format!("{} {what}", self.who(instance)) });
         Ok(())
     }
 

@@ -12,8 +12,8 @@ use trial_wire::message::{MessageError, request_api};
 use trial_workloads::conn_of;
 
 use super::traffic::Traffic;
-use crate::TestPlan;
 use crate::conduct::Conduct;
+use crate::{TestPlan, words};
 
 /// The requests that an idle client sends.
 const IDLE_APIS: [ApiKey; 7] = [
@@ -46,11 +46,13 @@ impl Tap {
     /// The spare instance belongs to `target`.
     pub fn new(cluster: Recorded<ServedRun>, plan: &TestPlan, target: usize) -> Tap {
         let apps = (0..plan.apps.len()).flat_map(|app| plan.instances_of(app).map(move |_| app));
+        let apps = Vec::from_iter(apps.chain([target]));
+        let hosts = (0..).zip(&apps).map(|(instance, app)| words::who(plan, *app, instance)).collect();
         Tap {
             cluster,
             conducts: vec![Conduct::new(plan); plan.apps.len()],
-            apps: apps.chain([target]).collect(),
-            traffic: Traffic::default(),
+            apps,
+            traffic: Traffic::new(hosts),
             own_arrivals: Vec::new(),
             senders: Vec::new(),
             has_worked: false,

@@ -5,7 +5,6 @@ use trial_client::errors;
 use trial_net::pushback::for_each_error;
 use trial_node::{ConnId, Request, Response, Time};
 use trial_reports::app::RequestRecord;
-use trial_scenarios::app_host;
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, listed};
 use trial_wire::message::request_api;
@@ -19,14 +18,19 @@ const KEPT_MAX: usize = 50_000;
 const NAMED_MAX: usize = 4;
 
 /// The requests that change something, and the fetches that brought records.
-#[derive(Default)]
 pub(super) struct Traffic {
     pub requests: Vec<RequestRecord>,
+    /// The name of each instance.
+    hosts: Vec<String>,
     /// The index of each request that has no response yet, by its connection and correlation id.
     open: SortedMap<(ConnId, i32), usize>,
 }
 
 impl Traffic {
+    pub fn new(hosts: Vec<String>) -> Traffic {
+        Traffic { requests: Vec::new(), hosts, open: SortedMap::new() }
+    }
+
     /// Returns the index of the new request, unless there is no room.
     pub fn add(&mut self, at: Time, host: String, what: String, response: Option<String>) -> Option<usize> {
         (self.requests.len() < KEPT_MAX).then(|| {
@@ -38,7 +42,9 @@ impl Traffic {
     pub fn request(&mut self, now: Time, instance: u32, conn: ConnId, request: &Request, conduct: &Conduct) {
         let Some(details) = details(&request.body, conduct) else { return };
         let what = format!("{:?} {}", request_api(&request.body), listed(&details, NAMED_MAX));
-        if let Some(index) = self.add(now, app_host(instance), what.trim_end().to_owned(), None) {
+        if let Some(index) =
+            self.add(now, self.hosts[instance as usize].clone(), what.trim_end().to_owned(), None)
+        {
             self.open.insert((conn, request.correlation_id), index);
         }
     }
@@ -60,7 +66,7 @@ impl Traffic {
 
         let mut fetched = |name: &str, partition: i32, first: i64, count: u64| {
             let what = format!("{:?} {name}-{partition}@{first}", conduct.fetch_api());
-            self.add(now, app_host(instance), what, Some(counted(count, "record")));
+            self.add(now, self.hosts[instance as usize].clone(), what, Some(counted(count, "record")));
         };
         match &*response.body {
             ResponseKind::Fetch(fetch) => {

@@ -14,7 +14,7 @@ use crate::conduct::{Conduct, LONG_ABSENCE_MIN, Write};
 use crate::plan::Drive;
 use crate::share_group::ShareGroup;
 
-/// The most topics whose writes get kills of their own.
+/// The most topics whose writes get kills of their own, although they are not on the way to the output.
 const TOPICS_MAX: usize = 3;
 /// The shortest lull that shows a retry topic with a delay. Its records then have requests of their own.
 const DELAY_MIN: Span = Span::from_secs(5);
@@ -90,6 +90,9 @@ impl<'a> Menu<'a> {
                 self.inputs(topic),
             ]
             .concat();
+            // The tries above reach any other topic through whichever source leads there.
+            let main = self.output.and_then(|write| write.topic.as_ref());
+            scripts.retain(|script| script.written_topic().is_none_or(|topic| Some(topic) == main));
             scripts.push(Script::Pause(fetched, self.long_downtime()));
             tries.extend(scripts.into_iter().map(|script| self.aimed(script, Some(topic))));
         }
@@ -144,7 +147,7 @@ impl<'a> Menu<'a> {
         let mut scripts = Vec::new();
         for write in &self.conduct.writes {
             topics += usize::from(write.topic.is_some());
-            if write.topic.is_some() && topics > TOPICS_MAX && Some(write) != self.output {
+            if write.topic.is_some() && topics > TOPICS_MAX && !self.is_on_the_way(write) {
                 continue;
             }
 
@@ -190,13 +193,17 @@ impl<'a> Menu<'a> {
         percents.into_iter().map(|percents| Script::KillWhileProcessing(percents, self.downtime())).collect()
     }
 
-    /// Aims before the writes to each output topic.
+    /// Aims before the writes to each topic on the way to the output.
     fn before_each_output(&self) -> Vec<Aim> {
-        let is_output =
-            |write: &&Write| write.topic.as_ref().is_some_and(|topic| self.plan.sink.topics.contains(topic));
-        let outputs =
-            self.conduct.writes.iter().filter(|write| is_output(write) || Some(*write) == self.output);
+        let outputs = self.conduct.writes.iter().filter(|write| self.is_on_the_way(write));
         outputs.map(|write| self.midway(Aim::before(write), write)).collect()
+    }
+
+    /// Returns true for the writes to an output, a link or a topic that it reads itself, as for retries.
+    fn is_on_the_way(&self, write: &Write) -> bool {
+        let lists = [&self.plan.sink.topics, &self.plan.links, &self.conduct.sources];
+        Some(write) == self.output
+            || write.topic.as_ref().is_some_and(|topic| lists.iter().any(|it| it.contains(topic)))
     }
 
     fn absences(&self) -> Vec<Script> {

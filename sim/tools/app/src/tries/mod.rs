@@ -97,7 +97,12 @@ impl Aim {
     }
 
     fn after(write: &Write) -> Aim {
-        Aim { is_after: true, next: write.followed_by, ..Aim::before(write) }
+        // A producer sends a transaction's records and its offsets side by side, so neither surely comes next.
+        let is_of_offsets = |api| matches!(api, ApiKey::AddOffsetsToTxn | ApiKey::TxnOffsetCommit);
+        let next = write
+            .followed_by
+            .filter(|next| *next == ApiKey::EndTxn || is_of_offsets(*next) == is_of_offsets(write.api));
+        Aim { is_after: true, next, ..Aim::before(write) }
     }
 
     pub fn after_input(topic: &str, conduct: &Conduct) -> Aim {
@@ -183,6 +188,16 @@ impl Script {
         }
     }
 
+    /// Returns the topic of the Produce at which it kills, or which it refuses.
+    fn written_topic(&self) -> Option<&String> {
+        match self {
+            Script::Kill(Moment::Request(aim), _)
+            | Script::KillWhileRefused(aim, ..)
+            | Script::RefuseWrites(aim, _) => aim.topic.as_ref(),
+            _ => None,
+        }
+    }
+
     /// Returns the time for which it keeps a process down or frozen.
     pub fn downtime(&self) -> Option<Span> {
         match self {
@@ -211,12 +226,14 @@ pub(crate) fn all(plan: &TestPlan, baseline: &Baseline) -> Vec<Try> {
 }
 
 /// Keeps the tries that the user selected.
-pub(crate) fn select(mut tries: Vec<Try>, selection: &Selection) -> Result<Vec<Try>, Obstacle> {
+pub(crate) fn select(mut tries: Vec<Try>, plan: &TestPlan) -> Result<Vec<Try>, Obstacle> {
+    let selection = &plan.selection;
     let is_known = |word: &str| selects(word, "no-faults") || tries.iter().any(|it| selects(word, &it.name));
     if let Some(unknown) = selection.only.iter().find(|word| !is_known(word)) {
         let names = Vec::from_iter(SortedSet::from_iter(tries.iter().map(|it| it.name.as_str())));
+        let bound = if plan.timing.max_downtime.is_some() { " with this --max-downtime" } else { "" };
         return Err(Obstacle::new(format!(
-            "--only {unknown}: this application gets no such try; it gets {}",
+            "--only {unknown}: this application gets no such try{bound}; it gets {}",
             names.join(", ")
         )));
     }
