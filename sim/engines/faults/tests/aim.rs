@@ -24,6 +24,11 @@ const HANDLERS: &[(ApiKey, &str)] = &[
     (ApiKey::AddOffsetsToTxn, "apis/add_offsets_to_txn transaction/add_partitions"),
     (ApiKey::EndTxn, "apis/end_txn transaction/end_txn transaction/answer"),
     (ApiKey::TxnOffsetCommit, "apis/txn_offset_commit group/offsets/commit replica/verification"),
+    (ApiKey::ShareGroupHeartbeat, "apis/share_group_heartbeat group/share/heartbeat"),
+    (ApiKey::ShareFetch, "share/sessions share/requests share/responses share/partition/acknowledge"),
+    (ApiKey::ShareAcknowledge, "share/sessions share/requests share/responses share/partition/acknowledge"),
+    (ApiKey::StreamsGroupHeartbeat, "apis/streams_group_heartbeat group/streams/heartbeat"),
+    (ApiKey::StreamsGroupHeartbeat, "group/streams/membership group/streams/request"),
 ];
 
 /// The errors that the handlers name, but that cannot be forged.
@@ -39,6 +44,7 @@ const EXCLUDED: &[(ApiKey, &str)] = &[
     (ApiKey::AddPartitionsToTxn, "TransactionAbortable"),
     // These belong to another request in the same file.
     (ApiKey::Produce, "TransactionCoordinatorFenced"),
+    (ApiKey::ShareAcknowledge, "ShareSessionLimitReached"),
     (ApiKey::JoinGroup, "IllegalGeneration"),
     (ApiKey::LeaveGroup, "IllegalGeneration RebalanceInProgress"),
     (ApiKey::AddOffsetsToTxn, "OperationNotAttempted TransactionAbortable UnknownTopicOrPartition"),

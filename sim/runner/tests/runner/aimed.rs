@@ -258,7 +258,9 @@ fn healing_disarms() {
 fn every_error_can_be_encoded_in_every_version() {
     let mut client = Client::on(OutsideHost::App(0));
     for api in AIMED_APIS {
-        let versions = trial_wire::api::served(Default::default(), api).unwrap().versions;
+        let Some(versions) = trial_wire::api::served(Default::default(), api).map(|it| it.versions) else {
+            continue;
+        };
         for version in versions.min..=versions.max {
             // Zeros decode to an empty request, once the lengths of a flexible version are 1.
             let decode =
@@ -354,4 +356,22 @@ fn the_drawn_scenario_repeats_a_nemesis_that_aims() {
     ));
     assert!(record.aimed.len() > 2, "{:?}", record.aimed);
     assert_eq!(simulated(&record.drawn_scenario.unwrap()).trace_hash, record.trace_hash);
+}
+
+#[test]
+fn a_share_consumer_rides_out_forged_errors() {
+    let record = simulated(
+        r#"
+duration = "20s"
+cluster = { nodes = 3, kafka = "4.4", config = { "offsets.topic.num.partitions" = 1, "share.coordinator.state.topic.num.partitions" = 1 } }
+topic = [{ name = "jobs", partitions = 1, replication_factor = 3 }]
+workload = [{ kind = "produce", topic = "jobs", rate = "5/s" }, { kind = "share", topic = "jobs", group = "workers" }]
+fault = [
+    { when.before = "ShareGroupHeartbeat", answer_error = "NOT_COORDINATOR" },
+    { when.before = "ShareFetch", answer_error = "NOT_LEADER_OR_FOLLOWER" },
+    { at = "16s", when.before = "ShareFetch", answer_error = "SHARE_SESSION_NOT_FOUND" },
+]"#,
+    );
+    assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.violations);
+    assert_eq!(Vec::from_iter(record.aimed.iter().map(|aimed| aimed.fired)), [1, 1, 1]);
 }

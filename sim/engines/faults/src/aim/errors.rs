@@ -11,7 +11,7 @@ use crate::fault::Fault;
 use crate::plan::FaultEntry;
 
 /// The requests whose responses Trial can read and forge.
-pub const AIMED_APIS: [ApiKey; 17] = [
+pub const AIMED_APIS: [ApiKey; 21] = [
     ApiKey::Produce,
     ApiKey::Fetch,
     ApiKey::ListOffsets,
@@ -29,7 +29,14 @@ pub const AIMED_APIS: [ApiKey; 17] = [
     ApiKey::AddOffsetsToTxn,
     ApiKey::EndTxn,
     ApiKey::TxnOffsetCommit,
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
+    ApiKey::StreamsGroupHeartbeat,
 ];
+
+/// Those at which the nemesis aims. More of them would change what a seed draws.
+pub(crate) const DRAWN_APIS: &[ApiKey] = AIMED_APIS.split_at(17).0;
 
 /// Lists the errors with which a broker refuses a request ([`Point::Before`]), or that it can give although the
 /// request takes effect ([`Point::After`]).
@@ -151,6 +158,15 @@ fn refusals(api: ApiKey) -> Vec<ErrorCode> {
     let transaction = [InvalidTxnState, InvalidProducerIdMapping];
     let verification = [TransactionAbortable, ConcurrentTransactions];
     let state = [ProducerFenced, ConcurrentTransactions, InvalidRequest];
+    let membership = [FencedMemberEpoch, GroupMaxSizeReached, GroupIdNotFound, TopicAuthorizationFailed];
+    let share = [
+        ShareSessionNotFound,
+        InvalidShareSessionEpoch,
+        InvalidRecordState,
+        FencedLeaderEpoch,
+        UnknownTopicId,
+    ];
+    let form = [InvalidRequest, UnsupportedVersion];
 
     let lists: &[&[ErrorCode]] = match api {
         ApiKey::Produce => &[
@@ -238,6 +254,18 @@ fn refusals(api: ApiKey) -> Vec<ErrorCode> {
             &verification,
             &[InvalidGroupId],
         ],
+        ApiKey::ShareGroupHeartbeat => &[&membership, &form, &coordinator, &group],
+        ApiKey::StreamsGroupHeartbeat => &[
+            &membership,
+            &[StreamsInvalidTopology, FencedInstanceId, UnreleasedInstanceId],
+            &form,
+            &coordinator,
+            &group,
+        ],
+        ApiKey::ShareFetch => {
+            &[&share, &[GroupAuthorizationFailed, ShareSessionLimitReached], &form, &partition]
+        }
+        ApiKey::ShareAcknowledge => &[&share, &[GroupAuthorizationFailed], &form, &partition],
         _ => return Vec::new(),
     };
     [&lists.concat()[..], &[UnknownServerError]].concat()
@@ -254,6 +282,8 @@ fn ambiguous(api: ApiKey) -> &'static [ErrorCode] {
         | ApiKey::SyncGroup
         | ApiKey::LeaveGroup
         | ApiKey::ConsumerGroupHeartbeat
+        | ApiKey::ShareGroupHeartbeat
+        | ApiKey::StreamsGroupHeartbeat
         | ApiKey::InitProducerId
         | ApiKey::AddPartitionsToTxn
         | ApiKey::AddOffsetsToTxn

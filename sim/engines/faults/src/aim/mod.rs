@@ -10,8 +10,8 @@ use trial_text::{folded, nearest};
 use trial_wire::api::{APIS, Listener};
 use trial_wire::{ApiKey, ErrorCode};
 
-pub(crate) use errors::parse_error;
 pub use errors::{AIMED_APIS, error_in, error_name, possible_errors};
+pub(crate) use errors::{DRAWN_APIS, parse_error};
 
 use crate::fault::{Fault, Leadership};
 use crate::plan::{FaultPlanError, value};
@@ -159,9 +159,8 @@ impl TryFrom<TriggerForm> for Trigger {
             return Err("nth counts from 1".to_owned());
         }
 
-        let with_effects = [&AIMED_APIS[..], &ONLY_READ].concat();
         let limits: [(&str, bool, &[ApiKey]); 3] = [
-            ("after", point == Point::After, &with_effects),
+            ("after", point == Point::After, &AIMED_APIS),
             ("topic", topic.is_some(), &WITH_TOPICS),
             ("group", group.is_some(), &WITH_GROUPS),
         ];
@@ -182,14 +181,6 @@ impl From<Trigger> for TriggerForm {
         TriggerForm { before: name(Point::Before), after: name(Point::After), nth, client, topic, group }
     }
 }
-
-/// The requests whose responses Trial can read, but not forge.
-const ONLY_READ: [ApiKey; 4] = [
-    ApiKey::ShareGroupHeartbeat,
-    ApiKey::ShareFetch,
-    ApiKey::ShareAcknowledge,
-    ApiKey::StreamsGroupHeartbeat,
-];
 
 const WITH_TOPICS: [ApiKey; 9] = [
     ApiKey::Produce,
@@ -229,7 +220,7 @@ fn parse_api(name: &str) -> Result<ApiKey, String> {
 
     let advice = match nearest(name, known.iter().map(|(known, _)| known.as_str())) {
         Some(near) => format!("did you mean {near:?}?"),
-        None => format!("the usual ones are {}", api_names(&AIMED_APIS)),
+        None => format!("the usual ones are {}", api_names(DRAWN_APIS)),
     };
     Err(format!("{name:?} is not a request that clients send; {advice}"))
 }

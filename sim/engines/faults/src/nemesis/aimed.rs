@@ -83,13 +83,14 @@ fn passing_errors(point: Point, api: ApiKey) -> Vec<ErrorCode> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{AIMED_APIS, FaultPlan};
+    use crate::FaultPlan;
+    use crate::aim::DRAWN_APIS;
 
     #[test]
     fn every_drawn_entry_is_one_that_a_scenario_accepts() {
         let mut rng = Rng::named(1, "test");
         for (kind, _) in KINDS {
-            for api in AIMED_APIS.repeat(4) {
+            for api in DRAWN_APIS.repeat(4) {
                 let times = (Span::from_secs(5), Span::from_secs(2));
                 let plan =
                     FaultPlan { entries: vec![entry(kind, ("app-0".to_owned(), api), times, &mut rng)] };

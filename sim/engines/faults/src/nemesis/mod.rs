@@ -14,7 +14,7 @@ use trial_wire::ApiKey;
 
 pub use attack::Attack;
 
-use crate::aim::AIMED_APIS;
+use crate::aim::DRAWN_APIS;
 use crate::fault::{Fault, Links};
 use crate::plan::{FaultEntry, FaultPlan};
 use crate::target::Target;
@@ -179,7 +179,7 @@ impl Nemesis {
     /// Notes that a host has sent a request, which makes more of its kind likely.
     pub fn note_request(&mut self, host: &str, api: ApiKey) {
         let is_known = self.requests.iter().any(|(known, of)| (known.as_str(), *of) == (host, api));
-        if !is_known && AIMED_APIS.contains(&api) && self.config.is_client(host) {
+        if !is_known && DRAWN_APIS.contains(&api) && self.config.is_client(host) {
             self.requests.push((host.to_owned(), api));
         }
     }

@@ -26,7 +26,10 @@ use trial_wire::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ConsumerGroupHeartbeatResponse, EndTxnResponse,
     FetchRequest, FetchResponse, FindCoordinatorRequest, FindCoordinatorResponse, HeartbeatResponse,
     InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListOffsetsResponse, OffsetCommitResponse,
-    OffsetFetchRequest, OffsetFetchResponse, ProduceResponse, SyncGroupResponse, TxnOffsetCommitResponse,
+    OffsetFetchRequest, OffsetFetchResponse, ProduceResponse, ShareAcknowledgeRequest,
+    ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse, ShareGroupHeartbeatResponse,
+    StreamsGroupHeartbeatResponse, SyncGroupResponse, TxnOffsetCommitResponse, share_acknowledge_response,
+    share_fetch_response,
 };
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind};
 
@@ -81,6 +84,12 @@ pub(super) fn refusal(request: &RequestKind, version: i16, error: ErrorCode) -> 
                 with_topic_id
             );
             TxnOffsetCommitResponse::default().with_topics(topics).into()
+        }
+        RequestKind::ShareFetch(it) if is_of_share_partitions(error) && !it.topics.is_empty() => {
+            share_fetch(it, error).into()
+        }
+        RequestKind::ShareAcknowledge(it) if is_of_share_partitions(error) && !it.topics.is_empty() => {
+            share_acknowledge(it, code).into()
         }
         RequestKind::OffsetFetch(it) => offset_fetch(it, version, error).into(),
         RequestKind::FindCoordinator(it) => find_coordinator(it, version, code).into(),
@@ -183,6 +192,12 @@ fn bare(api: ApiKey, code: i16) -> Option<ResponseKind> {
             InitProducerIdResponse::default().with_producer_epoch(-1).with_error_code(code).into()
         }
         ApiKey::AddOffsetsToTxn => AddOffsetsToTxnResponse::default().with_error_code(code).into(),
+        ApiKey::ShareGroupHeartbeat => ShareGroupHeartbeatResponse::default().with_error_code(code).into(),
+        ApiKey::ShareFetch => ShareFetchResponse::default().with_error_code(code).into(),
+        ApiKey::ShareAcknowledge => ShareAcknowledgeResponse::default().with_error_code(code).into(),
+        ApiKey::StreamsGroupHeartbeat => {
+            StreamsGroupHeartbeatResponse::default().with_error_code(code).into()
+        }
         ApiKey::EndTxn => EndTxnResponse::default().with_error_code(code).into(),
         _ => return None,
     })
@@ -219,6 +234,52 @@ fn fetch(request: &FetchRequest, code: i16) -> FetchResponse {
             .with_partitions(partitions.collect())
     });
     FetchResponse::default().with_responses(topics.collect())
+}
+
+fn is_of_share_partitions(error: ErrorCode) -> bool {
+    use ErrorCode::*;
+    matches!(error, NotLeaderOrFollower | FencedLeaderEpoch | KafkaStorageError | InvalidRecordState)
+        || matches!(error, UnknownTopicId | UnknownTopicOrPartition | TopicAuthorizationFailed)
+}
+
+/// The acknowledgements that travel with the fetch fail too, and INVALID_RECORD_STATE concerns only them.
+fn share_fetch(request: &ShareFetchRequest, error: ErrorCode) -> ShareFetchResponse {
+    let no_leader =
+        share_fetch_response::LeaderIdAndEpoch::default().with_leader_id(-1).with_leader_epoch(-1);
+    let topics = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|partition| {
+            share_fetch_response::PartitionData::default()
+                .with_current_leader(no_leader.clone())
+                .with_partition_index(partition.partition_index)
+                .with_records(Some(Bytes::new()))
+                .with_error_code(if error == ErrorCode::InvalidRecordState { 0 } else { error.code() })
+                .with_acknowledge_error_code(if partition.acknowledgement_batches.is_empty() {
+                    0
+                } else {
+                    error.code()
+                })
+        });
+        share_fetch_response::ShareFetchableTopicResponse::default()
+            .with_topic_id(topic.topic_id)
+            .with_partitions(partitions.collect())
+    });
+    ShareFetchResponse::default().with_responses(topics.collect())
+}
+
+fn share_acknowledge(request: &ShareAcknowledgeRequest, code: i16) -> ShareAcknowledgeResponse {
+    let no_leader =
+        share_acknowledge_response::LeaderIdAndEpoch::default().with_leader_id(-1).with_leader_epoch(-1);
+    let failed = share_acknowledge_response::PartitionData::default()
+        .with_current_leader(no_leader)
+        .with_error_code(code);
+    let topics = request.topics.iter().map(|topic| {
+        let partitions =
+            topic.partitions.iter().map(|it| failed.clone().with_partition_index(it.partition_index));
+        share_acknowledge_response::ShareAcknowledgeTopicResponse::default()
+            .with_topic_id(topic.topic_id)
+            .with_partitions(partitions.collect())
+    });
+    ShareAcknowledgeResponse::default().with_responses(topics.collect())
 }
 
 fn find_coordinator(request: &FindCoordinatorRequest, version: i16, code: i16) -> FindCoordinatorResponse {
