@@ -170,8 +170,12 @@ fn junit_has_a_case_for_each_try() {
         </system-out>
                 </testcase>
                 <testcase name="kill-after:EndTxn" classname="trial.app" time="0.000">
+                    <properties>
+                        <property name="mistake" value="early-commit"/>
+                    </properties>
                     <failure message="why &lt;a&gt;�&amp;" type="twice">why &lt;a&gt;�&amp;
         fix &lt;a&gt;�&amp;
+        mistake: early-commit
         7 twice
           example &lt;a&gt;�&amp;
         repeat: trial test -- &lt;a&gt;�&amp;

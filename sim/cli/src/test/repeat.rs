@@ -8,6 +8,7 @@ use trial_reports::app::{TestRecord, TryRecord};
 use trial_reports::words::shell_word;
 use trial_runner::spec::options;
 use trial_scenarios::secret::{HIDDEN, Mask};
+use trial_text::quantity::format_span;
 
 use super::args::SEED;
 use super::{Caller, TestArgs};
@@ -88,10 +89,10 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("reset", args.reset.as_deref().map(|script| mask.text(script)));
     words.value("env", args.env.iter().map(|(name, value)| format!("{name}={}", mask.config(name, value))));
 
-    words.value("start-timeout", args.start_timeout);
-    words.value("max-delay", args.max_delay);
-    words.value("min-downtime", args.min_downtime);
-    words.value("max-downtime", args.max_downtime);
+    words.value("start-timeout", args.start_timeout.map(format_span));
+    words.value("max-delay", args.max_delay.map(format_span));
+    words.value("min-downtime", args.min_downtime.map(format_span));
+    words.value("max-downtime", args.max_downtime.map(format_span));
     words.value("skip", &args.skip);
     words.value("jobs", args.jobs);
     words.value("speed", args.speed);

@@ -58,6 +58,20 @@ fn acknowledged_id(line: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use trial_delivery::{Entry, Place};
+
+    #[test]
+    fn a_repeated_report_owes_a_record_only_if_the_application_writes_its_ids_anew() {
+        let mut reports = super::Reports::default();
+        for (line, start) in [("acked 1", 1), ("acked 2", 1), ("acked 1", 2), ("acked 2", 2)] {
+            reports.read(line, start);
+        }
+
+        let place = Place { topic: "out".to_owned(), partition: 0, offset: 0 };
+        let first = Entry { id: Some("1".to_owned()), place: Some(place), ..Entry::default() };
+        assert_eq!([1, 2].map(|copies| reports.offers(&vec![first.clone(); copies]).len()), [2, 4]);
+    }
+
     #[test]
     fn acknowledgements_are_found_in_log_lines() {
         for line in ["acked 7", "ACKED: 7\r", "12:00:01 INFO main acknowledged=7"] {

@@ -109,6 +109,7 @@ impl Rig<'_> {
         }
     }
 
+    #[allow(clippy::disallowed_methods, reason = "the request goes to a real process")]
     fn send_request(&mut self, input: &Input, instance: u32, InputRecord { key, value, .. }: InputRecord) {
         let id = input.id.find(key.as_deref(), value.as_deref(), &[]);
         let entry = Entry { id, key, value, place: None };

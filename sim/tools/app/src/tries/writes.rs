@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn kills_cover_the_first_record_and_the_end_of_a_wave() {
-        let after = |fed, last| {
+        let after = |fed: u32, last: u32| {
             let rates = WriteRates::of([[7, 0, 9], [7 + fed, 0, 9], [7 + last, 0, 9]], 9, 108);
             Vec::from_iter(rates.for_kills().iter().filter(|aim| aim.is_after).map(|aim| aim.nth))
         };
