@@ -86,6 +86,11 @@ impl Conduct {
         }
     }
 
+    pub fn forget_writes(&mut self) {
+        self.writes.clear();
+        self.last_write = None;
+    }
+
     pub fn fetches(&self, topic: &str) -> bool {
         self.positions.keys().any(|(own, _)| own == topic)
     }

@@ -14,6 +14,8 @@ const QUICK_START: Patience = Patience::of(0, 0, 8_000);
 const FIRST_FETCH: Patience = Patience::of(70, 15, 4_000);
 /// The time in which it is taken to put the rows that it has fetched into its tables.
 const TABLES_STORED: Patience = Patience::of(3, 2, 50);
+/// The time in which it has then flushed them. Kafka Streams does so every 30 s.
+const TABLES_FLUSHED: Patience = Patience::of(35, 35, 50);
 
 /// Starts all instances, and waits until they are ready for input. If `is_renumbered`, the members of a group count from 1.
 pub(crate) fn start_all(rig: &mut Rig<'_>, is_renumbered: bool) -> Result<(), Halt> {
@@ -129,10 +131,17 @@ fn wait_for_tables(rig: &mut Rig<'_>) -> Result<(), Halt> {
         topics.find(|topic| !rig.conducts().iter().any(|it| it.fetches(topic))).cloned()
     };
     rig.wait(FIRST_FETCH, |rig| unread(rig).is_none())?;
-    match unread(rig) {
-        Some(topic) => Err(Halt::because(format!("the application does not read `{topic}`; check --table"))),
-        None => rig.wait(TABLES_STORED, |_| false).map(drop),
+    if let Some(topic) = unread(rig) {
+        return Err(Halt::because(format!("the application does not read `{topic}`; check --table")));
     }
+    if rig.baseline.is_some() {
+        return rig.wait(TABLES_STORED, |_| false).map(drop);
+    }
+
+    // What it writes only for the tables, such as their changelogs, never comes again, so no try may wait for it.
+    rig.wait(TABLES_FLUSHED, |_| false)?;
+    rig.forget_writes();
+    Ok(())
 }
 
 fn wait_for_reading(rig: &mut Rig<'_>, app: usize, topic: &String) -> Result<(), Halt> {

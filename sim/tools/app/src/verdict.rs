@@ -314,5 +314,6 @@ fn gaps(coverage: &Coverage<'_>, tries: &[TryRecord]) -> Vec<String> {
 
     let remarked = tries.iter().filter(|it| !it.outcome.is_failure());
     gaps.extend(remarked.filter_map(|it| Some(format!("{}: {}", it.name, it.why.as_ref()?))));
+    gaps.dedup();
     gaps
 }

@@ -286,6 +286,10 @@ impl<'a> Rig<'a> {
         &self.cluster.conducts
     }
 
+    pub fn forget_writes(&mut self) {
+        self.cluster.conducts.iter_mut().for_each(Conduct::forget_writes);
+    }
+
     pub fn app_of(&self, instance: u32) -> &'a App {
         &self.plan.apps[self.cluster.apps[instance as usize]]
     }
