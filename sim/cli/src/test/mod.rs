@@ -19,7 +19,6 @@ use trial_text::format::count;
 
 pub use self::args::{Caller, TestArgs};
 use self::results::{Folder, Suite};
-use crate::input;
 use crate::out::status::Status;
 use crate::out::{complain, say, stale, try_complaint};
 use crate::version::BUILD;
@@ -37,7 +36,7 @@ static STOP: AtomicBool = AtomicBool::new(false);
 
 /// Tests the application. Returns true if it kept its promise; having no verdict is an error.
 pub fn test(mut args: TestArgs) -> Result<bool> {
-    if args.scenario.is_none() && args.command.is_empty() && input::is_file(SETTINGS_FILE) {
+    if args.scenario.is_none() && args.command.is_empty() && Path::new(SETTINGS_FILE).exists() {
         args.scenario = Some(SETTINGS_FILE.to_owned());
     }
     let mut suite = Suite::create(&args)?;
