@@ -116,8 +116,7 @@ impl ServedCluster for ServedRun {
     fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
         let conn = self.run.connect(from, to)?;
         if let Some(config) = self.run.effective_config(to) {
-            let has_unstable = config.unstable_api_versions_enable || config.behavior.is_legacy();
-            self.hints.opened(conn, config.behavior.kafka(), has_unstable);
+            self.hints.opened(conn, config.behavior.kafka(), config.unstable_api_versions_enable);
         }
         Some(conn)
     }
