@@ -30,8 +30,13 @@ fn with_scenario(test: &str, scenario: &str) -> std::path::PathBuf {
     folder
 }
 
-/// Runs the binary under `ulimit`, which also keeps a broken build from filling the machine.
+/// Runs the binary under `ulimit`, which also keeps a broken build from filling the machine. On macOS only
+/// `--max-memory` applies.
 fn limited(folder: &Path, limit: &str, arguments: &[&str]) -> Output {
+    if cfg!(target_os = "macos") {
+        return trial_in(folder).args(arguments).output().unwrap();
+    }
+
     let script = format!("ulimit {limit} && exec \"$0\" \"$@\"");
     let mut command = Command::new("sh");
     command.args(["-c", &script, binary()]).args(arguments).current_dir(folder);
@@ -55,6 +60,7 @@ fn assert_stopped(report: &Path) -> RunRecord {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_load_that_cannot_fit_is_refused_by_every_command() {
     let folder = with_scenario("memory-refused", LARGE);
     for command in ["run", "campaign", "shrink", "verify", "why"] {
@@ -72,6 +78,7 @@ fn a_load_that_cannot_fit_is_refused_by_every_command() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_run_stops_with_a_report_before_its_address_space_ends() {
     let folder = with_scenario("memory-stopped", GROWING);
     let output = limited(&folder, "-d 200000", &["run", "s.toml", "--report", "r", "--junit", "j.xml"]);

@@ -1,7 +1,7 @@
 //! Takes the place of `process` in a browser, where the module's memory is all that there is.
 
 use crate::MemoryBudget;
-use crate::system::Usage;
+use crate::usage::Usage;
 
 const PAGE_BYTES: u64 = 64 << 10;
 
@@ -19,6 +19,11 @@ impl Gauge {
             resident: std::arch::wasm32::memory_size::<0>() as u64 * PAGE_BYTES,
             ..Usage::default()
         })
+    }
+
+    /// Returns `None`, because a page is not told what the machine has left.
+    pub fn available(&self) -> Option<MemoryBudget> {
+        None
     }
 }
 

@@ -12,10 +12,15 @@
 //! Without [`watch`] or [`limit_page`], as in unit tests, memory is unlimited.
 
 mod budget;
+#[cfg(all(test, target_os = "linux"))]
+mod macos;
+#[cfg_attr(target_os = "macos", path = "macos.rs")]
 #[cfg_attr(target_family = "wasm", path = "browser.rs")]
 mod process;
+#[cfg(not(any(target_family = "wasm", target_os = "macos")))]
 mod system;
 mod threads;
+mod usage;
 mod watch;
 
 pub use budget::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};

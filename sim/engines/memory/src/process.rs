@@ -2,10 +2,11 @@
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
+use std::path::Path;
 
 use rustix::process::{Resource, getrlimit};
 
-use crate::system::Usage;
+use crate::usage::Usage;
 use crate::{BudgetSource, MemoryBudget};
 
 /// Linux's account of this process. It stays open, so that a reading needs neither memory nor a descriptor.
@@ -27,6 +28,11 @@ impl Gauge {
             Some(pages * rustix::param::page_size() as u64)
         };
         Some(Usage { address_space: field(0)?, resident: field(1)?, data_segment: field(5)? })
+    }
+
+    /// Returns the memory that the machine or the container has left.
+    pub fn available(&self) -> Option<MemoryBudget> {
+        crate::system::available(Path::new("/"))
     }
 }
 

@@ -1,6 +1,5 @@
 //! Compares the memory of this process with its limits.
 
-use std::path::Path;
 use std::process::Command;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,7 +7,7 @@ use std::time::Duration;
 use std::{io, thread};
 
 use crate::process::{Gauge, resource_limits};
-use crate::system::{self, Usage};
+use crate::usage::Usage;
 use crate::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
 
 /// Tells a child process its part of the budget: its bytes, the budget's bytes and the budget's source.
@@ -39,7 +38,7 @@ static IS_SPENT: AtomicBool = AtomicBool::new(false);
 #[derive(Debug, thiserror::Error)]
 pub enum WatchError {
     /// The system does not tell a process its size.
-    #[error("--max-memory needs Linux and its /proc; remove the flag")]
+    #[error("--max-memory needs macOS, or Linux and its /proc; remove the flag")]
     Unsupported,
     /// The thread cannot be started.
     #[error("cannot start a thread: {0}; raise ulimit -v or ulimit -u")]
@@ -102,7 +101,7 @@ pub fn watch(flag: Option<u64>, give_up: fn(OutOfMemory) -> !) -> Result<(), Wat
         return if flag.is_some() { Err(WatchError::Unsupported) } else { Ok(()) };
     };
 
-    let available = system::available(Path::new("/"));
+    let available = gauge.available();
     let given =
         flag.map(|bytes| Limit::whole(MemoryBudget { bytes, source: BudgetSource::Flag })).or_else(inherited);
     // A larger budget than the system shows is the user's decision: there may be swap space.
