@@ -15,7 +15,7 @@ use crate::kept::Kept;
 use crate::output::{Backlog, Pipes};
 use crate::protocol::Input;
 use crate::sockets::{sockets_of, tcp_sockets};
-use crate::tree::Tree;
+use crate::tree::{HAS_PROCFS, Tree};
 use crate::{Exit, Keeper, Launch, Line, SharedClock, StartError};
 
 /// A running command, with all the processes that it starts. Dropping it kills them.
@@ -123,8 +123,12 @@ impl Process {
     }
 
     /// Lists the ports to which the tree has opened TCP connections since the last call, apart from its own.
-    /// Always empty without `/proc`.
+    /// Always empty without `/proc`. Peers only slow down the [`SharedClock`], which such systems lack.
     pub fn new_peer_ports(&mut self) -> Vec<u16> {
+        if !HAS_PROCFS {
+            return Vec::new();
+        }
+
         let inodes = self.tree.members().into_iter().flat_map(sockets_of);
         let new = Vec::from_iter(inodes.filter(|inode| self.known_sockets.insert(*inode)));
 

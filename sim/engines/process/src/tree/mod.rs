@@ -86,7 +86,7 @@ impl Tree {
         let mut stopped = Vec::new();
         while Instant::now() < give_up {
             let reached = self.signal_each(Signal::STOP);
-            if reached.iter().any(is_moving) {
+            if HAS_PROCFS && reached.iter().any(is_moving) {
                 thread::sleep(Duration::from_micros(200));
             } else if reached == stopped {
                 return;
