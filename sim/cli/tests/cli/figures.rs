@@ -265,7 +265,6 @@ fn log_dump_takes_the_decoders_and_a_list_of_files() {
     }
 }
 
-#[cfg(unix)]
 #[test]
 fn the_repeat_command_works_from_another_folder() {
     let (home, elsewhere) = (folder("repeat/it's $HOME & 障害 `x`"), folder("repeat-elsewhere"));

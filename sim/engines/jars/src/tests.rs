@@ -209,7 +209,6 @@ fn finds_installations() {
 }
 
 #[test]
-#[cfg(unix)]
 fn refuses_a_missing_or_old_java() {
     use std::os::unix::fs::PermissionsExt;
 

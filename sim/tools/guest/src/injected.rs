@@ -180,7 +180,7 @@ fn either(
     }
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
 mod tests {
     use trial_sorted::Sort;
 

@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
+use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
 use trial_node::{Span, Time};
@@ -42,7 +43,9 @@ pub(crate) fn start(
 ) -> Result<RunningCommand, Ended> {
     let begin = || {
         let output = tempfile::tempfile()?;
-        let mut shell = shell(command);
+        let mut shell = Command::new("sh");
+        // Use a separate process group so that Ctrl-C cannot kill a heal command.
+        shell.arg("-c").arg(command).process_group(0);
         shell.envs(environment.iter().map(|(name, value)| (name, value)));
         shell.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
         Ok((shell.spawn()?, output))
@@ -55,22 +58,6 @@ pub(crate) fn start(
             Err(Ended { succeeded: false, what: format!("`{command}` cannot be started: {error}") })
         }
     }
-}
-
-#[cfg(unix)]
-fn shell(command: &str) -> Command {
-    use std::os::unix::process::CommandExt;
-    let mut shell = Command::new("sh");
-    // Use a separate process group so that Ctrl-C cannot kill a heal command.
-    shell.arg("-c").arg(command).process_group(0);
-    shell
-}
-
-#[cfg(not(unix))]
-fn shell(command: &str) -> Command {
-    let mut shell = Command::new("cmd");
-    shell.arg("/C").arg(command);
-    shell
 }
 
 impl RunningCommand {
@@ -93,13 +80,10 @@ impl RunningCommand {
         if std::mem::replace(&mut self.is_over, true) {
             return;
         }
-        #[cfg(unix)]
         if let Some(group) = i32::try_from(self.child.id()).ok().and_then(rustix::process::Pid::from_raw) {
             // The process may have exited already.
             rustix::process::kill_process_group(group, rustix::process::Signal::TERM).ok();
         }
-        #[cfg(not(unix))]
-        self.child.kill().ok();
     }
 
     /// Describes a command that is still running.
@@ -133,7 +117,7 @@ impl RunningCommand {
     }
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
 mod tests {
     use super::*;
 
