@@ -20,14 +20,16 @@ inputs:
   junit:
     description: A JUnit XML file to write.
   binary:
-    description: The path of Trial's binary. Without it, the action builds the one of its own commit.
+    description: The path of Trial's binary. Without it, the action downloads the release of its own version, or builds if there is none.
+  repository:
+    description: The public repository with Trial's releases, as OWNER/NAME. Defaults to the action's own; an action used by its path has none.
   working-directory:
     description: The folder in which Trial and the application run.
     default: .
 
 outputs:
   verdict:
-    description: pass, fail or unjudged.
+    description: pass, fail or unjudged. A failed download or build is unjudged.
     value: ${{ steps.trial.outputs.verdict }}
 
 runs:
@@ -47,4 +49,5 @@ runs:
         TRIAL_ACTION_REPORT: ${{ inputs.report }}
         TRIAL_ACTION_JUNIT: ${{ inputs.junit }}
         TRIAL_ACTION_BINARY: ${{ inputs.binary }}
+        TRIAL_ACTION_REPOSITORY: ${{ inputs.repository || github.action_repository }}
       run: '"$GITHUB_ACTION_PATH/run"'

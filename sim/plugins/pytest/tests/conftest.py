@@ -31,6 +31,7 @@ def stand_in(tmp_path, monkeypatch):
         program.write_text(
             f"#!{sys.executable}\n"
             "import json, pathlib, sys\n"
+            "if sys.argv[1:] == ['--version']: sys.exit()\n"
             f"pathlib.Path({str(arguments)!r}).write_text(json.dumps(sys.argv[1:]))\n"
             f"sys.stdout.write({json.dumps(GREEN | fields) if stdout is None else stdout!r})\n"
             f"sys.stderr.write({stderr!r})\n"

@@ -9,12 +9,12 @@ import pytest
 ACTION = Path(__file__).parents[2] / "action"
 
 
-def run(folder, **inputs):
+def run(folder, action=ACTION, **inputs):
     inputs = {"binary": os.environ["TRIAL"], "command": "app"} | inputs
     variables = {f"TRIAL_ACTION_{name.upper()}": value for name, value in inputs.items()}
     files = {"GITHUB_OUTPUT": str(folder / "output"), "GITHUB_STEP_SUMMARY": str(folder / "summary")}
     environment = os.environ | variables | files
-    return subprocess.run([ACTION / "run"], cwd=folder, env=environment, capture_output=True, text=True, check=False)
+    return subprocess.run([action / "run"], cwd=folder, env=environment, capture_output=True, text=True, check=False)
 
 
 def test_inputs_stay_text(tmp_path, stand_in):
