@@ -16,3 +16,21 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: .ci/run
+      - run: scripts/check/workflows
+
+  # The code that differs on macOS, and the promise that a run is the same there.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 90
+    env:
+      CARGO_INCREMENTAL: "0"
+      CARGO_PROFILE_DEV_DEBUG: "false"
+      TRIAL: ${{ github.workspace }}/target/release/trial
+    steps:
+      - uses: actions/checkout@v4
+      - name: A first run, with the system's own bash
+        run: /bin/bash scripts/trial run leader-crash
+      - run: brew install bash coreutils
+      - run: scripts/check/hashes --seed-2
+      - run: cargo test --locked --no-fail-fast -p trial-memory -p trial-process
+      - run: "cargo test --locked -p trial --test cli -- memory:: data_dir::"
