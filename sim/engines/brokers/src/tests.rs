@@ -5,7 +5,7 @@ use std::process::Command;
 use tempfile::TempDir;
 use trial_disk::{DiskFault, DiskPart};
 use trial_faults::Fault;
-use trial_node::{LeaderEpoch, NodeId, Span, Time};
+use trial_node::{LeaderEpoch, NodeId};
 use trial_process::{HeldClock, Launch};
 use trial_world::ServerRole;
 
@@ -38,6 +38,8 @@ fn run(site: &Site, disk: &Disk, script: &str) -> String {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_power_loss_keeps_what_was_synced_or_written_back() {
+    use trial_node::{Span, Time};
+
     let (_home, site) = site();
     let mut disk = Disk::new(&site, 1).unwrap();
     run(&site, &disk, "printf old >b.log");
