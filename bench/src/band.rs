@@ -370,6 +370,7 @@ mod tests {
                 throttled: None,
                 machines: vec![MachineUse { resources, ..MachineUse::default() }],
                 clients: Vec::new(),
+                parts: Vec::new(),
             };
             LatencyDoubt::of(&run, &[], 1, replicas).regime
         };

@@ -173,6 +173,7 @@ mod tests {
             throttled: None,
             machines: Vec::new(),
             clients: Vec::new(),
+            parts: Vec::new(),
         }
     }
 

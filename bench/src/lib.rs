@@ -4,6 +4,7 @@
 //! - [`topics`] reads and writes lists of topics.
 //! - [`plan`] takes the loads and the question from flags, a scenario, such a list or OpenMessaging files.
 //! - [`BenchSession`](session::BenchSession) runs the clients on any engine, one stage at a time.
+//! - [`Conductor`](session::Conductor) does the same with the sessions of several threads or machines.
 //! - [`question`] plans the stages needed to answer a question.
 //! - [`queue`] gives the same jobs to a share group, a consumer group and RabbitMQ.
 //! - [`calibrate`] fits a simulated machine to a real cluster.

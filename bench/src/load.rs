@@ -48,6 +48,11 @@ pub struct RealTopics {
 }
 
 impl Load {
+    /// The producers of all its topics.
+    pub fn all_producers(&self) -> u32 {
+        self.producers * self.topics.len() as u32
+    }
+
     /// The mean size of a value.
     pub fn mean_value_bytes(&self) -> u64 {
         self.stands_for.map_or_else(|| mean_bytes(&self.values), |real| real.value_bytes)

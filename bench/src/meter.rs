@@ -1,5 +1,9 @@
 //! Aggregates client measurements into throughput and latency figures during a run.
 
+mod parts;
+#[cfg(test)]
+mod tests;
+
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
 
@@ -12,6 +16,8 @@ use trial_wire::TopicName;
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
 use crate::miniature::{Miniature, OmittedBytes};
+
+pub(crate) use parts::PartitionOffsets;
 
 /// Absolute resolution of latencies within a batch.
 const FINEST_NS: u64 = 10_000;
@@ -44,6 +50,7 @@ pub struct Meter {
     /// Load index of each producer, by producer number.
     producers: Vec<usize>,
     stage_start: Time,
+    unmatched_read_ttl: Span,
     measuring: bool,
     /// Recent client errors, newest last.
     client_errors: VecDeque<String>,
@@ -103,6 +110,10 @@ struct Partition {
     early: SortedMap<i64, Vec<(usize, Time)>>,
     /// Each group's position; initially the offset at which the load began.
     positions: Vec<i64>,
+    /// The end of each group's latest read. Unlike a position, only a read moves it.
+    read: Vec<i64>,
+    /// The offset of the first acknowledged record.
+    start: Option<i64>,
     /// End offset of the acknowledged records.
     end: i64,
 }
@@ -128,6 +139,7 @@ impl Meter {
             consumers: Vec::new(),
             producers: Vec::new(),
             stage_start: Time::ZERO,
+            unmatched_read_ttl: UNMATCHED_READ_TTL,
             measuring: false,
             client_errors: VecDeque::new(),
             halted: None,
@@ -219,14 +231,11 @@ impl Meter {
 
     /// Ends an interval and returns its figures for each load.
     pub fn interval(&mut self, (from, now): (Time, Time), status: &[LoadStatus]) -> Vec<BenchInterval> {
+        self.forget_unmatched_reads(now);
+
         let measured = self.measuring;
         let close = |(load, status): (&mut MeteredLoad, &LoadStatus)| {
             let latest = std::mem::take(&mut load.latest);
-            let forgotten = Time(now.0.saturating_sub(UNMATCHED_READ_TTL.0));
-            for partition in load.partitions.iter_mut().flatten() {
-                partition.early.retain(|_, reads| reads.iter().any(|(_, at)| *at >= forgotten));
-            }
-
             let at = |histogram: &Histogram, quantile| {
                 (histogram.count() > 0).then(|| histogram.at_quantile(quantile))
             };
@@ -253,6 +262,14 @@ impl Meter {
         self.loads.iter_mut().zip(status).map(close).collect()
     }
 
+    /// Forgets the reads of batches that other producers must have written.
+    pub(crate) fn forget_unmatched_reads(&mut self, now: Time) {
+        let forgotten = Time(now.0.saturating_sub(self.unmatched_read_ttl.0));
+        for partition in self.loads.iter_mut().flat_map(|load| &mut load.partitions).flatten() {
+            partition.early.retain(|_, reads| reads.iter().any(|(_, at)| *at >= forgotten));
+        }
+    }
+
     /// Returns the delays that quotas have imposed in this stage, if any.
     pub fn throttled(&self) -> Option<Throttled> {
         let Throttles { produce, fetch } = self.pushback.as_ref()?.throttles;
@@ -273,13 +290,7 @@ impl Meter {
     fn partition(&mut self, tp: &TopicPartition) -> Option<(&mut MeteredLoad, usize)> {
         let (load, topic) = *self.topics.get(&tp.topic)?;
         let load = &mut self.loads[load];
-        let partitions = &mut load.partitions[topic];
-        let index = usize::try_from(tp.partition).ok()?;
-        if partitions.len() <= index {
-            let groups = load.groups.len();
-            partitions
-                .resize_with(index + 1, || Partition { positions: vec![0; groups], ..Partition::default() });
-        }
+        load.partition(topic, usize::try_from(tp.partition).ok()?);
         Some((load, topic))
     }
 
@@ -324,6 +335,7 @@ impl Meter {
                     }
                 }
 
+                partition.start.get_or_insert(base_offset.0);
                 partition.end = partition.end.max(base_offset.0 + records as i64);
                 let early = partition.early.remove(&base_offset.0).unwrap_or_default();
                 if partition.positions.iter().any(|position| *position <= base_offset.0) {
@@ -354,18 +366,25 @@ impl Meter {
 
                 let partition = &mut load.partitions[topic][tp.partition as usize];
                 partition.positions[group] = base_offset.0 + i64::from(*records);
-                let read_by_all = partition.positions.iter().copied().min().unwrap_or(0);
+                partition.read[group] = partition.positions[group];
                 let intended = partition.acked.get(&base_offset.0).cloned();
-                while let Some(oldest) = partition.acked.first_entry()
-                    && *oldest.key() < read_by_all
-                {
-                    oldest.remove();
-                }
+                partition.forget_read_batches();
                 match intended {
                     Some(intended) => load.read(group, at, &intended, measuring),
                     None => partition.early.entry(base_offset.0).or_default().push((group, at)),
                 }
             }
+        }
+    }
+}
+
+impl Partition {
+    fn forget_read_batches(&mut self) {
+        let read_by_all = self.positions.iter().copied().min().unwrap_or(0);
+        while let Some(oldest) = self.acked.first_entry()
+            && *oldest.key() < read_by_all
+        {
+            oldest.remove();
         }
     }
 }
@@ -382,6 +401,19 @@ impl Totals {
 }
 
 impl MeteredLoad {
+    /// Returns a partition, which is tracked from then on.
+    fn partition(&mut self, topic: usize, index: usize) -> &mut Partition {
+        let partitions = &mut self.partitions[topic];
+        if partitions.len() <= index {
+            let zeros = vec![0; self.groups.len()];
+            partitions.resize(
+                index + 1,
+                Partition { positions: zeros.clone(), read: zeros, ..Partition::default() },
+            );
+        }
+        &mut partitions[index]
+    }
+
     fn read(&mut self, group: usize, at: Time, intended: &[Intended], measuring: bool) {
         record(&mut self.latest.end_to_end, at, intended);
         if measuring {
@@ -466,115 +498,5 @@ impl Observer<Member> for Meter {
             _ => return,
         };
         self.halted.get_or_insert((host, why));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use trial_node::Offset;
-
-    use super::*;
-
-    fn meter(groups: &[&str]) -> Meter {
-        let topics = vec![TopicPartition::new("orders", 0).topic];
-        let groups = groups.iter().map(|group| (*group).to_owned()).collect();
-        let mut meter = Meter::new(&[LoadNames { name: "orders".to_owned(), topics, groups }]);
-        for consumer in 0..meter.loads[0].groups.len() {
-            meter.consumers(consumer as u32, 1, 0, consumer);
-        }
-        meter
-    }
-
-    fn acked(base: i64, records: u32, first: u64, last: u64) -> Measure {
-        Measure::Acked {
-            producer: 0,
-            tp: TopicPartition::new("orders", 0),
-            base_offset: Offset(base),
-            intended: vec![Intended { records, first: Time(first), last: Time(last) }],
-            sent: Time(last),
-            payload: 100 * u64::from(records),
-            size: 61 + 110 * records,
-        }
-    }
-
-    fn read(consumer: u32, base: i64, records: u32) -> Measure {
-        let tp = TopicPartition::new("orders", 0);
-        Measure::Read { consumer, tp, base_offset: Offset(base), records, size: 500 }
-    }
-
-    fn ended(meter: &mut Meter, groups: usize) -> LoadResult {
-        meter.end(&[LoadStatus { lags: vec![0; groups], ..LoadStatus::default() }]).remove(0)
-    }
-
-    #[test]
-    fn latency_counts_from_the_intended_time_to_the_last_group() {
-        let mut meter = meter(&["billing", "audit"]);
-        meter.begin();
-        meter.measure(Time(3_000_000), &acked(0, 2, 1_000_000, 2_000_000));
-        meter.measure(Time(4_000_000), &read(0, 0, 2));
-        meter.measure(Time(9_000_000), &read(1, 0, 2));
-        let result = ended(&mut meter, 2);
-        assert_eq!((result.acked_records, result.acked_bytes, result.batches), (2, 200, 1));
-        let near = |ns: Option<u64>| ns.map(|ns| (ns + 50_000) / 100_000);
-        assert_eq!(
-            (near(result.produce.percentile(500_000)), near(result.produce.max())),
-            (Some(10), Some(20))
-        );
-        assert_eq!(near(result.waiting.max()), Some(10));
-        let [billing, audit] = &result.groups[..] else { panic!("there are two groups") };
-        assert_eq!((near(billing.end_to_end.max()), near(audit.end_to_end.max())), (Some(30), Some(80)));
-        assert!(meter.loads[0].partitions[0][0].acked.is_empty(), "nobody has still to read it");
-    }
-
-    #[test]
-    fn a_read_before_the_ack_keeps_its_own_time() {
-        let mut meter = meter(&[""]);
-        meter.begin();
-        meter.measure(Time(2_000_000), &read(0, 0, 1));
-        meter.measure(Time(5_000_000), &acked(0, 1, 1_000_000, 1_000_000));
-        let result = ended(&mut meter, 1);
-        let end_to_end = &result.groups[0].end_to_end;
-        assert_eq!((end_to_end.count(), end_to_end.max().map(|ns| ns / 100_000)), (1, Some(10)));
-        assert!(meter.loads[0].partitions[0][0].acked.is_empty());
-    }
-
-    #[test]
-    fn a_large_batch_is_recorded_in_parts_that_hardly_differ() {
-        let mut whole = Histogram::default();
-        let run = Intended { records: 10_000, first: Time(0), last: Time(5_000_000) };
-        record(&mut whole, Time(25_000_000), &[run]);
-        assert_eq!(whole.count(), 10_000);
-        let mut each = Histogram::default();
-        for n in 0..10_000 {
-            each.record(25_000_000 - run.nth(n).0);
-        }
-        for ppm in [10_000, 500_000, 990_000] {
-            let a = whole.percentile(ppm).expect("enough");
-            let b = each.percentile(ppm).expect("enough");
-            assert!(a.abs_diff(b) <= 50_000, "{ppm}: {a} {b}");
-        }
-    }
-
-    #[test]
-    fn warm_up_is_not_counted() {
-        let mut meter = meter(&[]);
-        meter.measure(Time(3), &acked(0, 5, 1, 2));
-        let interval =
-            meter.interval((Time(0), Time(10)), &[LoadStatus { backlog: 7, ..LoadStatus::default() }]);
-        assert_eq!((interval[0].acked_records, interval[0].measured, interval[0].backlog), (5, false, 7));
-        meter.begin();
-        meter.measure(Time(13), &acked(5, 1, 11, 11));
-        assert_eq!(ended(&mut meter, 0).acked_records, 1);
-    }
-
-    #[test]
-    fn a_group_that_does_not_read_falls_behind() {
-        let mut meter = meter(&["billing", "audit"]);
-        // The topic already had 100 records.
-        meter.measure(Time(3), &acked(100, 5, 1, 2));
-        assert_eq!(meter.lags(0), [5, 5]);
-        meter.measure(Time(4), &read(0, 100, 5));
-        meter.measure(Time(5), &acked(105, 2, 4, 4));
-        assert_eq!(meter.lags(0), [2, 7]);
     }
 }

@@ -8,12 +8,12 @@ use trial_reports::words::{self};
 use trial_runner::Member;
 use trial_text::format::precise_span;
 use trial_workloads::{Pace, Rate};
-use trial_world::{Engine, World};
+use trial_world::World;
 
 use crate::answer::{Terms, best_codec, best_of, latencies, merged, peak};
 use crate::highest_rate::HighestRate;
 use crate::load::Properties;
-use crate::session::{BenchSession, BenchStage, ProgressListener, SessionError};
+use crate::session::{BenchSession, BenchStage, Conductor, End, ProgressListener, SessionError, StageRunner};
 
 /// The question that a benchmark should answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -129,9 +129,24 @@ impl BenchSession<Driver<Member, Remote>> {
     }
 }
 
-/// Private so that it is compiled here: the `release` profile optimizes the calling crate for size.
-fn ask<E: Engine<Member>>(
-    session: &mut BenchSession<E>,
+impl Conductor<'_> {
+    /// Has the parts run the stages needed to answer `question`.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn ask(
+        &mut self,
+        question: &BenchQuestion,
+        reuse: bool,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchAnswer, SessionError> {
+        ask(self, question, reuse, progress)
+    }
+}
+
+/// Private so that the sessions are compiled here: the `release` profile does not optimize the calling crate.
+fn ask(
+    session: &mut dyn StageRunner,
     question: &BenchQuestion,
     reuse: bool,
     progress: &mut dyn ProgressListener,
@@ -152,13 +167,13 @@ fn ask<E: Engine<Member>>(
                     let calm = vec![Pace::Steady(Rate::per_second(100)); base_stage.paces.len()];
                     let before =
                         BenchStage { name: "consumers join".to_owned(), paces: calm, ..base_stage.clone() };
-                    session.run_for(&before, JOIN_TIME, progress)?;
+                    session.run_stage(&before, Span::ZERO, End::After(JOIN_TIME), progress)?;
                     session.await_assignment(progress)?;
-                    session.run_for(&base_stage, cycle, progress)?
+                    session.run_stage(&base_stage, Span::ZERO, End::After(cycle), progress)?
                 }
             };
 
-            let mut answer = session.excess.answer(&run).unwrap_or_else(|| latencies(&run, terms));
+            let mut answer = session.excess_answer(&run).unwrap_or_else(|| latencies(&run, terms));
             answer.extend(cycle.and_then(|_| peak(&run)).map(|peak| format!(" {peak}")));
             Ok(BenchAnswer { question: "record latency".to_owned(), answer, runs: vec![run], best: Some(0) })
         }
@@ -217,8 +232,8 @@ fn cycle(pace: &Pace) -> Option<Span> {
 }
 
 /// Runs the stages in order, stopping early if interrupted.
-fn all<E: Engine<Member>>(
-    session: &mut BenchSession<E>,
+fn all(
+    session: &mut dyn StageRunner,
     stages: Vec<BenchStage>,
     progress: &mut dyn ProgressListener,
 ) -> Result<Vec<BenchRun>, SessionError> {
@@ -233,19 +248,19 @@ fn all<E: Engine<Member>>(
 }
 
 /// Builds a backlog, then lets consumers drain it while producers keep running.
-fn backlog<E: Engine<Member>>(
-    session: &mut BenchSession<E>,
+fn backlog(
+    session: &mut dyn StageRunner,
     base_stage: &BenchStage,
     after: Span,
     progress: &mut dyn ProgressListener,
 ) -> Result<BenchAnswer, SessionError> {
     let alone = BenchStage { name: "nobody reads".to_owned(), consumes: false, ..base_stage.clone() };
-    let before = session.run_for(&alone, after, progress)?;
+    let before = session.run_stage(&alone, Span::ZERO, End::After(after), progress)?;
     let remote = session.remote_records();
 
     let together = BenchStage { name: "consumers catch up".to_owned(), ..base_stage.clone() };
     let most = after.times(10).max(Span::from_secs(60));
-    let run = session.run_until_read(&together, most, progress)?;
+    let run = session.run_stage(&together, Span::ZERO, End::Read { most }, progress)?;
 
     let lag: u64 = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.lag).sum();
     let piled: u64 = before.loads.iter().map(|load| load.acked_records).sum();

@@ -2,15 +2,18 @@
 
 mod bystanders;
 mod clients;
-mod join;
+mod conductor;
+mod part;
 mod queue;
 mod stepwise;
+mod warm_up;
 
+use serde::{Deserialize, Serialize};
 use trial_faults::ResolvedFault;
 use trial_node::{Endpoint, Span, Time};
-use trial_reports::{BenchInterval, BenchRun, MachineUse, RunState};
+use trial_reports::{BenchInterval, BenchRun, LoadResult, MachineUse, RunState};
 use trial_runner::Member;
-use trial_workloads::{ClientView, Pace, Rate, topic_name};
+use trial_workloads::{ClientView, ConsumerView, Pace, topic_name};
 use trial_world::{Engine, FaultError, HostId, Usage, WorldError};
 
 use crate::load::{Load, Properties};
@@ -19,7 +22,10 @@ use crate::meter::{LoadNames, LoadStatus, Meter};
 use crate::queue::ContenderKind;
 use crate::simulated::Site;
 use crate::{limits, steady};
-use join::{JOIN_MAX, Join};
+use warm_up::{Assignment, JOIN_MAX, Join, WarmUp};
+
+pub use conductor::{Conductor, Parts};
+pub use part::{Leader, LoadPart, Order, PartReport, PartState, ThreadTime, Tick};
 
 /// A stage without a single acknowledgement in this time has failed.
 const SILENCE_MAX: Span = Span::from_secs(15);
@@ -44,6 +50,17 @@ pub enum SessionError {
         /// The reason.
         why: String,
     },
+    /// A part of a split load cannot go on.
+    #[error("part {}: {why}", .part + 1)]
+    PartFailed {
+        /// The part, counted from 0.
+        part: usize,
+        /// Its own error.
+        why: String,
+    },
+    /// A part of a split load, counted from 0, has ended or fallen silent.
+    #[error("part {} was lost; check that its machine has enough memory and is not shut down", .0 + 1)]
+    PartLost(usize),
     /// The cluster does not allow what the clients do.
     #[error(transparent)]
     Refused(#[from] trial_remote::Refusal),
@@ -83,7 +100,7 @@ pub struct Timing {
 }
 
 /// One combination of rates and configs, measured separately.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct BenchStage {
     /// The label that identifies the stage in reports.
     pub name: String,
@@ -165,9 +182,62 @@ pub enum Phase {
 
 /// The condition that ends a measurement.
 #[derive(Clone, Copy, Debug)]
-enum End {
+pub(crate) enum End {
     After(Span),
-    Read { most: Span },
+    /// Consumers have nearly caught up, or `most` has passed.
+    Read {
+        most: Span,
+    },
+}
+
+impl End {
+    fn longest(self) -> Span {
+        let (End::After(length) | End::Read { most: length }) = self;
+        length
+    }
+
+    fn comes_early(self, series: &[Vec<BenchInterval>]) -> bool {
+        matches!(self, End::Read { .. }) && series.iter().all(|load| has_caught_up(load))
+    }
+}
+
+/// Runs stages, with clients of its own or with those of several parts.
+pub(crate) trait StageRunner {
+    fn loads(&self) -> &[Load];
+
+    fn timing(&self) -> Timing;
+
+    /// Starts a stage's clients, waits for a steady state, measures, and stops its producers. Consumers keep
+    /// running into the next stage unless it changes their configs.
+    fn run_stage(
+        &mut self,
+        stage: &BenchStage,
+        warmup_max: Span,
+        end: End,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchRun, SessionError>;
+
+    /// Waits, without load, until every partition has its reader.
+    fn await_assignment(&mut self, progress: &dyn ProgressListener) -> Result<(), SessionError>;
+
+    /// Counts the records that consumers could read only from a simulated object store.
+    fn remote_records(&self) -> u64 {
+        0
+    }
+
+    /// Describes a simulated run that piled-up requests have cut short.
+    fn excess_answer(&self, _run: &BenchRun) -> Option<String> {
+        None
+    }
+
+    /// Runs a stage with the usual warm-up and length.
+    fn run(
+        &mut self,
+        stage: &BenchStage,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchRun, SessionError> {
+        self.run_stage(stage, self.timing().warmup_max, End::After(self.timing().measured), progress)
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -194,29 +264,25 @@ pub struct BenchSession<E> {
     next_producer: u32,
     next_consumer: u32,
     hosts_started: u32,
-    /// This process runs this part of every load, counted from 0.
-    part: u32,
-    parts: u32,
+    part: LoadPart,
     /// The clients' machines, if they are simulated.
     site: Option<Site>,
 }
 
 impl<E: Engine<Member>> BenchSession<E> {
-    /// Creates a session with no clients yet. The last argument is `(0, 1)` unless several client machines share the
-    /// load.
+    /// Creates a session with no clients yet.
     pub fn new(
         engine: E,
         bootstrap: Vec<Endpoint>,
         loads: Vec<Load>,
         timing: Timing,
-        (part, parts): (u32, u32),
+        part: LoadPart,
     ) -> BenchSession<E> {
-        let measured = |load: &Load| LoadNames {
-            name: load.name.clone(),
-            topics: load.topics.iter().map(|topic| topic_name(&topic.name)).collect(),
-            groups: load.groups.iter().map(|group| group.id.clone().unwrap_or_default()).collect(),
-        };
-        let meter = Meter::new(&loads.iter().map(measured).collect::<Vec<_>>());
+        let mut meter = meter_of(&loads);
+        if part != LoadPart::Whole {
+            meter.expect_other_parts();
+        }
+
         BenchSession {
             engine,
             bootstrap,
@@ -232,7 +298,6 @@ impl<E: Engine<Member>> BenchSession<E> {
             next_consumer: 0,
             hosts_started: 0,
             part,
-            parts,
             site: None,
         }
     }
@@ -253,45 +318,6 @@ impl<E: Engine<Member>> BenchSession<E> {
         &self.loads
     }
 
-    /// Runs a stage: starts its clients, waits for a steady state, measures, and stops its producers.
-    /// Consumers keep running into the next stage unless it changes their configs.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn run(
-        &mut self,
-        stage: &BenchStage,
-        progress: &mut dyn ProgressListener,
-    ) -> Result<BenchRun, SessionError> {
-        self.run_stage(stage, self.timing.warmup_max, End::After(self.timing.measured), progress)
-    }
-
-    /// Runs a stage for `length`, without warm-up.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn run_for(
-        &mut self,
-        stage: &BenchStage,
-        length: Span,
-        progress: &mut dyn ProgressListener,
-    ) -> Result<BenchRun, SessionError> {
-        self.run_stage(stage, Span::ZERO, End::After(length), progress)
-    }
-
-    /// Runs a stage without warm-up until consumers have nearly caught up or `most` has elapsed.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn run_until_read(
-        &mut self,
-        stage: &BenchStage,
-        most: Span,
-        progress: &mut dyn ProgressListener,
-    ) -> Result<BenchRun, SessionError> {
-        self.run_stage(stage, Span::ZERO, End::Read { most }, progress)
-    }
-
     /// Measures the stage that [`BenchSession::begin`] started, for `length`. Its clients keep running.
     pub(crate) fn measure_for(
         &mut self,
@@ -306,33 +332,9 @@ impl<E: Engine<Member>> BenchSession<E> {
         Ok(self.engine.apply(fault, &mut self.meter)?)
     }
 
-    /// Returns true if the stage has had no acknowledgement yet, and fails once that has lasted too long.
-    fn check_silence(&self, begun: Time, series: &[Vec<BenchInterval>]) -> Result<bool, SessionError> {
-        let silent = series.iter().flatten().all(|interval| interval.acked_records == 0);
-        if silent && self.engine.now().since(begun) >= SILENCE_MAX {
-            return Err(self.silence(SILENCE_MAX));
-        }
-        Ok(silent)
-    }
-
     /// The error for a stage that has `waited` in vain for an acknowledgement.
     pub(crate) fn silence(&self, waited: Span) -> SessionError {
-        let last_error = self.meter.client_errors().last();
-        let last_error = last_error.map_or(String::new(), |what| format!(" (last client error: {what})"));
-        SessionError::Silent { waited, last_error }
-    }
-
-    fn run_stage(
-        &mut self,
-        stage: &BenchStage,
-        warmup_max: Span,
-        end: End,
-        progress: &mut dyn ProgressListener,
-    ) -> Result<BenchRun, SessionError> {
-        self.begin(stage)?;
-        let run = self.observe(stage, warmup_max, end, progress)?;
-        self.stop_producers(stage)?;
-        Ok(run)
+        silence(waited, self.meter.client_errors().last())
     }
 
     /// Warms up and measures the running clients.
@@ -345,49 +347,38 @@ impl<E: Engine<Member>> BenchSession<E> {
     ) -> Result<BenchRun, SessionError> {
         let begun = self.engine.now();
         self.meter.begin_stage(begun);
-        let mut start = self.begin_measurement(0, progress);
+        let mut start = self.begin_measurement(progress);
         let mut series: Vec<Vec<BenchInterval>> = vec![Vec::new(); self.loads.len()];
-        let mut steady = warmup_max == Span::ZERO;
-        // Even the shortest warm-up lasts until the first acknowledgement.
-        let mut silent = true;
-        let mut warm_at = begun + warmup_max;
-        while !steady && (silent || self.engine.now() < warm_at) && !progress.is_interrupted() {
+        let mut warm_up = WarmUp::new(warmup_max, self.timing.interval);
+        while !warm_up.is_over() && !progress.is_interrupted() {
             self.interval(stage, Phase::WarmUp, &mut series, progress)?;
-            let read = |load: &Load| stage.consumes && !load.groups.is_empty();
-            let mut telling =
-                series.iter().zip(&self.loads).filter(|(one, _)| !steady::is_trickle(one, &series));
-            steady = telling.all(|(series, load)| steady::is_steady(series, read(load)));
-            silent = self.check_silence(begun, &series)?;
+            let elapsed = self.engine.now().since(begun);
+            check_silence(elapsed, &series, self.meter.client_errors().last())?;
+
+            // With more consumers than partitions, a part may have nothing to read.
+            let reads = stage.consumes && (self.part == LoadPart::Whole || !self.assignment().is_idle());
+            warm_up.follow(elapsed, &series, &self.loads, reads);
             if self.excess.ends_warm_up() {
                 break;
             }
-
-            // It also outlasts the groups' first join, by enough intervals to see steady figures.
-            if self.join != Join::Over && self.engine.now().since(begun) < JOIN_MAX {
-                self.follow_join(stage, &series);
-                steady &= self.join == Join::Over;
-                warm_at =
-                    warm_at.max(self.engine.now() + self.timing.interval.times(steady::COMPARED as u64));
-            }
+            self.join = warm_up.outlast(self.join, stage, &series, &|| self.is_assigned());
         }
+
         // After a warm-up that piled-up requests have cut short, the producers are still catching up with their
         // schedule. That moment alone would show a higher rate than was offered, so the whole stage is measured.
         if !self.excess.ends_warm_up() {
             for interval in series.iter_mut().flatten() {
                 interval.measured = false;
             }
-            start = self.begin_measurement(series.first().map_or(0, Vec::len), progress);
+            start = self.begin_measurement(progress);
         }
-        let MeasurementStart { from, first, cpu_before, brokers, clients } = start;
-        let latest = match end {
-            End::After(length) => from + length,
-            End::Read { most } => from + most,
-        };
+        let MeasurementStart { from, cpu_before, brokers, clients } = start;
+        let latest = from + end.longest();
         while self.engine.now() < latest && !self.excess.ends_stage() && !progress.is_interrupted() {
             let left = latest.since(self.engine.now());
             self.interval(stage, Phase::Measured { left }, &mut series, progress)?;
-            self.check_silence(begun, &series)?;
-            if matches!(end, End::Read { .. }) && series.iter().all(|load| has_caught_up(load)) {
+            check_silence(self.engine.now().since(begun), &series, self.meter.client_errors().last())?;
+            if end.comes_early(&series) {
                 break;
             }
         }
@@ -396,13 +387,8 @@ impl<E: Engine<Member>> BenchSession<E> {
         let client_cpu_ns = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         let status = self.status(stage);
         let mut loads = self.meter.end(&status);
-        let mut state = RunState::Sustained;
-        for ((load, series), pace) in loads.iter_mut().zip(series).zip(&stage.paces) {
-            let offered = offered(&part(pace, u64::from(self.parts)), measured);
-            let paced = *pace != Pace::Unlimited;
-            state = worse(state, steady::judge(&series[first..], offered, paced, steady));
-            load.series = series;
-        }
+        let paces = Vec::from_iter(stage.paces.iter().map(|pace| self.part.pace(pace)));
+        let mut state = judge(&mut loads, series, &paces, measured, warm_up.is_steady());
         if self.excess.ends_stage() {
             state = RunState::Overloaded;
         }
@@ -420,6 +406,7 @@ impl<E: Engine<Member>> BenchSession<E> {
             throttled: self.meter.throttled(),
             machines: self.utilization(&brokers, measured),
             clients: self.utilization(&clients, measured),
+            parts: Vec::new(),
         };
 
         // Credits that were gathered during the warm-up can hide an overload for longer than the measurement.
@@ -434,11 +421,10 @@ impl<E: Engine<Member>> BenchSession<E> {
     }
 
     /// Resets the totals, and notes the counters that cannot be reset.
-    fn begin_measurement(&mut self, first: usize, progress: &dyn ProgressListener) -> MeasurementStart {
+    fn begin_measurement(&mut self, progress: &dyn ProgressListener) -> MeasurementStart {
         self.meter.begin();
         MeasurementStart {
             from: self.engine.now(),
-            first,
             cpu_before: progress.cpu_ns(),
             brokers: self.usage(|member| matches!(member, Member::Broker(_))),
             clients: self.usage(|member| matches!(member, Member::Client(_))),
@@ -499,14 +485,18 @@ impl<E: Engine<Member>> BenchSession<E> {
     }
 
     /// Returns each load's offered rate, backlog and lag.
-    fn status(&self, stage: &BenchStage) -> Vec<LoadStatus> {
+    fn status(&mut self, stage: &BenchStage) -> Vec<LoadStatus> {
+        if stage.consumes && self.part != LoadPart::Whole {
+            self.meter.leave_to_other_parts(&self.consumer_views());
+        }
+
         let mut status: Vec<LoadStatus> = self
             .loads
             .iter()
             .zip(&stage.paces)
             .enumerate()
             .map(|(index, (load, pace))| LoadStatus {
-                offered_per_1000_s: offered(&part(pace, u64::from(self.parts)), Span::from_secs(1_000)),
+                offered_per_1000_s: offered(&self.part.pace(pace), Span::from_secs(1_000)),
                 backlog: 0,
                 // Unread records are not lag if the stage has no consumers.
                 lags: if stage.consumes { self.meter.lags(index) } else { vec![0; load.groups.len()] },
@@ -520,6 +510,19 @@ impl<E: Engine<Member>> BenchSession<E> {
         status
     }
 
+    fn is_assigned(&self) -> bool {
+        // The other parts of a split load own partitions too.
+        self.assignment().covers(if self.part == LoadPart::Whole { &self.loads } else { &[] })
+    }
+
+    fn assignment(&self) -> Assignment {
+        Assignment::of(&self.consumer_views())
+    }
+
+    fn consumer_views(&self) -> Vec<ConsumerView> {
+        self.consumers.iter().flat_map(|client| self.view(client.host).consumers).collect()
+    }
+
     fn view(&self, host: HostId) -> ClientView {
         match self.engine.node(host) {
             Some(Member::Client(client)) => client.view(),
@@ -528,14 +531,99 @@ impl<E: Engine<Member>> BenchSession<E> {
     }
 }
 
+impl<E: Engine<Member>> StageRunner for BenchSession<E> {
+    fn loads(&self) -> &[Load] {
+        &self.loads
+    }
+
+    fn timing(&self) -> Timing {
+        self.timing
+    }
+
+    fn run_stage(
+        &mut self,
+        stage: &BenchStage,
+        warmup_max: Span,
+        end: End,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchRun, SessionError> {
+        self.begin(stage)?;
+        let run = self.observe(stage, warmup_max, end, progress)?;
+        self.stop_producers(stage)?;
+        Ok(run)
+    }
+
+    fn await_assignment(&mut self, progress: &dyn ProgressListener) -> Result<(), SessionError> {
+        let deadline = self.engine.now() + JOIN_MAX;
+        while !self.is_assigned() && self.engine.now() < deadline && !progress.is_interrupted() {
+            self.wait(self.timing.interval)?;
+        }
+        Ok(())
+    }
+
+    fn remote_records(&self) -> u64 {
+        self.tiered_records()
+    }
+
+    fn excess_answer(&self, run: &BenchRun) -> Option<String> {
+        self.excess.answer(run)
+    }
+}
+
 /// The moment at which a measurement began, and the counters at that time.
 struct MeasurementStart {
     from: Time,
-    /// The index of its first interval.
-    first: usize,
     cpu_before: Option<u64>,
     brokers: Vec<(HostId, Usage)>,
     clients: Vec<(HostId, Usage)>,
+}
+
+fn meter_of(loads: &[Load]) -> Meter {
+    let names = |load: &Load| LoadNames {
+        name: load.name.clone(),
+        topics: load.topics.iter().map(|topic| topic_name(&topic.name)).collect(),
+        groups: load.groups.iter().map(|group| group.id.clone().unwrap_or_default()).collect(),
+    };
+    Meter::new(&Vec::from_iter(loads.iter().map(names)))
+}
+
+fn is_silent(series: &[Vec<BenchInterval>]) -> bool {
+    series.iter().flatten().all(|interval| interval.acked_records == 0)
+}
+
+/// Fails once a stage has gone without any acknowledgement for too long.
+fn check_silence(
+    elapsed: Span,
+    series: &[Vec<BenchInterval>],
+    last_error: Option<&str>,
+) -> Result<(), SessionError> {
+    if elapsed >= SILENCE_MAX && is_silent(series) {
+        return Err(silence(SILENCE_MAX, last_error));
+    }
+    Ok(())
+}
+
+fn silence(waited: Span, last_error: Option<&str>) -> SessionError {
+    let last_error = last_error.map_or(String::new(), |what| format!(" (last client error: {what})"));
+    SessionError::Silent { waited, last_error }
+}
+
+/// Gives each load its series, and returns the state of the worst.
+fn judge(
+    loads: &mut [LoadResult],
+    series: Vec<Vec<BenchInterval>>,
+    paces: &[Pace],
+    measured: Span,
+    is_steady: bool,
+) -> RunState {
+    let mut state = RunState::Sustained;
+    for ((load, series), pace) in loads.iter_mut().zip(series).zip(paces) {
+        let first = series.partition_point(|interval| !interval.measured);
+        let paced = *pace != Pace::Unlimited;
+        state = worse(state, steady::judge(&series[first..], offered(pace, measured), paced, is_steady));
+        load.series = series;
+    }
+    state
 }
 
 /// Returns true if consumers are reading the newest records.
@@ -547,25 +635,6 @@ fn has_caught_up(series: &[BenchInterval]) -> bool {
 fn offered(pace: &Pace, within: Span) -> Option<u64> {
     let Pace::Steady(rate) = pace else { return None };
     Some(rate.records_in(within))
-}
-
-/// Divides a pace's rate by `parts`.
-fn part(pace: &Pace, parts: u64) -> Pace {
-    let slower = |rate: Rate| Rate { per: rate.per.times(parts), ..rate };
-    let stages = |stages: &[trial_workloads::PaceStep]| {
-        let slower = |stage: &trial_workloads::PaceStep| trial_workloads::PaceStep {
-            from: slower(stage.from),
-            to: slower(stage.to),
-            length: stage.length,
-        };
-        stages.iter().map(slower).collect()
-    };
-    match pace {
-        Pace::Unlimited => Pace::Unlimited,
-        Pace::Steady(rate) => Pace::Steady(slower(*rate)),
-        Pace::Stages(all) => Pace::Stages(stages(all)),
-        Pace::Cycle(all) => Pace::Cycle(stages(all)),
-    }
 }
 
 fn worse(one: RunState, other: RunState) -> RunState {

@@ -12,7 +12,7 @@ use crate::load::{BenchTopic, Group, Load, Properties};
 use crate::memory;
 use crate::miniature::Miniature;
 use crate::question::BenchQuestion;
-use crate::session::{BenchSession, Timing};
+use crate::session::{BenchSession, LoadPart, Timing};
 
 /// A cluster that cannot be simulated.
 #[derive(Debug, thiserror::Error)]
@@ -163,7 +163,8 @@ pub fn form(
     config.link.latency = LINK;
     let unformed = || trial_memory::spent().map_or(SimulatedError::NotFormed, SimulatedError::from);
     let world = cluster::formed(&scenario, config)?.ok_or_else(unformed)?;
-    let mut session = BenchSession::new(world, cluster::bootstrap(&scenario), loads.to_vec(), timing, (0, 1));
+    let mut session =
+        BenchSession::new(world, cluster::bootstrap(&scenario), loads.to_vec(), timing, LoadPart::Whole);
     session.wait(SETTLE)?;
     Ok(session.at(site))
 }

@@ -79,6 +79,8 @@ pub struct Openmessaging {
     /// Record values: a file (`payloadFile`), or a pool of payloads (`randomizedPayloadPoolSize`) with a
     /// given fraction of random bytes (`randomBytesRatio`).
     pub contents: Contents,
+    /// The place where `payloadFile` was found.
+    pub payload_file: Option<std::path::PathBuf>,
     /// The size of each value (`messageSize`), in bytes.
     pub value_bytes: u32,
     /// Warm-up duration (`warmupDurationMinutes`), if the file asks for one.
@@ -181,6 +183,7 @@ impl Openmessaging {
             rate: workload.rate,
             keys: workload.keys,
             contents: workload.contents,
+            payload_file: workload.payload_file,
             value_bytes: workload.value_bytes,
             warmup: workload.warmup,
             measured: workload.measured,

@@ -52,6 +52,7 @@ pub(super) struct Workload {
     pub partitions: u32,
     pub value_bytes: u32,
     pub contents: Contents,
+    pub payload_file: Option<PathBuf>,
     pub keys: Keys,
     pub producers: u32,
     pub subscriptions: u32,
@@ -120,6 +121,11 @@ impl Workload {
             partitions,
             value_bytes,
             contents,
+            payload_file: if let Payload::File(named) = &payload {
+                Some(payload_file(file, named))
+            } else {
+                None
+            },
             keys,
             producers,
             subscriptions,

@@ -75,6 +75,7 @@ fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
         throttled: None,
         machines: Vec::new(),
         clients: Vec::new(),
+        parts: Vec::new(),
     };
     BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),

@@ -105,6 +105,7 @@ mod tests {
             throttled: None,
             machines: Vec::new(),
             clients: Vec::new(),
+            parts: Vec::new(),
         };
         let answer =
             BenchAnswer { question: String::new(), answer: String::new(), runs: vec![run], best: Some(0) };

@@ -210,6 +210,7 @@ impl<'a> RabbitSession<'a> {
             throttled: None,
             machines: Vec::new(),
             clients: Vec::new(),
+            parts: Vec::new(),
         })
     }
 

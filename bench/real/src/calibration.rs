@@ -2,7 +2,7 @@
 
 use trial_bench::calibrate::{self, Budget, CostProbe, Latencies, Measurement, PacedProbe};
 use trial_bench::load::{Load, Properties};
-use trial_bench::session::ProgressListener;
+use trial_bench::session::{LoadPart, ProgressListener};
 use trial_bench::simulated::Setup;
 use trial_node::Span;
 use trial_scenarios::machines::Fleet;
@@ -61,8 +61,8 @@ impl BenchCluster {
         budget: Budget,
         progress: &mut dyn ProgressListener,
     ) -> Result<Measurement> {
-        let loads = self.set_up(probe.load(&prefix(), self.brokers()))?;
-        let measurement = self.measure(&loads, calibrate::TIMING, (0, 1), |session| {
+        let loads = self.set_up(probe.load(&prefix(crate::STEM), self.brokers()))?;
+        let measurement = self.measure(&loads, calibrate::TIMING, LoadPart::Whole, |session| {
             calibrate::measure(session, budget, progress)
         });
         self.clean();
@@ -76,9 +76,10 @@ impl BenchCluster {
         step: Span,
         progress: &mut dyn ProgressListener,
     ) -> Result<Vec<Latencies>> {
-        let loads = self.set_up(probe.load(&prefix(), self.brokers()))?;
-        let latencies =
-            self.measure(&loads, calibrate::TIMING, (0, 1), |session| probe.measure(session, step, progress));
+        let loads = self.set_up(probe.load(&prefix(crate::STEM), self.brokers()))?;
+        let latencies = self.measure(&loads, calibrate::TIMING, LoadPart::Whole, |session| {
+            probe.measure(session, step, progress)
+        });
         self.clean();
         latencies
     }

@@ -5,23 +5,30 @@
 #![allow(clippy::disallowed_types, reason = "names on a real cluster need the wall clock")]
 
 mod calibration;
+mod caveats;
+pub mod split;
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use trial_bench::load::{Load, Properties};
-use trial_bench::session::{BenchSession, SessionError, Timing};
+use trial_bench::session::{BenchSession, LoadPart, SessionError, Timing};
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_net::engine::Driver;
-use trial_node::{Behavior, Endpoint, Span};
+use trial_node::{Behavior, Span};
 use trial_remote::{
-    CLEANUP_PATIENCE, ClusterError, ConnectError, Leftover, Needs, Remote, RemoteCluster, TopicSpec,
+    CLEANUP_PATIENCE, ClusterAddress, ClusterError, ConnectError, Leftover, Needs, Remote, RemoteCluster,
+    TopicSpec,
 };
 use trial_reports::{BenchTarget, TargetKind};
 use trial_runner::Member;
 use trial_text::format::{bytes, counted};
 
+pub use caveats::client_notes;
+
 type Result<T, E = BenchClusterError> = std::result::Result<T, E>;
+
+type Session = BenchSession<Driver<Member, Remote>>;
 
 /// Throughput assumed when estimating disk space for a load without a fixed rate. The cluster's limit is not
 /// known in advance, and most runs are slower.
@@ -43,7 +50,7 @@ pub struct Usage<'a> {
     pub topic: Option<&'a str>,
     /// True if it needs share groups.
     pub share_groups: bool,
-    /// True if other machines run other parts of the load.
+    /// True if other machines run other parts of the load, without a leader.
     pub is_split: bool,
 }
 
@@ -59,6 +66,9 @@ pub enum BenchClusterError {
     /// A topic config is misspelt or invalid.
     #[error("the cluster refuses a topic config")]
     TopicConfig(#[from] ConfigError),
+    /// The parts of a split load cannot work together.
+    #[error(transparent)]
+    Split(#[from] split::SplitError),
     /// The clients could not continue.
     #[error(transparent)]
     Session(SessionError),
@@ -67,10 +77,13 @@ pub enum BenchClusterError {
     Connection(Box<ConnectError>, #[source] SessionError),
 }
 
+/// The beginning of the names of all topics and groups.
+pub const STEM: &str = "trial-bench";
+
 /// Returns a unique prefix for topic and group names.
-pub fn prefix() -> String {
+pub fn prefix(stem: &str) -> String {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    format!("trial-bench-{:x}-{:x}", since.as_millis(), std::process::id())
+    format!("{stem}-{:x}-{:x}", since.as_millis(), std::process::id())
 }
 
 impl BenchCluster {
@@ -81,7 +94,7 @@ impl BenchCluster {
 
     /// Describes the cluster for the report.
     pub fn name(&self) -> String {
-        let at: Vec<String> = self.bootstrap().iter().map(ToString::to_string).collect();
+        let at: Vec<String> = self.remote.address().bootstrap.iter().map(ToString::to_string).collect();
         format!(
             "{} at {}, {}",
             self.remote.info().software,
@@ -97,11 +110,6 @@ impl BenchCluster {
             _ => self.name(),
         };
         BenchTarget { kind, name, brokers: self.brokers(), profile: None, bands: None }
-    }
-
-    /// The bootstrap servers.
-    fn bootstrap(&self) -> Vec<Endpoint> {
-        self.remote.address().bootstrap.clone()
     }
 
     /// The number of brokers.
@@ -135,8 +143,16 @@ impl BenchCluster {
         Ok(())
     }
 
+    /// Deletes the topics that a killed process has left behind. No other benchmark may use `stem` for its [`prefix`].
+    pub fn delete_topics_of(&mut self, stem: &str) {
+        let names = self.remote.info().topics.iter().map(|topic| topic.name.clone());
+        let left = Vec::from_iter(names.filter(|name| name.starts_with(&format!("{stem}-"))));
+        self.remote.add_temporary_topics(left);
+        self.clean();
+    }
+
     /// Makes the only load describe an existing topic.
-    fn adopt_topic(&self, topic: &str, loads: &mut [Load]) -> Result<()> {
+    pub fn adopt_topic(&self, topic: &str, loads: &mut [Load]) -> Result<()> {
         let unfit = |why: &str| Err(BenchClusterError::Unfit(format!("--topic {topic}: {why}")));
         let known = &self.remote.info().topics;
         let Some(found) = known.iter().find(|known| known.name == *topic) else {
@@ -229,28 +245,38 @@ impl BenchCluster {
         }
     }
 
-    /// Connects the clients of `loads`, and lets `work` drive them. `part` is as for [`BenchSession::new`].
+    /// Connects the clients of `loads`, and lets `work` drive them.
     pub fn measure<T>(
         &self,
         loads: &[Load],
         timing: Timing,
-        part: (u32, u32),
-        work: impl FnOnce(&mut BenchSession<Driver<Member, Remote>>) -> Result<T, SessionError>,
+        part: LoadPart,
+        work: impl FnOnce(&mut Session) -> Result<T, SessionError>,
     ) -> Result<T> {
-        // Use a random seed: SASL needs unpredictable nonces and group members need unique ids.
-        let (engine, _) = self.remote.engine(RandomState::new().hash_one(prefix()))?;
-        let mut session = BenchSession::new(engine, self.bootstrap(), loads.to_vec(), timing, part);
-
-        work(&mut session).map_err(|error| match session.engine.fabric().take_errors().pop() {
-            Some(cause) => BenchClusterError::Connection(Box::new(cause), error),
-            None => BenchClusterError::Session(error),
-        })
+        drive(self.remote.address(), loads, timing, part, work)
     }
 
     /// Deletes the benchmark's topics and groups, and warns about any left behind.
     fn clean(&mut self) {
         (self.warn_of)(&self.remote.clean_up(CLEANUP_PATIENCE));
     }
+}
+
+fn drive<T>(
+    address: &ClusterAddress,
+    loads: &[Load],
+    timing: Timing,
+    part: LoadPart,
+    work: impl FnOnce(&mut Session) -> Result<T, SessionError>,
+) -> Result<T> {
+    // Use a random seed: SASL needs unpredictable nonces and group members need unique ids.
+    let (engine, _) = address.engine(RandomState::new().hash_one(prefix(STEM)))?;
+    let mut session = BenchSession::new(engine, address.bootstrap.clone(), loads.to_vec(), timing, part);
+
+    work(&mut session).map_err(|error| match session.engine.fabric().take_errors().pop() {
+        Some(cause) => BenchClusterError::Connection(Box::new(cause), error),
+        None => BenchClusterError::Session(error),
+    })
 }
 
 /// Lists what the loads' clients use.

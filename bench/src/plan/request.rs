@@ -28,6 +28,8 @@ pub struct BenchRequest {
     pub is_real: bool,
     /// The number of simulated or served brokers.
     pub brokers: u32,
+    /// The parts among which the clients are dealt out. By default, each gets at least one producer.
+    pub parts: u32,
     /// Their configs.
     pub broker_config: Properties,
     /// The version of Kafka for Trial's own brokers, in place of the scenario's or the default.
@@ -124,22 +126,23 @@ impl BenchRequest {
         let numbered = |count: u32, n: u32| if count == 1 { NAME.to_owned() } else { format!("{NAME}-{n}") };
 
         let topics = self.topics.unwrap_or(1);
+        let clients = CLIENTS.max(self.parts.div_ceil(topics));
         let topics = (0..topics).map(|n| BenchTopic {
             name: numbered(topics, n),
-            partitions: self.partitions.unwrap_or(PARTITIONS),
+            partitions: self.partitions.unwrap_or(clients * (PARTITIONS / CLIENTS)),
             // Lowered after connecting if a real cluster has fewer brokers.
             replication_factor: 3.min(self.brokers),
             config: self.topic_config(),
         });
 
         let groups = self.groups.unwrap_or(1);
-        let consumers = self.consumers.unwrap_or(CLIENTS);
+        let consumers = self.consumers.unwrap_or(clients);
         let group = |n: u32| Group { id: Some(numbered(groups, n)), consumers, config: Properties::new() };
 
         Load {
             name: NAME.to_owned(),
             topics: topics.collect(),
-            producers: self.producers.unwrap_or(CLIENTS),
+            producers: self.producers.unwrap_or(clients),
             pace: self.pace(),
             keys: self.keys.map_or(Keys::None, Keys::Uniform),
             values: contents.corpus.clone(),

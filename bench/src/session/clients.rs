@@ -10,15 +10,15 @@ use trial_wire::StrBytes;
 use trial_workloads::{ClientConfig, DrainWorkload, Share, StreamWorkload, WorkloadConfig, topic_name};
 use trial_world::{Engine, HostId, HostSpec, MachineProfile};
 
-use super::{BenchSession, BenchStage, Client, Join, SessionError, part};
+use super::{BenchSession, BenchStage, Client, Join, SessionError};
 use crate::load::Properties;
 
 /// Time allowed for a stage's clients to stop.
-const STOP_TIMEOUT: Span = Span::from_secs(20);
+pub(super) const STOP_TIMEOUT: Span = Span::from_secs(20);
 
 impl<E: Engine<Member>> BenchSession<E> {
     /// The records that consumers could read only from the object store. Those of a real cluster do not count.
-    pub(crate) fn remote_records(&self) -> u64 {
+    pub(super) fn tiered_records(&self) -> u64 {
         let mut records = 0;
         for host in (0..).map(HostId).take(self.engine.host_count()) {
             let Some(Member::Broker(broker)) = self.engine.node(host) else { continue };
@@ -69,15 +69,19 @@ impl<E: Engine<Member>> BenchSession<E> {
         host
     }
 
-    fn produce(&mut self, stage: &BenchStage) {
+    pub(super) fn produce(&mut self, stage: &BenchStage) {
         let start_at = self.engine.now();
         for index in 0..self.loads.len() {
             let load = self.loads[index].clone();
-            let of = load.producers * load.topics.len() as u32;
-            let pace = part(&stage.paces[index], u64::from(self.parts));
+            let of = load.all_producers();
+            let pace = self.part.pace(&stage.paces[index]);
             let first_number = self.next_producer;
 
             for client in 0..of {
+                if self.skip_client(index, client) {
+                    continue;
+                }
+
                 let topic = &load.topics[(client % load.topics.len() as u32) as usize];
                 let mut config = merged(&load.producer, &stage.producer);
                 let profile = self.site.as_ref().map(|site| site.producer(index, client, &mut config));
@@ -103,7 +107,7 @@ impl<E: Engine<Member>> BenchSession<E> {
         }
     }
 
-    fn consume(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
+    pub(super) fn consume(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let wanted = stage.consumes.then(|| stage.consumer.clone());
         if self.consuming == wanted {
             return Ok(());
@@ -117,15 +121,22 @@ impl<E: Engine<Member>> BenchSession<E> {
             return Ok(());
         }
 
+        let (copy, copies) = self.part.copy();
         for index in 0..self.loads.len() {
             let load = self.loads[index].clone();
             for (number, group) in load.groups.iter().enumerate() {
-                for topic in &load.topics {
+                for (place, topic) in (0..).zip(&load.topics) {
                     let first_number = self.next_consumer;
-                    let of = group.consumers * self.parts;
+                    let of = group.consumers * copies;
                     self.meter.consumers(first_number, of, index, number);
 
                     for client in 0..group.consumers {
+                        // End-to-end latency is timed on one clock, so a consumer runs beside a producer of its topic.
+                        let beside = (number as u32 * group.consumers + client) % load.producers.max(1);
+                        if self.skip_client(index, beside * load.topics.len() as u32 + place) {
+                            continue;
+                        }
+
                         let mut config = merged(&group.config, &stage.consumer);
                         let profile = self
                             .site
@@ -135,7 +146,7 @@ impl<E: Engine<Member>> BenchSession<E> {
                             topic: topic_name(&topic.name),
                             share: Share {
                                 first_number,
-                                index: self.part * group.consumers + client,
+                                index: copy * group.consumers + client,
                                 count: 1,
                                 of,
                             },
@@ -158,6 +169,14 @@ impl<E: Engine<Member>> BenchSession<E> {
         Ok(())
     }
 
+    /// Returns true if another part runs this producer of a load, and the consumers beside it. The client's name is
+    /// used up all the same, so that quotas see the same client ids however the load is split.
+    fn skip_client(&mut self, load: usize, producer: u32) -> bool {
+        let is_skipped = !self.part.runs(&self.loads[..load], producer);
+        self.hosts_started += u32::from(is_skipped);
+        is_skipped
+    }
+
     /// Stops the stage's producers and lets the consumers catch up.
     pub(super) fn stop_producers(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let stopping = std::mem::take(&mut self.producers);
@@ -167,8 +186,9 @@ impl<E: Engine<Member>> BenchSession<E> {
         }
         self.stop(&stopping)?;
         let deadline = self.engine.now() + STOP_TIMEOUT;
-        let unread =
-            |session: &Self| session.status(stage).iter().any(|load| load.lags.iter().any(|lag| *lag > 0));
+        let unread = |session: &mut Self| {
+            session.status(stage).iter().any(|load| load.lags.iter().any(|lag| *lag > 0))
+        };
         while unread(self) && self.engine.now() < deadline && !trial_memory::is_spent() {
             self.engine.run_until(self.engine.now() + Span::from_millis(50), &mut self.meter)?;
         }

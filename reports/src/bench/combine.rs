@@ -41,12 +41,10 @@ pub(crate) fn run(parts: &[Part<'_>]) -> BenchRun {
         measured_ns: measured,
         loads: (0..first.loads.len()).map(|load| self::load(parts, load)).collect(),
         client_cpu_ns: total_if_all(parts.iter().map(|part| part.run.client_cpu_ns)),
-        throttled: parts.iter().filter_map(|part| part.run.throttled).reduce(|one, other| crate::Throttled {
-            produce_ns: one.produce_ns.max(other.produce_ns),
-            fetch_ns: one.fetch_ns.max(other.fetch_ns),
-        }),
+        throttled: parts.iter().filter_map(|part| part.run.throttled).reduce(crate::Throttled::longest),
         machines: Vec::new(),
         clients: Vec::new(),
+        parts: Vec::new(),
     }
 }
 

@@ -156,6 +156,7 @@ fn benchmark(load: LoadResult) -> BenchRecord {
         throttled: None,
         machines: Vec::new(),
         clients: Vec::new(),
+        parts: Vec::new(),
     };
     BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),

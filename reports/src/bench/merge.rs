@@ -160,7 +160,9 @@ fn belongs(first: &BenchRecord, part: &BenchRecord) -> Result<(), String> {
         let same = |other: &&BenchSetting| other.of == setting.of && other.name == setting.name;
         record.settings.iter().find(same).map_or("unset".to_owned(), |setting| setting.value.clone())
     };
-    for setting in first.settings.iter().chain(&part.settings).filter(|setting| !is_share(setting)) {
+    // Parts with the same transactional id would fence each other.
+    let is_common = |setting: &&BenchSetting| !is_share(setting) && setting.name != "transactional.id";
+    for setting in first.settings.iter().chain(&part.settings).filter(is_common) {
         let expected = value(first, setting);
         let found = value(part, setting);
         if expected != found {

@@ -156,6 +156,20 @@ pub struct BenchRun {
     /// Utilization of each client's machine, for a simulated cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clients: Vec<MachineUse>,
+    /// The parts of a load that one leader conducted, in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<PartUse>,
+}
+
+/// One part's share in a run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartUse {
+    /// Records acknowledged during the measurement.
+    pub acked_records: u64,
+    /// Records due but not acknowledged at its end.
+    pub backlog: u64,
+    /// The time for which the part ran or, on Linux, waited for a core, in ns.
+    pub busy_ns: u64,
 }
 
 /// The longest delays that brokers imposed on clients for exceeding a quota.
@@ -165,6 +179,17 @@ pub struct Throttled {
     pub produce_ns: u64,
     /// The longest delay of a consumer, in ns.
     pub fetch_ns: u64,
+}
+
+impl Throttled {
+    /// Returns the longer delays of two sets of clients.
+    #[must_use]
+    pub fn longest(self, other: Throttled) -> Throttled {
+        Throttled {
+            produce_ns: self.produce_ns.max(other.produce_ns),
+            fetch_ns: self.fetch_ns.max(other.fetch_ns),
+        }
+    }
 }
 
 impl std::fmt::Display for Throttled {

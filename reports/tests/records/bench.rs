@@ -167,6 +167,7 @@ pub fn run(name: &str, loads: &[(&str, Shape, &[&str])]) -> BenchRun {
         throttled: None,
         machines: vec![],
         clients: vec![],
+        parts: Vec::new(),
     }
 }
 

@@ -3,8 +3,8 @@
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::{
-    bench, campaign, compare, confirm, debug, help, import, inspect, list, log, manual, replay, run, serve,
-    shrink, size, sql, test, upgrade, verify, why,
+    bench, campaign, compare, confirm, debug, help, import, inspect, list, log, manual, pod, replay, run,
+    serve, shrink, size, sql, test, upgrade, verify, why,
 };
 
 /// Puts a Kafka cluster on trial.
@@ -44,7 +44,7 @@ pub enum Command {
     /// Run your own application under faults, and check that it keeps its promise.
     Test(Box<test::TestArgs>),
     /// Run many seeds under random faults, then group and shrink the failures.
-    Campaign(campaign::CampaignArgs),
+    Campaign(Box<campaign::CampaignArgs>),
     /// Run a scenario under two versions of Kafka, and show what the upgrade changes.
     Upgrade(upgrade::UpgradeArgs),
     /// Try a simulated failure and its cure on real Apache Kafka.
@@ -54,6 +54,9 @@ pub enum Command {
     /// Run jobs for another trial process.
     #[command(hide = true)]
     Worker,
+    /// Run one part of a Job on Kubernetes.
+    #[command(hide = true)]
+    Pod(pod::PodArgs),
     /// Benchmark a simulated or real cluster.
     Bench(Box<bench::Bench>),
     /// Find the cluster to buy for a load, or the headroom of yours.
@@ -113,6 +116,7 @@ impl Command {
             Command::Verify(args) => verify::verify(&args),
             Command::Manual(args) => manual::manual(&args),
             Command::Log(log::LogCommand::Dump(args)) => log::dump(&args),
+            Command::Pod(args) => pod::pod(&args),
             Command::Worker => Ok(trial_campaign::work(&crate::version::BUILD).map(|()| true)?),
         }
     }
@@ -142,6 +146,13 @@ impl Command {
 }
 
 impl Arguments {
+    /// Parses the arguments of another process.
+    pub fn from_words(words: &[String]) -> Result<Arguments, clap::Error> {
+        Arguments::from_arg_matches(
+            &ignoring_case(Arguments::command()).no_binary_name(true).try_get_matches_from(words)?,
+        )
+    }
+
     /// Parses the process's arguments.
     pub fn from_command_line() -> Result<Arguments, clap::Error> {
         let mut trial = help::grouped(ignoring_case(Arguments::command()));

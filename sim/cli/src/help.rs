@@ -22,7 +22,7 @@ const GROUPS: [(&str, &[Listed]); 5] = [
             ("run", "seed seeds set nemesis kafka strict report junit json real"),
             ("list", ""),
             ("import", "bootstrap command-config output fail topic"),
-            ("campaign", "seeds for fresh allow kafka report junit strict jobs"),
+            ("campaign", "seeds for fresh allow kafka report junit strict jobs on parts"),
             ("upgrade", ""),
         ],
     ),
@@ -40,7 +40,10 @@ const GROUPS: [(&str, &[Listed]); 5] = [
         "Size and measure a cluster",
         &[
             ("size", "rate size retention groups p99 survive budget brokers machine provider bootstrap"),
-            ("bench", "bootstrap command-config brokers machine rate size payload acks codec p99 duration"),
+            (
+                "bench",
+                "bootstrap command-config brokers machine rate size payload acks codec p99 duration on parts",
+            ),
             ("calibrate", "bootstrap command-config machine dry-run out"),
             ("compare", ""),
         ],

@@ -1,7 +1,7 @@
 //! The flags that name a real cluster, and the duties towards it if the process has to end at once.
 
 use std::path::PathBuf;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context, Result, anyhow};
@@ -27,7 +27,7 @@ struct Duties {
 }
 
 // A command that takes these adds its own help and conflicts with `RemoteArgs::adapt`.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[group(id = RemoteArgs::GROUP)]
 pub struct RemoteArgs {
     #[arg(long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,...")]
@@ -35,6 +35,9 @@ pub struct RemoteArgs {
     /// A properties file with connection settings (TLS, SASL). --bootstrap overrides its bootstrap.servers.
     #[arg(long, value_name = "FILE")]
     pub command_config: Option<PathBuf>,
+    /// In a pod, the new paths of that file and of those that it names.
+    #[arg(skip)]
+    pub moved: trial_sorted::SortedMap<String, String>,
 }
 
 #[derive(Debug, Args)]
@@ -73,8 +76,8 @@ impl RemoteArgs {
         &self,
         registry: impl FnOnce(&RegistrySettings) -> Result<Option<RemoteRegistry>>,
     ) -> Result<RemoteCluster> {
-        let file =
-            self.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
+        let read = |file| ClientProperties::read_moved(file, &self.moved);
+        let file = self.command_config.as_deref().map(read).transpose()?.unwrap_or_default();
         let registry = registry(&file.registry)?;
 
         let cluster = RemoteCluster::connect(self.address(file, registry)?, interrupt())?;
@@ -124,6 +127,17 @@ pub fn checked_registry(url: Option<&str>, settings: &RegistrySettings) -> Resul
 /// Returns the flag that a handler of Ctrl-C sets. It ends the waits for a cluster's quota.
 pub fn interrupt() -> Arc<AtomicBool> {
     INTERRUPT.clone()
+}
+
+/// Has the first Ctrl-C set the [`interrupt`] flag, which it returns. Once that is set, Ctrl-C exits at once.
+pub fn catch_interrupt() -> Result<Arc<AtomicBool>> {
+    let handler = || {
+        if INTERRUPT.swap(true, Ordering::Relaxed) {
+            exit_interrupted();
+        }
+    };
+    ctrlc::set_handler(handler).context("cannot install the signal handler")?;
+    Ok(interrupt())
 }
 
 /// Notes how to heal the faults on the cluster if the process has to end at once.

@@ -1,18 +1,29 @@
 //! The arguments of `trial bench`.
 
+use std::num::NonZeroU16;
 use std::path::PathBuf;
 
 use clap::Args;
 use trial_bench::amounts;
 use trial_bench_real::Usage;
+use trial_campaign::campaign::Shard;
 use trial_node::Span;
 use trial_node::config::plain_value;
 use trial_workloads::Rate;
 
+use crate::kubernetes::{HEADING, KubernetesArgs};
 use crate::remote::RemoteArgs;
 
 /// The default of `--brokers`.
 pub const BROKERS: u32 = 3;
+const PARTS_MAX: u32 = 1_000;
+
+/// The value of `--parts`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Parts {
+    PerCore,
+    Exactly(u32),
+}
 
 /// `trial bench`.
 #[derive(Debug, Args)]
@@ -21,6 +32,7 @@ Examples:
   trial bench                                          find a simulated cluster's highest sustainable rate
   trial bench --rate 50k/s --size 1KiB --acks all      measure latency at this rate
   trial bench --bootstrap broker:9092 --max --p99 20ms find a real cluster's highest rate with p99 at most 20 ms
+  trial bench --bootstrap broker:9092 --parts auto     use all cores; --on kubernetes --parts 8 uses pods
   trial bench --serve --payload orders.jsonl --codecs  compare all codecs and levels on your own data
   trial bench --rate 20k/s --sweep linger.ms=0,5,50    compare values of one setting
   trial bench --queue --workers 20 --job-time 50ms     give the same jobs to a share group and a consumer group
@@ -175,10 +187,20 @@ pub struct Bench {
     #[command(flatten)]
     pub jobs: super::queue::QueueFlags,
 
-    /// Run one part of the load on an existing topic while other machines run the rest. Combine the reports
-    /// with: trial bench merge PART...
-    #[arg(long, visible_alias = "shard", value_name = "N/PARTS", value_parser = share, requires = "topic", help_heading = "Multiple client machines")]
-    pub share: Option<(u32, u32)>,
+    /// Deal the clients out to this many threads, or pods with --on; `auto` is one thread per core. Above 4, it raises
+    /// the defaults of --producers, --consumers and --partitions.
+    #[arg(long, value_name = "N|auto", value_parser = parts, conflicts_with_all = ["share", "rabbitmq", "queue"], help_heading = HEADING)]
+    pub parts: Option<Parts>,
+    #[command(flatten)]
+    pub kubernetes: KubernetesArgs,
+    /// Run one part of the load while other machines run the rest; `auto` is as for `trial campaign`. Without --leader,
+    /// it needs --topic, and `trial bench merge PART...` combines the reports.
+    #[arg(long, visible_alias = "shard", value_name = "N/PARTS", value_parser = share, conflicts_with_all = ["on", "serve"], help_heading = HEADING)]
+    pub share: Option<Shard>,
+    /// With --shard: the address at which part 1 listens for the others. It then starts them together, makes the
+    /// topics and writes the only report.
+    #[arg(long, value_name = "HOST:PORT", value_parser = leader, requires = "share", conflicts_with_all = ["parts", "serve", "rabbitmq", "queue"], help_heading = HEADING)]
+    pub leader: Option<String>,
 
     /// Report folder, created if needed. [default: trial-report/bench, then bench-2 and so on]
     #[arg(long, value_name = "DIR")]
@@ -194,7 +216,27 @@ pub struct Bench {
 impl Bench {
     /// Describes its use of a real cluster.
     pub fn usage(&self) -> Usage<'_> {
-        Usage { topic: self.topic.as_deref(), share_groups: self.jobs.queue, is_split: self.share.is_some() }
+        Usage {
+            topic: self.topic.as_deref(),
+            share_groups: self.jobs.queue,
+            is_split: self.lone_share().is_some(),
+        }
+    }
+
+    /// Returns the share of a part that has no leader.
+    pub fn lone_share(&self) -> Option<(u32, u32)> {
+        self.share.filter(|_| self.leader.is_none()).map(|shard| (shard.number.into(), shard.count.into()))
+    }
+
+    /// Returns the number of parts among which a leader may deal out the clients.
+    pub fn led_parts(&self) -> Option<u32> {
+        match self.parts {
+            Some(Parts::Exactly(count)) => Some(count),
+            Some(Parts::PerCore) => {
+                Some(std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32))
+            }
+            None => self.share.filter(|_| self.leader.is_some()).map(|shard| shard.count.into()),
+        }
     }
 
     /// Returns true if the target is an external cluster.
@@ -233,10 +275,26 @@ fn ramp(text: &str) -> Result<(Rate, Rate), String> {
     Ok((amounts::pace(from)?, amounts::pace(to.trim_start_matches('='))?))
 }
 
-fn share(text: &str) -> Result<(u32, u32), String> {
-    let wrong = || "expected a part number and a total, as in 2/4".to_owned();
-    let (part, of) = text.split_once('/').ok_or_else(wrong)?;
-    let part: u32 = part.trim().parse().map_err(|_| wrong())?;
-    let of: u32 = of.trim().parse().map_err(|_| wrong())?;
-    if (1..=of).contains(&part) && of <= 1_000 { Ok((part, of)) } else { Err(wrong()) }
+fn share(text: &str) -> Result<Shard, String> {
+    let shard = Some(crate::flags::shard(text)?).filter(|shard| u32::from(shard.count) <= PARTS_MAX);
+    shard.ok_or_else(|| format!("expected at most {PARTS_MAX} parts"))
+}
+
+fn parts(text: &str) -> Result<Parts, String> {
+    match text.trim().parse() {
+        Ok(count @ 1..=PARTS_MAX) => Ok(Parts::Exactly(count)),
+        _ if text.trim().eq_ignore_ascii_case("auto") => Ok(Parts::PerCore),
+        _ => Err(format!("expected auto, or a number from 1 to {PARTS_MAX}")),
+    }
+}
+
+fn leader(text: &str) -> Result<String, &'static str> {
+    match text.trim().rsplit_once(':') {
+        Some((host, port))
+            if !host.is_empty() && !host.contains('/') && port.parse::<NonZeroU16>().is_ok() =>
+        {
+            Ok(text.trim().to_owned())
+        }
+        _ => Err("expected a host and a port, as in load-1:7654"),
+    }
 }

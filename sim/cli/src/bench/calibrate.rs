@@ -66,7 +66,7 @@ pub fn calibrate(args: &Calibrate) -> Result<bool> {
     let fleet = args.hardware.apply(&mut table)?;
     let base = table.catalog()?.machine(&fleet.name)?.clone();
 
-    let mut cluster = super::real_cluster(&args.remote)?;
+    let mut cluster = super::real::cluster(&args.remote)?;
     let budget = announce(args, &mut cluster)?;
     if args.dry_run {
         return Ok(true);

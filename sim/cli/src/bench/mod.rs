@@ -3,15 +3,16 @@
 mod args;
 mod calibrate;
 mod machine;
+mod pods;
 mod progress;
 mod queue;
 mod rabbitmq;
+mod real;
 mod request;
 mod served;
 mod unheeded;
 
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::plan::BenchPlan;
@@ -19,17 +20,16 @@ use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::session::Timing;
 use trial_bench::simulated::Setup;
 use trial_bench::{band, settings, simulated};
-use trial_bench_real::BenchCluster;
 use trial_node::Span;
-use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, BenchTarget, RunState, TargetKind, words};
+use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchTarget, RunState, TargetKind, words};
 
 use crate::input;
 use crate::out::{complain, say};
-use crate::remote::RemoteArgs;
 use served::Served;
 
 pub use args::{Bench, setting, sweep};
 pub use calibrate::{Calibrate, calibrate};
+pub use pods::{BenchWork, run_in_pod};
 pub use progress::TerminalProgress;
 pub use request::producer_properties;
 pub use unheeded::repeated;
@@ -37,8 +37,6 @@ pub use unheeded::repeated;
 /// The sampling interval and default measurement time for each kind of target.
 const SIMULATED: (Span, Span) = (Span::from_millis(250), Span::from_secs(5));
 const REAL: (Span, Span) = (Span::from_millis(500), Span::from_secs(20));
-/// Warm-up time assumed when estimating disk space.
-const WARM_UP: Span = Span::from_secs(10);
 
 /// Runs the benchmark. Returns true if at least one run produced usable results.
 pub fn bench(bench: &Bench) -> Result<bool> {
@@ -62,7 +60,10 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         "--machines, --machine-config, --zones and --miniature only apply to a simulated cluster; remove them"
     );
 
-    if let Some(folder) = &bench.report {
+    // A follower may share its leader's folder, and printing manifests measures nothing.
+    if let Some(folder) =
+        bench.report.as_ref().filter(|_| !bench.kubernetes.manifests && real::follower_index(bench).is_none())
+    {
         crate::out::stale::remove_report(folder, "bench.json");
         crate::out::stale::remove_report(folder, trial_bench::queue::QUEUE_FILE);
     }
@@ -70,16 +71,28 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         return queue::compare(bench);
     }
     let mut plan = request::plan(bench)?;
+    real::check_split(bench, &plan)?;
+    if bench.kubernetes.manifests {
+        return bench.kubernetes.print(&pods::spec(bench)?, "bench");
+    }
     preflight(bench, &plan)?;
 
-    let record = if let Some(address) = &bench.rabbitmq {
+    let record = if bench.kubernetes.on.is_some() {
+        pods::run(bench)?
+    } else if let Some(address) = &bench.rabbitmq {
         rabbitmq::measure(bench, &plan, address)?
-    } else if bench.serve {
-        let served = Served::start(&plan.cluster)?;
-        let remote = RemoteArgs { bootstrap: Some(served.bootstrap.clone()), command_config: None };
-        load_real(bench, &mut plan, &remote, TargetKind::Served)?
-    } else if bench.is_real() {
-        load_real(bench, &mut plan, &bench.remote, TargetKind::Real)?
+    } else if bench.serve || bench.is_real() {
+        let served = bench.serve.then(|| Served::start(&plan.cluster)).transpose()?;
+        let remote = served.as_ref().map(Served::remote);
+        let mut progress = TerminalProgress::new(bench.json, true)?;
+        match real::measure(bench, &mut plan, remote.as_ref().unwrap_or(&bench.remote), None, &mut progress)?
+        {
+            Some(record) => record,
+            None => {
+                complain!("This part is done; part 1 has the outcome.");
+                return Ok(true);
+            }
+        }
     } else {
         simulate(bench, &plan)?
     };
@@ -99,8 +112,21 @@ fn preflight(bench: &Bench, plan: &BenchPlan) -> Result<()> {
     Ok(())
 }
 
-/// Merges the reports of a load that was split with `--share`.
+/// Merges the reports of a load that was split with `--share`, or takes the result from the logs of a Job.
 fn merge(parts: &[PathBuf]) -> Result<BenchRecord> {
+    let mut of_job = None;
+    let reports = crate::kubernetes::read_logs(parts, &mut of_job)?;
+    if reports.len() < parts.len() {
+        ensure!(
+            reports.is_empty(),
+            "{} is not a pod's log; the logs of a Job need no other parts",
+            reports[0].display()
+        );
+        return of_job.context(
+            "the logs have no result; save that of the first pod with --tail=-1 after the Job has ended",
+        );
+    }
+
     let mut records = Vec::new();
     for part in parts {
         records.extend(trial_reports::read_bench(part)?);
@@ -117,86 +143,6 @@ fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span)) -
         warmup_max: bench.warmup.unwrap_or(Span::from_secs(60)),
         measured: plan.measured.unwrap_or(measured),
     }
-}
-
-fn real_cluster(remote: &RemoteArgs) -> Result<BenchCluster> {
-    Ok(BenchCluster::new(remote.connect()?, |note| complain!("note: {note}"), crate::remote::warn_of))
-}
-
-/// Connects to a cluster, and fits the plan's names, login and replicas to it.
-fn connect(bench: &Bench, plan: &mut BenchPlan, remote: &RemoteArgs) -> Result<BenchCluster> {
-    let cluster = real_cluster(remote)?;
-
-    // All parts of a split load use the same consumer groups.
-    let own = trial_bench_real::prefix();
-    let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
-    plan.rename(prefix, bench.topic.as_deref(), &own);
-    let unsupported = plan.connect(&cluster.remote.address().client_configs, &cluster.login())?;
-    if !unsupported.is_empty() {
-        complain!("note: --command-config: ignoring unsupported configs: {}", unsupported.join(", "));
-    }
-    if bench.replication_factor.is_none() {
-        let topics = plan.loads.iter_mut().flat_map(|load| &mut load.topics);
-        topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(cluster.brokers()));
-    }
-    Ok(cluster)
-}
-
-/// Measures a cluster over real sockets.
-fn load_real(
-    bench: &Bench,
-    plan: &mut BenchPlan,
-    remote: &RemoteArgs,
-    kind: TargetKind,
-) -> Result<BenchRecord> {
-    let timing = timing(bench, plan, REAL);
-    let mut cluster = connect(bench, plan, remote)?;
-
-    let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
-    let mut progress = TerminalProgress::new(bench.json, true)?;
-    progress.say("creating topics");
-    cluster.prepare(
-        &bench.usage(),
-        &mut plan.loads,
-        (timing.measured + WARM_UP).times(plan.question.runs()),
-    )?;
-
-    let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
-    let answer = cluster.measure(&plan.loads, timing, share, |session| {
-        plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress))
-    })?;
-    progress.done();
-
-    let target = cluster.target(kind);
-    let mut notes = client_notes(&answer);
-    notes.append(&mut cluster.notes);
-    if bench.share.is_some() {
-        let groups = plan.loads.iter().flat_map(|load| &load.groups).filter_map(|group| group.id.clone());
-        let groups: Vec<String> = groups.collect();
-        notes.push(format!(
-            "Other parts may still use the consumer groups; delete them when all parts have finished: {}.",
-            groups.join(", ")
-        ));
-    }
-
-    let mut record = record(bench, plan, target, answer, notes);
-    record.started = Some(started);
-    Ok(record)
-}
-
-/// Warns if a quota or the client's CPU limited the results.
-fn client_notes(answer: &BenchAnswer) -> Vec<String> {
-    if let Some(throttled) = answer.runs.iter().find_map(|run| run.throttled) {
-        return vec![format!(
-            "These figures do not show what the cluster could do, because the clients met {throttled}."
-        )];
-    }
-
-    let busy = |run: &BenchRun| run.client_cpu_ns.unwrap_or(0) * 10 >= run.measured_ns * 9;
-    let concerned = answer.best.map_or_else(|| answer.runs.iter().any(busy), |best| busy(&answer.runs[best]));
-    let what = "The client was the bottleneck: its CPU was saturated. Split the load across machines (--share 1/2, \
-                --share 2/2), or raise batch.size.";
-    if concerned { vec![what.to_owned()] } else { Vec::new() }
 }
 
 /// Measures a simulated cluster.
@@ -277,7 +223,7 @@ fn record(
         question: answer.question,
         answer: answer.answer,
         notes,
-        settings: settings::of(&plan.loads, &plan.cluster.config, bench.share),
+        settings: settings::of(&plan.loads, &plan.cluster.config, bench.lone_share()),
         runs: answer.runs,
         best: answer.best,
     }

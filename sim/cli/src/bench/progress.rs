@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use rustix::time::{ClockId, clock_gettime};
 use trial_bench::session::{BenchStage, Phase, ProgressListener};
 use trial_reports::BenchInterval;
@@ -18,26 +18,24 @@ pub struct TerminalProgress {
     interrupted: Arc<AtomicBool>,
     /// True if clients run in real time, so this process's CPU time is meaningful.
     real: bool,
+    /// The log that also gets the progress, in a pod.
+    pub log: Option<trial_kubernetes::log::PodLog>,
 }
 
 impl TerminalProgress {
     /// Shows progress if stderr is a terminal. The first Ctrl-C stops the measurement cleanly; the second
     /// exits immediately.
     pub fn new(quiet: bool, real: bool) -> Result<TerminalProgress> {
-        let interrupted = crate::remote::interrupt();
-        let flag = interrupted.clone();
-        ctrlc::set_handler(move || {
-            if flag.swap(true, Ordering::Relaxed) {
-                crate::remote::exit_interrupted();
-            }
-        })
-        .context("cannot install the signal handler")?;
-        Ok(TerminalProgress { status: Status::unless(quiet), interrupted, real })
+        let interrupted = crate::remote::catch_interrupt()?;
+        Ok(TerminalProgress { status: Status::unless(quiet), interrupted, real, log: None })
     }
 
     /// Sets the status message.
     pub fn say(&self, what: &str) {
         self.status.say(what);
+        if let Some(log) = &self.log {
+            log.show(what);
+        }
     }
 
     /// Clears the progress line.

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use trial_bench::queue::{self, ATTEMPTS_MAX, Chance, Contender, QUEUE_SCHEMA, QueuePlan, QueueRecord, Work};
-use trial_bench::session::{BenchSession, ProgressListener, SessionError, Timing};
+use trial_bench::session::{BenchSession, LoadPart, ProgressListener, SessionError, Timing};
 use trial_bench::simulated::{self, Setup};
 use trial_bench::{amounts, settings};
 use trial_node::Span;
@@ -19,7 +19,7 @@ use trial_world::Engine;
 use super::args::Bench;
 use super::progress::TerminalProgress;
 use super::served::Served;
-use super::{connect, preflight, report_folder, request};
+use super::{preflight, real, report_folder, request};
 use crate::input;
 use crate::out::say;
 use crate::remote::RemoteArgs;
@@ -112,8 +112,7 @@ pub fn compare(bench: &Bench) -> Result<bool> {
     let mut progress = TerminalProgress::new(bench.json, is_real)?;
     let mut results = if bench.serve {
         let served = Served::start(&plan.bench.cluster)?;
-        let remote = RemoteArgs { bootstrap: Some(served.bootstrap.clone()), command_config: None };
-        on_real(bench, &mut plan, &remote, TargetKind::Served, &mut progress)?
+        on_real(bench, &mut plan, &served.remote(), TargetKind::Served, &mut progress)?
     } else if is_real {
         on_real(bench, &mut plan, &bench.remote, TargetKind::Real, &mut progress)?
     } else {
@@ -193,11 +192,12 @@ fn on_real(
     kind: TargetKind,
     progress: &mut TerminalProgress,
 ) -> Result<Results> {
-    let mut cluster = connect(bench, &mut plan.bench, remote)?;
+    let mut cluster = real::cluster(remote)?;
+    real::fit(bench, &mut plan.bench, &cluster, &trial_bench_real::prefix(trial_bench_real::STEM))?;
     progress.say("creating topics");
     cluster.prepare(&bench.usage(), &mut plan.bench.loads, plan.work.duration)?;
 
-    let contenders = cluster.measure(&plan.bench.loads, timing(plan), (0, 1), |session| {
+    let contenders = cluster.measure(&plan.bench.loads, timing(plan), LoadPart::Whole, |session| {
         contend(session, plan, &cluster.target(kind), progress)
     })?;
     Ok(Results { contenders, notes: std::mem::take(&mut cluster.notes), ..Results::default() })

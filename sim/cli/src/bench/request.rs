@@ -56,7 +56,7 @@ pub fn overrides(bench: &Bench) -> Result<LoadOverrides> {
     })
 }
 
-fn is_yaml(file: &Path) -> bool {
+pub fn is_yaml(file: &Path) -> bool {
     file.extension()
         .is_some_and(|ending| ["yaml", "yml"].iter().any(|known| ending.eq_ignore_ascii_case(known)))
 }
@@ -69,6 +69,7 @@ pub fn request(bench: &Bench) -> BenchRequest {
     BenchRequest {
         is_real: bench.is_real(),
         brokers: bench.brokers,
+        parts: bench.led_parts().unwrap_or(1),
         broker_config: properties(&bench.broker_config),
         kafka: bench.kafka,
         rate: bench.rate,

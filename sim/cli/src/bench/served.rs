@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use trial_scenarios::write::ClusterSpec;
 
 use crate::input;
+use crate::remote::RemoteArgs;
 
 /// A `trial serve` child process, killed on drop.
 pub struct Served {
@@ -16,10 +17,15 @@ pub struct Served {
     _out: BufReader<ChildStdout>,
     _folder: tempfile::TempDir,
     /// The bootstrap servers.
-    pub bootstrap: String,
+    bootstrap: String,
 }
 
 impl Served {
+    /// The flags that would name these brokers.
+    pub fn remote(&self) -> RemoteArgs {
+        RemoteArgs { bootstrap: Some(self.bootstrap.clone()), ..RemoteArgs::default() }
+    }
+
     /// Starts the process and waits until it is listening.
     pub fn start(cluster: &ClusterSpec) -> Result<Served> {
         let folder = tempfile::tempdir().context("cannot create a temporary folder")?;

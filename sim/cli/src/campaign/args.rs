@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 use trial_campaign::campaign::Shard;
 
 use crate::flags::{self, EffortArgs, Range, ResultFlags, SearchArgs, SessionFlags};
+use crate::kubernetes::{HEADING, KubernetesArgs};
 use crate::test::{self, Caller, TestArgs};
 
 const DEFAULT_SEEDS: u64 = 100;
@@ -22,6 +23,7 @@ const DEFAULT_SEEDS: u64 = 100;
 Examples:
   trial campaign mine.toml                       100 seeds; results in trial-report/mine-campaign
   trial campaign mine.toml --for 1h              continue it for an hour
+  trial campaign mine.toml --for 8h --on kubernetes --parts 50
   trial campaign mine.toml --seeds 5000 --shard 3/10 --report shard-3
   trial campaign merge shard-*                   join the shards' results
 
@@ -40,9 +42,6 @@ pub struct CampaignArgs {
     /// Stop looking after this much real time, such as 10m. Shrinking comes on top.
     #[arg(long = "for", aliases = ["time", "duration"], value_name = "TIME", value_parser = flags::real_time)]
     pub time: Option<Duration>,
-    /// Run only the Kth of every N seeds, for K from 1 to N.
-    #[arg(long, value_name = "K/N")]
-    pub shard: Option<Shard>,
     /// Discard the campaign in the folder instead of continuing it.
     #[arg(long)]
     pub fresh: bool,
@@ -60,6 +59,15 @@ pub struct CampaignArgs {
     pub choices: SearchArgs,
     #[command(flatten)]
     pub results: ResultArgs,
+    /// Run only the Kth of every N seeds, for K from 1 to N. `auto` takes both from GitLab, Buildkite or Slurm, and
+    /// `auto/N` takes K from an Indexed Job.
+    #[arg(long, value_name = "K/N", value_parser = flags::shard, conflicts_with = "on", help_heading = HEADING)]
+    pub shard: Option<Shard>,
+    /// With --on: the number of pods. Each has one core, or as many as --jobs says.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), requires = "on", help_heading = HEADING)]
+    pub parts: Option<u32>,
+    #[command(flatten)]
+    pub kubernetes: KubernetesArgs,
 }
 
 /// `trial campaign merge`.
@@ -70,7 +78,7 @@ pub enum Merge {
         after_help = "Exit codes: 0 every run passed, 1 a run failed or a shard is missing or unfinished, 2 bad input."
     )]
     Merge {
-        /// The shards' folders.
+        /// The shards' folders, or files with the logs of a Job's pods.
         #[arg(required = true, value_name = "DIR")]
         folders: Vec<PathBuf>,
         #[command(flatten)]
@@ -117,6 +125,7 @@ impl CampaignArgs {
         options.0.strict = self.results.options.strict;
         test::refuse_flags(&[
             ("--for", self.time.is_some()),
+            ("--on", self.kubernetes.on.is_some()),
             ("--shard", self.shard.is_some()),
             ("--alerts and its options", self.choices.alerts.is_given()),
             ("--hang-after", self.results.effort.hang_after != EffortArgs::HANG_AFTER),

@@ -1,6 +1,7 @@
 //! `trial campaign`: runs, continues or merges a campaign and prints its results.
 
 mod args;
+mod pods;
 mod summary;
 
 use std::path::{Path, PathBuf};
@@ -9,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use trial_campaign::Pool;
 use trial_campaign::campaign::{
-    Campaign, CampaignSetup, CampaignSummary, FailureGroup, Rehearsal, Shard, alerts_digest,
+    Campaign, CampaignSetup, CampaignSummary, FailureGroup, Inbox, Rehearsal, Shard, alerts_digest,
     with_random_faults,
 };
 use trial_campaign::command::absolute;
@@ -21,6 +22,7 @@ use trial_text::format::counted;
 
 pub use self::args::CampaignArgs;
 use self::args::{Merge, ResultArgs};
+pub use self::pods::{CampaignWork, run_in_pod};
 use crate::flags::strict;
 use crate::input;
 use crate::out::status::Status;
@@ -37,20 +39,27 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
         return crate::test::test_for(args.as_test(named), args.results.junit.as_deref());
     }
 
-    let (results, opened) = match &args.merge {
-        Some(Merge::Merge { folders, results }) => (results, merge(folders, results)),
-        None => (&args.results, open(args)),
+    if args.kubernetes.manifests {
+        return args.kubernetes.print(&pods::spec(args, plan(args)?.1)?, "campaign");
+    }
+
+    let is_local = args.merge.is_none() && args.kubernetes.on.is_none();
+    let (results, mut campaign) = match &args.merge {
+        Some(Merge::Merge { folders, results }) => (results, checked(results, merge(folders, results))?),
+        None if is_local => (&args.results, checked(&args.results, open(args))?),
+        None => (&args.results, pods::run(args)?),
     };
-    let mut campaign = opened.inspect_err(|error| report_bad_input(results, error))?;
-    let mut pool = results.effort.pool()?;
+
+    // With --on, --jobs counts the cores of a pod.
+    let jobs = results.effort.jobs.filter(|_| args.kubernetes.on.is_none());
+    let mut pool = Pool::of_workers(jobs, results.effort.hang_after)?;
     let mut status = Status::new();
 
-    if args.merge.is_none() {
+    if is_local {
         search(args, &mut campaign, &mut pool, &mut status)?;
     }
     // Outside a merge, only the memory budget leaves a gap.
-    let is_stopped =
-        args.merge.is_none() && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
+    let is_stopped = is_local && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
 
     campaign.compare_results(&mut pool)?;
     if !results.no_shrink {
@@ -63,11 +72,7 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     }
     drop(status);
 
-    if results.json {
-        say!("{}", serde_json::to_string(campaign.summary())?);
-    } else {
-        summary::print(&campaign, is_stopped);
-    }
+    print(&campaign, results, is_stopped)?;
     ensure!(!is_stopped, "{}", campaign.summary().gaps.join("; "));
     let reservations = campaign.summary().reservations.iter().map(|it| it.what.as_str());
     let passed = strict::judge(results.options.strict, campaign.summary().passed(), reservations);
@@ -77,12 +82,29 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     passed
 }
 
-fn merge(folders: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {
+fn print(campaign: &Campaign, results: &ResultArgs, is_stopped: bool) -> Result<()> {
+    if results.json {
+        say!("{}", serde_json::to_string(campaign.summary())?);
+    } else {
+        summary::print(campaign, is_stopped);
+    }
+    Ok(())
+}
+
+fn merge(paths: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {
     let folder = results.report.as_deref().unwrap_or(Path::new("trial-report/merged"));
-    Ok(Campaign::merge(folders, &BUILD, folder, results.junit.as_deref())?)
+    let mut inbox = Inbox::new(folder);
+    let folders = crate::kubernetes::read_logs(paths, &mut inbox)?;
+    pods::merge(inbox, &folders, folder, results)
 }
 
 fn open(args: &CampaignArgs) -> Result<Campaign> {
+    let (folder, setup) = plan(args)?;
+    Ok(Campaign::open(&folder, setup, args.seed_range().last, args.results.junit.as_deref(), args.fresh)?)
+}
+
+/// Checks the input, and returns the campaign's folder and setup.
+fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
     let named = args.scenario.as_deref().unwrap_or_default();
     let seeds = args.seed_range();
     let spec = args.choices.spec(named, seeds.first)?;
@@ -131,14 +153,15 @@ fn open(args: &CampaignArgs) -> Result<Campaign> {
         alerts_digest: alerts_digest(prepared.options.monitoring.as_ref()),
     };
     ensure!(setup.runs_up_to(seeds.last) > 0, "there are more shards than seeds; raise --seeds");
-    Ok(Campaign::open(&folder, setup, seeds.last, args.results.junit.as_deref(), args.fresh)?)
+    Ok((folder, setup))
 }
 
-/// Keeps CI from publishing stale results.
-fn report_bad_input(results: &ResultArgs, error: &anyhow::Error) {
-    if let Some(junit) = &results.junit {
+/// Keeps CI from publishing stale results if a step before the first run has failed.
+fn checked<T>(results: &ResultArgs, step: Result<T>) -> Result<T> {
+    if let (Some(junit), Err(error)) = (&results.junit, &step) {
         stale::report_bad_input(junit, "campaign", &format!("{error:#}"));
     }
+    step
 }
 
 fn search(args: &CampaignArgs, campaign: &mut Campaign, pool: &mut Pool, status: &mut Status) -> Result<()> {

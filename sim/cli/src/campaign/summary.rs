@@ -9,7 +9,7 @@ use trial_text::format::counted;
 
 use crate::out::{self, say};
 
-/// Prints the totals, the failures and the coverage. `is_stopped` is true if the memory budget ended the search.
+/// Prints the totals, the failures and the coverage. `is_stopped` is true if the search was cut short before any failure.
 pub fn print(campaign: &Campaign, is_stopped: bool) {
     let summary = campaign.summary();
     let verdict = if summary.passed() {

@@ -5,6 +5,7 @@ mod options;
 mod past_run;
 mod proof;
 mod search;
+mod shard;
 pub mod strict;
 mod values;
 
@@ -15,4 +16,5 @@ pub use options::{
 pub use past_run::PastRunArgs;
 pub use proof::ProofArgs;
 pub use search::{EffortArgs, SearchArgs};
+pub use shard::shard;
 pub use values::{Choice, Range, jobs, one_of, range, real_time, seed, seeds};

@@ -151,6 +151,11 @@ pub fn any_text(file: &Path) -> Result<String> {
     Ok(decode_text(&read(file, SCENARIO_MIB_MAX)?).replace("\r\n", "\n").replace('\r', "\n"))
 }
 
+/// Returns the text of a file in any encoding that may be as large as a corpus.
+pub fn long_text(file: &Path) -> Result<String> {
+    Ok(decode_text(&read(file, CORPUS_MIB_MAX)?).to_string())
+}
+
 /// Reads a file, a pipe or standard input. A pipe gives the same bytes every time.
 fn read(path: &Path, mib_max: u64) -> Result<Bytes> {
     if let Some(bytes) = piped(path) {

@@ -1,14 +1,17 @@
 //! The way to a cluster, and admin requests that survive its failures.
 
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use trial_node::Endpoint;
+use trial_net::engine::Driver;
+use trial_node::{Endpoint, Node};
 use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
+use trial_world::WorldConfig;
 
 use crate::admin::ClusterAdmin;
 use crate::error::ClusterError;
+use crate::fabric::Remote;
 use crate::registry::RemoteRegistry;
 use crate::security::Security;
 
@@ -43,6 +46,25 @@ impl ClusterAddress {
     /// Lists the endpoints at which nodes find the schema registry. It is empty if there is none.
     pub fn registry_ports(&self) -> Vec<Endpoint> {
         self.registry.iter().map(|_| RemoteRegistry::stand_in()).collect()
+    }
+
+    /// Creates an engine without hosts, whose clients talk to the cluster. Its clocks start at the present time.
+    ///
+    /// # Errors
+    /// [`ClusterError::Io`] if the system has no sockets to give, or a clock that cannot be right.
+    #[allow(clippy::disallowed_methods, reason = "the cluster and the clock are real")]
+    pub fn engine<N: Node>(&self, seed: u64) -> Result<(Driver<N, Remote>, WorldConfig), ClusterError> {
+        let fabric = Remote::new(&self.security)
+            .map_err(|error| ClusterError::Io(format!("cannot set up sockets: {error}")))?
+            .with_registry(self.registry.clone());
+        let wall_start_ms = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .ok()
+            .and_then(|since| since.as_millis().try_into().ok())
+            .ok_or_else(|| ClusterError::Io("the system clock is out of range".to_owned()))?;
+
+        let config = WorldConfig { wall_start_ms, ..WorldConfig::new(seed) };
+        Ok((Driver::new(&config, fabric), config))
     }
 
     /// Runs `ask` on a new connection, and again after each transient error until `timeout` expires.

@@ -2,17 +2,14 @@
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use trial_net::engine::Driver;
-use trial_node::{Node, RunMark};
-use trial_world::WorldConfig;
+use trial_node::RunMark;
 
 use crate::address::ClusterAddress;
 use crate::admin::{ClusterAdmin, ClusterInfo, TopicSpec};
 use crate::cleanup::{Cleanup, Leftover, Resource};
 use crate::error::ClusterError;
-use crate::fabric::Remote;
 use crate::space::FreeSpace;
 
 /// The time for which a clean-up is retried unless faults were injected. A saturated broker may need a moment
@@ -74,25 +71,6 @@ impl RemoteCluster {
         FreeSpace::of(&self.admin.log_dirs().unwrap_or_default())
     }
 
-    /// Creates an engine without hosts, whose clients talk to the cluster. Its clocks start at the present time.
-    ///
-    /// # Errors
-    /// [`ClusterError::Io`] if the system has no sockets to give, or a clock that cannot be right.
-    #[allow(clippy::disallowed_methods, reason = "the cluster and the clock are real")]
-    pub fn engine<N: Node>(&self, seed: u64) -> Result<(Driver<N, Remote>, WorldConfig), ClusterError> {
-        let fabric = Remote::new(&self.address.security)
-            .map_err(|error| ClusterError::Io(format!("cannot set up sockets: {error}")))?
-            .with_registry(self.address.registry.clone());
-        let wall_start_ms = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .ok()
-            .and_then(|since| since.as_millis().try_into().ok())
-            .ok_or_else(|| ClusterError::Io("the system clock is out of range".to_owned()))?;
-
-        let config = WorldConfig { wall_start_ms, ..WorldConfig::new(seed) };
-        Ok((Driver::new(&config, fabric), config))
-    }
-
     /// Creates topics as [`ClusterAdmin::create_topics_as_allowed`] does. The clean-up deletes them again, with
     /// their subjects.
     ///
@@ -110,6 +88,11 @@ impl RemoteCluster {
             created.flat_map(|topic| ["key", "value"].map(|part| format!("{}-{part}", topic.name)));
         self.cleanup.add(Resource::Subjects, subjects);
         notes
+    }
+
+    /// Has the clean-up delete these topics, which an earlier process has left behind.
+    pub fn add_temporary_topics(&mut self, topics: impl IntoIterator<Item = String>) {
+        self.cleanup.add(Resource::Topics, topics);
     }
 
     /// Has the clean-up delete these groups, if they exist by then.

@@ -1,6 +1,7 @@
 //! Reads security settings from a client properties file (`--command-config`). Accepts both Java and
 //! librdkafka property names.
 
+mod files;
 mod oauth;
 mod registry;
 mod sasl;
@@ -16,7 +17,7 @@ use trial_text::properties::{self, Entry, Malformed};
 
 pub use self::registry::RegistrySettings;
 use crate::bootstrap::bootstrap;
-use crate::certificates::{IdentitySettings, Trust, read};
+use crate::certificates::{IdentitySettings, Trust};
 use crate::login::environment::Environment;
 use crate::login::{Login, Password};
 use crate::tls::{ClientTls, Suites, Versions};
@@ -127,8 +128,7 @@ impl ClientProperties {
     /// # Errors
     /// [`PropertiesError`].
     pub fn read(file: &Path) -> Result<ClientProperties, PropertiesError> {
-        let whole = |what| PropertiesError { file: file.to_owned(), line: None, what };
-        ClientProperties::parse(file, &read(file).map_err(whole)?)
+        ClientProperties::read_moved(file, &SortedMap::new())
     }
 
     /// Parses properties and reads the stores they refer to. `file` is only used in error messages.

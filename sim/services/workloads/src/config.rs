@@ -95,7 +95,7 @@ impl Share {
 }
 
 /// A steady rate as an exact fraction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Rate {
     /// The records per period, at least 1.
     pub records: u64,

@@ -17,7 +17,7 @@ const STAGE_MAX: Span = Span::from_secs(366 * 24 * 60 * 60);
 const RECORDS_MAX: u64 = 1 << 40;
 
 /// The combined send rate of a workload's producers over time.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Pace {
     /// As fast as `buffer.memory` allows, like `kafka-producer-perf-test`. A record's intended time is when
     /// the producer accepted it or started to block.
@@ -31,7 +31,7 @@ pub enum Pace {
 }
 
 /// A period with a constant or linearly changing rate. A rate of zero is a pause.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct PaceStep {
     /// The initial rate.
     pub from: Rate,

@@ -47,6 +47,14 @@ pub enum CampaignError {
     /// The merge would overwrite a campaign.
     #[error("{0} holds a campaign of its own; merge into another folder with --report")]
     MergeOverCampaign(PathBuf),
+    /// The folder holds results that a campaign on other machines would replace.
+    #[error(
+        "{0} already holds a campaign, which pods cannot continue; start over with --fresh, or choose another folder with --report"
+    )]
+    NotContinued(PathBuf),
+    /// Data from another machine is not a parcel of runs.
+    #[error("these are not the results of a campaign; for those of a benchmark, use `trial bench merge`")]
+    NoParcel,
     /// The run to shrink passes.
     #[error(
         "the run passes with seed {0}, so there is nothing to shrink; `trial campaign` looks for one that fails"

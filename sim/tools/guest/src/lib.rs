@@ -280,7 +280,7 @@ fn clients_run(
     options: &GuestOptions,
     load: Vec<hosts::HostPlan>,
 ) -> Result<guest_run::ClientRun, GuestError> {
-    let (world, config) = cluster.engine(options.seed)?;
+    let (world, config) = cluster.address().engine(options.seed)?;
     let mut run = Run::of_clients(plan.scenario.clone(), &config, plan.faults.clone(), world, load);
     run.watch.pushback = Some(Pushback::default());
     run.watch.first_mut().history = options.history.then(Vec::new);

@@ -32,7 +32,7 @@ struct Real {
 impl Real {
     fn start(cluster: RemoteCluster, seed: u64) -> Result<Real, PromptError> {
         let address = cluster.address();
-        let (mut driver, _) = cluster.engine(seed).map_err(PromptError::backend)?;
+        let (mut driver, _) = cluster.address().engine(seed).map_err(PromptError::backend)?;
         let host = driver.add_host(HostSpec {
             name: CLIENT_ID.to_owned(),
             ports: Vec::new(),

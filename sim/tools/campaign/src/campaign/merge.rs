@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 
@@ -28,10 +28,11 @@ struct RunKey {
     made_by: Build,
 }
 
-#[derive(Deserialize)]
-struct Progress {
-    finished: bool,
-    runs: u64,
+/// The fields of a shard's summary that a merge reads.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Progress {
+    pub(super) finished: bool,
+    pub(super) runs: u64,
 }
 
 impl Campaign {

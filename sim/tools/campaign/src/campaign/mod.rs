@@ -19,6 +19,7 @@
 mod alerts;
 mod journal;
 mod merge;
+mod parcel;
 mod plans;
 mod rehearsal;
 mod results;
@@ -35,6 +36,7 @@ use std::time::{Duration, Instant};
 
 pub use alerts::{AlertTotals, RuleTotals};
 use journal::{Entry, JOURNAL, Journal, Reader};
+pub use parcel::{Inbox, Outbox};
 use plans::{Planner, SeedPlan};
 pub use rehearsal::{Rehearsal, WorstCase};
 pub use results::ResultTotals;

@@ -45,9 +45,10 @@ pub struct CampaignSetup {
 /// One of several equal shares of the seeds, which are dealt out in turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Shard {
-    pub(super) count: u16,
+    /// The number of shards.
+    pub count: u16,
     /// From 1 to `count`.
-    pub(super) number: u16,
+    pub number: u16,
 }
 
 /// Returns the scenario that a campaign runs, limited to what `variant` sets, and the parts that it lacks.

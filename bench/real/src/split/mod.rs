@@ -1,0 +1,108 @@
+//! Connects the parts of a load, on threads or on several machines.
+//!
+//! The process of the first part is the leader. It owns the topics, and its [`PartLinks`] carry the orders of a
+//! [`Conductor`](trial_bench::session::Conductor). Each other process is a [`Follower`], which plans the same
+//! benchmark from its own flags and has its own login. Only names, rates and figures cross the network.
+//!
+//! Orders do not travel through Kafka, because a benchmark overloads it on purpose.
+
+#![allow(clippy::disallowed_methods, reason = "parts are threads that wait in real time")]
+
+mod follower;
+mod leader;
+mod link;
+#[cfg(test)]
+mod tests;
+
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::io;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use serde::{Deserialize, Serialize};
+use trial_bench::load::Load;
+use trial_bench::session::{Order, Timing};
+use trial_text::format::listed;
+
+pub use follower::Follower;
+pub use leader::PartLinks;
+
+/// The time between two tries to find the other side.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The place at which the processes of one benchmark find each other.
+#[derive(Clone, Debug)]
+pub struct Rendezvous {
+    /// The leader's `HOST:PORT`.
+    pub address: String,
+    /// The number of parts.
+    pub parts: u32,
+    /// The [`fingerprint`] of this process's plan.
+    pub fingerprint: u64,
+    /// The longest wait for the other side.
+    pub timeout: Duration,
+}
+
+/// The reason why parts cannot work together.
+#[derive(Debug, thiserror::Error)]
+pub enum SplitError {
+    /// The leader cannot open its port.
+    #[error("--leader: part 1 cannot listen on {0}: {1}; give an address of its machine, with a free port")]
+    Listen(String, io::Error),
+    /// These parts did not reach the leader in time.
+    #[error("{} did not join within {:?}; check that all parts run, and that no firewall or NetworkPolicy blocks {}", named_parts(.0), .1.timeout, .1.address)]
+    Missing(Vec<usize>, Rendezvous),
+    /// A follower did not reach the leader in time.
+    #[error("part 1 did not answer at {} within {:?}: {}; check that it runs, that no firewall or NetworkPolicy blocks the port, and that no two parts have the same number", .0.address, .0.timeout, .1)]
+    Unreachable(Rendezvous, io::Error),
+    /// The fingerprints differ.
+    #[error("part 1 runs another benchmark; give all parts the same flags, files and version of trial")]
+    OtherBenchmark,
+    /// The leader went away before the end.
+    #[error("part 1 has stopped early, or the connection to it broke; see its output")]
+    LeaderLost,
+    /// This process was told to stop.
+    #[error("interrupted")]
+    Interrupted,
+    /// The system has no thread to give.
+    #[error("cannot start a part: {0}; try fewer with --parts")]
+    Thread(io::Error),
+}
+
+/// A follower's first line. The leader answers with the prefix of its names, or with `null` to refuse. The follower
+/// then sends its [`wall_ms`].
+#[derive(Serialize, Deserialize)]
+struct Hello {
+    index: u32,
+    parts: u32,
+    fingerprint: u64,
+}
+
+/// A leader's later lines.
+#[derive(Serialize, Deserialize)]
+enum Call {
+    Order(Order),
+    /// The benchmark is over, and no other leader will take it up.
+    Dismiss,
+}
+
+/// Digests the choices that all parts must agree on. Take it before the loads get their names and logins.
+pub fn fingerprint(loads: &[Load], timing: Timing, topic: Option<&str>, cluster_id: &str) -> u64 {
+    let mut text = format!("{} {timing:?} {topic:?} {cluster_id:?}", env!("CARGO_PKG_VERSION"));
+    for load in loads {
+        let Load { pace, keys, transaction, .. } = load;
+        text += &format!("{pace:?} {keys:?} {transaction:?} {}", load.mean_value_bytes());
+    }
+    // These are without secrets.
+    text += &format!("{:?}", trial_bench::settings::of(loads, &Default::default(), None));
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(text)
+}
+
+/// Names parts by their indexes: `parts 2 and 3`.
+pub(crate) fn named_parts(indexes: &[usize]) -> String {
+    let numbers = Vec::from_iter(indexes.iter().map(|index| (index + 1).to_string()));
+    format!("{} {}", if numbers.len() == 1 { "part" } else { "parts" }, listed(&numbers, 8))
+}
+
+fn wall_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64
+}

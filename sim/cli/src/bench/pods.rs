@@ -1,0 +1,150 @@
+//! A benchmark on Kubernetes. The first pod leads, so this machine need not reach the brokers.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use serde::{Deserialize, Serialize};
+use trial_bench_real::BenchClusterError;
+use trial_bench_real::split::SplitError;
+use trial_kubernetes::log::Event;
+use trial_kubernetes::{Files, JobSpec};
+use trial_openmessaging::Openmessaging;
+use trial_remote::ClientProperties;
+use trial_reports::BenchRecord;
+use trial_scenarios::secret::{Mask, is_secret};
+
+use super::{Bench, TerminalProgress, real, request};
+use crate::args::{Arguments, Command};
+use crate::input;
+use crate::kubernetes::{self, Results};
+use crate::pod::{Pod, Work};
+
+/// Pods wait this much longer for each other than the terminal waits for them, since it can tell the cause.
+const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The work of all pods.
+#[derive(Serialize, Deserialize)]
+pub struct BenchWork {
+    /// The user's command line.
+    words: Vec<String>,
+    /// The text of its scenario, with the files that it includes and without passwords.
+    scenario: Option<String>,
+}
+
+/// Describes the Job of this process's command line.
+pub fn spec(bench: &Bench) -> Result<JobSpec> {
+    let words = Vec::from_iter(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
+    let configs = [&bench.producer_config, &bench.consumer_config, &bench.topic_config].into_iter().flatten();
+    let mut names = configs.map(|(name, _)| name).chain(bench.sweep.iter().map(|(name, _)| name));
+    ensure!(
+        !names.any(|name| is_secret(name)) && words.iter().all(|word| crate::out::masked(word) == *word),
+        "the command line has a secret, which would stand in a manifest; move it to the file of --command-config"
+    );
+
+    let mut files = Files::default();
+    let mut paths = Vec::from_iter(bench.payload.clone());
+    if let Some(login) = &bench.remote.command_config {
+        files.add(login)?;
+        let text = files.get(login).context("--command-config: expected a file, found a folder")?;
+        paths.extend(ClientProperties::named_files(login, text)?.into_iter().map(PathBuf::from));
+    }
+
+    let mut scenario = None;
+    match &bench.files[..] {
+        [] => {}
+        [table] if trial_bench::topics::is_table(table) => paths.push(table.clone()),
+        [workload, driver @ ..] if request::is_yaml(workload) => {
+            paths.extend(Openmessaging::read(workload, driver.first().map(PathBuf::as_path))?.payload_file);
+            paths.extend(bench.files.iter().cloned());
+        }
+        [named, ..] => {
+            let mut file = input::scenario(&named.to_string_lossy(), None)?.masked_file(&Mask::default());
+            // It only matters to a simulation, and may name a file.
+            file.remove("machine");
+            scenario = Some(file.to_string());
+        }
+    }
+
+    paths.iter().try_for_each(|path| files.add(path))?;
+    bench.kubernetes.spec(bench.led_parts().unwrap_or(1), Work::Bench(BenchWork { words, scenario }), files)
+}
+
+/// Runs the Job, and returns the record of its leader.
+pub fn run(bench: &Bench) -> Result<BenchRecord> {
+    let mut record = None;
+    match bench.kubernetes.run(&spec(bench)?, &mut record) {
+        Ok(()) => record
+            .context("the log of part 1 has no result, or its node has cut it; use a shorter --duration"),
+        Err(error) if kubernetes::is_interruption(&error) => {
+            record.context("interrupted before anything was measured")
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Runs a pod's part. The leader writes the record to the log.
+pub fn run_in_pod(work: BenchWork, pod: &Pod<'_>) -> Result<()> {
+    let bench = flags_in_pod(work, pod)?;
+    let mut progress = TerminalProgress::new(true, true)?;
+    progress.log = Some(pod.log.clone());
+
+    let record = loop {
+        match real::measure(&bench, &mut request::plan(&bench)?, &bench.remote, Some(&pod.job), &mut progress)
+        {
+            // Kubernetes replaces the leader, or else ends this pod too.
+            Err(error)
+                if matches!(error.downcast_ref(), Some(BenchClusterError::Split(SplitError::LeaderLost))) => {
+            }
+            outcome => break outcome?,
+        }
+    };
+    if let Some(record) = record {
+        pod.log.send(Event::Data(serde_json::to_string(&record)?));
+    }
+    crate::memory::lasted()
+}
+
+/// Turns the user's flags into those of one part with `--shard` and `--leader`.
+fn flags_in_pod(work: BenchWork, pod: &Pod<'_>) -> Result<Bench> {
+    let Command::Bench(mut bench) = Arguments::from_words(&work.words)?.command else {
+        bail!("the task is no benchmark")
+    };
+    bench.share = Some(pod.shard);
+    bench.kubernetes.part_timeout += EXTRA_TIMEOUT;
+
+    // A leader listens before its name is known, and on its own address only.
+    let (leader, own) =
+        pod.args.leader.as_ref().zip(pod.args.address).context("a benchmark needs --leader and --address")?;
+    let port = leader.rsplit(':').next().unwrap_or_default().parse().context("--leader has no port")?;
+    bench.leader =
+        Some(if pod.shard.number == 1 { SocketAddr::new(own, port).to_string() } else { leader.clone() });
+
+    bench.remote.moved = pod.moved.clone();
+    for path in bench.files.iter_mut().chain(&mut bench.payload) {
+        *path = pod.locate(path);
+    }
+    if let Some((text, named)) = work.scenario.zip(bench.files.first_mut()) {
+        *named = Path::new(named.file_name().unwrap_or_default()).with_extension("toml");
+        input::hold(named, text.into());
+    }
+    Ok(*bench)
+}
+
+impl Results for Option<BenchRecord> {
+    /// Keeps the record of the last leader. An evicted one has sent its partial results.
+    fn take(&mut self, data: String) -> Result<()> {
+        let record: BenchRecord = serde_json::from_str(&data).ok().context(
+            "these are not the results of a benchmark; for those of a campaign, use `trial campaign merge`",
+        )?;
+        if self.as_ref().is_none_or(|earlier| earlier.started <= record.started) {
+            *self = Some(record);
+        }
+        Ok(())
+    }
+
+    fn progress(&self) -> Option<String> {
+        None
+    }
+}

@@ -1,0 +1,181 @@
+//! Measures a cluster over real sockets: alone, as the leader of several parts, or as one of its followers.
+
+use std::time::SystemTime;
+
+use anyhow::{Result, ensure};
+use trial_bench::load::Load;
+use trial_bench::plan::BenchPlan;
+use trial_bench::question::BenchAnswer;
+use trial_bench::session::{Conductor, LoadPart, ProgressListener, Timing};
+use trial_bench_real::split::{Follower, PartLinks, Rendezvous, fingerprint};
+use trial_bench_real::{BenchCluster, STEM, client_notes};
+use trial_node::Span;
+use trial_reports::{BenchRecord, TargetKind};
+use trial_text::format::counted;
+
+use super::args::Parts;
+use super::{Bench, REAL, TerminalProgress, record, timing};
+use crate::out::complain;
+use crate::remote::RemoteArgs;
+
+/// Warm-up time assumed when estimating disk space.
+const WARM_UP: Span = Span::from_secs(10);
+
+/// Connects to the cluster under test.
+pub fn cluster(remote: &RemoteArgs) -> Result<BenchCluster> {
+    Ok(BenchCluster::new(remote.connect()?, |note| complain!("note: {note}"), crate::remote::warn_of))
+}
+
+/// Fits the plan's names, login and replicas to a cluster. `prefix` is unique to the benchmark.
+pub fn fit(bench: &Bench, plan: &mut BenchPlan, cluster: &BenchCluster, prefix: &str) -> Result<()> {
+    // Parts without a leader have no other way to agree on their consumer groups.
+    plan.rename(if bench.lone_share().is_some() { STEM } else { prefix }, bench.topic.as_deref(), prefix);
+
+    let unsupported = plan.connect(&cluster.remote.address().client_configs, &cluster.login())?;
+    if !unsupported.is_empty() {
+        complain!("note: --command-config: ignoring unsupported configs: {}", unsupported.join(", "));
+    }
+    if bench.replication_factor.is_none() {
+        for topic in plan.loads.iter_mut().flat_map(|load| &mut load.topics) {
+            topic.replication_factor = topic.replication_factor.min(cluster.brokers());
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a load that cannot be split as the flags ask.
+pub fn check_split(bench: &Bench, plan: &BenchPlan) -> Result<()> {
+    ensure!(
+        bench.lone_share().is_none() || bench.topic.is_some(),
+        "--shard: give all parts an existing --topic, or --leader so that part 1 makes the topics"
+    );
+    let Some(parts) = bench.led_parts() else { return Ok(()) };
+
+    let is_per_core = bench.parts == Some(Parts::PerCore);
+    if bench.kubernetes.on.is_some() {
+        ensure!(bench.is_real(), "--on needs a cluster that the pods can reach; add --bootstrap");
+        ensure!(!is_per_core, "--parts: give the number of pods; `auto` counts the cores of this machine");
+    }
+    ensure!(bench.is_real() || bench.serve, "a simulated load cannot be split; add --bootstrap");
+    ensure!(
+        is_per_core || parts <= producers(plan),
+        "the load has {} for {parts} parts, and each part needs one; add producers, or use fewer parts",
+        counted(producers(plan).into(), "producer")
+    );
+    Ok(())
+}
+
+/// Returns this part's index if another process leads it.
+pub fn follower_index(bench: &Bench) -> Option<u32> {
+    bench
+        .share
+        .filter(|shard| bench.leader.is_some() && shard.number > 1)
+        .map(|shard| u32::from(shard.number) - 1)
+}
+
+/// Runs the benchmark. A follower gets no record. `job` is the name of the Job that this is a pod of.
+pub fn measure(
+    bench: &Bench,
+    plan: &mut BenchPlan,
+    remote: &RemoteArgs,
+    job: Option<&str>,
+    progress: &mut TerminalProgress,
+) -> Result<Option<BenchRecord>> {
+    let timing = timing(bench, plan, REAL);
+    let mut cluster = cluster(remote)?;
+    let rendezvous = bench.leader.clone().zip(bench.led_parts()).map(|(address, parts)| Rendezvous {
+        address,
+        parts,
+        fingerprint: fingerprint(
+            &plan.loads,
+            timing,
+            bench.topic.as_deref(),
+            &cluster.remote.info().cluster_id,
+        ),
+        timeout: bench.kubernetes.part_timeout,
+    });
+
+    if let Some((rendezvous, index)) = rendezvous.as_ref().zip(follower_index(bench)) {
+        let (follower, prefix) = Follower::join(rendezvous, index, progress)?;
+        fit(bench, plan, &cluster, &prefix)?;
+        bench.topic.iter().try_for_each(|topic| cluster.adopt_topic(topic, &mut plan.loads))?;
+        follower.run(cluster.remote.address(), &plan.loads, timing)?;
+        progress.done();
+        return Ok(None);
+    }
+
+    if let Some(job) = job {
+        cluster.delete_topics_of(job);
+    }
+    let prefix = trial_bench_real::prefix(job.unwrap_or(STEM));
+    fit(bench, plan, &cluster, &prefix)?;
+    let links = match rendezvous {
+        Some(rendezvous) => Some(PartLinks::gather(rendezvous, &prefix, progress)?),
+        None => bench.led_parts().map(|parts| PartLinks::local(parts.min(producers(plan)))),
+    };
+
+    let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
+    progress.say("creating topics");
+    cluster.prepare(
+        &bench.usage(),
+        &mut plan.loads,
+        (timing.measured + WARM_UP).times(plan.question.runs()),
+    )?;
+    let (answer, of_parts) = match links {
+        Some(links) => lead(bench, plan, &cluster, timing, links, progress)?,
+        None => measure_alone(bench, plan, &cluster, timing, progress)?,
+    };
+    progress.done();
+
+    let target = cluster.target(if bench.serve { TargetKind::Served } else { TargetKind::Real });
+    let notes = [client_notes(&plan.question, &answer), cluster.notes.clone(), of_parts].concat();
+    Ok(Some(BenchRecord { started: Some(started), ..record(bench, plan, target, answer, notes) }))
+}
+
+/// Conducts the parts. Also returns the notes on them.
+fn lead(
+    bench: &Bench,
+    plan: &BenchPlan,
+    cluster: &BenchCluster,
+    timing: Timing,
+    mut links: PartLinks,
+    progress: &mut TerminalProgress,
+) -> Result<(BenchAnswer, Vec<String>)> {
+    links.start_own(cluster, &plan.loads, timing)?;
+    let mut conductor = Conductor::new(&mut links, &plan.loads, timing);
+    let answer = plan.answer(|question| conductor.ask(question, !bench.no_reuse, progress))?;
+    drop(conductor);
+
+    // An evicted leader gets a successor, which needs its followers.
+    if !progress.is_interrupted() {
+        links.dismiss();
+    }
+    Ok((answer, links.into_notes()))
+}
+
+/// Runs all clients on this thread. Also returns a note if other machines do the same.
+fn measure_alone(
+    bench: &Bench,
+    plan: &BenchPlan,
+    cluster: &BenchCluster,
+    timing: Timing,
+    progress: &mut TerminalProgress,
+) -> Result<(BenchAnswer, Vec<String>)> {
+    let part = bench
+        .lone_share()
+        .map_or(LoadPart::Whole, |(number, count)| LoadPart::Copied { index: number - 1, count });
+    let answer = cluster.measure(&plan.loads, timing, part, |session| {
+        plan.answer(|question| session.ask(question, !bench.no_reuse, progress))
+    })?;
+
+    let groups = plan.loads.iter().flat_map(|load| &load.groups).filter_map(|group| group.id.clone());
+    let groups = Vec::from_iter(groups).join(", ");
+    let note = format!(
+        "Other parts may still use the consumer groups; delete them when all parts have finished: {groups}."
+    );
+    Ok((answer, Vec::from_iter((part != LoadPart::Whole).then_some(note))))
+}
+
+fn producers(plan: &BenchPlan) -> u32 {
+    plan.loads.iter().map(Load::all_producers).sum()
+}

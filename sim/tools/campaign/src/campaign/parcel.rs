@@ -1,0 +1,134 @@
+//! Carries the runs of shards to another machine while they run, without a shared folder.
+//!
+//! A shard that starts over makes the same runs again, so the receiver keeps the first copy of each.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
+
+use super::journal::{Entry, Journal, Reader};
+use super::merge::Progress;
+use super::{Campaign, CampaignSetup, SETUP, SUMMARY, Shard, claim};
+use crate::CampaignError;
+use crate::files::{put_json, remove};
+
+/// The folder for the shards' folders, until they are merged whole.
+const SHARDS: &str = "received-shards";
+
+/// Consecutive runs of one shard. Each parcel can be read without the others.
+#[derive(Serialize, Deserialize)]
+struct Parcel {
+    setup: CampaignSetup,
+    /// The number of runs before these.
+    position: u64,
+    entries: Vec<Entry>,
+    is_last: bool,
+}
+
+/// Packs the runs of a running shard.
+pub struct Outbox {
+    setup: CampaignSetup,
+    journal: Reader,
+    position: u64,
+}
+
+impl Outbox {
+    /// Follows `campaign`. `setup` is its setup with the paths that hold on the receiving machine.
+    pub fn new(campaign: &Campaign, setup: CampaignSetup) -> Result<Outbox, CampaignError> {
+        Ok(Outbox { setup, journal: Reader::open(&campaign.folder)?, position: 0 })
+    }
+
+    /// Packs the runs since the last call.
+    pub fn pack(&mut self, is_last: bool) -> Result<String, CampaignError> {
+        let mut parcel =
+            Parcel { setup: self.setup.clone(), position: self.position, entries: Vec::new(), is_last };
+        while let Some(entry) = self.journal.read()? {
+            parcel.entries.push(entry);
+            self.position += 1;
+        }
+        Ok(serde_json::to_string(&parcel).expect("a parcel is plain data"))
+    }
+}
+
+/// Unpacks parcels into folders that [`Campaign::merge`] takes.
+pub struct Inbox {
+    folder: PathBuf,
+    shards: SortedMap<Shard, Received>,
+    /// The number of runs received.
+    pub runs: u64,
+    /// The number of those that failed.
+    pub failed: u64,
+    /// The number of runs whose parcels never came. Their shards count as unfinished.
+    pub missed: u64,
+}
+
+struct Received {
+    journal: Journal,
+    /// The position of the next run to keep.
+    position: u64,
+}
+
+impl Inbox {
+    /// Receives into the `folder` of the merge to come. Nothing is written before the first parcel.
+    pub fn new(folder: &Path) -> Inbox {
+        Inbox { folder: folder.join(SHARDS), shards: SortedMap::new(), runs: 0, failed: 0, missed: 0 }
+    }
+
+    /// Makes sure that `folder` can take the merge of a new campaign, before any machine works on it.
+    pub fn reserve(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<Inbox, CampaignError> {
+        let has_runs =
+            Reader::open(folder).and_then(|mut journal| journal.read()).is_ok_and(|first| first.is_some());
+        if !fresh && (has_runs || folder.join(SHARDS).exists()) {
+            return Err(CampaignError::NotContinued(folder.to_owned()));
+        }
+
+        claim(folder, setup, true)?;
+        for name in [SHARDS, SETUP, super::JOURNAL] {
+            remove(&folder.join(name))?;
+        }
+        // This fails if the user keeps other files there.
+        std::fs::remove_dir(folder).ok();
+        Ok(Inbox::new(folder))
+    }
+
+    /// Keeps the runs of a parcel from [`Outbox::pack`] that are new.
+    pub fn receive(&mut self, parcel: &str) -> Result<(), CampaignError> {
+        let parcel: Parcel = serde_json::from_str(parcel).map_err(|_| CampaignError::NoParcel)?;
+        let shard = parcel.setup.shard.ok_or(CampaignError::NoParcel)?;
+        let folder = self.folder.join(shard.to_string());
+        if !self.shards.contains_key(&shard) {
+            let (journal, _) = claim(&folder, &parcel.setup, true)?;
+            self.shards.insert(shard, Received { journal, position: 0 });
+        }
+
+        let received = self.shards.get_mut(&shard).expect("it was just added");
+        self.missed += parcel.position.saturating_sub(received.position);
+        for entry in parcel.entries.iter().skip(received.position.saturating_sub(parcel.position) as usize) {
+            received.journal.append(entry)?;
+            self.runs += 1;
+            self.failed += u64::from(entry.failure.is_some());
+        }
+        received.position = received.position.max(parcel.position + parcel.entries.len() as u64);
+
+        // A predecessor's parcels may come after the last one of its successor.
+        if parcel.is_last || folder.join(SUMMARY).exists() {
+            put_json(&folder.join(SUMMARY), &Progress { finished: true, runs: received.position })?;
+        }
+        Ok(())
+    }
+
+    /// Lists the folders of the shards that have sent anything.
+    pub fn folders(&self) -> Vec<PathBuf> {
+        self.shards.keys().map(|shard| self.folder.join(shard.to_string())).collect()
+    }
+
+    /// Removes the shards' folders, unless the `merged` campaign has gaps that someone may want to fill.
+    pub fn close(self, merged: &Campaign) -> Result<(), CampaignError> {
+        if merged.summary.gaps.is_empty() {
+            self.folders().iter().try_for_each(|folder| remove(folder))?;
+            std::fs::remove_dir(&self.folder).ok();
+        }
+        Ok(())
+    }
+}

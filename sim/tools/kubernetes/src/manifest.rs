@@ -1,0 +1,193 @@
+//! Writes the objects that make up a Job.
+
+use std::hash::{BuildHasher, RandomState};
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::{Value, json};
+
+use crate::Files;
+
+/// The name of the file with [`JobSpec::task`] in a pod.
+pub const TASK_FILE: &str = "task.json";
+pub(crate) const CONTAINER: &str = "trial";
+/// The label that all objects of one Job have, with its name.
+const LABEL: &str = "app.kubernetes.io/instance";
+const LEADER_PORT: u16 = 7654;
+/// The time that a pod has to stop its clients and delete its topics.
+pub(crate) const GRACE_SECONDS: u64 = 90;
+/// The most new pods for a part that crashes. Evictions do not count.
+const RETRIES: u32 = 3;
+
+/// The way in which parts depend on each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Coupling {
+    /// Each has its own results, and can wait for room.
+    Independent,
+    /// All run at once and connect to the first, which has the only result.
+    Led,
+}
+
+/// Everything that defines a Job.
+pub struct JobSpec {
+    /// The name of all its objects, from [`JobSpec::unique_name`].
+    pub name: String,
+    /// The namespace, unless it is that of the context.
+    pub namespace: Option<String>,
+    /// An image with `trial` on its path, and a user other than root.
+    pub image: String,
+    /// The number of pods.
+    pub parts: u32,
+    /// The way in which they depend on each other.
+    pub coupling: Coupling,
+    /// The cores that each requests.
+    pub cores: usize,
+    /// The description of their work, which must be free of secrets.
+    pub task: String,
+    /// The files that it needs.
+    pub files: Files,
+}
+
+impl JobSpec {
+    /// Returns a name for a Job of `command`.
+    pub fn unique_name(command: &str) -> String {
+        format!("trial-{command}-{:08x}", RandomState::new().hash_one(command) as u32)
+    }
+
+    /// The selector of all its objects and pods.
+    pub fn selector(&self) -> String {
+        format!("{LABEL}={}", self.name)
+    }
+
+    /// Writes the Job itself.
+    pub fn job(&self) -> Value {
+        let mut spec = json!({
+            "completionMode": "Indexed",
+            "completions": self.parts,
+            "parallelism": self.parts,
+            "backoffLimitPerIndex": RETRIES,
+            "podFailurePolicy": { "rules": [
+                { "action": "Ignore", "onPodConditions": [{ "type": "DisruptionTarget", "status": "True" }] },
+                // Bad input stays bad.
+                { "action": "FailJob", "onExitCodes": { "containerName": CONTAINER, "operator": "In", "values": [2] } },
+            ]},
+            "template": {
+                "metadata": {
+                    "labels": self.labels(),
+                    // An autoscaler would otherwise move pods to free a node.
+                    "annotations": { "cluster-autoscaler.kubernetes.io/safe-to-evict": "false" },
+                },
+                "spec": self.pod(),
+            },
+        });
+        if self.coupling == Coupling::Led {
+            spec["maxFailedIndexes"] = json!(0);
+        }
+        self.object("batch/v1", "Job", "spec", spec)
+    }
+
+    /// Writes the other objects, except for the Secret.
+    pub fn companions(&self) -> Vec<Value> {
+        let task = self.object("v1", "ConfigMap", "data", json!({ TASK_FILE: self.task }));
+        // A Service without an address of its own gives each pod a name.
+        let names = json!({
+            "clusterIP": "None",
+            "publishNotReadyAddresses": true,
+            "selector": { LABEL: self.name },
+            "ports": [{ "name": "tcp-leader", "port": LEADER_PORT }],
+        });
+        match self.coupling {
+            Coupling::Independent => vec![task],
+            Coupling::Led => vec![task, self.object("v1", "Service", "spec", names)],
+        }
+    }
+
+    /// Wraps objects for `kubectl create`.
+    pub fn list(items: &[Value]) -> Value {
+        json!({ "apiVersion": "v1", "kind": "List", "items": items })
+    }
+
+    /// Writes the Secret. It may go only to the standard input of `kubectl`.
+    pub(crate) fn secret(&self) -> Option<Value> {
+        let data = self.files.entries().map(|(key, _, bytes)| (key, BASE64_STANDARD.encode(bytes)));
+        (!self.files.is_empty()).then(|| self.object("v1", "Secret", "data", data.collect()))
+    }
+
+    fn pod(&self) -> Value {
+        let items = self
+            .files
+            .entries()
+            .map(|(key, place, _)| json!({ "key": key, "path": place.to_string_lossy() }));
+        let files = match self.files.is_empty() {
+            true => json!({ "name": "files", "emptyDir": {} }),
+            false => {
+                json!({ "name": "files", "secret": { "secretName": self.name, "items": Value::from_iter(items) } })
+            }
+        };
+
+        let mut pod = json!({
+            "restartPolicy": "Never",
+            "terminationGracePeriodSeconds": GRACE_SECONDS,
+            "automountServiceAccountToken": false,
+            "enableServiceLinks": false,
+            // The user comes from the image, because OpenShift refuses a fixed one.
+            "securityContext": { "runAsNonRoot": true, "seccompProfile": { "type": "RuntimeDefault" } },
+            "containers": [self.container()],
+            "volumes": [{ "name": "task", "configMap": { "name": self.name } }, files, { "name": "scratch", "emptyDir": {} }],
+        });
+        if self.coupling == Coupling::Led {
+            pod["subdomain"] = json!(self.name);
+            // Parts on one node would share its network card.
+            pod["topologySpreadConstraints"] = json!([{
+                "maxSkew": 1,
+                "topologyKey": "kubernetes.io/hostname",
+                "whenUnsatisfiable": "ScheduleAnyway",
+                "labelSelector": { "matchLabels": { LABEL: self.name } },
+            }]);
+        }
+        pod
+    }
+
+    fn container(&self) -> Value {
+        let leader = format!("{0}-0.{0}:{LEADER_PORT}", self.name);
+        let mut args = vec![
+            "pod",
+            "--task",
+            "/trial/task",
+            "--files",
+            "/trial/files",
+            "--index",
+            "$(JOB_COMPLETION_INDEX)",
+        ];
+        if self.coupling == Coupling::Led {
+            args.extend(["--leader", &leader, "--address", "$(POD_IP)"]);
+        }
+
+        let memory = format!("{}Gi", self.cores + 1);
+        json!({
+            "name": CONTAINER,
+            "image": self.image,
+            "command": ["trial"],
+            "args": args,
+            "env": [
+                { "name": "POD_IP", "valueFrom": { "fieldRef": { "fieldPath": "status.podIP" } } },
+                { "name": "TMPDIR", "value": "/trial/scratch" },
+            ],
+            // A limit on CPU would pause the clients, and show as the cluster's latency.
+            "resources": { "requests": { "cpu": self.cores.to_string(), "memory": memory }, "limits": { "memory": memory } },
+            "securityContext": { "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": { "drop": ["ALL"] } },
+            "volumeMounts": (["task", "files", "scratch"].map(|name| json!({ "name": name, "mountPath": format!("/trial/{name}") }))),
+        })
+    }
+
+    fn object(&self, version: &str, kind: &str, field: &str, content: Value) -> Value {
+        let mut metadata = json!({ "name": self.name, "labels": self.labels() });
+        if let Some(namespace) = &self.namespace {
+            metadata["namespace"] = json!(namespace);
+        }
+        json!({ "apiVersion": version, "kind": kind, "metadata": metadata, field: content })
+    }
+
+    fn labels(&self) -> Value {
+        json!({ "app.kubernetes.io/name": "trial", LABEL: self.name })
+    }
+}
