@@ -1,4 +1,5 @@
 use trial_node::Offset;
+use trial_workloads::{AssignedPartition, ConsumerView};
 
 use super::*;
 
@@ -99,4 +100,46 @@ fn a_group_that_does_not_read_falls_behind() {
     meter.measure(Time(4), &read(0, 100, 5));
     meter.measure(Time(5), &acked(105, 2, 4, 4));
     assert_eq!(meter.lags(0), [2, 7]);
+}
+
+#[test]
+fn a_part_has_no_lag_on_a_partition_that_its_group_gave_to_another() {
+    let lag = |epoch, partition| {
+        let tp = TopicPartition::new("orders", partition);
+        let consumer = ConsumerView {
+            number: 0,
+            partitions: vec![AssignedPartition { tp, position: None, end_offset: None }],
+            group: Some("billing".into()),
+            epoch,
+            revoking: false,
+            uncommitted: false,
+            holdup: Default::default(),
+        };
+
+        let mut meter = meter(&["billing"]);
+        meter.measure(Time(3), &acked(100, 5, 1, 2));
+        meter.leave_to_other_parts(&[consumer]);
+        (meter.lags(0)[0], meter.loads[0].partitions[0][0].acked.len())
+    };
+
+    assert_eq!(lag(Some(1), 1), (0, 0));
+    assert_eq!(lag(Some(1), 0), (5, 1), "it is its own");
+    assert_eq!(lag(None, 1), (5, 1), "the group has not formed");
+}
+
+#[test]
+fn a_leader_counts_lag_from_the_first_record_of_any_part() {
+    let [mut leader, mut writer, mut reader] = [(); 3].map(|()| meter(&["billing"]));
+    writer.measure(Time(3), &acked(100, 5, 1, 2));
+    writer.leave_to_other_parts(&[]);
+    reader.measure(Time(4), &acked(105, 2, 1, 2));
+
+    leader.absorb_offsets(&reader.offsets());
+    leader.absorb_offsets(&writer.offsets());
+    assert_eq!(leader.lags(0), [7]);
+
+    reader.measure(Time(5), &read(0, 100, 5));
+    leader.absorb_offsets(&reader.offsets());
+    leader.absorb_offsets(&writer.offsets());
+    assert_eq!(leader.lags(0), [2]);
 }

@@ -74,7 +74,7 @@ def test_three_parts_equal_one_process_and_keep_the_password_secret(site):
 def test_the_highest_rate_under_a_quota_is_that_of_one_process(site):
     for user in "alone", "split":
         quota = f"--alter --entity-type users --entity-name {user} --add-config producer_byte_rate=4000000"
-        tool(printed(CONFORMANCE / "config-command"), quota)
+        tool(printed(CONFORMANCE / "config-command", printed(CONFORMANCE / "kafka-jars")), quota)
 
     # Each has a quota of its own, so they can run at the same time.
     alone = site.start(f"bench {login('alone')} --report one")

@@ -65,15 +65,16 @@ def test_a_part_that_never_ends_costs_only_its_own_runs(site):
         ("create quota none --hard=requests.cpu=500m", {}, "exceeded quota: none"),
         ("create quota none --hard=count/jobs.batch=0", {}, "exceeded quota: none"),
         ("create quota none --hard=configmaps=0", {}, "exceeded quota: none"),
-        ("version", {"image": "missing"}, 'cannot pull its image: Back-off pulling image "missing"'),
-        ("version", {"resources": {"requests": {"cpu": "500"}}}, "Insufficient cpu"),
-        ("version", {"securityContext": {"runAsUser": 0}}, "violates PodSecurity"),
-        ("version", {"command": ["sh", "-c", "exit 2"]}, "exited with 2"),
-        ("version", {"command": ["true"]}, "its log has no results"),
+        ("", {"image": "missing"}, 'cannot pull its image: Back-off pulling image "missing"'),
+        ("", {"resources": {"requests": {"cpu": "500"}}}, "Insufficient cpu"),
+        ("", {"securityContext": {"runAsUser": 0}}, "violates PodSecurity"),
+        ("", {"command": ["sh", "-c", "exit 2"]}, "exited with 2"),
+        ("", {"command": ["true"]}, "its log has no results"),
     ],
 )
 def test_an_obstacle_gets_one_message(site, step, container, cause):
-    site.kubectl(step)
+    if step:
+        site.kubectl(step)
     patch = site.patch({"containers": [{"name": "trial", **container}]})
     assert cause in site.error(site.start(f"{CAMPAIGN} {site.on} --parts 2 --part-timeout 10s {patch}"))
     assert not Path("out").exists()

@@ -1,1 +1,121 @@
+use serde_json::json;
+use trial_reports::{GroupResult, LoadResult};
+use trial_workloads::{Pace, Rate};
 
+use super::*;
+use crate::plan::{BenchPlan, BenchRequest};
+use crate::session::{Tick, Unattended};
+
+const TIMING: Timing =
+    Timing { interval: Span::from_secs(1), warmup_max: Span::from_secs(20), measured: Span::from_secs(10) };
+
+/// Two parts on one partition. In each interval they write what `written` says, and the second one reads.
+#[derive(Default)]
+struct Scripted {
+    written: [u64; 2],
+    read: u64,
+    /// The second part is lost at this interval.
+    lost_at: Option<u64>,
+    has_successor: bool,
+    ticks: [u64; 2],
+    is_producing: bool,
+    starts: u32,
+}
+
+impl Parts for Scripted {
+    fn count(&self) -> usize {
+        2
+    }
+
+    fn order(&mut self, order: &Order) {
+        self.is_producing = matches!(order, Order::Start);
+        self.starts += u32::from(self.is_producing);
+        self.ticks[0] = self.ticks[1];
+    }
+
+    fn report(&mut self, part: usize) -> Option<PartReport> {
+        if part == 1 && self.lost_at == Some(self.ticks[1]) {
+            return None;
+        }
+
+        self.ticks[part] += u64::from(self.is_producing);
+        let read_records = self.read * part as u64;
+        let end = self.ticks[part] * self.written.iter().sum::<u64>();
+        let state = json!({
+            "offsets": [{ "load": 0, "topic": 0, "index": 0, "start": 0, "end": end, "read": [self.ticks[part] * read_records] }],
+            "assignment": { "epochs": { "bench": 1 }, "is_changing": false, "partitions": part },
+        });
+        let state = serde_json::from_value(state).unwrap();
+        if !self.is_producing {
+            return Some(PartReport::Done(state));
+        }
+
+        let group = GroupResult {
+            name: String::new(),
+            read_records,
+            batch_bytes: 0,
+            lag: 0,
+            end_to_end: Default::default(),
+        };
+        let mut load =
+            LoadResult { acked_records: self.written[part], groups: vec![group], ..LoadResult::default() };
+        load.produce.record_n(1_000_000, load.acked_records);
+        Some(PartReport::Tick(Tick { loads: vec![load], state, ..Tick::default() }))
+    }
+
+    fn replace_lost(&mut self, _: &dyn ProgressListener) -> bool {
+        self.lost_at.take_if(|_| self.has_successor).is_some()
+    }
+}
+
+/// Offers 300 records per second.
+fn run(parts: &mut Scripted, consumes: bool) -> Result<BenchRun, SessionError> {
+    let loads =
+        BenchPlan::of_flags(&BenchRequest { partitions: Some(1), size: Some(10), ..BenchRequest::default() })
+            .unwrap()
+            .loads;
+    let stage =
+        BenchStage { paces: vec![Pace::Steady(Rate::per_second(300))], consumes, ..BenchStage::default() };
+    Conductor::new(parts, &loads, TIMING).run(&stage, &mut Unattended)
+}
+
+#[test]
+fn the_verdict_comes_from_the_sum_of_the_parts() {
+    let of = |written, read| run(&mut Scripted { written, read, ..Scripted::default() }, true).unwrap();
+
+    let even = of([200, 100], 300);
+    let load = &even.loads[0];
+    assert_eq!(even.state, RunState::Sustained);
+    assert_eq!(
+        [load.acked_records, load.produce.count(), load.groups[0].read_records, load.groups[0].lag],
+        [3_000, 3_000, 3_000, 0]
+    );
+    assert_eq!([even.parts[0].acked_records, even.parts[1].acked_records], [2_000, 1_000]);
+
+    assert_eq!(of([200, 90], 290).state, RunState::Overloaded, "one part writes too little");
+    assert_eq!(of([200, 100], 250).state, RunState::Overloaded, "the reader keeps up only with its own part");
+}
+
+#[test]
+fn a_stage_is_repeated_with_the_successor_of_a_lost_part() {
+    let losing = |has_successor| Scripted {
+        written: [200, 100],
+        read: 300,
+        lost_at: Some(12),
+        has_successor,
+        ..Scripted::default()
+    };
+
+    let mut parts = losing(true);
+    let repeated = run(&mut parts, true).unwrap();
+    assert_eq!(
+        (parts.starts, repeated.state, repeated.loads[0].acked_records),
+        (2, RunState::Sustained, 3_000)
+    );
+
+    assert!(matches!(run(&mut losing(false), true), Err(SessionError::PartLost(1))));
+    assert!(
+        matches!(run(&mut losing(true), false), Err(SessionError::PartLost(1))),
+        "the backlog would be too long"
+    );
+}

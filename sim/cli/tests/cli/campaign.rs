@@ -20,13 +20,13 @@ cluster = { nodes = 1 }
 topic = [{ name = "orders", partitions = 3, replication_factor = 1 }]
 workload = [{ kind = "produce", topic = "orders", rate = "10/s", clients = 2 }]
 "#;
-const NEMESIS: &str = r#"nemesis = { kinds = ["power_off", "pause"], lasts_max = "1s", vary = [] }"#;
+pub const NEMESIS: &str = r#"nemesis = { kinds = ["power_off", "pause"], lasts_max = "1s", vary = [] }"#;
 const FAULTS: &str = r#"fault = [
   { at = "3500ms", pause = "produce-1", for = "200ms" },
   { at = "5123ms", power_off = "broker-1", for = "777ms" },
 ]"#;
 
-fn prepare(test: &str, more: &str) -> PathBuf {
+pub fn prepare(test: &str, more: &str) -> PathBuf {
     let folder = folder(test);
     fs::write(folder.join("lone.toml"), format!("{LONE}{more}")).unwrap();
     folder
@@ -34,7 +34,7 @@ fn prepare(test: &str, more: &str) -> PathBuf {
 
 /// Runs a command line, checks its exit code, and returns its output, or its error for code 2.
 #[track_caller]
-fn trial(folder: &Path, line: &str, code: i32) -> String {
+pub fn trial(folder: &Path, line: &str, code: i32) -> String {
     let output = trial_in(folder)
         .args(line.split_whitespace().skip_while(|word| word.ends_with("trial")))
         .output()

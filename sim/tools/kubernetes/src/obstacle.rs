@@ -12,7 +12,9 @@ const IMAGE_REASONS: [&str; 4] =
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Obstacle {
     /// A quota or a policy refuses its pod.
-    #[error("gets no pod: {0}; ask for fewer --parts, or change the pods with --job-patch")]
+    #[error(
+        "gets no pod: {0}; choose another --namespace, or fit the Job to this one with --parts and --job-patch"
+    )]
     Refused(String),
     /// The image cannot be pulled.
     #[error("cannot pull its image: {0}; check --image, or add imagePullSecrets with --job-patch")]
