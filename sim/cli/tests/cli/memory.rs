@@ -8,6 +8,7 @@ use trial_reports::{BenchRecord, RunRecord, RunState, Verdict};
 use crate::harness::{binary, folder, text, trial_in};
 
 /// 57 GB of records.
+#[cfg(target_os = "linux")]
 const LARGE: &str = r#"
 duration = "2m"
 cluster = { nodes = 3 }

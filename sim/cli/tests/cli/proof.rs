@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 use trial_sorted::Sort;
 
-use crate::harness::{folder, text, trial_in, wait_until};
+use crate::harness::{folder, text, trial_in};
 
 const LONE_LEADER: &str = r#"
 duration = "16s"
@@ -153,7 +153,7 @@ fn a_proof_obeys_jobs_and_starts_after_the_results_are_written() {
         // The workers that are seen once the results are whole can only be those of the proof.
         let parent = format!("\nPPid:\t{}\n", child.id());
         let mut workers_max = 0;
-        wait_until("the end of the run", || {
+        crate::harness::wait_until("the end of the run", || {
             let junit = fs::read_to_string(folder.join("junit.xml")).unwrap_or_default();
             if junit.contains(r#"failures="1" errors="0""#) && folder.join(report).exists() {
                 let processes = fs::read_dir("/proc").unwrap().flatten();

@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-use crate::harness::{binary, folder, text, trial_in, wait_until};
+use crate::harness::{binary, folder, text, trial_in};
 
 const SCENARIO: &str = r#"
 name = "small"
@@ -131,13 +131,15 @@ fn a_broker_that_does_not_come_up_right_is_explained() {
 #[cfg(target_os = "linux")]
 fn nothing_outlives_a_sigkill() {
     let folder = prepare("real-sigkill", "", "echo $$ >pid; mv pid \"$HERE\"; exec sleep {port}");
-    let mut trial =
-        command(&folder, "run small.toml --real --broker broker.toml").stderr(Stdio::null()).spawn().unwrap();
-    wait_until("the broker runs", || folder.join("pid").exists());
+    let mut trial = command(&folder, "run small.toml --real --broker broker.toml")
+        .stderr(std::process::Stdio::null())
+        .spawn()
+        .unwrap();
+    crate::harness::wait_until("the broker runs", || folder.join("pid").exists());
     let broker = Path::new("/proc").join(fs::read_to_string(folder.join("pid")).unwrap().trim());
     let has_files = || folder.join("tmp").read_dir().unwrap().count() > 0;
     assert!(broker.exists() && has_files());
 
     trial.kill().and_then(|()| trial.wait()).unwrap();
-    wait_until("the broker and its files are gone", || !broker.exists() && !has_files());
+    crate::harness::wait_until("the broker and its files are gone", || !broker.exists() && !has_files());
 }
