@@ -34,6 +34,8 @@ jobs:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     steps:
       - uses: actions/checkout@v4
+      - if: matrix.part == 'kubernetes'
+        uses: mamba-org/setup-micromamba@v2
       - run: scripts/soak "$PART"
         env:
           PART: ${{ matrix.part }}

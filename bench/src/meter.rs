@@ -51,6 +51,7 @@ pub struct Meter {
     producers: Vec<usize>,
     stage_start: Time,
     unmatched_read_ttl: Span,
+    owners: parts::Owners,
     measuring: bool,
     /// Recent client errors, newest last.
     client_errors: VecDeque<String>,
@@ -139,6 +140,7 @@ impl Meter {
             consumers: Vec::new(),
             producers: Vec::new(),
             stage_start: Time::ZERO,
+            owners: SortedMap::new(),
             unmatched_read_ttl: UNMATCHED_READ_TTL,
             measuring: false,
             client_errors: VecDeque::new(),

@@ -6,6 +6,7 @@
 
 mod calibration;
 mod caveats;
+mod disk_guard;
 pub mod split;
 
 use std::hash::{BuildHasher, RandomState};
@@ -25,6 +26,7 @@ use trial_runner::Member;
 use trial_text::format::{bytes, counted};
 
 pub use caveats::client_notes;
+pub use disk_guard::DiskGuard;
 
 type Result<T, E = BenchClusterError> = std::result::Result<T, E>;
 
@@ -143,11 +145,15 @@ impl BenchCluster {
         Ok(())
     }
 
-    /// Deletes the topics that a killed process has left behind. No other benchmark may use `stem` for its [`prefix`].
-    pub fn delete_topics_of(&mut self, stem: &str) {
-        let names = self.remote.info().topics.iter().map(|topic| topic.name.clone());
-        let left = Vec::from_iter(names.filter(|name| name.starts_with(&format!("{stem}-"))));
-        self.remote.add_temporary_topics(left);
+    /// Deletes the topics and groups of a killed process. No other benchmark may use `stem` for its [`prefix`].
+    pub fn clean_up_after(&mut self, stem: &str) {
+        let is_left = |name: &String| name.starts_with(&format!("{stem}-"));
+        let topics =
+            Vec::from_iter(self.remote.info().topics.iter().map(|topic| topic.name.clone()).filter(is_left));
+        let groups = self.remote.admin().groups().unwrap_or_default();
+
+        self.remote.add_temporary_topics(topics);
+        self.remote.add_temporary_groups(groups.into_iter().filter(is_left));
         self.clean();
     }
 
@@ -214,6 +220,14 @@ impl BenchCluster {
         Ok(())
     }
 
+    /// Asks for the bytes that the loads can write before a disk is full.
+    pub fn room(&mut self, loads: &[Load]) -> Option<u64> {
+        let replicas = loads.iter().flat_map(|load| &load.topics);
+        let replicas: u64 =
+            replicas.map(|topic| u64::from(topic.partitions) * u64::from(topic.replication_factor)).sum();
+        self.remote.free_space().room(replicas)
+    }
+
     /// Rejects a load that would fill the brokers' disks.
     fn check_disk_space(&mut self, loads: &[Load], longest: Span) -> Result<()> {
         let seconds = longest.0 / 1_000_000_000;
@@ -231,10 +245,7 @@ impl BenchCluster {
         };
         let needed: u64 = loads.iter().map(bytes_of).sum();
 
-        let replicas = loads.iter().flat_map(|load| &load.topics);
-        let replicas: u64 =
-            replicas.map(|topic| u64::from(topic.partitions) * u64::from(topic.replication_factor)).sum();
-        match self.remote.free_space().room(replicas) {
+        match self.room(loads) {
             Some(room) if needed >= room => Err(BenchClusterError::Unfit(format!(
                 "the load may write {} in total, but the brokers only have room for {}; reduce --duration, \
                  --rate or --size",

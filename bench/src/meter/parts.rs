@@ -3,13 +3,17 @@
 use serde::{Deserialize, Serialize};
 use trial_node::Span;
 use trial_reports::LoadResult;
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::ConsumerView;
 
 use super::Meter;
 
 /// Most batches that a part reads come from other parts, so it cannot wait long for their acknowledgements.
 const UNMATCHED_READ_TTL: Span = Span::from_secs(2);
+
+/// The number and epoch of the consumer in this part that was last given a partition, by the indexes of its load,
+/// group, topic and partition.
+pub(super) type Owners = SortedMap<[usize; 4], (u32, Option<i32>)>;
 
 /// The offsets of a partition that one part has seen.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -30,7 +34,11 @@ impl Meter {
 
     /// Stops waiting for reads of the partitions that none of this part's `consumers` owns.
     pub(crate) fn leave_to_other_parts(&mut self, consumers: &[ConsumerView]) {
-        let mut owned = SortedSet::new();
+        // An eager rebalance takes all partitions away first. Only the next assignment tells which have moved.
+        let current =
+            SortedSet::from_iter(consumers.iter().map(|consumer| (consumer.number, consumer.epoch)));
+        self.owners.retain(|_, owner| current.contains(owner));
+
         // A consumer that has not joined may yet get any partition, so those still count as lag.
         let mut joining = SortedSet::new();
         for consumer in consumers {
@@ -39,9 +47,9 @@ impl Meter {
                 joining.insert((load, group));
             }
             for tp in consumer.partitions.iter().map(|assigned| &assigned.tp) {
-                owned.extend(
-                    self.topics.get(&tp.topic).map(|(_, topic)| [load, group, *topic, tp.partition as usize]),
-                );
+                let Some(&(_, topic)) = self.topics.get(&tp.topic) else { continue };
+                self.owners
+                    .insert([load, group, topic, tp.partition as usize], (consumer.number, consumer.epoch));
             }
         }
 
@@ -49,7 +57,8 @@ impl Meter {
             for (topic, partitions) in metered.partitions.iter_mut().enumerate() {
                 for (index, partition) in partitions.iter_mut().enumerate() {
                     for (group, position) in partition.positions.iter_mut().enumerate() {
-                        if !joining.contains(&(load, group)) && !owned.contains(&[load, group, topic, index])
+                        if !joining.contains(&(load, group))
+                            && !self.owners.contains_key(&[load, group, topic, index])
                         {
                             *position = partition.end;
                         }

@@ -104,27 +104,27 @@ fn a_group_that_does_not_read_falls_behind() {
 
 #[test]
 fn a_part_has_no_lag_on_a_partition_that_its_group_gave_to_another() {
-    let lag = |epoch, partition| {
-        let tp = TopicPartition::new("orders", partition);
-        let consumer = ConsumerView {
+    let mut meter = meter(&["billing"]);
+    meter.measure(Time(3), &acked(100, 5, 1, 2));
+    let mut lag = |epoch, owns: bool| {
+        let partition =
+            AssignedPartition { tp: TopicPartition::new("orders", 0), position: None, end_offset: None };
+        meter.leave_to_other_parts(&[ConsumerView {
             number: 0,
-            partitions: vec![AssignedPartition { tp, position: None, end_offset: None }],
+            partitions: Vec::from_iter(owns.then_some(partition)),
             group: Some("billing".into()),
             epoch,
             revoking: false,
             uncommitted: false,
             holdup: Default::default(),
-        };
-
-        let mut meter = meter(&["billing"]);
-        meter.measure(Time(3), &acked(100, 5, 1, 2));
-        meter.leave_to_other_parts(&[consumer]);
+        }]);
         (meter.lags(0)[0], meter.loads[0].partitions[0][0].acked.len())
     };
 
-    assert_eq!(lag(Some(1), 1), (0, 0));
-    assert_eq!(lag(Some(1), 0), (5, 1), "it is its own");
-    assert_eq!(lag(None, 1), (5, 1), "the group has not formed");
+    assert_eq!(lag(None, false), (5, 1), "the group has not formed");
+    assert_eq!(lag(Some(1), true), (5, 1));
+    assert_eq!(lag(Some(1), false), (5, 1), "the group is rebalancing");
+    assert_eq!(lag(Some(2), false), (0, 0));
 }
 
 #[test]

@@ -258,6 +258,7 @@ impl<'a> Conductor<'a> {
         // The groups wait for the lost members until their sessions expire, which is not the cluster's fault.
         self.carry_out_idle(&Order::Prepare(stage.clone()))?;
         self.wait_until(|it| it.consuming.is_none() || it.is_assigned(), JOIN_MAX, progress)?;
+        self.wait_until(Self::has_read_all, JOIN_MAX, progress)?;
         Ok(true)
     }
 }

@@ -110,7 +110,7 @@ pub struct ThreadTime {
 /// A part's way to its leader.
 pub trait Leader {
     /// Takes the next order, without waiting. Once the leader is gone, that is [`Order::End`].
-    fn order(&mut self) -> Option<Order>;
+    fn take_order(&mut self) -> Option<Order>;
     /// Sends a report, without waiting.
     fn report(&mut self, report: PartReport);
     /// Returns the time that the calling thread has used since the last call.
@@ -133,7 +133,7 @@ impl BenchSession<Driver<Member, Remote>> {
         let mut stage = BenchStage::default();
         let mut pending = None;
         loop {
-            let Some(order) = pending.take().or_else(|| leader.order()) else {
+            let Some(order) = pending.take().or_else(|| leader.take_order()) else {
                 self.wait(IDLE_STEP)?;
                 continue;
             };
@@ -180,7 +180,7 @@ impl BenchSession<Driver<Member, Remote>> {
             let tick =
                 Tick { loads: self.meter.end(&status), used: leader.take_thread_time(), state: self.state() };
             leader.report(PartReport::Tick(tick));
-            if let Some(order) = leader.order() {
+            if let Some(order) = leader.take_order() {
                 return Ok(order);
             }
         }

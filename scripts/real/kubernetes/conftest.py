@@ -70,12 +70,13 @@ class Site:
         return "--job-patch patch.json"
 
     def apply_by_hand(self, line):
-        """Follows the printed steps, except for the last, which it returns with the manifests."""
+        """Follows the printed steps, except for the merge, which it returns with the manifests."""
         manifests, said = self.trial(f"{line} --on kubernetes --image trial -n {self.namespace} --manifests", 0)
         Path("job.json").write_text(manifests)
-        *steps, merge = [step.strip() for step in said.splitlines() if step.startswith("  ")]
+        steps = [step for step in said.splitlines() if step.startswith("  kubectl ")]
+        [merge] = [step for step in said.splitlines() if step.startswith("  trial ")]
         subprocess.run(["sh", "-ec", "\n".join(steps)], check=True, timeout=600, stdout=subprocess.DEVNULL)
-        return manifests, merge.removeprefix("trial ")
+        return manifests, merge.removeprefix("  trial ")
 
 
 @pytest.fixture

@@ -49,9 +49,10 @@ def assert_no_password(text):
 
 
 @pytest.fixture(autouse=True)
-def no_topic_stays(site):
+def no_topic_or_group_stays(site):
     yield
-    assert "trial" not in tool("org.apache.kafka.tools.TopicCommand", "--list")
+    for command in "TopicCommand", "GroupsCommand":
+        assert "trial" not in tool(f"org.apache.kafka.tools.{command}", "--list")
 
 
 def test_three_parts_equal_one_process_and_keep_the_password_secret(site):
@@ -68,7 +69,6 @@ def test_three_parts_equal_one_process_and_keep_the_password_secret(site):
         assert [found["rate"], found["read"]] == pytest.approx([3000, 3000], rel=0.01)
     files = [*Path(os.environ["POD_LOGS"]).glob("*.log"), *Path("three").rglob("*.*")]
     assert_no_password(objects + output + "".join(file.read_text() for file in files))
-    assert tool("org.apache.kafka.tools.GroupsCommand", "--list").count("trial") == 0
 
 
 def test_the_highest_rate_under_a_quota_is_that_of_one_process(site):
@@ -98,6 +98,7 @@ def test_a_lost_pod_is_replaced(site, part, is_evicted):
     assert f"part {part} starts over" in site.end(process, 0)[1]
     three = figures("three")
     assert [three["rate"], three["read"]] == pytest.approx([3000, 3000], rel=0.01)
+    assert three["lag"] < 150
     assert (f"repeated after the loss of part {part}" in three["notes"]) == (part > 1)
 
 

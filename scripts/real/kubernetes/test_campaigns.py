@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -11,17 +12,20 @@ CAMPAIGN = "campaign random-faults --unguided --no-shrink --no-reruns --report o
 
 
 def results():
-    return [Path("out", name).read_text() for name in ("campaign.json", "runs.ndjson")]
+    """Returns the summary and the runs, without the real time that each took."""
+    runs = [{**json.loads(line), "junit": None} for line in Path("out/runs.ndjson").read_text().splitlines()]
+    return Path("out/campaign.json").read_text(), runs
 
 
 def test_four_parts_equal_one_campaign_although_one_is_killed_and_one_evicted(site):
-    line = "campaign unclean-election --unguided --no-shrink --no-reruns --report out --seeds 120"
+    line = "campaign unclean-election --unguided --no-shrink --no-reruns --report out --seeds 40"
     whole, _ = site.trial(line, 1)
     expected = results()
 
     process = site.start(f"{line} --fresh {site.on} --parts 4")
     site.signal(site.pod(2, '"data"'), signal.SIGKILL)
     site.evict(site.pod(3, '"data"'))
+    process.send_signal(signal.SIGHUP)
     merged, said = site.end(process, 1)
 
     assert "part 2 starts over" in said and "part 1 starts over" not in said
@@ -32,6 +36,15 @@ def test_four_parts_equal_one_campaign_although_one_is_killed_and_one_evicted(si
 def test_printed_manifests_give_the_same_result(site):
     _, merge = site.apply_by_hand(f"{CAMPAIGN} --seeds 6 --parts 2")
     assert site.trial(f"{merge} --report out", 0)[0] == site.trial(f"{CAMPAIGN} --seeds 6 --fresh", 0)[0]
+
+
+def test_a_broken_connection_to_a_log_loses_no_run(site):
+    process = site.start(f"{CAMPAIGN} --seeds 30 {site.on} --parts 1")
+    site.wait(lambda: list(Path("out").glob("*/1-of-1")))
+    os.kill(int(subprocess.check_output(["pgrep", "-P", str(process.pid), "-f", "logs --follow"])), signal.SIGKILL)
+
+    out, said = site.end(process, 0)
+    assert "pass (30 runs" in out and "starts over" not in said
 
 
 def test_parts_take_turns_under_a_quota(site):

@@ -1,11 +1,12 @@
 //! `--on kubernetes`: its flags, and the terminal's side of a Job.
 
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use trial_kubernetes::log::{Event, Line};
 use trial_kubernetes::{Coupling, Files, Job, JobListener, JobSpec, Kubectl, KubernetesError};
@@ -14,6 +15,7 @@ use trial_reports::words::shell_word;
 use crate::out::status::Status;
 use crate::out::{complain, say};
 use crate::pod::{Task, Work};
+use crate::remote::Hangup;
 use crate::{flags, input, remote};
 
 /// The heading of the flags that split the work.
@@ -92,8 +94,14 @@ impl KubernetesArgs {
         })
     }
 
-    /// Prints the manifests, and the steps that remain. The last is `trial COMMAND merge`.
+    /// Prints the manifests, and the steps that remain. `command` merges the results.
     pub fn print(&self, spec: &JobSpec, command: &str) -> Result<bool> {
+        if let Some(pipe) =
+            spec.files.places.keys().map(Path::new).find(|path| !path.is_file() && !path.is_dir())
+        {
+            bail!("{}: kubectl will have to read it again, so give a file and not a pipe", pipe.display());
+        }
+
         let mut objects = spec.companions();
         objects.push(self.job(spec)?);
         say!("{:#}", JobSpec::list(&objects));
@@ -119,9 +127,9 @@ impl KubernetesArgs {
                 "{kubectl} logs -l {} -c trial --tail=-1 --ignore-errors > parts.log",
                 spec.selector()
             )),
+            Some(format!("trial {command} merge parts.log")),
             Some(format!("{kubectl} delete -f job.json")),
             with_secret(format!("{kubectl} delete secret {name}")),
-            Some(format!("trial {command} merge parts.log")),
         ];
 
         complain!("Save the manifests as job.json, then run:");
@@ -131,12 +139,24 @@ impl KubernetesArgs {
         Ok(true)
     }
 
-    /// Runs the Job, and deletes it. After an error, `results` may still have got some.
-    pub fn run(&self, spec: &JobSpec, results: &mut dyn Results) -> Result<()> {
+    /// Checks the context, the patch and the user's rights. Returns the cluster, and the Job's manifest.
+    pub fn check(&self, spec: &JobSpec) -> Result<(Kubectl, serde_json::Value)> {
         let kubectl = Kubectl::new(self.context.clone(), self.namespace.clone())?;
         let manifest = self.job(spec)?;
-        let mut terminal =
-            Terminal { status: Status::new(), interrupted: remote::catch_interrupt()?, results };
+        Job::check_rights(&kubectl, spec)?;
+        Ok((kubectl, manifest))
+    }
+
+    /// Runs the Job, and deletes it. After an error, `results` may still have got some.
+    pub fn run(&self, spec: &JobSpec, results: &mut dyn Results) -> Result<()> {
+        let (kubectl, manifest) = self.check(spec)?;
+        crate::open_files::raise_limit("parts");
+
+        // Under nohup, a night's work must outlive the user's session.
+        let has_terminal = std::io::stdout().is_terminal() || std::io::stderr().is_terminal();
+        let interrupted =
+            remote::catch_interrupt(if has_terminal { Hangup::Interrupts } else { Hangup::Ignored })?;
+        let mut terminal = Terminal { status: Status::new(), interrupted, results };
 
         let (owner, name) = (kubectl.clone(), spec.name.clone());
         remote::heal_on_exit(Box::new(move || drop(Job::abandon(&owner, &name))));
@@ -146,8 +166,12 @@ impl KubernetesArgs {
 
         let followed = job.follow(&mut terminal);
         if let Err(error) = job.delete(&mut terminal) {
-            let command = format!("kubectl {place} delete jobs,pods -l {}", spec.selector());
-            terminal.tell(&format!("warning: {error}; to clean up, run: {command}"));
+            let selector = spec.selector();
+            terminal.tell(&format!(
+                "warning: {error}. To save what the pods still have for `merge`, and to clean up, run:"
+            ));
+            terminal.tell(&format!("  kubectl {place} logs -l {selector} -c trial --tail=-1 > parts.log"));
+            terminal.tell(&format!("  kubectl {place} delete jobs,pods -l {selector}"));
         }
 
         // Nothing is owed to the cluster any more, so the next Ctrl-C may exit at once.

@@ -18,6 +18,7 @@ mod help;
 mod input;
 mod kubernetes;
 mod memory;
+mod open_files;
 mod out;
 mod proof;
 mod real;

@@ -6,6 +6,8 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context, Result, anyhow};
 use clap::{Arg, Args};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::iterator::Signals;
 use trial_campaign::command::path_word;
 use trial_remote::{
     CLEANUP_PATIENCE, Cleanup, ClientProperties, ClusterAddress, Leftover, RegistrySettings, RemoteCluster,
@@ -129,14 +131,25 @@ pub fn interrupt() -> Arc<AtomicBool> {
     INTERRUPT.clone()
 }
 
-/// Has the first Ctrl-C set the [`interrupt`] flag, which it returns. Once that is set, Ctrl-C exits at once.
-pub fn catch_interrupt() -> Result<Arc<AtomicBool>> {
-    let handler = || {
-        if INTERRUPT.swap(true, Ordering::Relaxed) {
-            exit_interrupted();
-        }
+/// The effect of SIGHUP.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Hangup {
+    Interrupts,
+    Ignored,
+}
+
+/// Has the first Ctrl-C or SIGTERM set the [`interrupt`] flag, which it returns. Once that is set, they exit at once.
+pub fn catch_interrupt(hangup: Hangup) -> Result<Arc<AtomicBool>> {
+    let listen = |mut signals: Signals| {
+        std::thread::Builder::new().spawn(move || {
+            for _ in signals.forever().filter(|signal| *signal != SIGHUP || hangup == Hangup::Interrupts) {
+                if INTERRUPT.swap(true, Ordering::Relaxed) {
+                    exit_interrupted();
+                }
+            }
+        })
     };
-    ctrlc::set_handler(handler).context("cannot install the signal handler")?;
+    Signals::new([SIGINT, SIGTERM, SIGHUP]).and_then(listen).context("cannot install the signal handler")?;
     Ok(interrupt())
 }
 

@@ -84,7 +84,7 @@ impl<'a> Follower<'a> {
 }
 
 impl Leader for Follower<'_> {
-    fn order(&mut self) -> Option<Order> {
+    fn take_order(&mut self) -> Option<Order> {
         match self.link.receiver.try_recv() {
             _ if self.progress.is_interrupted() => Some(Order::End),
             Ok(Call::Order(order)) => Some(order),

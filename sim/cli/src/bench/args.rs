@@ -20,7 +20,7 @@ const PARTS_MAX: u32 = 1_000;
 
 /// The value of `--parts`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Parts {
+pub enum PartCount {
     PerCore,
     Exactly(u32),
 }
@@ -190,7 +190,7 @@ pub struct Bench {
     /// Deal the clients out to this many threads, or pods with --on; `auto` is one thread per core. Above 4, it raises
     /// the defaults of --producers, --consumers and --partitions.
     #[arg(long, value_name = "N|auto", value_parser = parts, conflicts_with_all = ["share", "rabbitmq", "queue"], help_heading = HEADING)]
-    pub parts: Option<Parts>,
+    pub parts: Option<PartCount>,
     #[command(flatten)]
     pub kubernetes: KubernetesArgs,
     /// Run one part of the load while other machines run the rest; `auto` is as for `trial campaign`. Without --leader,
@@ -231,8 +231,8 @@ impl Bench {
     /// Returns the number of parts among which a leader may deal out the clients.
     pub fn led_parts(&self) -> Option<u32> {
         match self.parts {
-            Some(Parts::Exactly(count)) => Some(count),
-            Some(Parts::PerCore) => {
+            Some(PartCount::Exactly(count)) => Some(count),
+            Some(PartCount::PerCore) => {
                 Some(std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32))
             }
             None => self.share.filter(|_| self.leader.is_some()).map(|shard| shard.count.into()),
@@ -280,10 +280,10 @@ fn share(text: &str) -> Result<Shard, String> {
     shard.ok_or_else(|| format!("expected at most {PARTS_MAX} parts"))
 }
 
-fn parts(text: &str) -> Result<Parts, String> {
+fn parts(text: &str) -> Result<PartCount, String> {
     match text.trim().parse() {
-        Ok(count @ 1..=PARTS_MAX) => Ok(Parts::Exactly(count)),
-        _ if text.trim().eq_ignore_ascii_case("auto") => Ok(Parts::PerCore),
+        Ok(count @ 1..=PARTS_MAX) => Ok(PartCount::Exactly(count)),
+        _ if text.trim().eq_ignore_ascii_case("auto") => Ok(PartCount::PerCore),
         _ => Err(format!("expected auto, or a number from 1 to {PARTS_MAX}")),
     }
 }

@@ -76,10 +76,11 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         return bench.kubernetes.print(&pods::spec(bench)?, "bench");
     }
     preflight(bench, &plan)?;
+    if bench.kubernetes.on.is_some() {
+        return pods::run(bench, &|record| finish(bench, record, plan.driver.as_deref()));
+    }
 
-    let record = if bench.kubernetes.on.is_some() {
-        pods::run(bench)?
-    } else if let Some(address) = &bench.rabbitmq {
+    let record = if let Some(address) = &bench.rabbitmq {
         rabbitmq::measure(bench, &plan, address)?
     } else if bench.serve || bench.is_real() {
         let served = bench.serve.then(|| Served::start(&plan.cluster)).transpose()?;

@@ -2,16 +2,17 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
+use trial_bench::session::ProgressListener;
 use trial_bench_real::BenchClusterError;
 use trial_bench_real::split::SplitError;
 use trial_kubernetes::log::Event;
-use trial_kubernetes::{Files, JobSpec};
+use trial_kubernetes::{Files, JobSpec, KubernetesError, Obstacle};
 use trial_openmessaging::Openmessaging;
-use trial_remote::ClientProperties;
+use trial_remote::{ClientProperties, ClusterError, ConnectFailure};
 use trial_reports::BenchRecord;
 use trial_scenarios::secret::{Mask, is_secret};
 
@@ -19,10 +20,13 @@ use super::{Bench, TerminalProgress, real, request};
 use crate::args::{Arguments, Command};
 use crate::input;
 use crate::kubernetes::{self, Results};
+use crate::out::complain;
 use crate::pod::{Pod, Work};
 
 /// Pods wait this much longer for each other than the terminal waits for them, since it can tell the cause.
 const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time that a sidecar or a NetworkPolicy may take to let a new pod through.
+const NETWORK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The work of all pods.
 #[derive(Serialize, Deserialize)]
@@ -71,31 +75,55 @@ pub fn spec(bench: &Bench) -> Result<JobSpec> {
     bench.kubernetes.spec(bench.led_parts().unwrap_or(1), Work::Bench(BenchWork { words, scenario }), files)
 }
 
-/// Runs the Job, and returns the record of its leader.
-pub fn run(bench: &Bench) -> Result<BenchRecord> {
+/// Runs the Job, and has `finish` report on the record of its leader.
+pub fn run(bench: &Bench, finish: &dyn Fn(&BenchRecord) -> Result<bool>) -> Result<bool> {
+    let spec = spec(bench)?;
     let mut record = None;
-    match bench.kubernetes.run(&spec(bench)?, &mut record) {
-        Ok(()) => record
-            .context("the log of part 1 has no result, or its node has cut it; use a shorter --duration"),
-        Err(error) if kubernetes::is_interruption(&error) => {
-            record.context("interrupted before anything was measured")
-        }
-        Err(error) => Err(error),
+    let Err(error) = bench.kubernetes.run(&spec, &mut record) else {
+        return finish(
+            &record.context(
+                "the log of part 1 has no result, or its node has cut it; use a shorter --duration",
+            )?,
+        );
+    };
+
+    if kubernetes::is_interruption(&error) {
+        return finish(&record.context("interrupted before anything was measured")?);
     }
+    if let Some(partial) = record.filter(|record| record.runs.iter().any(|run| run.measured_ns > 0)) {
+        finish(&partial)?;
+    }
+    if let Some(KubernetesError::Blocked(1, Obstacle::Silent(_) | Obstacle::Ended(_))) = error.downcast_ref()
+    {
+        complain!(
+            "warning: part 1 may have left topics and groups behind, whose names begin with {}",
+            spec.name
+        );
+    }
+    Err(error)
 }
 
 /// Runs a pod's part. The leader writes the record to the log.
+#[allow(clippy::disallowed_methods, reason = "the network is real")]
 pub fn run_in_pod(work: BenchWork, pod: &Pod<'_>) -> Result<()> {
     let bench = flags_in_pod(work, pod)?;
     let mut progress = TerminalProgress::new(true, true)?;
     progress.log = Some(pod.log.clone());
 
+    let began = Instant::now();
     let record = loop {
         match real::measure(&bench, &mut request::plan(&bench)?, &bench.remote, Some(&pod.job), &mut progress)
         {
             // Kubernetes replaces the leader, or else ends this pod too.
             Err(error)
                 if matches!(error.downcast_ref(), Some(BenchClusterError::Split(SplitError::LeaderLost))) => {
+            }
+            Err(error)
+                if is_unreachable(&error)
+                    && began.elapsed() < NETWORK_TIMEOUT
+                    && !progress.is_interrupted() =>
+            {
+                std::thread::sleep(Duration::from_secs(1));
             }
             outcome => break outcome?,
         }
@@ -104,6 +132,13 @@ pub fn run_in_pod(work: BenchWork, pod: &Pod<'_>) -> Result<()> {
         pod.log.send(Event::Data(serde_json::to_string(&record)?));
     }
     crate::memory::lasted()
+}
+
+fn is_unreachable(error: &anyhow::Error) -> bool {
+    use ConnectFailure::{Io, Refused, TimedOut, UnknownHost};
+
+    let Some(ClusterError::Unreachable(tries)) = error.downcast_ref() else { return false };
+    tries.iter().all(|it| matches!(it.cause, UnknownHost(_) | Refused | TimedOut(_) | Io(_)))
 }
 
 /// Turns the user's flags into those of one part with `--shard` and `--leader`.

@@ -26,7 +26,7 @@ impl TerminalProgress {
     /// Shows progress if stderr is a terminal. The first Ctrl-C stops the measurement cleanly; the second
     /// exits immediately.
     pub fn new(quiet: bool, real: bool) -> Result<TerminalProgress> {
-        let interrupted = crate::remote::catch_interrupt()?;
+        let interrupted = crate::remote::catch_interrupt(crate::remote::Hangup::Interrupts)?;
         Ok(TerminalProgress { status: Status::unless(quiet), interrupted, real, log: None })
     }
 

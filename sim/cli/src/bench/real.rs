@@ -8,18 +8,20 @@ use trial_bench::plan::BenchPlan;
 use trial_bench::question::BenchAnswer;
 use trial_bench::session::{Conductor, LoadPart, ProgressListener, Timing};
 use trial_bench_real::split::{Follower, PartLinks, Rendezvous, fingerprint};
-use trial_bench_real::{BenchCluster, STEM, client_notes};
+use trial_bench_real::{BenchCluster, DiskGuard, STEM, client_notes};
 use trial_node::Span;
 use trial_reports::{BenchRecord, TargetKind};
 use trial_text::format::counted;
 
-use super::args::Parts;
+use super::args::PartCount;
 use super::{Bench, REAL, TerminalProgress, record, timing};
 use crate::out::complain;
 use crate::remote::RemoteArgs;
 
 /// Warm-up time assumed when estimating disk space.
 const WARM_UP: Span = Span::from_secs(10);
+const DISKS_FULL: &str = "Trial stopped the load, which had used most of the brokers' free disk space. Give a --rate, or a \
+                          shorter --duration and --warmup.";
 
 /// Connects to the cluster under test.
 pub fn cluster(remote: &RemoteArgs) -> Result<BenchCluster> {
@@ -51,7 +53,7 @@ pub fn check_split(bench: &Bench, plan: &BenchPlan) -> Result<()> {
     );
     let Some(parts) = bench.led_parts() else { return Ok(()) };
 
-    let is_per_core = bench.parts == Some(Parts::PerCore);
+    let is_per_core = bench.parts == Some(PartCount::PerCore);
     if bench.kubernetes.on.is_some() {
         ensure!(bench.is_real(), "--on needs a cluster that the pods can reach; add --bootstrap");
         ensure!(!is_per_core, "--parts: give the number of pods; `auto` counts the cores of this machine");
@@ -104,15 +106,17 @@ pub fn measure(
         return Ok(None);
     }
 
-    if let Some(job) = job {
-        cluster.delete_topics_of(job);
-    }
     let prefix = trial_bench_real::prefix(job.unwrap_or(STEM));
     fit(bench, plan, &cluster, &prefix)?;
     let links = match rendezvous {
         Some(rendezvous) => Some(PartLinks::gather(rendezvous, &prefix, progress)?),
         None => bench.led_parts().map(|parts| PartLinks::local(parts.min(producers(plan)))),
     };
+
+    // Only now have the followers left the groups of an earlier leader.
+    if let Some(job) = job {
+        cluster.clean_up_after(job);
+    }
 
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     progress.say("creating topics");
@@ -122,7 +126,7 @@ pub fn measure(
         (timing.measured + WARM_UP).times(plan.question.runs()),
     )?;
     let (answer, of_parts) = match links {
-        Some(links) => lead(bench, plan, &cluster, timing, links, progress)?,
+        Some(links) => lead(bench, plan, &mut cluster, timing, links, progress)?,
         None => measure_alone(bench, plan, &cluster, timing, progress)?,
     };
     progress.done();
@@ -136,21 +140,26 @@ pub fn measure(
 fn lead(
     bench: &Bench,
     plan: &BenchPlan,
-    cluster: &BenchCluster,
+    cluster: &mut BenchCluster,
     timing: Timing,
     mut links: PartLinks,
     progress: &mut TerminalProgress,
 ) -> Result<(BenchAnswer, Vec<String>)> {
     links.start_own(cluster, &plan.loads, timing)?;
+    let ask_room = &mut || cluster.room(&plan.loads);
+    let mut guard = DiskGuard::new(progress, &plan.loads, ask_room);
     let mut conductor = Conductor::new(&mut links, &plan.loads, timing);
-    let answer = plan.answer(|question| conductor.ask(question, !bench.no_reuse, progress))?;
+    let answer = plan.answer(|question| conductor.ask(question, !bench.no_reuse, &mut guard))?;
     drop(conductor);
+
+    let is_full = guard.is_full();
+    ensure!(!is_full || answer.runs.iter().any(|run| run.measured_ns > 0), DISKS_FULL);
 
     // An evicted leader gets a successor, which needs its followers.
     if !progress.is_interrupted() {
         links.dismiss();
     }
-    Ok((answer, links.into_notes()))
+    Ok((answer, is_full.then(|| DISKS_FULL.to_owned()).into_iter().chain(links.into_notes()).collect()))
 }
 
 /// Runs all clients on this thread. Also returns a note if other machines do the same.

@@ -10,6 +10,8 @@ use trial_campaign::Pool;
 use trial_campaign::campaign::{Campaign, CampaignSetup, CampaignSummary, Inbox, Outbox};
 use trial_kubernetes::log::Event;
 use trial_kubernetes::{Files, JobSpec};
+use trial_runner::ReadScenario;
+use trial_scenarios::Scenario;
 use trial_text::format::counted;
 
 use super::args::{CampaignArgs, ResultArgs};
@@ -42,6 +44,18 @@ pub fn spec(args: &CampaignArgs, mut setup: CampaignSetup) -> Result<JobSpec> {
     let last_seed = args.seed_range().last;
     ensure!(setup.runs_up_to(last_seed) >= parts.into(), "there are more parts than seeds; raise --seeds");
 
+    if Scenario::from_toml("scenario", &setup.scenario)?.each_cluster().any(|it| !it.cluster.users.is_empty())
+    {
+        complain!(
+            "note: the passwords of the simulated users go into the Job's ConfigMap and logs, so use made-up ones"
+        );
+    }
+    if args.kubernetes.manifests {
+        complain!(
+            "note: nodes cut long logs, so keep each part below about 5,000 runs; the merge names any that are missing"
+        );
+    }
+
     let mut files = Files::default();
     relocate(&mut setup, &mut |path| Ok(files.add(path).map(|()| path.to_owned())?))?;
 
@@ -64,6 +78,10 @@ pub fn run(args: &CampaignArgs) -> Result<Campaign> {
     let results = &args.results;
     let (folder, setup) = checked(results, super::plan(args))?;
     let spec = checked(results, spec(args, setup.clone()))?;
+    if args.fresh {
+        // An expired login must not cost the earlier results.
+        checked(results, args.kubernetes.check(&spec))?;
+    }
     let mut inbox = checked(results, Inbox::reserve(&folder, &setup, args.fresh).map_err(Into::into))?;
 
     let outcome = match args.kubernetes.run(&spec, &mut inbox) {
@@ -80,13 +98,13 @@ pub fn run(args: &CampaignArgs) -> Result<Campaign> {
 }
 
 /// Merges the shards in `inbox` and in `others` into `folder`.
-pub fn merge(inbox: Inbox, others: &[PathBuf], folder: &Path, results: &ResultArgs) -> Result<Campaign> {
-    let shards = [others, &inbox.folders()].concat();
+pub fn merge(mut inbox: Inbox, others: &[PathBuf], folder: &Path, results: &ResultArgs) -> Result<Campaign> {
+    let shards = [others, &inbox.finish()?].concat();
     ensure!(!shards.is_empty(), "the logs have no runs; save them with --tail=-1 after the Job has ended");
-    if inbox.missed > 0 {
+    if inbox.missed() > 0 {
         complain!(
             "warning: the logs lack {}; a node keeps only the end of a long log",
-            counted(inbox.missed, "run")
+            counted(inbox.missed(), "run")
         );
     }
 
@@ -121,6 +139,13 @@ pub fn run_in_pod(work: CampaignWork, pod: &Pod<'_>) -> Result<()> {
 
     let left = work.deadline.map(|deadline| deadline.duration_since(SystemTime::now()).unwrap_or_default());
     let time = work.time.into_iter().chain(left).min().unwrap_or(Duration::MAX);
+    if work.time.is_some_and(|asked| time < asked) {
+        complain!(
+            "note: part {} started late, so it has only {} s of --for",
+            pod.shard.number,
+            time.as_secs()
+        );
+    }
     campaign.run(&mut Pool::of_workers(Some(work.jobs), work.hang_after)?, work.last_seed, time, progress)?;
 
     if !campaign.summary().finished {

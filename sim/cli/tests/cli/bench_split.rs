@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 
 use trial_reports::{BenchRecord, BenchRun};
+use trial_sorted::Sort;
 
 use crate::campaign::trial;
 use crate::harness::{Cluster, folder, text, trial_in};
@@ -27,6 +28,10 @@ pub fn whole_load(folder: &Path, line: &str) -> BenchRun {
     let run = end(start(folder, &format!("{line} --json")));
     let load = &run.loads[0];
     assert_eq!(load.offered_per_1000_s, Some(120_000));
+    let mut per_interval =
+        Vec::from_iter(load.series.iter().filter(|at| at.measured).map(|at| at.acked_records));
+    per_interval.stable_sort();
+    assert!(per_interval[per_interval.len() / 4] < 90, "half a second has 60 records: {per_interval:?}");
     assert!(load.groups[0].end_to_end.count() > 0);
 
     // A stall can leave lag in any one interval, but partitions that nobody counts as read would in all.

@@ -72,6 +72,7 @@ fn the_logs_of_a_campaign_give_its_result_unless_runs_are_missing() {
     );
     assert!(merge(&[&first, beginning].concat(), 1).contains("2-of-2 did not finish"));
     assert!(merge(&[&first, rest].concat(), 1).contains("2-of-2 did not finish"));
+    assert_eq!(merge(&[&first, rest, beginning].concat(), 0), whole, "another pod filled the gap");
     assert!(merge(&first, 1).contains("2-of-2 is missing"));
 
     assert!(trial(&folder, "bench merge parts.log", 2).contains("use `trial campaign merge`"));

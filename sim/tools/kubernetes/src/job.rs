@@ -30,6 +30,8 @@ pub struct Job<'a> {
     spec: &'a JobSpec,
     timeout: Duration,
     created_at: Instant,
+    /// The time of the last answer or line. Open logs outlive a login that has expired.
+    heard_at: Instant,
     watch: Watch,
     /// The logs, by the names of their pods.
     tails: SortedMap<String, Tail>,
@@ -40,15 +42,8 @@ pub struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    /// Creates `job`, which is [`JobSpec::job`] with any patch, and the objects that it needs. A part may take
-    /// `timeout` to start, or stay silent for that long.
-    pub fn create(
-        kubectl: &'a Kubectl,
-        spec: &'a JobSpec,
-        mut job: Value,
-        timeout: Duration,
-    ) -> Result<Job<'a>> {
-        // A missing right must show before there is anything to leave behind.
+    /// Fails if the user lacks a right, before there is anything to leave behind.
+    pub fn check_rights(kubectl: &Kubectl, spec: &JobSpec) -> Result<()> {
         let mut rights = vec![
             "create jobs",
             "list jobs",
@@ -60,8 +55,17 @@ impl<'a> Job<'a> {
         ];
         rights.extend((spec.coupling == Coupling::Led).then_some("create services"));
         rights.extend((!spec.files.is_empty()).then_some("create secrets"));
-        kubectl.check_rights(&rights)?;
+        kubectl.check_rights(&rights)
+    }
 
+    /// Creates `job`, which is [`JobSpec::job`] with any patch, and the objects that it needs. A part may take
+    /// `timeout` to start, or stay silent for that long.
+    pub fn create(
+        kubectl: &'a Kubectl,
+        spec: &'a JobSpec,
+        mut job: Value,
+        timeout: Duration,
+    ) -> Result<Job<'a>> {
         if job["spec"]["ttlSecondsAfterFinished"].is_null() {
             job["spec"]["ttlSecondsAfterFinished"] = json!(TTL_SECONDS);
         }
@@ -75,6 +79,7 @@ impl<'a> Job<'a> {
             spec,
             timeout,
             created_at: Instant::now(),
+            heard_at: Instant::now(),
             watch,
             tails: SortedMap::new(),
             sender,
@@ -85,14 +90,13 @@ impl<'a> Job<'a> {
 
     /// Passes on the parts' news until all results are in.
     pub fn follow(&mut self, listener: &mut dyn JobListener) -> Result<()> {
-        let mut answered_at = Instant::now();
         while !self.watch.is_done() {
             let pause = match self.list("jobs,pods") {
                 Ok(objects) => {
-                    answered_at = Instant::now();
+                    self.heard_at = Instant::now();
                     self.look(&objects, listener)?
                 }
-                Err(error) if answered_at.elapsed() >= self.timeout => return Err(error),
+                Err(error) if self.heard_at.elapsed() >= self.timeout => return Err(error),
                 // The parts are not to blame for the way to them.
                 Err(_) => {
                     self.watch.wait_anew(self.created_at.elapsed());
@@ -217,6 +221,7 @@ impl<'a> Job<'a> {
             match Line::parse(&text) {
                 Some(Ok(line)) if line.number > tail.taken => {
                     tail.taken = line.number;
+                    self.heard_at = Instant::now();
                     self.watch.take(line, self.created_at.elapsed(), listener)?;
                 }
                 // A rotated log can begin in the middle of a line. The receiver of the data notices any gap.

@@ -41,7 +41,7 @@ pub struct JobSpec {
     pub coupling: Coupling,
     /// The cores that each requests.
     pub cores: usize,
-    /// The description of their work, which must be free of secrets.
+    /// The description of their work, which must be free of real logins.
     pub task: String,
     /// The files that it needs.
     pub files: Files,
@@ -74,7 +74,10 @@ impl JobSpec {
                 "metadata": {
                     "labels": self.labels(),
                     // An autoscaler would otherwise move pods to free a node.
-                    "annotations": { "cluster-autoscaler.kubernetes.io/safe-to-evict": "false" },
+                    "annotations": {
+                        "cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
+                        "karpenter.sh/do-not-disrupt": "true",
+                    },
                 },
                 "spec": self.pod(),
             },

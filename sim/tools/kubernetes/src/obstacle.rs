@@ -1,5 +1,7 @@
 //! Reads from Kubernetes' objects why a part does not get on.
 
+use std::time::Duration;
+
 use serde_json::Value;
 
 use crate::manifest::CONTAINER;
@@ -40,9 +42,14 @@ pub enum Obstacle {
 }
 
 impl Obstacle {
-    /// Returns true if waiting rarely helps.
-    pub(crate) fn is_lasting(&self) -> bool {
-        matches!(self, Obstacle::Refused(_) | Obstacle::Image(_) | Obstacle::Container(_))
+    /// Returns the time after which more waiting rarely helps, if the obstacle has one.
+    pub(crate) fn patience(&self) -> Option<Duration> {
+        match self {
+            Obstacle::Refused(_) | Obstacle::Container(_) => Some(Duration::from_secs(15)),
+            // By then, a kubelet has tried four times.
+            Obstacle::Image(_) => Some(Duration::from_secs(90)),
+            _ => None,
+        }
     }
 
     /// Explains a part without a live pod.

@@ -9,9 +9,6 @@ use std::time::Duration;
 use crate::log::{Event, Line};
 use crate::{Coupling, KubernetesError, Obstacle};
 
-/// The time for which a [lasting](Obstacle::is_lasting) obstacle is given a chance to go away.
-const LASTING_TIMEOUT: Duration = Duration::from_secs(15);
-
 /// Receives the news of a Job.
 pub trait JobListener {
     /// Takes a part's results. A part that starts over sends them again.
@@ -42,6 +39,7 @@ pub(crate) struct Watch {
 struct Part {
     /// The time of its last line, or of another reason to wait anew.
     waits_since: Duration,
+    /// The time since which its obstacle has had a [`Obstacle::patience`].
     lasting_since: Option<Duration>,
     has_reported: bool,
     has_ended: bool,
@@ -109,8 +107,11 @@ impl Watch {
         let mut late = Vec::new();
         for (index, obstacle) in obstacles {
             let part = &mut self.parts[*index];
-            part.lasting_since = part.lasting_since.or(Some(now)).filter(|_| obstacle.is_lasting());
-            let has_lasted = part.lasting_since.is_some_and(|since| now >= since + LASTING_TIMEOUT);
+            part.lasting_since = part.lasting_since.or(Some(now)).filter(|_| obstacle.patience().is_some());
+            let has_lasted = part
+                .lasting_since
+                .zip(obstacle.patience())
+                .is_some_and(|(since, patience)| now >= since + patience);
 
             // A quota that admits some independent parts admits the others later.
             let has_worked = if is_led { part.has_reported } else { has_any_reported };

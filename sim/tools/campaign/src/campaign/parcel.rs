@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::journal::{Entry, Journal, Reader};
 use super::merge::Progress;
@@ -59,20 +59,22 @@ pub struct Inbox {
     pub runs: u64,
     /// The number of those that failed.
     pub failed: u64,
-    /// The number of runs whose parcels never came. Their shards count as unfinished.
-    pub missed: u64,
 }
 
 struct Received {
     journal: Journal,
-    /// The position of the next run to keep.
+    /// The position after the last run received.
     position: u64,
+    /// The positions before that whose runs have not come.
+    missed: SortedSet<u64>,
+    /// False once a run has filled a gap.
+    is_in_order: bool,
 }
 
 impl Inbox {
     /// Receives into the `folder` of the merge to come. Nothing is written before the first parcel.
     pub fn new(folder: &Path) -> Inbox {
-        Inbox { folder: folder.join(SHARDS), shards: SortedMap::new(), runs: 0, failed: 0, missed: 0 }
+        Inbox { folder: folder.join(SHARDS), shards: SortedMap::new(), runs: 0, failed: 0 }
     }
 
     /// Makes sure that `folder` can take the merge of a new campaign, before any machine works on it.
@@ -99,12 +101,20 @@ impl Inbox {
         let folder = self.folder.join(shard.to_string());
         if !self.shards.contains_key(&shard) {
             let (journal, _) = claim(&folder, &parcel.setup, true)?;
-            self.shards.insert(shard, Received { journal, position: 0 });
+            self.shards.insert(
+                shard,
+                Received { journal, position: 0, missed: SortedSet::new(), is_in_order: true },
+            );
         }
 
         let received = self.shards.get_mut(&shard).expect("it was just added");
-        self.missed += parcel.position.saturating_sub(received.position);
-        for entry in parcel.entries.iter().skip(received.position.saturating_sub(parcel.position) as usize) {
+        received.missed.extend(received.position..parcel.position);
+        for (position, entry) in (parcel.position..).zip(&parcel.entries) {
+            let fills_gap = received.missed.remove(&position);
+            if position < received.position && !fills_gap {
+                continue;
+            }
+            received.is_in_order &= !fills_gap;
             received.journal.append(entry)?;
             self.runs += 1;
             self.failed += u64::from(entry.failure.is_some());
@@ -118,8 +128,27 @@ impl Inbox {
         Ok(())
     }
 
-    /// Lists the folders of the shards that have sent anything.
-    pub fn folders(&self) -> Vec<PathBuf> {
+    /// Counts the runs whose parcels never came. Their shards count as unfinished.
+    pub fn missed(&self) -> u64 {
+        self.shards.values().map(|received| received.missed.len() as u64).sum()
+    }
+
+    /// Puts each shard's runs in order of seed, and returns the folders to merge.
+    pub fn finish(&mut self) -> Result<Vec<PathBuf>, CampaignError> {
+        for (shard, received) in self.shards.iter_mut().filter(|(_, received)| !received.is_in_order) {
+            let mut reader = Reader::open(&self.folder.join(shard.to_string()))?;
+            let mut entries = SortedMap::new();
+            while let Some(entry) = reader.read()? {
+                entries.insert(entry.seed, Box::new(entry));
+            }
+
+            received.journal.truncate(0)?;
+            entries.values().try_for_each(|entry| received.journal.append(entry))?;
+        }
+        Ok(self.folders())
+    }
+
+    fn folders(&self) -> Vec<PathBuf> {
         self.shards.keys().map(|shard| self.folder.join(shard.to_string())).collect()
     }
 
