@@ -15,6 +15,8 @@ use crate::session::BenchStage;
 
 /// The shares of the highest rate at which latency is measured, in percent. The answer quotes the last.
 const LOWER_PERCENTS: [u64; 3] = [75, 25, 50];
+/// A quota that holds producers back for this long is exceeded. Its bursts can still let them catch up for a moment.
+const THROTTLE_MAX: Span = Span::from_millis(100);
 
 /// Searches below the unthrottled throughput, then measures latency below the rate it found.
 ///
@@ -32,6 +34,8 @@ pub struct HighestRate {
     /// The unthrottled run, then the runs of the search.
     runs: Vec<BenchRun>,
     best: Option<usize>,
+    /// True while the search may go above the unthrottled run. A quota lets that run through only in bursts.
+    may_rise: bool,
     /// The runs at [`LOWER_PERCENTS`].
     lower: Vec<BenchRun>,
 }
@@ -63,6 +67,7 @@ impl HighestRate {
             search,
             shares,
             saturated,
+            may_rise: is_over_quota(&unthrottled),
             runs: vec![unthrottled],
             best: None,
             lower: Vec::new(),
@@ -93,13 +98,20 @@ impl HighestRate {
         // With too few samples for a p99, the slowest record must meet the bound.
         let latencies = merged(&run);
         let slow = latencies.percentile(990_000).or(latencies.max());
-        let held = was_reached(&run) && self.p99.is_none_or(|bound| slow.is_some_and(|ns| ns <= bound.0));
+        let held = was_reached(&run)
+            && !is_over_quota(&run)
+            && self.p99.is_none_or(|bound| slow.is_some_and(|ns| ns <= bound.0));
         match self.saturated {
             None if held => self.search = RateSearch::below(Rate::per_1000_s(rate.records_per_1000_s() * 2)),
             None => self.saturated = Some(self.runs.len()),
             Some(_) => {}
         }
         self.search.tried(rate, held);
+        self.may_rise &= held;
+        if self.may_rise && self.search.next().is_none() {
+            self.search.raise_ceiling();
+        }
+
         if held && self.search.found() == Some(rate) {
             self.best = Some(self.runs.len());
         }
@@ -139,6 +151,11 @@ impl HighestRate {
             best: self.best,
         }
     }
+}
+
+/// Returns true if a run exceeded a quota on producers.
+pub(crate) fn is_over_quota(run: &BenchRun) -> bool {
+    run.throttled.is_some_and(|throttled| throttled.produce_ns >= THROTTLE_MAX.0)
 }
 
 /// The rate at which loads in the proportion of `shares` have no more records or bytes than the unthrottled run.
@@ -192,6 +209,27 @@ mod tests {
         let answer = search.answer(Terms::KAFKA, false);
         let found = answer.runs[answer.best.unwrap()].loads[0].acked_records;
         assert!((280..=300).contains(&found), "{}", answer.answer);
+    }
+
+    #[test]
+    fn a_quota_is_found_wherever_its_bursts_put_the_unthrottled_run() {
+        let throttled = Some(trial_reports::Throttled { produce_ns: 2_000_000_000, fetch_ns: 0 });
+        for unthrottled in [500, 1_400] {
+            let mut search =
+                HighestRate::new(BenchStage::default(), None, BenchRun { throttled, ..run(unthrottled) });
+            while let Some(stage) = search.next_stage() {
+                let [Pace::Steady(rate)] = &stage.paces[..] else { panic!("{stage:?}") };
+                let rate = rate.records / 1_000;
+                search.record(BenchRun { throttled: throttled.filter(|_| rate > 1_000), ..run(rate) });
+            }
+
+            let answer = search.answer(Terms::KAFKA, false);
+            assert!(
+                (950..=1_000).contains(&answer.runs[answer.best.unwrap()].loads[0].acked_records),
+                "{}",
+                answer.answer
+            );
+        }
     }
 
     #[test]

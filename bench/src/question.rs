@@ -11,7 +11,7 @@ use trial_workloads::{Pace, Rate};
 use trial_world::World;
 
 use crate::answer::{Terms, best_codec, best_of, latencies, merged, peak};
-use crate::highest_rate::HighestRate;
+use crate::highest_rate::{HighestRate, is_over_quota};
 use crate::load::Properties;
 use crate::session::{BenchSession, BenchStage, Conductor, End, ProgressListener, SessionError, StageRunner};
 
@@ -178,11 +178,7 @@ fn ask(
             Ok(BenchAnswer { question: "record latency".to_owned(), answer, runs: vec![run], best: Some(0) })
         }
         BenchQuestion::HighestRate { p99 } => {
-            let unthrottled = session.run(&HighestRate::unthrottled(&base_stage), progress)?;
-            let mut search = HighestRate::new(base_stage, *p99, unthrottled);
-            while let Some(stage) = search.next_stage().filter(|_| !progress.is_interrupted()) {
-                search.record(session.run(&stage, progress)?);
-            }
+            let search = highest_rate(session, base_stage, *p99, progress)?;
             Ok(search.answer(terms, progress.is_interrupted()))
         }
         BenchQuestion::Sweep { of, setting, values } => {
@@ -215,6 +211,37 @@ fn ask(
         }
         BenchQuestion::Backlog { after } => backlog(session, &base_stage, *after, progress),
     }
+}
+
+/// The time over which brokers average a client's rate: the defaults of `quota.window.num` and
+/// `quota.window.size.seconds`.
+const QUOTA_WINDOW: Span = Span::from_secs(11);
+
+/// Runs the stages of a search.
+fn highest_rate(
+    session: &mut dyn StageRunner,
+    base_stage: BenchStage,
+    p99: Option<Span>,
+    progress: &mut dyn ProgressListener,
+) -> Result<HighestRate, SessionError> {
+    let unthrottled = session.run(&HighestRate::unthrottled(&base_stage), progress)?;
+    let mut was_over_quota = is_over_quota(&unthrottled);
+    let mut search = HighestRate::new(base_stage, p99, unthrottled);
+
+    let mut timing = session.timing();
+    while let Some(stage) = search.next_stage().filter(|_| !progress.is_interrupted()) {
+        // A run must not pay for the one before it, nor end before its own excess shows.
+        if was_over_quota {
+            progress.status("waiting for the quota to recover");
+            session.rest(QUOTA_WINDOW, progress)?;
+            timing.measured = timing.measured.max(QUOTA_WINDOW);
+        }
+
+        let run = session.run_stage(&stage, timing.warmup_max, End::After(timing.measured), progress)?;
+        was_over_quota = is_over_quota(&run);
+        search.record(run);
+    }
+    Ok(search)
 }
 
 /// Time allowed for consumers to join their groups.

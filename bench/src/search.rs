@@ -51,6 +51,11 @@ impl RateSearch {
         }
     }
 
+    /// Moves the ceiling up by half, for a search that has ended without a rate that failed.
+    pub fn raise_ceiling(&mut self) {
+        self.fails += self.fails / 2;
+    }
+
     /// Returns the lowest rate known to be too high.
     pub fn fails(&self) -> Rate {
         Rate::per_1000_s(self.fails)

@@ -220,6 +220,9 @@ pub(crate) trait StageRunner {
     /// Waits, without load, until every partition has its reader.
     fn await_assignment(&mut self, progress: &dyn ProgressListener) -> Result<(), SessionError>;
 
+    /// Lets time pass without load.
+    fn rest(&mut self, length: Span, progress: &dyn ProgressListener) -> Result<(), SessionError>;
+
     /// Counts the records that consumers could read only from a simulated object store.
     fn remote_records(&self) -> u64 {
         0
@@ -311,6 +314,19 @@ impl<E: Engine<Member>> BenchSession<E> {
     /// Lets time pass without measuring.
     pub(crate) fn wait(&mut self, length: Span) -> Result<(), WorldError> {
         self.engine.run_until(self.engine.now() + length, &mut self.meter).map(drop)
+    }
+
+    fn wait_until(
+        &mut self,
+        is_done: fn(&Self) -> bool,
+        most: Span,
+        progress: &dyn ProgressListener,
+    ) -> Result<(), SessionError> {
+        let deadline = self.engine.now() + most;
+        while !is_done(self) && self.engine.now() < deadline && !progress.is_interrupted() {
+            self.wait(self.timing.interval)?;
+        }
+        Ok(())
     }
 
     /// Returns the loads being measured.
@@ -554,11 +570,11 @@ impl<E: Engine<Member>> StageRunner for BenchSession<E> {
     }
 
     fn await_assignment(&mut self, progress: &dyn ProgressListener) -> Result<(), SessionError> {
-        let deadline = self.engine.now() + JOIN_MAX;
-        while !self.is_assigned() && self.engine.now() < deadline && !progress.is_interrupted() {
-            self.wait(self.timing.interval)?;
-        }
-        Ok(())
+        self.wait_until(Self::is_assigned, JOIN_MAX, progress)
+    }
+
+    fn rest(&mut self, length: Span, progress: &dyn ProgressListener) -> Result<(), SessionError> {
+        self.wait_until(|_| false, length, progress)
     }
 
     fn remote_records(&self) -> u64 {

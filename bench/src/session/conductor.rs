@@ -298,6 +298,10 @@ impl StageRunner for Conductor<'_> {
         Ok(run)
     }
 
+    fn rest(&mut self, length: Span, progress: &dyn ProgressListener) -> Result<(), SessionError> {
+        self.wait_until(|_| false, length, progress)
+    }
+
     fn await_assignment(&mut self, progress: &dyn ProgressListener) -> Result<(), SessionError> {
         self.wait_until(Self::is_assigned, JOIN_MAX, progress)
     }

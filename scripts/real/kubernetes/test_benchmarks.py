@@ -83,6 +83,7 @@ def test_the_highest_rate_under_a_quota_is_that_of_one_process(site):
 
     one, three = figures("one"), figures("three")
     assert three["rate"] == pytest.approx(one["rate"], rel=0.15)
+    assert three["rate"] * 1024 == pytest.approx(4000000, rel=0.15)
     assert "a quota (producer_byte_rate" in three["notes"]
 
 

@@ -60,7 +60,7 @@ fn threads_deal_out_the_producers_and_their_transactional_ids() {
 #[test]
 fn parts_without_a_leader_do_not_count_each_others_partitions_as_lag() {
     let folder = folder("bench-shares");
-    let cluster = r#"duration = "1s"
+    let cluster = r#"duration = "6s"
 cluster = { nodes = 1, config = { "offsets.topic.replication.factor" = 1, "offsets.topic.num.partitions" = 1 } }
 topic = [{ name = "load", partitions = 2, replication_factor = 1 }]"#;
     std::fs::write(folder.join("one.toml"), cluster).unwrap();

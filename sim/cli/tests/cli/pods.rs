@@ -83,7 +83,7 @@ fn the_logs_of_a_campaign_give_its_result_unless_runs_are_missing() {
 #[test]
 fn the_pods_of_a_benchmark_get_their_files_and_show_no_password() {
     let folder = folder("pods-bench");
-    let cluster = r#"duration = "1s"
+    let cluster = r#"duration = "6s"
 topic = []
 [cluster]
 nodes = 1
