@@ -59,7 +59,7 @@ pub enum SessionError {
         why: String,
     },
     /// A part of a split load, counted from 0, has ended or fallen silent.
-    #[error("part {} was lost; check that its machine has enough memory and is not shut down", .0 + 1)]
+    #[error("part {} was stopped or lost, and the run could not be repeated; see its output", .0 + 1)]
     PartLost(usize),
     /// The cluster does not allow what the clients do.
     #[error(transparent)]

@@ -35,7 +35,7 @@ def test_four_parts_equal_one_campaign_although_one_is_killed_and_one_evicted(si
 
 def test_printed_manifests_give_the_same_result(site):
     _, merge = site.apply_by_hand(f"{CAMPAIGN} --seeds 6 --parts 2")
-    assert site.trial(f"{merge} --report out", 0)[0] == site.trial(f"{CAMPAIGN} --seeds 6 --fresh", 0)[0]
+    assert site.trial(merge, 0)[0] == site.trial(f"{CAMPAIGN} --seeds 6 --fresh", 0)[0]
 
 
 def test_a_broken_connection_to_a_log_loses_no_run(site):

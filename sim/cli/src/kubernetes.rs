@@ -94,8 +94,8 @@ impl KubernetesArgs {
         })
     }
 
-    /// Prints the manifests, and the steps that remain. `command` merges the results.
-    pub fn print(&self, spec: &JobSpec, command: &str) -> Result<bool> {
+    /// Prints the manifests, and the steps that remain. `merge` is the command that reads `parts.log`.
+    pub fn print(&self, spec: &JobSpec, merge: &str) -> Result<bool> {
         if let Some(pipe) =
             spec.files.places.keys().map(Path::new).find(|path| !path.is_file() && !path.is_dir())
         {
@@ -121,13 +121,13 @@ impl KubernetesArgs {
             with_secret(format!("{kubectl} create secret generic {name} {files}")),
             Some(format!("{kubectl} create -f job.json")),
             Some(format!(
-                "{kubectl} wait job/{name} --for=jsonpath='{{.status.conditions[0].status}}'=True --timeout=24h"
+                "{kubectl} wait job/{name} --for=jsonpath='{{.status.conditions[0].status}}'=True --timeout=8760h"
             )),
             Some(format!(
                 "{kubectl} logs -l {} -c trial --tail=-1 --ignore-errors > parts.log",
                 spec.selector()
             )),
-            Some(format!("trial {command} merge parts.log")),
+            Some(merge.to_owned()),
             Some(format!("{kubectl} delete -f job.json")),
             with_secret(format!("{kubectl} delete secret {name}")),
         ];
@@ -206,7 +206,7 @@ pub fn read_logs(paths: &[PathBuf], results: &mut dyn Results) -> Result<Vec<Pat
 }
 
 fn read_log(path: &Path, job: &mut Option<String>, results: &mut dyn Results) -> Result<bool> {
-    let text = input::long_text(path)?;
+    let text = input::long_text(path)?.replace("\r\n", "\n").replace('\r', "\n");
     let mut is_log = false;
     for (number, line) in
         (1..).zip(text.lines()).filter_map(|(number, line)| Some((number, Line::parse(line)?)))

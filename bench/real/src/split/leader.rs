@@ -91,11 +91,7 @@ impl PartLinks {
     }
 
     /// Closes the links, and returns the notes for the report.
-    pub fn into_notes(mut self) -> Vec<String> {
-        let count = self.links.len();
-        self.notes.extend((count > 1).then(|| format!(
-            "The load ran in {count} parts. End-to-end latency is that of the records which one part both wrote and read."
-        )));
+    pub fn into_notes(self) -> Vec<String> {
         self.notes
     }
 

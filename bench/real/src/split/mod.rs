@@ -21,6 +21,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use serde::{Deserialize, Serialize};
 use trial_bench::load::Load;
 use trial_bench::session::{Order, Timing};
+use trial_remote::RemoteCluster;
+use trial_scenarios::secret::is_secret;
 use trial_text::format::listed;
 
 pub use follower::Follower;
@@ -49,13 +51,15 @@ pub enum SplitError {
     #[error("--leader: part 1 cannot listen on {0}: {1}; give an address of its machine, with a free port")]
     Listen(String, io::Error),
     /// These parts did not reach the leader in time.
-    #[error("{} did not join within {:?}; check that all parts run, and that no firewall or NetworkPolicy blocks {}", named_parts(.0), .1.timeout, .1.address)]
+    #[error("{} did not join within {:?}; check that all parts run with the same flags and files, and that no firewall or NetworkPolicy blocks {}", named_parts(.0), .1.timeout, .1.address)]
     Missing(Vec<usize>, Rendezvous),
     /// A follower did not reach the leader in time.
     #[error("part 1 did not answer at {} within {:?}: {}; check that it runs, that no firewall or NetworkPolicy blocks the port, and that no two parts have the same number", .0.address, .0.timeout, .1)]
     Unreachable(Rendezvous, io::Error),
     /// The fingerprints differ.
-    #[error("part 1 runs another benchmark; give all parts the same flags, files and version of trial")]
+    #[error(
+        "part 1 runs another benchmark; give all parts the same flags, files, client configs and version of trial"
+    )]
     OtherBenchmark,
     /// The leader went away before the end.
     #[error("part 1 has stopped early, or the connection to it broke; see its output")]
@@ -86,12 +90,20 @@ enum Call {
 }
 
 /// Digests the choices that all parts must agree on. Take it before the loads get their names and logins.
-pub fn fingerprint(loads: &[Load], timing: Timing, topic: Option<&str>, cluster_id: &str) -> u64 {
+pub fn fingerprint(loads: &[Load], timing: Timing, topic: Option<&str>, cluster: &RemoteCluster) -> u64 {
+    let cluster_id = &cluster.info().cluster_id;
     let mut text = format!("{} {timing:?} {topic:?} {cluster_id:?}", env!("CARGO_PKG_VERSION"));
     for load in loads {
         let Load { pace, keys, transaction, .. } = load;
         text += &format!("{pace:?} {keys:?} {transaction:?} {}", load.mean_value_bytes());
     }
+    // Each machine may have its own name, rack and login.
+    for (name, value) in &cluster.address().client_configs {
+        if !name.starts_with("client.") && !is_secret(name) {
+            text += &format!("{name}={value}");
+        }
+    }
+
     // These are without secrets.
     text += &format!("{:?}", trial_bench::settings::of(loads, &Default::default(), None));
     BuildHasherDefault::<DefaultHasher>::new().hash_one(text)

@@ -38,6 +38,7 @@ Examples:
   trial bench --queue --workers 20 --job-time 50ms     give the same jobs to a share group and a consumer group
   trial bench topics.csv                               run the peaks of a list of topics
   trial bench workload.yaml driver.yaml                run unmodified OpenMessaging Benchmark files
+  trial bench merge parts.log                          report on the logs of a Job, or on the folders of shards
 
 Rates: 50000/s, 200k/s, 3000/min. Sizes: 100B, 1KiB, 64kB. Times: 250ms, 30s, 1m30s.
 Exit codes: 0 measured, 1 no run was sustained, 2 bad input.")]
@@ -195,7 +196,7 @@ pub struct Bench {
     pub kubernetes: KubernetesArgs,
     /// Run one part of the load while other machines run the rest; `auto` is as for `trial campaign`. Without --leader,
     /// it needs --topic, and `trial bench merge PART...` combines the reports.
-    #[arg(long, visible_alias = "shard", value_name = "N/PARTS", value_parser = share, conflicts_with_all = ["on", "serve"], help_heading = HEADING)]
+    #[arg(long = "shard", visible_alias = "share", value_name = "N/PARTS", value_parser = share, conflicts_with_all = ["on", "serve"], help_heading = HEADING)]
     pub share: Option<Shard>,
     /// With --shard: the address at which part 1 listens for the others. It then starts them together, makes the
     /// topics and writes the only report.

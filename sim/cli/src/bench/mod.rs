@@ -73,7 +73,7 @@ pub fn bench(bench: &Bench) -> Result<bool> {
     let mut plan = request::plan(bench)?;
     real::check_split(bench, &plan)?;
     if bench.kubernetes.manifests {
-        return bench.kubernetes.print(&pods::spec(bench)?, "bench");
+        return pods::print(bench);
     }
     preflight(bench, &plan)?;
     if bench.kubernetes.on.is_some() {

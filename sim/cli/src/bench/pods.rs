@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use trial_bench::session::ProgressListener;
 use trial_bench_real::BenchClusterError;
 use trial_bench_real::split::SplitError;
+use trial_campaign::command::path_word;
 use trial_kubernetes::log::Event;
 use trial_kubernetes::{Files, JobSpec, KubernetesError, Obstacle};
 use trial_openmessaging::Openmessaging;
@@ -38,7 +39,7 @@ pub struct BenchWork {
 }
 
 /// Describes the Job of this process's command line.
-pub fn spec(bench: &Bench) -> Result<JobSpec> {
+fn spec(bench: &Bench) -> Result<JobSpec> {
     let words = Vec::from_iter(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     let configs = [&bench.producer_config, &bench.consumer_config, &bench.topic_config].into_iter().flatten();
     let mut names = configs.map(|(name, _)| name).chain(bench.sweep.iter().map(|(name, _)| name));
@@ -73,6 +74,14 @@ pub fn spec(bench: &Bench) -> Result<JobSpec> {
 
     paths.iter().try_for_each(|path| files.add(path))?;
     bench.kubernetes.spec(bench.led_parts().unwrap_or(1), Work::Bench(BenchWork { words, scenario }), files)
+}
+
+/// Prints the Job's manifests. The flags for the results move to the merge.
+pub fn print(bench: &Bench) -> Result<bool> {
+    let mut merge = "trial bench merge parts.log".to_owned();
+    merge.extend(bench.report.iter().map(|folder| format!(" --report {}", path_word(folder))));
+    merge.extend(bench.json.then_some(" --json"));
+    bench.kubernetes.print(&spec(bench)?, &merge)
 }
 
 /// Runs the Job, and has `finish` report on the record of its leader.

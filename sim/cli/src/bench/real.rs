@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use trial_bench::load::Load;
 use trial_bench::plan::BenchPlan;
 use trial_bench::question::BenchAnswer;
-use trial_bench::session::{Conductor, LoadPart, ProgressListener, Timing};
+use trial_bench::session::{Conductor, LoadPart, Parts, ProgressListener, Timing};
 use trial_bench_real::split::{Follower, PartLinks, Rendezvous, fingerprint};
 use trial_bench_real::{BenchCluster, DiskGuard, STEM, client_notes};
 use trial_node::Span;
@@ -88,12 +88,7 @@ pub fn measure(
     let rendezvous = bench.leader.clone().zip(bench.led_parts()).map(|(address, parts)| Rendezvous {
         address,
         parts,
-        fingerprint: fingerprint(
-            &plan.loads,
-            timing,
-            bench.topic.as_deref(),
-            &cluster.remote.info().cluster_id,
-        ),
+        fingerprint: fingerprint(&plan.loads, timing, bench.topic.as_deref(), &cluster.remote),
         timeout: bench.kubernetes.part_timeout,
     });
 
@@ -159,7 +154,17 @@ fn lead(
     if !progress.is_interrupted() {
         links.dismiss();
     }
-    Ok((answer, is_full.then(|| DISKS_FULL.to_owned()).into_iter().chain(links.into_notes()).collect()))
+
+    let parts = links.count();
+    let mut notes = Vec::from_iter(is_full.then(|| DISKS_FULL.to_owned()));
+    notes.extend(links.into_notes());
+    if parts > 1 && plan.loads.iter().any(|load| !load.groups.is_empty()) {
+        notes.push(format!(
+            "The load ran in {parts} parts. End-to-end latency covers only the records that one part both wrote and \
+             read, so its high percentiles need a longer --duration."
+        ));
+    }
+    Ok((answer, notes))
 }
 
 /// Runs all clients on this thread. Also returns a note if other machines do the same.

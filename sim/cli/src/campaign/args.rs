@@ -27,7 +27,7 @@ Examples:
   trial campaign mine.toml --seeds 5000 --shard 3/10 --report shard-3
   trial campaign merge shard-*                   join the shards' results
 
-To continue a campaign that was stopped or killed, run the same command again.
+To continue a campaign that was stopped or killed, run the same command again; with --on, that is not possible.
 Exit codes: 0 every run passed, 1 a run failed, crashed or hung, 2 bad input."
 )]
 pub struct CampaignArgs {
@@ -64,7 +64,7 @@ pub struct CampaignArgs {
     #[arg(long, value_name = "K/N", value_parser = flags::shard, conflicts_with = "on", help_heading = HEADING)]
     pub shard: Option<Shard>,
     /// With --on: the number of pods. Each has one core, or as many as --jobs says.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), requires = "on", help_heading = HEADING)]
+    #[arg(long, value_name = "N", value_parser = parts, requires = "on", help_heading = HEADING)]
     pub parts: Option<u32>,
     #[command(flatten)]
     pub kubernetes: KubernetesArgs,
@@ -142,4 +142,9 @@ impl CampaignArgs {
             ..TestArgs::of_scenario(named, Caller::Campaign)
         })
     }
+}
+
+fn parts(text: &str) -> Result<u32, &'static str> {
+    let parts = text.trim().parse().ok().filter(|parts| *parts > 0);
+    parts.ok_or("expected the number of pods; on one machine, a campaign already uses all cores")
 }

@@ -7,7 +7,7 @@ mod summary;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use trial_campaign::Pool;
 use trial_campaign::campaign::{
     Campaign, CampaignSetup, CampaignSummary, FailureGroup, Inbox, Rehearsal, Shard, alerts_digest,
@@ -40,7 +40,7 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     }
 
     if args.kubernetes.manifests {
-        return args.kubernetes.print(&pods::spec(args, plan(args)?.1)?, "campaign");
+        return pods::print(args);
     }
 
     let is_local = args.merge.is_none() && args.kubernetes.on.is_none();
@@ -95,6 +95,12 @@ fn merge(paths: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {
     let folder = results.report.as_deref().unwrap_or(Path::new("trial-report/merged"));
     let mut inbox = Inbox::new(folder);
     let folders = crate::kubernetes::read_logs(paths, &mut inbox)?;
+    if let Some(file) = folders.iter().find(|path| path.is_file()) {
+        bail!(
+            "{} has no lines of Trial's pods; pass a shard's folder, or the plain output of `kubectl logs`",
+            file.display()
+        );
+    }
     pods::merge(inbox, &folders, folder, results)
 }
 

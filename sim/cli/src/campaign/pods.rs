@@ -6,8 +6,9 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
-use trial_campaign::Pool;
 use trial_campaign::campaign::{Campaign, CampaignSetup, CampaignSummary, Inbox, Outbox};
+use trial_campaign::command::path_word;
+use trial_campaign::{JunitFile, Pool};
 use trial_kubernetes::log::Event;
 use trial_kubernetes::{Files, JobSpec};
 use trial_runner::ReadScenario;
@@ -39,7 +40,7 @@ pub struct CampaignWork {
 }
 
 /// Describes the Job of a campaign.
-pub fn spec(args: &CampaignArgs, mut setup: CampaignSetup) -> Result<JobSpec> {
+fn spec(args: &CampaignArgs, mut setup: CampaignSetup) -> Result<JobSpec> {
     let parts = args.parts.unwrap_or(1);
     let last_seed = args.seed_range().last;
     ensure!(setup.runs_up_to(last_seed) >= parts.into(), "there are more parts than seeds; raise --seeds");
@@ -73,11 +74,36 @@ pub fn spec(args: &CampaignArgs, mut setup: CampaignSetup) -> Result<JobSpec> {
     args.kubernetes.spec(parts, Work::Campaign(Box::new(work)), files)
 }
 
+/// Prints the Job's manifests. The flags for the results move to the merge.
+pub fn print(args: &CampaignArgs) -> Result<bool> {
+    let results = &args.results;
+    let mut merge = "trial campaign merge parts.log".to_owned();
+    for (flag, path) in [("--report", &results.report), ("--junit", &results.junit)] {
+        merge.extend(path.iter().map(|path| format!(" {flag} {}", path_word(path))));
+    }
+    let switches = [
+        (" --strict", results.options.strict),
+        (" --json", results.json),
+        (" --no-shrink", results.no_shrink),
+        (" --no-reruns", results.no_reruns),
+    ];
+    merge.extend(switches.iter().filter(|(_, is_given)| *is_given).map(|(flag, _)| *flag));
+
+    args.kubernetes.print(&spec(args, super::plan(args)?.1)?, &merge)
+}
+
 /// Runs the Job, and merges its runs. If it ends early, the runs so far are printed before the error.
 pub fn run(args: &CampaignArgs) -> Result<Campaign> {
     let results = &args.results;
     let (folder, setup) = checked(results, super::plan(args))?;
     let spec = checked(results, spec(args, setup.clone()))?;
+    if let Some(junit) = &results.junit {
+        // A wrong path must not show only after a night's work. It may lie in the campaign's folder.
+        if junit.starts_with(&folder) {
+            crate::input::report_folder(&folder)?;
+        }
+        JunitFile::create(junit, "campaign").with_context(|| format!("--junit {}", junit.display()))?;
+    }
     if args.fresh {
         // An expired login must not cost the earlier results.
         checked(results, args.kubernetes.check(&spec))?;
@@ -92,6 +118,7 @@ pub fn run(args: &CampaignArgs) -> Result<Campaign> {
         ended => checked(results, ended.and_then(|()| merge(inbox, &[], &folder, results))),
     };
     if outcome.as_ref().is_err_and(kubernetes::is_interruption) {
+        complain!("interrupted");
         remote::exit_interrupted();
     }
     outcome

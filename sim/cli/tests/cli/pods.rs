@@ -135,4 +135,7 @@ fn without_kubectl_only_the_junit_file_is_written() {
     assert_eq!(output.status.code(), Some(2));
     assert!(fs::read_to_string(folder.join("junit.xml")).unwrap().contains("cannot run kubectl"));
     assert!(!folder.join("out").exists());
+
+    let wrong = line.replace("junit.xml", "missing/junit.xml --context none");
+    assert!(trial(&folder, &wrong, 2).contains("--junit missing/junit.xml"));
 }

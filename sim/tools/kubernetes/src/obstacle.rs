@@ -25,7 +25,9 @@ pub enum Obstacle {
     #[error("cannot start its container: {0}; check --image and --job-patch")]
     Container(String),
     /// No node has room.
-    #[error("fits on no node: {0}; ask for fewer --parts, or give new nodes more time with --part-timeout")]
+    #[error(
+        "fits on no node: {0}; check --parts and any --job-patch, or give new nodes more time with --part-timeout"
+    )]
     Unschedulable(String),
     /// It waits for another reason.
     #[error("has not started: {0}; if it is only slow, raise --part-timeout")]

@@ -143,6 +143,9 @@ impl CampaignSetup {
 
     /// Names a difference that keeps one campaign from continuing the other.
     pub(super) fn cannot_continue(&self, other: &CampaignSetup) -> Option<&'static str> {
+        if self.shard.is_none() {
+            return Some("merged parts, which cannot be continued");
+        }
         let same_seeds = (self.first_seed, self.shard) == (other.first_seed, other.shard);
         self.unlike(other).or((!same_seeds).then_some("another first seed or shard"))
     }
