@@ -16,7 +16,8 @@ fn reads_unmodified_workloads() {
     for (name, driver) in [("orders", Some(&driver)), ("highest-rate", None), ("backlog", None)] {
         let workload = here("workloads").join(name).with_extension("yaml");
         let read = Openmessaging::read(&workload, driver.map(PathBuf::as_path)).expect("valid input");
-        expect_file![here(name).with_extension("txt")].assert_eq(&format!("{read:#?}\n"));
+        let shown = format!("{read:#?}\n").replace(env!("CARGO_MANIFEST_DIR"), ".");
+        expect_file![here(name).with_extension("txt")].assert_eq(&shown);
         if let Some(driver) = driver {
             let swapped = Openmessaging::read(driver, Some(&workload)).expect("the order does not matter");
             assert_eq!(format!("{swapped:?}"), format!("{read:?}"));

@@ -35,7 +35,8 @@ def test_four_parts_equal_one_campaign_although_one_is_killed_and_one_evicted(si
 
 def test_printed_manifests_give_the_same_result(site):
     _, merge = site.apply_by_hand(f"{CAMPAIGN} --seeds 6 --parts 2")
-    assert site.trial(merge, 0)[0] == site.trial(f"{CAMPAIGN} --seeds 6 --fresh", 0)[0]
+    merged = site.trial(merge, 0)[0].replace(f"results       {Path.cwd()}/", "results       ")
+    assert merged == site.trial(f"{CAMPAIGN} --seeds 6 --fresh", 0)[0]
 
 
 def test_a_broken_connection_to_a_log_loses_no_run(site):
