@@ -37,6 +37,7 @@ pub mod corpus;
 pub mod footprint;
 pub mod machines;
 pub mod plan;
+pub mod ports;
 pub mod secret;
 pub mod server_properties;
 pub mod write;

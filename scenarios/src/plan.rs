@@ -17,11 +17,11 @@ pub use trial_workloads::topic_name;
 /// The name of the host shared by all external clients.
 pub const OUTSIDE: &str = "outside";
 /// The id of a cluster without a name.
-const CLUSTER_ID: &str = "trial-cluster-000000001";
+pub const CLUSTER_ID: &str = "trial-cluster-000000001";
 
 /// Returns the cluster's id.
 pub fn cluster_id(scenario: &Scenario) -> String {
-    scenario.cluster.own_name(CLUSTER_ID)
+    scenario.cluster.id.clone().unwrap_or_else(|| scenario.cluster.own_name(CLUSTER_ID))
 }
 
 /// Returns the broker host names in order.

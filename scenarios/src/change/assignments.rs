@@ -11,7 +11,8 @@ use crate::{Scenario, Topic};
 pub(super) fn fit(before: &Scenario, file: &mut Table) {
     let nodes = file.get("cluster").and_then(|cluster| count(cluster.as_table()?, "nodes"));
     let nodes = nodes.unwrap_or(before.cluster.nodes as usize).min(NODES_MAX as usize);
-    let brokers = Vec::from_iter((1..=nodes).map(|id| before.cluster.own_name(&format!("broker-{id}"))));
+    let ids = (0..nodes as u32).map(|server| before.cluster.node_id(server));
+    let brokers = Vec::from_iter(ids.map(|id| before.cluster.own_name(&format!("broker-{id}"))));
 
     for (entry, topic) in entries(file, "topic").zip(&before.topics) {
         let rows = &topic.get_ref().assignments;

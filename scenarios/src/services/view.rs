@@ -92,7 +92,10 @@ impl ScenarioView for Scenario {
     }
 
     fn bootstrap(&self) -> Vec<Endpoint> {
-        plan::bootstrap(self)
+        match self.cluster.trust_services {
+            true => plan::endpoints(self, trial_broker::BROKER_PORT),
+            false => plan::bootstrap(self),
+        }
     }
 
     fn broker_config(&self, name: &str) -> Option<String> {
@@ -123,11 +126,11 @@ impl ScenarioView for Scenario {
     }
 
     fn login(&self, user: Option<&str>) -> SortedMap<String, String> {
-        Scenario::login(self, user)
+        Scenario::login(self, user.filter(|_| !self.cluster.trust_services))
     }
 
     fn wrong_login(&self, user: Option<&str>, logs_in: bool) -> Option<(&'static str, String)> {
-        Scenario::wrong_login(self, user, logs_in)
+        Scenario::wrong_login(self, user, logs_in || self.cluster.trust_services)
     }
 
     fn hosted_workloads(&self) -> Vec<(&Workload, Vec<String>)> {

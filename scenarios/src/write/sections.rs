@@ -221,6 +221,12 @@ impl DraftSection {
         self
     }
 
+    /// Adds keys. They go before the configs, which have a header of their own.
+    pub fn extend(&mut self, entries: Vec<Entry>) {
+        let at = self.entries.iter().position(|entry| entry.key == "config").unwrap_or(self.entries.len());
+        self.entries.splice(at..at, entries);
+    }
+
     /// Any table that a file has once.
     pub fn single(name: &str, entries: Vec<Entry>) -> DraftSection {
         DraftSection { name: name.to_owned(), repeats: false, entries }

@@ -102,9 +102,18 @@ struct Manifest {
     /// The voters' host names, unless they are exactly the brokers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     voters: Option<Vec<String>>,
+    /// The servers' ids, if the scenario chooses them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    node_ids: Vec<i32>,
 }
 
 impl DataDir {
+    /// Returns true if the folder holds a cluster whose ids Trial chose.
+    pub fn has_default_ids(root: &Path) -> bool {
+        let found = fs::read(root.join(ABOUT)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        found.is_some_and(|it: Manifest| it.cluster_id == plan::CLUSTER_ID && it.node_ids.is_empty())
+    }
+
     /// Opens and locks the data folder, creating it if needed.
     ///
     /// # Errors
@@ -156,6 +165,7 @@ impl DataDir {
             cluster_id: plan::cluster_id(scenario),
             brokers: cluster.nodes,
             voters: cluster.voters().ne(0..cluster.nodes).then_some(voters),
+            node_ids: cluster.node_ids.clone(),
         };
         if is_new {
             let text = serde_json::to_string(&about).expect("the manifest serializes");
@@ -183,6 +193,12 @@ impl DataDir {
                 let voters = found.voters.map_or("its brokers".to_owned(), |voters| voters.join(", "));
                 return Err(other(format!(
                     "the folder holds a cluster whose controllers are {voters}; set the same in [cluster]"
+                )));
+            }
+            if (&found.cluster_id, &found.node_ids) != (&about.cluster_id, &about.node_ids) {
+                return Err(other(format!(
+                    "the folder holds the cluster {:?} with node_ids = {:?}; use those ids, or another folder",
+                    found.cluster_id, found.node_ids
                 )));
             }
             if found != about {

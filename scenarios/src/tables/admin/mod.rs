@@ -248,11 +248,10 @@ pub(crate) fn most_partitions(scenario: &Scenario, topic: &str, initial: u32) ->
     totals.copied().fold(initial, u32::max)
 }
 
-/// Maps broker names to node ids.
+/// Maps broker names to node ids, with which they end.
 pub fn node_ids(brokers: &[String], names: &[String]) -> Vec<NodeId> {
-    let id =
-        |name: &String| brokers.iter().zip(1..).find(|(broker, _)| *broker == name).map(|(_, id)| NodeId(id));
-    names.iter().filter_map(id).collect()
+    let known = names.iter().filter(|name| brokers.contains(name));
+    known.filter_map(|name| name.rsplit('-').next()?.parse().ok().map(NodeId)).collect()
 }
 
 /// Validates a replica list.

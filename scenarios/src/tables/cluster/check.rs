@@ -4,7 +4,7 @@ use trial_metadata::BootstrapFeatures;
 use trial_metadata::config::{ConfigError, ConfigScope, StaticConfig};
 use trial_node::Behavior;
 use trial_node::config::{Value, properties};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::Cluster;
 use crate::Scenario;
@@ -30,6 +30,27 @@ impl Cluster {
         let what = format!("controller_racks: got {racks} for {controllers} controllers; list one for each");
         (racks != 0 && racks != controllers as usize).then_some(("controller_racks", what))
     }
+
+    fn wrong_ids(&self) -> Option<(&'static str, String)> {
+        let is_plain = |c: char| c.is_ascii_graphic() && c != '\\';
+        if self.id.as_ref().is_some_and(|id| !(1..=100).contains(&id.len()) || !id.chars().all(is_plain)) {
+            return Some((
+                "id",
+                "id: expected 1 to 100 ASCII characters, without spaces and backslashes".to_owned(),
+            ));
+        }
+
+        let ids = &self.node_ids;
+        let servers = self.nodes.saturating_add(self.controllers);
+        let what = if !ids.is_empty() && ids.len() != servers as usize {
+            format!("got {} for {servers} brokers and controllers; list one for each", ids.len())
+        } else if ids.iter().any(|id| *id < 0) || SortedSet::from_iter(ids).len() < ids.len() {
+            "each must be 0 or more, and differ from the others".to_owned()
+        } else {
+            return None;
+        };
+        Some(("node_ids", format!("node_ids: {what}")))
+    }
 }
 
 impl Scenario {
@@ -49,6 +70,7 @@ impl Scenario {
             );
         }
         problems.extend(self.cluster.wrong_quorum());
+        problems.extend(self.cluster.wrong_ids());
         problems.extend(self.cluster.supervisor.and_then(|supervisor| supervisor.wrong_delay()));
         problems.extend(self.cluster.recovery.and_then(|recovery| recovery.wrong_time()));
         if !self.cluster.users.is_empty() && !self.has_sasl() {

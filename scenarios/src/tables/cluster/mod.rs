@@ -1,5 +1,5 @@
 //! The `[cluster]` table. Its servers are the brokers, then the dedicated controllers. Server `i` has node
-//! id `i + 1`.
+//! id `i + 1`, unless `node_ids` says otherwise.
 
 mod check;
 mod node_config;
@@ -43,6 +43,12 @@ pub struct Cluster {
     /// The number of brokers, counted from `broker-1`, that are also controllers. By default all are, or none
     /// if `controllers` is set.
     pub combined: Option<u32>,
+    /// The `node.id` of each broker, and then of each of the `controllers`. A broker's host is named after its id, as
+    /// in `broker-0`. Defaults to 1, 2, 3 and so on.
+    #[serde(default)]
+    pub node_ids: Vec<i32>,
+    /// The cluster id that clients are told.
+    pub id: Option<String>,
     /// Broker configs, by their Kafka names.
     #[serde(default)]
     pub config: SortedMap<String, Value>,
@@ -56,8 +62,13 @@ pub struct Cluster {
     #[serde(skip)]
     pub(crate) notes: Vec<String>,
     /// SASL user names and passwords. Each user can use any mechanism in `sasl.enabled.mechanisms`.
+    /// An entry such as `"SCRAM-SHA-512:alice"` counts for one mechanism, and only real clients can use it.
     #[serde(default)]
     pub users: SortedMap<String, String>,
+    /// True if services, such as the registry and Connect, use the brokers' own listener. They then need no `user`, and
+    /// no ACL applies to them.
+    #[serde(default)]
+    pub trust_services: bool,
     /// Each broker's `broker.rack`, in order. Unset by default.
     #[serde(default)]
     pub racks: Vec<String>,
@@ -92,14 +103,14 @@ impl Cluster {
     /// A server's host name.
     pub fn host_name(&self, server: u32) -> String {
         self.own_name(&match server.checked_sub(self.nodes) {
-            None => format!("broker-{}", server + 1),
+            None => format!("broker-{}", self.node_id(server)),
             Some(controller) => format!("controller-{}", controller + 1),
         })
     }
 
     /// A server's `node.id`.
     pub fn node_id(&self, server: u32) -> NodeId {
-        NodeId(server as i32 + 1)
+        NodeId(self.node_ids.get(server as usize).copied().unwrap_or(server as i32 + 1))
     }
 
     /// Makes `name` unique among the clusters of a world.

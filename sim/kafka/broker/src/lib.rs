@@ -101,6 +101,6 @@ pub use coordinator::{CoordinatorEvent, GroupShard};
 pub use gauges::{Gauges, ReplicaGauges, ReplicationGauges};
 pub use object_store::OBJECT_STORE_PORT;
 pub use pool::MetadataPool;
-pub use security::{CLIENT_PORT, TLS_PORT, tls_login};
+pub use security::{CLIENT_PORT, TLS_PORT, password_of, tls_login, user_name};
 pub use share::{DeadLetterCounts, ShareGauges, SharePartitionGauges};
 pub use token::Token;

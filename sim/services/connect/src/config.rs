@@ -44,6 +44,8 @@ pub struct DeclaredConnector {
     pub initial_state: Option<TargetState>,
     /// The time after which the connector or a task is restarted once it has failed.
     pub auto_restart: Option<Span>,
+    /// The time at which a generator or a stand-in stops making up records.
+    pub generates_until: Option<Time>,
 }
 
 /// The worker properties that do not concern tasks, with Kafka's defaults.

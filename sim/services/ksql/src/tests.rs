@@ -21,6 +21,8 @@ fn start(rig: &mut Rig, host: &str, command_replicas: u16) {
         behavior: Default::default(),
         command_replicas,
         session_timeout: Span::from_secs(6),
+        service_id: crate::SERVICE_ID.to_owned(),
+        defaults: Default::default(),
     };
     rig.start::<Server>(host, &[PORT], config);
 }

@@ -15,7 +15,7 @@ use trial_node::{ConnId, Io, Now, Request};
 use trial_security::acl::Authorizer;
 use trial_security::scram::MIN_ITERATIONS;
 use trial_security::{Credentials, KafkaPrincipal, SaslMechanism, ScramCredential, ScramMechanism};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::api::latest;
 use trial_wire::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use trial_wire::{ApiKey, RequestKind, StrBytes};
@@ -83,6 +83,22 @@ pub fn tls_login(subject: &str) -> [Request; 2] {
     ]
 }
 
+/// Finds a user's password for a mechanism. An entry named `MECHANISM:user` goes before the user's general one.
+pub fn password_of<'a, T>(
+    users: &'a SortedMap<String, T>,
+    mechanism: SaslMechanism,
+    user: &str,
+) -> Option<&'a T> {
+    let general = || users.get(user).filter(|_| user_name(user) == user);
+    users.get(&format!("{}:{user}", mechanism.name())).or_else(general)
+}
+
+/// Takes the mechanism off an entry's name.
+pub fn user_name(entry: &str) -> &str {
+    let limited = entry.split_once(':').filter(|(mechanism, _)| SaslMechanism::named(mechanism).is_some());
+    limited.map_or(entry, |(_, user)| user)
+}
+
 /// The broker's SASL mechanisms and authorizer.
 #[derive(Clone, Debug)]
 pub(crate) struct Security {
@@ -138,7 +154,7 @@ struct Users<'a> {
 
 impl Credentials for Users<'_> {
     fn password(&self, user: &str) -> Option<&str> {
-        self.passwords.get(user).map(String::as_str)
+        password_of(self.passwords, SaslMechanism::Plain, user).map(String::as_str)
     }
 
     fn scram(&self, mechanism: ScramMechanism, user: &str) -> Option<&ScramCredential> {
@@ -161,12 +177,16 @@ impl Broker {
         });
         let mut records = Vec::new();
         for mechanism in scram {
-            for (name, password) in &self.config.users {
+            let users = &self.config.users;
+            for name in SortedSet::from_iter(users.keys().map(|entry| user_name(entry))) {
+                let Some(password) = password_of(users, SaslMechanism::Scram(mechanism), name) else {
+                    continue;
+                };
                 let mut salt = [0; 16];
                 io.rng.fill(&mut salt);
                 let salt = bytes::Bytes::copy_from_slice(&salt);
                 let credential = ScramCredential::new(mechanism, password.as_bytes(), salt, MIN_ITERATIONS);
-                let name = StrBytes::from(name.clone());
+                let name = StrBytes::from(name.to_owned());
                 records.push(MetadataRecord::UserScramCredential { name, mechanism, credential });
             }
         }

@@ -13,6 +13,7 @@ use trial_connector::{
 use trial_formats::{Field, Shape};
 use trial_node::{Endpoint, Span, Time};
 use trial_service::ScenarioView;
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_wire::{StrBytes, TopicName};
 
@@ -34,9 +35,8 @@ const KEY_FIELD: &str = "schema.keyfield";
 /// The generator's class.
 #[derive(Clone, Debug, Default)]
 pub struct Generator {
-    /// The scenario's own connectors, which are part of its load. Those that clients create go on.
-    declared: Vec<String>,
-    load_ends: Time,
+    /// The time at which each of the scenario's own connectors stops. Those that clients create go on.
+    ends: SortedMap<String, Time>,
     /// The way to schema files, if the server has a folder for them.
     relay: Option<Endpoint>,
 }
@@ -66,8 +66,9 @@ enum Content {
 impl Generator {
     /// Makes the class for the workers of a scenario.
     pub fn of(scenario: &dyn ScenarioView) -> Generator {
-        let declared = Connectors::of(scenario).declared().iter().map(|it| it.name.clone()).collect();
-        Generator { declared, load_ends: Time::ZERO + scenario.duration(), relay: files::relay(scenario) }
+        let connectors = Connectors::of(scenario);
+        let ends = connectors.declared().iter().filter_map(|it| Some((it.name.clone(), it.generates_until?)));
+        Generator { ends: ends.collect(), relay: files::relay(scenario) }
     }
 
     fn read(&self, settings: &mut Settings<'_>) -> GeneratorSettings {
@@ -215,7 +216,7 @@ impl Plugin for Generator {
         offsets: &SourceOffsets,
     ) -> Result<Box<dyn SourceTask>, ConnectError> {
         let settings = Settings::parse(config, |settings| self.read(settings))?;
-        let until = self.declared.contains(&context.connector).then_some(self.load_ends);
+        let until = self.ends.get(&context.connector).copied();
         Ok(Box::new(GeneratorTask::new(settings, context, offsets, until)?))
     }
 }

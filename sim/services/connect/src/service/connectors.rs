@@ -8,7 +8,7 @@ use trial_service::{
 };
 use trial_text::nearest;
 
-use super::table::{ConnectorTable, ExpectedConnector};
+use super::table::{ConnectorTable, ExpectedConnector, Generates};
 use crate::DeclaredConnector;
 
 const CONNECTORS_MAX: usize = 100;
@@ -72,6 +72,11 @@ impl Service for ConnectorEntries {
                 at: Time::ZERO + entry.start.unwrap_or(scenario.warmup()),
                 initial_state: entry.initial_state.map(Into::into),
                 auto_restart: entry.auto_restart,
+                generates_until: match entry.generates {
+                    Generates::DuringLoad => Some(Time::ZERO + scenario.duration()),
+                    Generates::Always => None,
+                    Generates::Never => Some(Time::ZERO),
+                },
             }
         });
         Ok(Box::new(Connectors { declared: declared.collect(), places, expected }))

@@ -43,6 +43,22 @@ pub struct ConnectorTable {
     /// Connect itself, nothing restarts them.
     #[serde(default, with = "quantity::span::option")]
     pub auto_restart: Option<Span>,
+    /// When a generator or a stand-in makes up records: `during-load`, `always` or `never`. Defaults to `during-load`.
+    #[serde(default)]
+    pub generates: Generates,
+}
+
+/// The time in which a source makes up records.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Generates {
+    /// Until the scenario's `duration` is over.
+    #[default]
+    DuringLoad,
+    /// As long as it runs, like a connector that a client has posted.
+    Always,
+    /// It writes nothing.
+    Never,
 }
 
 /// The state in which a connector is created.

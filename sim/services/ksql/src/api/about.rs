@@ -6,9 +6,9 @@ use trial_query::Settings;
 use trial_wire::http::{HttpResponse, StatusCode};
 
 use super::{ApiError, json_response};
+use crate::PORT;
 use crate::exchange::check_not_fixed;
 use crate::node::{Applied, Engine};
-use crate::{PORT, SERVICE_ID};
 
 /// The release of ksqlDB whose API this is. Clients choose their features by it.
 const VERSION: &str = "8.0.0";
@@ -30,7 +30,7 @@ pub(crate) fn answer(engine: &Engine, subject: Subject, target: &Target) -> Resu
         Subject::Info => json!({ "KsqlServerInfo": {
             "version": VERSION,
             "kafkaClusterId": engine.executor.cluster.id,
-            "ksqlServiceId": SERVICE_ID,
+            "ksqlServiceId": engine.service_id,
             "serverStatus": if engine.commands.is_outdated() { "DEGRADED" } else { "RUNNING" },
         }}),
         Subject::Metadata => json!({ "version": VERSION, "clusterId": cluster_id(engine) }),
@@ -92,6 +92,6 @@ fn state(engine: &Engine, applied: &Applied) -> &'static str {
 }
 
 fn cluster_id(engine: &Engine) -> Json {
-    let clusters = json!({ "kafka-cluster": engine.executor.cluster.id, "ksql-cluster": SERVICE_ID });
+    let clusters = json!({ "kafka-cluster": engine.executor.cluster.id, "ksql-cluster": engine.service_id });
     json!({ "id": "", "scope": { "path": [], "clusters": clusters } })
 }

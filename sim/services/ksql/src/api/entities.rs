@@ -5,7 +5,6 @@ use trial_sorted::SortedMap;
 use trial_sql::{Catalog, Listing, Outline, Source, SourceKind, Statement};
 
 use super::descriptions::{self, QueryFacts};
-use crate::SERVICE_ID;
 use crate::node::Engine;
 
 /// Writes an entity: `members` with the fields that all have.
@@ -66,7 +65,7 @@ pub(crate) fn shown(
         (Outline::DescribeFunction(name), Statement::Show(Listing { rows, .. })) => {
             ("describe_function", function(name, rows)?)
         }
-        (Outline::ShowProperties, _) => ("properties", properties(catalog.properties())),
+        (Outline::ShowProperties, _) => ("properties", properties(catalog.properties(), &engine.service_id)),
         (Outline::ShowTypes, _) => {
             let types = catalog.types().iter().map(|(name, ty)| (name.clone(), descriptions::schema(ty)));
             ("type_list", json!({ "types": Json::from_iter(types) }))
@@ -105,14 +104,14 @@ fn function(name: &str, forms: &[Vec<String>]) -> Option<Json> {
     }))
 }
 
-fn properties(set: &SortedMap<String, String>) -> Json {
+fn properties(set: &SortedMap<String, String>, service_id: &str) -> Json {
     let property = |name: &str, value: &str, editable: bool| {
         let level = if editable { "QUERY" } else { "SERVER" };
         json!({ "name": name, "scope": "KSQL", "value": value, "editable": editable, "level": level })
     };
     let own = set.iter().map(|(name, value)| property(name, value, true));
     json!({
-        "properties": Json::from_iter(own.chain([property("ksql.service.id", SERVICE_ID, false)])),
+        "properties": Json::from_iter(own.chain([property("ksql.service.id", service_id, false)])),
         "overwrittenProperties": Vec::from_iter(set.keys()),
         "defaultProperties": ["ksql.service.id"],
     })

@@ -42,8 +42,13 @@ pub(super) struct Session {
 
 impl Session {
     pub fn new(engine: &Engine, arguments: &Arguments) -> Result<Session, ApiError> {
+        let mut properties = arguments.properties()?;
+        let own = Vec::from_iter(properties.keys().map(|name| Settings::standard_name(name)));
+        let defaults = engine.defaults.clone().into_iter();
+        properties.extend(defaults.filter(|(name, _)| !own.contains(&Settings::standard_name(name))));
+
         let mut catalog = engine.commands.catalog().clone();
-        catalog.set_session(arguments.properties()?, arguments.variables()?).map_err(ApiError::Property)?;
+        catalog.set_session(properties, arguments.variables()?).map_err(ApiError::Property)?;
         check_properties(engine, &catalog)?;
         Ok(Session { catalog, sequence: engine.commands.next_sequence(), schemas: Vec::new(), asked: None })
     }

@@ -33,6 +33,8 @@ pub(crate) struct Engine {
     pub executor: Executor,
     pub commands: CommandTopic,
     pub queries: Queries,
+    pub service_id: String,
+    pub defaults: SortedMap<String, String>,
     /// A push query ends when it finds its entry gone.
     pub push_queries: SortedMap<ConnId, OpenPushQuery>,
     /// The events of the last step.
@@ -47,7 +49,8 @@ pub(crate) struct Engine {
 
 impl Engine {
     pub fn new(config: ServerConfig) -> Result<Engine, OpenError> {
-        let ServerConfig { host, access, behavior, command_replicas, session_timeout } = config;
+        let ServerConfig { host, access, behavior, command_replicas, session_timeout, service_id, defaults } =
+            config;
         Ok(Engine {
             commands: CommandTopic::new(&access, command_replicas)?,
             executor: Executor::new(ExecutorConfig {
@@ -59,6 +62,8 @@ impl Engine {
                 patience: PATIENCE,
             })?,
             queries: Queries::new(session_timeout),
+            service_id,
+            defaults,
             push_queries: SortedMap::new(),
             events: Vec::new(),
             is_shutting_down: false,

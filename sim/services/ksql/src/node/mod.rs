@@ -31,6 +31,9 @@ pub(crate) struct ServerConfig {
     pub command_replicas: u16,
     /// The time after which the group of a terminated query is free.
     pub session_timeout: Span,
+    pub service_id: String,
+    /// The properties that every request starts with.
+    pub defaults: SortedMap<String, String>,
 }
 
 #[derive(Clone)]

@@ -6,16 +6,21 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_executor::{Access, COMMAND_TOPIC};
+use trial_node::config::{Value, properties};
 use trial_node::{Endpoint, Span};
+use trial_query::Settings;
 use trial_service::{
     Deployment, HttpPort, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
     WatchOptions, Watcher,
 };
+use trial_sorted::SortedMap;
+use trial_sql::Catalog;
 
 pub use self::watcher::KsqlRecord;
 use self::watcher::{KsqlWatcher, PROPERTIES};
-use crate::PORT;
+use crate::exchange::check_not_fixed;
 use crate::node::{Server, ServerConfig};
+use crate::{PORT, SERVICE_ID};
 
 const HOST: &str = "ksql-0";
 /// The `session.timeout.ms` of persistent queries, if the brokers allow it.
@@ -34,6 +39,11 @@ pub struct KsqlTable {
     pub instances: Option<u32>,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
+    /// The `ksql.service.id` that it reports. Defaults to `default_`. The names of its topics and groups stay the same.
+    pub service_id: Option<String>,
+    /// The properties that every request starts with, such as `auto.offset.reset`.
+    #[serde(default)]
+    pub config: SortedMap<String, Value>,
 }
 
 impl Service for Ksql {
@@ -42,6 +52,7 @@ impl Service for Ksql {
 
     const MANIFEST: Manifest = Manifest {
         properties: PROPERTIES,
+        reader: Some(trial_query::secret::settings),
         port: Some(HttpPort {
             usual: 8088,
             variable: "KSQL_URL",
@@ -77,6 +88,23 @@ struct KsqlDeployment {
     entry: KsqlTable,
 }
 
+impl KsqlDeployment {
+    /// A property that the server refuses would fail every request.
+    fn wrong_config(&self) -> Option<String> {
+        let config = properties(&self.entry.config);
+        if let Some(name) = config.keys().find(|name| check_not_fixed(name).is_err()) {
+            return Some(format!("{name} cannot be set here"));
+        }
+        match Settings::from_properties(&config) {
+            Err(error) => Some(error.to_string()),
+            Ok(settings) => match settings.ignored.first() {
+                Some(name) => Some(format!("{name} has no effect here; remove it")),
+                None => Catalog::default().set_session(config, SortedMap::new()).err(),
+            },
+        }
+    }
+}
+
 impl Deployment for KsqlDeployment {
     fn inventory(&self) -> Inventory {
         Inventory {
@@ -94,6 +122,7 @@ impl Deployment for KsqlDeployment {
             is_declared.then(|| {
                 ("", format!("ksql: the server creates {COMMAND_TOPIC} itself; remove that [[topic]]"))
             }),
+            self.wrong_config().map(|what| ("config", format!("ksql: config: {what}"))),
             scenario.wrong_login(self.entry.user.as_deref(), false),
         ];
         mistakes.into_iter().flatten().map(|(key, what)| Problem::new(self.from, key, what)).collect()
@@ -113,6 +142,8 @@ impl Deployment for KsqlDeployment {
             behavior: scenario.behavior(),
             command_replicas: scenario.broker_count().min(3) as u16,
             session_timeout: Span::from_millis(session_ms),
+            service_id: self.entry.service_id.as_deref().unwrap_or(SERVICE_ID).to_owned(),
+            defaults: properties(&self.entry.config),
         };
         vec![Process::new::<Server>(HOST.to_owned(), vec![PORT], config)]
     }

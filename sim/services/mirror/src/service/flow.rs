@@ -170,7 +170,14 @@ impl Flow {
             let own = config.remove(&format!("checkpoints.{filter}")).filter(|_| class == Class::Checkpoint);
             config.extend(own.map(|patterns| (filter.to_owned(), patterns)));
         }
-        DeclaredConnector { name, config, at: self.start, initial_state: None, auto_restart: None }
+        DeclaredConnector {
+            name,
+            config,
+            at: self.start,
+            initial_state: None,
+            auto_restart: None,
+            generates_until: None,
+        }
     }
 
     pub(super) fn check(&self, [source, target]: [&dyn ScenarioView; 2]) -> Vec<Problem> {

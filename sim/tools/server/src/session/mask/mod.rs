@@ -171,7 +171,7 @@ fn plain(token: &[u8], users: &SortedMap<String, Password>) -> Bytes {
 
     // An unknown name stays hidden, since people mix up the name and the password.
     if let [acting_as, name, given] = parts[..]
-        && let Some(password) = users.get(name)
+        && let Some(password) = trial_broker::password_of(users, SaslMechanism::Plain, name)
     {
         if acting_as == name {
             masked[0] = name;

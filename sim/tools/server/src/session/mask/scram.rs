@@ -6,7 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use trial_security::scram::{MAX_ITERATIONS, MIN_ITERATIONS, ScramClient, ScramServer};
-use trial_security::{SaslServerStep, ScramCredential, ScramMechanism};
+use trial_security::{SaslMechanism, SaslServerStep, ScramCredential, ScramMechanism};
 use trial_sorted::SortedMap;
 use trial_wire::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 
@@ -123,10 +123,17 @@ impl Exchange {
         let iterations = iterations.strip_prefix("i=")?.parse().ok()?;
 
         let altered = keys.0.get(&first.user).into_iter().flatten().filter(|key| key.real.salt == salt);
-        let initial = users.get(&first.user).into_iter().map(|password| Key {
-            real: ScramCredential::new(self.mechanism, password.real.as_bytes(), salt.clone(), iterations),
-            stand_in: password.stand_in.clone(),
-        });
+        let initial = trial_broker::password_of(users, SaslMechanism::Scram(self.mechanism), &first.user)
+            .into_iter()
+            .map(|password| Key {
+                real: ScramCredential::new(
+                    self.mechanism,
+                    password.real.as_bytes(),
+                    salt.clone(),
+                    iterations,
+                ),
+                stand_in: password.stand_in.clone(),
+            });
         let (signature, stand_in) = altered.cloned().chain(initial).find_map(|Key { real, stand_in }| {
             let mut server = ScramServer::new(self.mechanism, server_nonce.to_owned());
             server.step(first.message.as_bytes(), |_| Some(real)).ok()?;
