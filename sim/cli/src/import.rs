@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
-use trial_import::{FailingPart, ImportOptions, PARTITIONS_DEFAULT};
+use trial_import::{FailingPart, ImportOptions, Imported, PARTITIONS_DEFAULT};
 use trial_sorted::SortedMap;
 
 use crate::input;
@@ -116,6 +116,7 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
         failure: import.fail.clone(),
         no_load: import.no_load,
         prefers_plain_cluster: false,
+        serve: None,
         profiles: import.profile.clone(),
         variables: shell_variables(),
     };
@@ -134,23 +135,31 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
 }
 
 /// Imports a file that was given in place of a scenario. Returns `None` unless its name says that it needs this.
-pub fn in_place_of_scenario(named: &str, no_load: bool) -> Result<Option<String>> {
-    let extension = Path::new(named).extension().unwrap_or_default();
-    if !["properties", "yaml", "yml", "tf"].iter().any(|known| extension.eq_ignore_ascii_case(known)) {
-        return Ok(None);
-    }
+pub fn in_place_of_scenario(named: &str, options: ImportOptions) -> Result<Option<Imported>> {
+    let options = ImportOptions { prefers_plain_cluster: true, variables: shell_variables(), ..options };
+    let path = Path::new(named);
+    let extension = path.extension().unwrap_or_default();
     let is_scenario =
         |text: &str| text.parse::<toml::Table>().is_ok_and(|file| file.contains_key("duration"));
-    if input::text(named).is_ok_and(|(_, text)| is_scenario(&text)) {
-        return Ok(None);
-    }
 
-    let variables = shell_variables();
-    let options =
-        ImportOptions { no_load, prefers_plain_cluster: true, variables, ..ImportOptions::default() };
-    let imported = trial_import::from_files(&[named.into()], &options)?;
+    let files = if options.serve.is_some() && path.is_dir() && !input::is_built_in(named) {
+        let files = trial_import::compose_files(path, &options)?;
+        ensure!(
+            !files.is_empty(),
+            "{named}: this folder has no compose.yaml or docker-compose.yml; name a file"
+        );
+        files
+    } else if ["properties", "yaml", "yml", "tf"].iter().any(|known| extension.eq_ignore_ascii_case(known))
+        && !input::text(named).is_ok_and(|(_, text)| is_scenario(&text))
+    {
+        vec![path.to_owned()]
+    } else {
+        return Ok(None);
+    };
+
+    let imported = trial_import::from_files(&files, &options)?;
     print_notes(&imported.summary, &imported.notes);
-    Ok(Some(imported.toml))
+    Ok(Some(imported))
 }
 
 fn print_notes(summary: &str, notes: &[String]) {

@@ -9,9 +9,10 @@ use std::process::Command;
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=preload");
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or("OUT_DIR is not set")?);
-    let libraries: [(&str, &[&str]); 3] = [
+    let libraries: [(&str, &[&str]); 4] = [
         ("clock.so", &["preload/clock.c", "preload/calls.c", "preload/audit.c", "preload/lookup.c"]),
         ("writes.so", &["preload/writes.c"]),
+        ("ports.so", &["preload/ports.c"]),
         ("server.so", &["preload/server.c"]),
     ];
 

@@ -11,10 +11,12 @@ use std::sync::Mutex;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
+use trial_import::ImportOptions;
 use trial_node::KafkaVersion;
 use trial_registry::RegistryVersion;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{ReadScenario, RunError, RunSpec};
+use trial_scenarios::ports::PortPlan;
 use trial_scenarios::{Scenario, Setting, catalog};
 use trial_sorted::SortedMap;
 use trial_text::decode_text;
@@ -70,8 +72,8 @@ fn load(named: &str, kafka: Option<KafkaVersion>, set: &[Setting]) -> Result<(Sc
         "{named} is a report; give its scenario instead, as the report's `repeat` command does"
     );
 
-    let source = match import::in_place_of_scenario(named, false)? {
-        Some(text) => ScenarioSource::File { path: named.to_owned(), text },
+    let source = match import::in_place_of_scenario(named, ImportOptions::default())? {
+        Some(imported) => ScenarioSource::File { path: named.to_owned(), text: imported.toml },
         None if is_file(named) => ScenarioSource::File { path: named.to_owned(), text: text(named)?.1 },
         None if is_built_in(named) => ScenarioSource::Catalog(named.to_owned()),
         None => return unknown(named),
@@ -128,11 +130,21 @@ pub fn with_registry_version(
     Ok(read(text)?.with_settings(&[format!("registry.version=\"{version}\"").parse()?])?)
 }
 
-/// Like [`text`], for `trial serve`: a file that is imported gets no load.
-pub fn served_text(named: &str) -> Result<(String, String)> {
-    match import::in_place_of_scenario(named, true)? {
-        Some(imported) => Ok((named.to_owned(), imported)),
-        None => text(named),
+/// A scenario for real clients.
+pub struct ServedText {
+    pub file: String,
+    pub text: String,
+    /// Set for a Compose project. The text then has the real passwords of its users.
+    pub ports: Option<PortPlan>,
+}
+
+/// Like [`text`], for real clients: a file that is imported gets no load.
+pub fn served_text(named: &str, options: ImportOptions) -> Result<ServedText> {
+    match import::in_place_of_scenario(named, ImportOptions { no_load: true, ..options })? {
+        Some(imported) => {
+            Ok(ServedText { file: named.to_owned(), text: imported.toml, ports: imported.ports })
+        }
+        None => text(named).map(|(file, text)| ServedText { file, text, ports: None }),
     }
 }
 
@@ -212,7 +224,8 @@ pub fn is_link(named: &str) -> bool {
     trial_link::is_link(named) && !Path::new(named).exists()
 }
 
-fn is_built_in(named: &str) -> bool {
+/// Returns true for the name of a scenario in the catalog.
+pub fn is_built_in(named: &str) -> bool {
     catalog::FILES.iter().any(|(name, _)| *name == named)
 }
 

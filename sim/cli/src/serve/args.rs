@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use trial_import::{ImportOptions, ServeOptions};
 use trial_registry::RegistryVersion;
+use trial_runner::DataDir;
 use trial_scenarios::HttpService;
 use trial_server::{AdvertisedAddress, TimeScale};
 
@@ -17,6 +19,7 @@ use crate::flags::{self, LabelArgs, SessionFlags};
 Examples:
   trial serve                                    three brokers at 127.0.0.1:9092, 9093 and 9094; topics are auto-created
   kcat -b 127.0.0.1:9092 -L                      list their metadata
+  trial serve compose.yml                        the file's brokers, listeners and services, without Docker
   trial serve leader-crash                       with the scenario's topics, load and faults, in real time
   trial serve --time-scale 0.1                   run ten times slower than real time
   trial serve --record session.trial             record all input, then: trial replay session.trial
@@ -31,12 +34,22 @@ Examples:
 Ctrl-C disconnects clients, finishes the scenario, runs the checks and writes the report. Press it again to quit immediately.
 Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
 pub struct ServeArgs {
-    /// The name of a built-in scenario or the path to a scenario file. Defaults to an empty three-broker
+    /// A built-in scenario, a scenario file, or a Compose file or its folder. Defaults to an empty three-broker
     /// cluster. `demo` has an hour of light load, for the live page.
     pub scenario: Option<String>,
     /// Address of the first broker; the others use the following ports. Port 0 picks a free port for each.
-    #[arg(long, default_value = "127.0.0.1:9092", value_name = "ADDRESS:PORT", value_parser = address)]
-    pub listen: SocketAddr,
+    /// Replaces the listeners of a Compose file. [default: 127.0.0.1:9092]
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
+    listen: Option<SocketAddr>,
+    /// Open the published ports of a Compose file at this address, such as 0.0.0.0. [default: 127.0.0.1]
+    #[arg(long, value_name = "ADDRESS")]
+    bind: Option<IpAddr>,
+    /// The profiles to switch on in a Compose file; * stands for all. [default: COMPOSE_PROFILES]
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
+    profile: Vec<String>,
+    /// The cluster to take if a Compose file has several. [default: the first]
+    #[arg(long, value_name = "SERVICE")]
+    cluster: Option<String>,
     /// The name or address that brokers tell clients to connect to, behind a proxy or in a container. PORT is
     /// the first broker's, and the others follow; without it, each gives the port that it listens on.
     #[arg(long, value_name = "HOST[:PORT]")]
@@ -119,6 +132,46 @@ pub struct ServeArgs {
 }
 
 impl ServeArgs {
+    pub(super) fn listen(&self) -> SocketAddr {
+        self.listen.unwrap_or(SocketAddr::from((Ipv4Addr::LOCALHOST, 9092)))
+    }
+
+    /// Says how to read a Compose file.
+    pub(super) fn import_options(&self) -> ImportOptions {
+        let serve = ServeOptions {
+            bind: self.bind,
+            advertised_host: self.advertise.as_ref().map(|it| it.host.clone()),
+            has_listeners: self.replacer_of_listeners().is_none(),
+            // Earlier versions gave every cluster their own ids, and its data is tied to them.
+            has_ids: !self.data_dir.as_deref().is_some_and(DataDir::has_default_ids),
+        };
+        ImportOptions {
+            serve: Some(serve),
+            profiles: self.profile.clone(),
+            cluster: self.cluster.clone(),
+            ..ImportOptions::default()
+        }
+    }
+
+    /// Names the flag that describes a listener in place of a Compose file's.
+    pub(super) fn replacer_of_listeners(&self) -> Option<&'static str> {
+        let has_port = self.advertise.as_ref().is_some_and(|it| it.port.is_some());
+        first_given([
+            ("--listen", self.listen.is_some()),
+            ("--tls-cert", self.tls_cert.is_some()),
+            ("--advertise with a port", has_port),
+        ])
+    }
+
+    /// Names a flag that needs a Compose file.
+    pub(super) fn flag_for_compose(&self) -> Option<&'static str> {
+        first_given([
+            ("--bind", self.bind.is_some()),
+            ("--profile", !self.profile.is_empty()),
+            ("--cluster", self.cluster.is_some()),
+        ])
+    }
+
     /// Returns the address of the control API, if it is wanted.
     pub(super) fn control(&self) -> Option<SocketAddr> {
         self.control.or(self.all.then(|| self.usual(Ipv4Addr::LOCALHOST.into(), 9021)))
@@ -141,7 +194,7 @@ impl ServeArgs {
             port += 1;
         }
         // These ports have no login, so a scenario alone never opens them to other machines.
-        let ip = if self.all { self.listen.ip() } else { Ipv4Addr::LOCALHOST.into() };
+        let ip = if self.all { self.listen().ip() } else { Ipv4Addr::LOCALHOST.into() };
         self.flag(service).unwrap_or(self.usual(ip, port))
     }
 
@@ -160,14 +213,18 @@ impl ServeArgs {
     }
 
     /// Returns the address that the service's own flag gives. A service needs no flag: its table opens its port.
-    fn flag(&self, service: HttpService) -> Option<SocketAddr> {
+    pub(super) fn flag(&self, service: HttpService) -> Option<SocketAddr> {
         self.flags().into_iter().find(|(name, _)| *name == service.name)?.1
     }
 
     /// A caller that leaves the brokers' ports to chance wants no fixed port at all.
     fn usual(&self, ip: IpAddr, port: u16) -> SocketAddr {
-        SocketAddr::new(ip, if self.listen.port() == 0 { 0 } else { port })
+        SocketAddr::new(ip, if self.listen().port() == 0 { 0 } else { port })
     }
+}
+
+fn first_given(flags: [(&'static str, bool); 3]) -> Option<&'static str> {
+    flags.into_iter().find_map(|(flag, is_given)| is_given.then_some(flag))
 }
 
 fn address(text: &str) -> Result<SocketAddr, String> {

@@ -7,7 +7,7 @@ mod ports;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Error, Result, ensure};
+use anyhow::{Context, Error, Result, bail, ensure};
 use trial_monitoring::prometheus::Monitoring;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
@@ -24,6 +24,7 @@ use trial_sorted::SortedMap;
 pub use self::args::ServeArgs;
 use self::ports::Ports;
 use crate::flags::strict;
+use crate::input::ServedText;
 use crate::out::{complain, repeat, report, say};
 use crate::version::BUILD;
 use crate::{input, rerun};
@@ -35,9 +36,14 @@ const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
 pub fn serve(args: &ServeArgs) -> Result<bool> {
     let began = Instant::now();
     without_huge_pages();
-    let (spec, written) = spec(args)?;
+    let source = source(args)?;
+    let (spec, written) = spec(args, &source)?;
     let header = SessionHeader::new(&spec, &BUILD, wall_clock_ms()?);
-    let prepared = prepare(args, &spec)?;
+    let mut prepared = prepare(args, &spec)?;
+    if args.record.is_none() {
+        // Only a recording translates logins. Without one the brokers get the real passwords, and the report's text does not.
+        prepared.scenario.cluster.users.clone_from(&written.cluster.users);
+    }
     let scenario = prepared.scenario.clone();
 
     let mut served = ServedRun::new(prepared, header.wall_start_ms)?;
@@ -45,7 +51,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     // Holds the folder's lock until we return.
     let data = args.data_dir.as_ref().map(|folder| data_dir::keep_in(folder, &scenario, &mut served));
     let data = data.transpose().context("--data-dir")?;
-    let mut ports = Ports::bind(args, &served.run)?;
+    let mut ports = Ports::bind(args, &served.run, source.ports.unwrap_or_default())?;
 
     // Earlier results are replaced only once the cluster can be served.
     let folder = args.report.clone().unwrap_or_else(|| default_folder(args, &scenario));
@@ -92,13 +98,38 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     strict::passed(args.options.strict, &record)
 }
 
-/// Describes the run, whose scenario has no secrets. Also returns the scenario as it was written.
-fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
-    let (path, text) = match &args.scenario {
-        Some(named) if named == "demo" => ("demo.toml".to_owned(), trial_scenarios::DEMO.to_owned()),
-        Some(named) => input::served_text(named)?,
-        None => ("serve.toml".to_owned(), trial_scenarios::BARE.to_owned()),
+/// Reads the scenario's text, or makes it from a Compose file.
+fn source(args: &ServeArgs) -> Result<ServedText> {
+    let built_in =
+        |file: &str, text: &str| ServedText { file: file.to_owned(), text: text.to_owned(), ports: None };
+    let options = args.import_options();
+    let has_old_ids = options.serve.as_ref().is_some_and(|it| !it.has_ids);
+    let source = match &args.scenario {
+        Some(named) if named == "demo" => built_in("demo.toml", trial_scenarios::DEMO),
+        Some(named) => input::served_text(named, options)?,
+        None => built_in("serve.toml", trial_scenarios::BARE),
     };
+
+    if source.ports.is_none() {
+        return args
+            .flag_for_compose()
+            .map_or(Ok(source), |flag| bail!("{flag} applies only to a Compose file with a broker"));
+    }
+    if let Some(flag) = args.replacer_of_listeners() {
+        complain!("note: {flag} replaces the brokers' listeners, with their logins and ACLs");
+    }
+    if has_old_ids {
+        complain!(
+            "note: the cluster in --data-dir keeps its ids, 1 and up; to get the file's, use a new folder"
+        );
+    }
+    Ok(source)
+}
+
+/// Describes the run, whose scenario has no secrets. Also returns the scenario as it was written.
+fn spec(args: &ServeArgs, source: &ServedText) -> Result<(RunSpec, Scenario)> {
+    let path = source.file.clone();
+    let text = source.text.clone();
     // The scenario's own file connectors are valid only with the relay.
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
     let read = |text: &str| Ok(Scenario::to_serve_as(args.options.changes.kafka, &path, text)?);
@@ -119,20 +150,22 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
          sasl.enabled.mechanisms and authorizer.class.name"
     );
 
-    let mask = if args.record.is_some() { Mask::standing_in(&written.cluster.users) } else { written.mask() };
+    let hides_users = args.record.is_some() || source.ports.is_some();
+    let needs_login = written.has_sasl() && !written.cluster.trust_services;
+    let mask = if hides_users { Mask::standing_in(&written.cluster.users) } else { written.mask() };
     let mut text = input::fit_share_state(&path, &written)?.as_ref().unwrap_or(&written).masked_text(&mask);
     for service in written.known_services.with_ports() {
         if args.asks_for(service) && written.ports_of(service.name).is_empty() {
             let name = service.name;
             // Scenarios with a login and without Connect have always worked with --all.
-            if service.name == "connect" && written.has_sasl() && !args.names(service) {
+            if service.name == "connect" && needs_login && !args.names(service) {
                 complain!(
                     "note: --all leaves out Connect; to have it, add [connect] with a `user` to the scenario"
                 );
                 continue;
             }
             ensure!(
-                !written.has_sasl(),
+                !needs_login,
                 "{path}: the cluster asks for a login, so --{name} is not enough; add [{name}] with a `user` to the scenario"
             );
             text.push_str(&format!("\n[[{name}]]\n{}", service.one_instance()));

@@ -3,10 +3,13 @@
 use std::io;
 use std::net::SocketAddr;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use trial_runner::{OutsideHost, Run};
+use trial_scenarios::ports::{NamedListener, Place, PortPlan};
 use trial_scenarios::{HttpService, Scenario};
-use trial_server::{BrokerListeners, Folder, Lifetime, ListenError, Server, Stop, Tls, file_relay};
+use trial_server::{
+    BoundListener, BrokerListeners, Folder, Lifetime, ListenError, Server, Stop, Tls, file_relay,
+};
 
 use super::ServeArgs;
 use crate::input;
@@ -15,14 +18,21 @@ use crate::out::{complain, say};
 /// The server, and the addresses that it has besides the brokers'.
 pub(super) struct Ports {
     pub server: Server,
+    listeners: Vec<(NamedListener, BoundListener)>,
     control: Option<SocketAddr>,
     metrics: Vec<SocketAddr>,
     services: Vec<(HttpService, Vec<SocketAddr>)>,
 }
 
 impl Ports {
-    pub fn bind(args: &ServeArgs, run: &Run) -> Result<Ports> {
-        let bound = Server::bind_as(args.listen, args.advertise.clone(), BrokerListeners::of(run));
+    /// Opens the ports of a Compose file's `plan`, and those that the flags or the scenario ask for beyond it.
+    pub fn bind(args: &ServeArgs, run: &Run, mut plan: PortPlan) -> Result<Ports> {
+        let bound = match plan.listeners.first() {
+            Some(first) => {
+                Server::without_ports(first.ports[0].advertised_host.clone(), BrokerListeners::of(run))
+            }
+            None => Server::bind_as(args.listen(), args.advertise.clone(), BrokerListeners::of(run)),
+        };
         let is_advertised = matches!(bound, Err(ListenError::AdvertisedPorts { .. }));
         let mut server = bound.context(if is_advertised { "--advertise" } else { "--listen" })?;
         if let (Some(cert), Some(key)) = (&args.tls_cert, &args.tls_key) {
@@ -41,9 +51,28 @@ impl Ports {
         let metrics =
             args.metrics.map(|first| server.metrics(first, targets).context("--metrics")).transpose()?;
 
+        let known = run.scenario.known_services.with_ports();
+        for service in known.iter().filter(|it| args.flag(**it).is_some() || args.listen().port() == 0) {
+            plan.services.retain(|port| port.service != service.name);
+            plan.reserved.extend(args.flag(*service).map(|address| address.port()));
+        }
+        let planned = server.bind_plan(OutsideHost::Shared, &plan, &run.scenario).map_err(|error| match error {
+            ListenError::Bind { .. } => anyhow!(
+                "{error}; if the project's containers are up, stop them first. --listen 127.0.0.1:0 picks free ports"
+            ),
+            error => error.into(),
+        })?;
+
         let mut services: Vec<(_, Vec<_>)> = Vec::new();
-        for service in run.scenario.known_services.with_ports() {
-            let taken = Vec::from_iter(services.iter().flat_map(|(_, bound)| bound).map(SocketAddr::port));
+        for service in known {
+            let own = planned.of_service(service.name);
+            if !own.is_empty() {
+                services.push((service, own));
+                continue;
+            }
+
+            let taken = services.iter().flat_map(|(_, bound)| bound).map(SocketAddr::port);
+            let taken = Vec::from_iter(taken.chain(plan.places().map(Place::port)));
             let bound = server.bind_service(
                 OutsideHost::Shared,
                 args.address_of(service, &taken),
@@ -55,7 +84,8 @@ impl Ports {
             let folder = Folder::open(path).with_context(|| format!("--connect-files {}", path.display()))?;
             server.share_files(folder, relay);
         }
-        Ok(Ports { server, control, metrics: metrics.unwrap_or_default(), services })
+        let listeners = plan.listeners.into_iter().zip(planned.listeners).collect();
+        Ok(Ports { server, listeners, control, metrics: metrics.unwrap_or_default(), services })
     }
 
     /// Prints the addresses, and the notes on the scenario as it was `written`.
@@ -85,10 +115,18 @@ impl Ports {
             say!("metrics.{}=http://{address}/metrics", target.name);
         }
 
-        let addresses =
-            self.server.addresses().iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
-        if addresses != advertised {
+        let addresses = joined(&self.server.addresses());
+        if addresses != advertised && self.listeners.is_empty() {
             say!("listeners={addresses}");
+        }
+        for (NamedListener { name, ports }, BoundListener { addresses, bootstrap_servers }) in &self.listeners
+        {
+            let security = format!("{} {}", ports[0].protocol(), ports[0].mechanisms.join(","));
+            say!(
+                "listener {name} ({}) is at {}, and advertises {bootstrap_servers}",
+                security.trim(),
+                joined(addresses)
+            );
         }
 
         say!("{}: {}", scenario.name, scenario.about);
@@ -99,6 +137,10 @@ impl Ports {
     }
 }
 
+fn joined(addresses: &[SocketAddr]) -> String {
+    Vec::from_iter(addresses.iter().map(SocketAddr::to_string)).join(",")
+}
+
 /// Divides `addresses` among the clusters, which have `count` each. The first share has no prefix, so that a script
 /// for one cluster finds it. With several clusters, every share also has one such as `A.`.
 fn by_cluster<'a, T>(
@@ -106,6 +148,10 @@ fn by_cluster<'a, T>(
     mut addresses: &'a [T],
     count: impl Fn(&Scenario) -> usize,
 ) -> Vec<(String, &'a [T])> {
+    if !scenario.has_several_clusters() {
+        return vec![(String::new(), addresses)];
+    }
+
     let mut shares = Vec::new();
     for cluster in scenario.each_cluster().filter(|cluster| count(cluster) > 0) {
         let (own, rest) = addresses.split_at(count(cluster));
@@ -113,7 +159,7 @@ fn by_cluster<'a, T>(
         if shares.is_empty() {
             shares.push((String::new(), own));
         }
-        let name = cluster.cluster.name.as_ref().filter(|_| scenario.has_several_clusters());
+        let name = cluster.cluster.name.as_ref();
         shares.extend(name.map(|name| (format!("{name}."), own)));
     }
     shares

@@ -172,7 +172,9 @@ fn open(
     let named = args.scenario.as_ref().filter(|_| args.script().is_none());
     if !args.remote.is_given() {
         let bare = || Ok(("serve.toml".to_owned(), BARE.to_owned()));
-        let (file, text) = named.map_or_else(bare, |named| input::served_text(named))?;
+        let (file, text) = named.map_or_else(bare, |named| {
+            input::served_text(named, Default::default()).map(|it| (it.file, it.text))
+        })?;
         let scenario = Scenario::to_serve_as(args.kafka, &file, &text)?;
         input::refuse_app(&scenario)?;
         return Ok(trial_shell::simulate(scenario, args.at, options)?);

@@ -7,12 +7,14 @@ use anyhow::{Context, Result, bail, ensure};
 use trial_app::{Keeper, Selection, Subject, TestPlan};
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
+use trial_import::{ImportOptions, ServeOptions};
 use trial_registry::RegistryVersion;
 use trial_runner::ReadScenario;
+use trial_scenarios::ports::PortPlan;
 use trial_scenarios::{AppEntry, Scenario};
 
 use super::{Caller, SEPARATOR_ADVICE, SETTINGS_FILE, TestArgs};
-use crate::input;
+use crate::input::{self, ServedText};
 use crate::out::complain;
 use crate::version::BUILD;
 
@@ -21,9 +23,11 @@ const SEEDS_MAX: u64 = 10_000;
 
 /// Reads the scenario, if there is one, and applies the flags.
 pub fn subject(args: &TestArgs) -> Result<Subject> {
-    let (scenario, mut app) = match &args.scenario {
-        Some(named) => read_scenario(args, named).map(|(scenario, written)| (Some(scenario), written))?,
-        None => (bare_variant(args)?, AppEntry::default()),
+    let (scenario, mut app, ports) = match &args.scenario {
+        Some(named) => {
+            read_scenario(args, named).map(|(scenario, written, ports)| (Some(scenario), written, ports))?
+        }
+        None => (bare_variant(args)?, AppEntry::default(), PortPlan::default()),
     };
 
     let home = args.scenario.as_deref().filter(|_| !app.command.is_empty()).and_then(folder_of);
@@ -37,7 +41,7 @@ pub fn subject(args: &TestArgs) -> Result<Subject> {
     // A command that the user has just typed means the files that the shell would.
     let is_from_file = args.command.is_empty();
     let folder = home.as_deref().filter(|_| is_from_file).map(absolute);
-    let subject = Subject { app, scenario, services: services(args), folder, is_from_file };
+    let subject = Subject { app, scenario, ports, services: services(args), folder, is_from_file };
     subject.check()?;
     Ok(subject)
 }
@@ -49,14 +53,21 @@ pub fn plan(subject: &Subject, args: &TestArgs, keeper: Keeper) -> Result<TestPl
     Ok(subject.plan(selection, keeper, BUILD.clone(), &read, &|note| complain!("note: {note}"))?)
 }
 
-/// Returns the scenario, and its application as it was written.
-fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry)> {
+/// Returns the scenario, its application as it was written, and the ports of a Compose project.
+fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry, PortPlan)> {
     let written = RefCell::new(AppEntry::default());
     let amend = |app: &mut AppEntry| {
         written.replace(app.clone());
         args.amend(app);
     };
-    let read = input::served_text(named).and_then(|(file, text)| {
+    let mut plan = PortPlan::default();
+    // Real brokers get neither services nor logins.
+    let options = ImportOptions {
+        serve: (!args.real.is_wanted).then(ServeOptions::default),
+        ..ImportOptions::default()
+    };
+    let read = input::served_text(named, options).and_then(|ServedText { file, text, ports }| {
+        plan = ports.unwrap_or_default();
         let read = |text: &str| Ok(Scenario::to_test(args.options.changes.kafka, &file, text, &amend)?);
         let scenario = input::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
         input::print_notes(&file, &scenario);
@@ -78,7 +89,7 @@ fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry)> {
     if args.caller == Caller::Campaign && scenario.nemesis.is_none() && !written.command.is_empty() {
         scenario = under_random_faults(named, scenario)?;
     }
-    Ok((scenario, written))
+    Ok((scenario, written, plan))
 }
 
 fn is_toml(named: &str) -> bool {

@@ -4,6 +4,7 @@
 //! kills the tree when its connection to Trial closes. So the tree ends with Trial, even if Trial gets SIGKILL.
 //! A [`SharedClock`] lets processes skip the time in which they only wait; its page lists what it cannot speed up.
 //! A [`WriteWatch`] holds a process at a write to a database, a file or an HTTP service.
+//! [`PortRoutes`] lead its connections to other ports.
 //! A real broker gets a [`HeldClock`] instead, and [`HostControls`] for its disk.
 //!
 //! # Limits
@@ -24,6 +25,7 @@ mod keeper;
 mod kept;
 mod launch;
 mod output;
+mod ports;
 mod process;
 mod protocol;
 mod server;
@@ -37,6 +39,7 @@ pub use exit::Exit;
 pub use keeper::{Keeper, keep};
 pub use launch::{Launch, StartError};
 pub use output::Line;
+pub use ports::PortRoutes;
 pub use process::Process;
 pub use server::{CAN_PRELOAD, DiskEffect, FileEvent, HeldClock, HostControls};
 pub use writes::{WriteAim, WriteKind, WriteWatch};

@@ -43,7 +43,7 @@ mod registry;
 mod security;
 mod software;
 mod space;
-mod store;
+pub mod store;
 mod survey;
 mod tls;
 mod topics;

@@ -10,6 +10,7 @@ use trial_node::Span;
 use trial_process::Keeper;
 use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
+use trial_scenarios::ports::PortPlan;
 use trial_workloads::UserSchema;
 
 use crate::HttpTarget;
@@ -19,6 +20,8 @@ use crate::HttpTarget;
 pub struct TestPlan {
     /// The applications, which work together; at least one.
     pub apps: Vec<App>,
+    /// The listeners and published ports of the scenario, if it comes from a Compose file.
+    pub ports: PortPlan,
     /// The working folder of all commands. Defaults to Trial's.
     pub folder: Option<PathBuf>,
     /// A shell command that runs before each try.

@@ -7,8 +7,9 @@ use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
-use crate::connect::Workers;
-use crate::registry::Instances;
+use crate::connect::{Connector, Workers};
+use crate::services::Instances;
+use crate::wiring::{Security, Wiring};
 use crate::{ImportError, ImportOptions};
 
 /// The most brokers that a scenario can have.
@@ -64,16 +65,21 @@ pub(crate) struct Description {
     pub supervisor: Option<Supervisor>,
     /// The services that the source has beside the cluster. `None` asks the readers to leave them out.
     pub companions: Option<Companions>,
+    /// Set for a Compose project that is to be served.
+    pub wiring: Option<Wiring>,
     pub notes: Vec<String>,
     /// If it has neither nodes nor topics: a file that might have them, in a format that is not read.
     pub obstacle: Option<ImportError>,
 }
 
-/// Connect's workers and the schema registry.
+/// The other services of Kafka's family.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Companions {
     pub workers: Vec<Workers>,
+    pub connectors: Vec<Connector>,
     pub registry: Vec<Instances>,
+    pub rest: Vec<Instances>,
+    pub ksql: Vec<Instances>,
 }
 
 /// The brokers' hardware.
@@ -119,6 +125,11 @@ pub(crate) struct Group {
 }
 
 impl Description {
+    /// Returns the place for users and ACLs, if the scenario is to have them.
+    pub fn security(&mut self) -> Option<&mut Security> {
+        self.wiring.as_mut()?.security.as_mut()
+    }
+
     /// Notes the Kafka release of a node. In a mixed cluster, the oldest one counts.
     pub fn set_release(&mut self, release: (u32, u32)) {
         self.release = Some(self.release.map_or(release, |other| other.min(release)));

@@ -554,10 +554,10 @@ pub(crate) fn exists(path: &Path) -> bool {
 
 /// Reads a file or standard input in any of the usual encodings.
 pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
-    if let Some(text) = dropped::text(path) {
-        return Ok(text);
-    }
+    dropped::text(path).map_or_else(|| Ok(trial_text::decode_text(&read_bytes(path)?)), Ok)
+}
 
+pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, ImportError> {
     let source: Box<dyn Read> = match path == "-" {
         true => Box::new(std::io::stdin()),
         false => Box::new(File::open(path).map_err(|error| unreadable(path, error))?),
@@ -568,7 +568,7 @@ pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
     if source.limit() == 0 {
         return Err(too_large(path));
     }
-    Ok(trial_text::decode_text(&bytes))
+    Ok(bytes)
 }
 
 pub(crate) fn documents(path: &Path, text: &str) -> Result<Vec<Document>, ImportError> {

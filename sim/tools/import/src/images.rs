@@ -6,8 +6,15 @@ use trial_scenarios::server_properties::Configs;
 
 use crate::description::release;
 
-const BROKER_IMAGES: [&str; 6] =
-    ["kafka", "kafka-native", "cp-kafka", "cp-server", "cp-enterprise-kafka", "confluent-local"];
+const BROKER_IMAGES: [&str; 7] = [
+    "fast-data-dev",
+    "kafka",
+    "kafka-native",
+    "cp-kafka",
+    "cp-server",
+    "cp-enterprise-kafka",
+    "confluent-local",
+];
 /// Parts of the variables that configure the JVM or the image's scripts, after translation to property names.
 const NOT_PROPERTIES: [&str; 8] =
     ["opts", "jmx.", "log4j", "kraft", "create.topics", "cluster.id", "credentials", "filename"];
@@ -47,6 +54,8 @@ pub(crate) struct Translation {
     pub config: Configs,
     /// The variables that look like properties but have the wrong prefix for the image.
     pub ignored: Vec<String>,
+    /// The variables that are no properties.
+    pub others: Vec<String>,
 }
 
 impl<'a> Image<'a> {
@@ -71,6 +80,35 @@ impl<'a> Image<'a> {
         }
     }
 
+    /// Returns true for the image that runs a broker, a registry, a REST proxy and Connect in one container.
+    pub fn is_all_in_one(self) -> bool {
+        self.name_and_tag().0 == "fast-data-dev"
+    }
+
+    /// Lists the variables of the image's own script, each with its property and the default. A later one wins.
+    pub fn own_variables(self) -> &'static [(&'static str, &'static str, Option<&'static str>)] {
+        if self.0.contains("debezium/kafka") {
+            &[
+                ("BROKER_ID", "node.id", Some("1")),
+                ("NODE_ID", "node.id", None),
+                ("NODE_ROLE", "process.roles", None),
+                ("ZOOKEEPER_CONNECT", "zookeeper.connect", None),
+                ("ADVERTISED_HOST_NAME", "advertised.host.name", None),
+                ("ADVERTISED_PORT", "advertised.port", None),
+            ]
+        } else if self.is_all_in_one() || self.0.contains("spotify/kafka") {
+            &[
+                ("KAFKA_BROKER_ID", "broker.id", Some("0")),
+                ("ADV_HOST", "advertised.host.name", None),
+                ("ADVERTISED_HOST", "advertised.host.name", None),
+                ("ADVERTISED_PORT", "advertised.port", None),
+                ("BROKER_PORT", "port", None),
+            ]
+        } else {
+            &[]
+        }
+    }
+
     /// The Kafka release in the tag.
     pub fn release(self) -> Option<(u32, u32)> {
         let (name, tag) = self.name_and_tag();
@@ -79,6 +117,9 @@ impl<'a> Image<'a> {
                 release(tag).map(kafka_in_confluent)
             }
             Maker::Apache | Maker::Bitnami => release(tag),
+            _ if self.is_all_in_one() => {
+                release(tag).or_else(|| release(tag.strip_prefix("cp")?).map(kafka_in_confluent))
+            }
             // The version of Scala comes first, as in 2.13-2.8.1. The oldest tags lack it.
             Maker::Wurstmeister => release(tag.split_once('-').map_or(tag, |(_, kafka)| kafka)),
             _ => release(tag.split_once("-kafka-")?.1),
@@ -92,10 +133,12 @@ impl Maker {
         let mut translation = Translation::default();
         let mut winners = Configs::new();
         for (variable, value) in environment {
-            let Some(rest) = variable.strip_prefix("KAFKA_") else { continue };
+            let rest = variable.strip_prefix("KAFKA_").unwrap_or_default();
             let has_cfg = rest.starts_with("CFG_");
             let name = property_name(rest.trim_start_matches("CFG_"));
-            if NOT_PROPERTIES.iter().any(|part| name.contains(part)) && !is_broker_config(&name) {
+            let is_odd = (!name.contains('.') && name != "port") || name.starts_with("rest.");
+            if (is_odd || NOT_PROPERTIES.iter().any(|part| name.contains(part))) && !is_broker_config(&name) {
+                translation.others.push(variable.clone());
                 continue;
             }
 
@@ -109,7 +152,7 @@ impl Maker {
                     drop(translation.config.insert(name, value))
                 }
                 // Bitnami's own scripts read many plain variables.
-                (Maker::Bitnami, ..) if !is_broker_config(&name) => {}
+                (Maker::Bitnami, ..) if !is_broker_config(&name) => translation.others.push(variable.clone()),
                 _ => translation.ignored.push(variable.clone()),
             }
         }

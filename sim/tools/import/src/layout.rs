@@ -32,6 +32,8 @@ pub(crate) struct Layout {
     pub config: Configs,
     /// The configs for `cluster.node_config`. Only evidence has any.
     pub differing: Vec<String>,
+    /// True if the scenario has the source's ids, and not 1, 2, 3 and so on.
+    pub keeps_ids: bool,
 }
 
 impl Layout {
@@ -44,7 +46,7 @@ impl Layout {
         nodes.stable_sort_by_key(|node| (!node.is_controller, node.id.is_none(), node.id));
         let (config, differing) = shared_config(&nodes, cluster, left_out)?;
         let (brokers, controllers) = nodes.into_iter().partition(|node| node.is_broker);
-        let mut layout = Layout { brokers, controllers, config, differing };
+        let mut layout = Layout { brokers, controllers, config, differing, keeps_ids: false };
         layout.count_brokers(cluster, options)?;
         layout.ensure_quorum(&mut cluster.notes);
         layout.fit_replica_counts(cluster, left_out);
@@ -62,7 +64,12 @@ impl Layout {
 
     /// The scenario's name for the broker with this id in the source.
     pub fn host(&self, id: i32) -> Option<String> {
-        self.brokers.iter().position(|node| node.id == Some(id)).map(|index| format!("broker-{}", index + 1))
+        self.brokers.iter().position(|node| node.id == Some(id)).map(|index| self.host_at(index))
+    }
+
+    /// The scenario's name for the broker at this place.
+    pub fn host_at(&self, index: usize) -> String {
+        format!("broker-{}", self.brokers[index].id.filter(|_| self.keeps_ids).unwrap_or(index as i32 + 1))
     }
 
     fn count_brokers(

@@ -8,13 +8,15 @@
 //!    -> write: the scenario, with a load and a fault
 //! ```
 //!
-//! `connect` and `registry` add their services to such a scenario.
+//! `connect` and `services` add theirs to such a scenario.
+//! `wiring` adds ids, security and ports, if a Compose project is to be served.
 //! `mirrors` describes one cluster for each of MirrorMaker's aliases.
 //! `evidence` reads an incident's logs, and adds what happened.
 //! `workload` writes a list of topics with their rates, in place of a scenario.
 //!
 //! Architecture invariant: a config's value reaches the output only if Trial acts on that config. Secrets stay
-//! out without anyone having to recognize them.
+//! out without anyone having to recognize them. Only a served project keeps its users' passwords and its keys,
+//! which the caller must not save.
 //!
 //! Architecture invariant: an import runs nothing. It follows shell scripts and Terraform on paper, and notes
 //! what only a run could tell.
@@ -41,29 +43,31 @@ mod live;
 mod mirrors;
 mod options;
 mod properties;
-mod registry;
 mod sections;
+mod services;
 mod shell;
 mod terraform;
 mod tools;
 mod topics;
+mod wiring;
 #[cfg(not(target_family = "wasm"))]
 pub mod workload;
 mod write;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
+use trial_scenarios::ports::PortPlan;
 use trial_scenarios::server_properties::LeftOut;
 
 use connect::ConnectSetup;
-use description::{Companions, Description};
+use description::Description;
 use files::Sources;
 use layout::Layout;
 
 pub use dropped::from_contents;
-pub use options::{FailingPart, ImportOptions, PARTITIONS_DEFAULT};
+pub use options::{FailingPart, ImportOptions, PARTITIONS_DEFAULT, ServeOptions};
 
 /// A scenario that has been checked.
 #[derive(Clone, Debug)]
@@ -76,6 +80,8 @@ pub struct Imported {
     pub notes: Vec<String>,
     /// The lines that tell an incident. Empty if the source shows none.
     pub timeline: Vec<String>,
+    /// The ports of a Compose project, if [`ImportOptions::serve`] is set.
+    pub ports: Option<PortPlan>,
 }
 
 /// The reason why there is no scenario.
@@ -92,6 +98,14 @@ impl ImportError {
     fn new(place: impl ToString, what: impl ToString) -> ImportError {
         ImportError { place: place.to_string(), what: what.to_string() }
     }
+}
+
+/// Lists the files that `docker compose` reads when it runs in `folder`.
+///
+/// # Errors
+/// [`ImportError`].
+pub fn compose_files(folder: &Path, options: &ImportOptions) -> Result<Vec<PathBuf>, ImportError> {
+    compose::default_files(folder, options)
 }
 
 /// Imports files and folders. `-` stands for standard input.
@@ -135,11 +149,16 @@ fn from_configs(mut sources: Sources, options: &ImportOptions) -> Result<Importe
     }
 
     let quiet_logs = std::mem::take(&mut sources.evidence.quiet_logs);
-    if !options.prefers_plain_cluster {
+    if !options.prefers_plain_cluster || options.serve.is_some() {
         sources.ask_for_companions();
     }
     let mut cluster = sources.describe(options)?;
-    connect.workers.extend(cluster.companions.iter_mut().flat_map(|it| std::mem::take(&mut it.workers)));
+    if let Some(companions) = &mut cluster.companions {
+        connect.workers.append(&mut companions.workers);
+        // A folder also holds the files that its scripts send.
+        connect.connectors.retain(|known| companions.connectors.iter().all(|sent| !sent.includes(known)));
+        connect.connectors.append(&mut companions.connectors);
+    }
     cluster.leave_out("mirrors, since --cluster asks for one cluster", &flows);
     cluster.notes.extend(mirroring.notes.into_iter().filter(|_| flows.is_empty()));
     if cluster.nodes.is_empty() && cluster.obstacle.is_none() && !connect.names().is_empty() {
@@ -165,12 +184,33 @@ fn convert(
 ) -> Result<Imported, ImportError> {
     cluster.notes.extend(cluster.release_note());
     let mut left_out = LeftOut::new(cluster.kafka().unwrap_or_default());
-    let layout = Layout::new(&mut cluster, options, &mut left_out)?;
-    let Companions { registry, .. } = cluster.companions.take().unwrap_or_default();
+    let mut layout = Layout::new(&mut cluster, options, &mut left_out)?;
+    let Some((wiring, serve)) = cluster.wiring.clone().zip(options.serve.as_ref()) else {
+        return checked(with_services(cluster, connect, &layout, options, left_out)?);
+    };
+
+    wiring.apply_to(&mut layout, serve);
+    let mut imported = with_services(cluster, connect, &layout, options, left_out)?;
+    imported.ports = Some(wiring.into_plan(&layout, &read(&imported)?, serve, &mut imported.notes)?);
+    Ok(imported)
+}
+
+fn with_services(
+    mut cluster: Description,
+    connect: ConnectSetup,
+    layout: &Layout,
+    options: &ImportOptions,
+    mut left_out: LeftOut,
+) -> Result<Imported, ImportError> {
+    let companions = cluster.companions.take().unwrap_or_default();
+    let wiring = cluster.wiring.take();
     let outline = |mut cluster: Description, options: &ImportOptions, left_out: &mut LeftOut| {
-        topics::fit(&mut cluster, &layout, options, left_out)?;
-        let mut outline = write::outline(cluster, &layout, options)?;
-        registry::add_to(&mut outline, &registry);
+        topics::fit(&mut cluster, layout, options, left_out)?;
+        let mut outline = write::outline(cluster, layout, options)?;
+        if let Some(wiring) = &wiring {
+            wiring.add_to(&mut outline, layout);
+        }
+        services::add_to(&mut outline, &companions);
         Ok::<_, ImportError>(outline)
     };
 
@@ -183,7 +223,7 @@ fn convert(
         with_connect.not_obeyed.extend(connect.labels());
         if connect::add_to(&mut with_connect, workers.as_ref(), connectors, &mut notes) {
             with_connect.notes.append(&mut notes);
-            return checked(with_connect.finish(&left_out));
+            return Ok(with_connect.finish(&left_out));
         }
     }
 
@@ -196,12 +236,14 @@ fn convert(
         return Err(ImportError::new(origin, format!("nothing in it can run; {}", notes.join("; "))));
     }
     loaded.notes.append(&mut notes);
-    checked(loaded.finish(&left_out))
+    Ok(loaded.finish(&left_out))
 }
 
 fn checked(imported: Imported) -> Result<Imported, ImportError> {
-    match Scenario::to_serve("", &imported.toml) {
-        Ok(_) => Ok(imported),
-        Err(error) => Err(ImportError::new("the cluster cannot run as described", error.what)),
-    }
+    read(&imported).map(|_| imported)
+}
+
+fn read(imported: &Imported) -> Result<Scenario, ImportError> {
+    Scenario::to_serve("", &imported.toml)
+        .map_err(|error| ImportError::new("the cluster cannot run as described", error.what))
 }

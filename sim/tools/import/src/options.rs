@@ -1,5 +1,6 @@
 //! The choices that an import leaves to the user.
 
+use std::net::IpAddr;
 use std::str::FromStr;
 
 use trial_sorted::SortedMap;
@@ -28,13 +29,34 @@ pub struct ImportOptions {
     pub failure: Option<FailingPart>,
     /// Leaves out the producers and consumers if true.
     pub no_load: bool,
-    /// Leaves out the workers and the registry of a compose file if true. So it does with MirrorMaker and Connect, if
-    /// the files have an operator's `Kafka` resource.
+    /// Leaves out the other services of a compose file that is not served, if true. So it does with MirrorMaker and
+    /// Connect, if the files have an operator's `Kafka` resource.
     pub prefers_plain_cluster: bool,
+    /// Set if real clients are to use the scenario in place of a Compose project.
+    pub serve: Option<ServeOptions>,
     /// The active profiles of compose files. Defaults to `COMPOSE_PROFILES`.
     pub profiles: Vec<String>,
     /// The shell's variables, for `${NAME}` in compose files and for Terraform's `TF_VAR_name`.
     pub variables: SortedMap<String, String>,
+}
+
+/// The user's changes to a Compose project that is served.
+#[derive(Clone, Debug)]
+pub struct ServeOptions {
+    /// The address at which published ports open. Defaults to 127.0.0.1.
+    pub bind: Option<IpAddr>,
+    /// The host that all listeners advertise, with the ports that they listen on.
+    pub advertised_host: Option<String>,
+    /// Leaves out the brokers' listeners and their security if false.
+    pub has_listeners: bool,
+    /// Leaves out the ids of the nodes and of the cluster if false.
+    pub has_ids: bool,
+}
+
+impl Default for ServeOptions {
+    fn default() -> ServeOptions {
+        ServeOptions { bind: None, advertised_host: None, has_listeners: true, has_ids: true }
+    }
 }
 
 /// The part of the cluster that loses power.

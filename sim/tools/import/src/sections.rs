@@ -75,6 +75,6 @@ pub(crate) fn table(table: &TableSpec) -> DraftSection {
 }
 
 /// `[registry]`.
-pub(crate) fn registry(entries: Vec<Entry>) -> DraftSection {
-    DraftSection::single("registry", entries)
+pub(crate) fn registry() -> DraftSection {
+    DraftSection::single("registry", Vec::new())
 }

@@ -1,4 +1,6 @@
-//! Applies the calls of `kafka-topics` and `kafka-configs` in a script to a cluster.
+//! Applies the calls of Kafka's tools in a script to a cluster.
+
+mod security;
 
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
@@ -7,7 +9,7 @@ use crate::description::{Description, Topic, first_few};
 use crate::shell::{Invocation, Trace, is_known, name_length};
 
 /// Parts of the names of the tools.
-pub(crate) const TOOLS: [&str; 2] = ["kafka-topics", "kafka-configs"];
+pub(crate) const TOOLS: [&str; 4] = ["kafka-topics", "kafka-configs", "kafka-acls", "kafka-storage"];
 /// The options of `kafka-topics` that take a value, and those that take none.
 const OF_TOPICS: [&str; 2] = [
     "bootstrap-server command-config config delete-config partitions replica-assignment replication-factor topic zookeeper",
@@ -30,7 +32,8 @@ struct Arguments {
 
 impl Arguments {
     fn of(call: &Invocation) -> Arguments {
-        let [with_value, flags] = if call.words[0].contains("kafka-topics") { OF_TOPICS } else { OF_CONFIGS };
+        let tool = TOOLS.iter().position(|tool| call.words[0].contains(tool)).unwrap_or_default();
+        let [with_value, flags] = [OF_TOPICS, OF_CONFIGS, security::OF_ACLS, security::OF_STORAGE][tool];
         let names = || with_value.split(' ').chain(flags.split(' '));
 
         let mut arguments = Arguments::default();
@@ -89,6 +92,10 @@ pub(crate) fn apply(owner: &str, trace: &Trace, other_hosts: &[String], cluster:
 
         if call.words[0].contains("kafka-topics") {
             script.kafka_topics(&arguments, call.is_certain);
+        } else if call.words[0].contains("kafka-acls") {
+            script.kafka_acls(&arguments);
+        } else if call.words[0].contains("kafka-storage") {
+            script.kafka_storage(&arguments);
         } else if arguments.has("alter") {
             script.kafka_configs(&arguments, call.is_certain);
         }
@@ -243,6 +250,8 @@ impl Script<'_> {
                 .iter_mut()
                 .filter(|node| id.is_empty() || node.id.is_some_and(|own| own.to_string() == id));
             ("the brokers", nodes.map(|node| &mut node.config).collect())
+        } else if entity("user").is_some_and(|user| self.add_scram_user(user, arguments)) {
+            return;
         } else {
             return self.problems.push("left out kafka-configs for users, quotas and the like".to_owned());
         };

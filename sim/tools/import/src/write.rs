@@ -38,6 +38,8 @@ pub(crate) struct Outline {
     pub not_obeyed: SortedSet<String>,
     pub has_topics: bool,
     pub has_registry: bool,
+    /// True if it stands in for a Compose project, and so must make up no records.
+    pub is_served: bool,
 }
 
 impl Outline {
@@ -51,6 +53,7 @@ impl Outline {
             not_obeyed: SortedSet::new(),
             has_topics: true,
             has_registry: false,
+            is_served: false,
         }
     }
 
@@ -86,7 +89,13 @@ impl Outline {
         let mut seen = SortedSet::new();
         let notes = self.notes.into_iter().chain(left_out.notes()).filter(|note| seen.insert(note.clone()));
         draft.notes = notes.map(|note| note.replace(char::is_control, " ")).collect();
-        Imported { toml: draft.to_string(), summary: self.summary, notes: draft.notes, timeline: Vec::new() }
+        Imported {
+            toml: draft.to_string(),
+            summary: self.summary,
+            notes: draft.notes,
+            timeline: Vec::new(),
+            ports: None,
+        }
     }
 }
 
@@ -165,7 +174,7 @@ pub(crate) fn cluster_table(cluster: &Description, layout: &Layout) -> DraftSect
     });
 
     let ids: Option<Vec<i32>> = brokers.iter().map(|node| node.id).collect();
-    match ids.filter(|ids| ids.iter().zip(1..).any(|(id, own)| *id != own)) {
+    match ids.filter(|ids| !layout.keeps_ids && ids.iter().zip(1..).any(|(id, own)| *id != own)) {
         Some(ids) => table.commented(&format!("broker-1 and up stand for your ids {ids:?}")),
         None => table,
     }

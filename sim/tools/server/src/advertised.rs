@@ -88,10 +88,11 @@ pub(crate) struct Advertised {
 }
 
 impl Advertised {
-    /// `addresses` holds one real address per broker, in broker order.
-    pub(crate) fn new(broker_listeners: &BrokerListeners, addresses: &[Endpoint]) -> Advertised {
+    /// `addresses` holds the brokers' indexes, each with its real address.
+    pub(crate) fn new(broker_listeners: &BrokerListeners, addresses: &[(usize, Endpoint)]) -> Advertised {
         let mut known = SortedMap::new();
-        for (broker, address) in broker_listeners.brokers.iter().zip(addresses) {
+        for (index, address) in addresses {
+            let broker = &broker_listeners.brokers[*index];
             for port in broker_listeners.other_ports.iter().chain([&broker.port]) {
                 known.insert((broker.host.clone(), *port), (address.host.clone(), address.port));
             }
@@ -160,7 +161,7 @@ mod tests {
     fn advertised() -> Advertised {
         let brokers = [Endpoint::new("broker-1", 9092), Endpoint::new("broker-2", 9092)];
         let at = |port| Endpoint::new("127.0.0.1", port);
-        Advertised::new(&BrokerListeners::open(brokers.to_vec()), &[at(4001), at(4002)])
+        Advertised::new(&BrokerListeners::open(brokers.to_vec()), &[(0, at(4001)), (1, at(4002))])
     }
 
     #[test]

@@ -34,7 +34,7 @@
 //!
 //! **TLS terminates at the edge.** If the cluster has an authorizer, a client with a certificate is routed to
 //! a broker port that trusts the first identity it is given. The server sends the certificate's subject
-//! there, in two requests on the client's behalf.
+//! there, in two requests on the client's behalf. A named listener without SASL sends `ANONYMOUS` in the same way.
 //!
 //! **Persistent data is written twice.** With `--data-dir`, a broker still uses a `SimDisk`, so power loss,
 //! costs and stalled syncs behave as usual. Every write and sync goes to a `FileDisk` first. After a
@@ -45,6 +45,7 @@
 
 #![allow(clippy::disallowed_types, reason = "engines and servers may read the real clock; nodes may not")]
 
+mod admission;
 mod advertised;
 mod clock;
 mod cluster;
@@ -81,6 +82,6 @@ pub use listener::ListenerState;
 pub use metrics::{Scrape, TargetLabels};
 pub use peers::{BrokerListeners, CertificateLogin};
 pub use served::ServedRun;
-pub use server::{ListenError, Server, Stop};
+pub use server::{BoundListener, BoundPlan, ListenError, Server, Stop};
 pub use stats::ServerStats;
 pub use tls::{Tls, TlsError};

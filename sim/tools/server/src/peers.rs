@@ -162,12 +162,8 @@ impl Peers {
     fn log_in(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl ServedCluster) {
         let Some(peer) = self.peers.get_mut(&id) else { return };
         for request in requests {
-            let correlation_id = request.correlation_id;
-            let version = request.api_version;
-            let mut frame = BytesMut::new();
-            encode_request_frame(correlation_id, version, &request.client_id, &request.body, &mut frame)
-                .and_then(|()| cluster.request(peer.conn, request, frame.split_off(4).freeze()))
-                .expect("login requests are encodable");
+            let frame = login_frame(&request);
+            cluster.request(peer.conn, request, frame).expect("login requests are encodable");
             peer.login_responses += 1;
         }
     }
@@ -175,13 +171,17 @@ impl Peers {
     fn request(
         &mut self,
         id: PeerId,
-        request: Request,
-        frame: Bytes,
+        mut request: Request,
+        mut frame: Bytes,
         cost: u32,
         cluster: &mut impl ServedCluster,
     ) {
         // The cluster may have closed the connection since.
         let Some(peer) = self.peers.get_mut(&id) else { return };
+        if peer.link.admission.restrict_request(&mut request.body) {
+            frame = login_frame(&request);
+        }
+
         let answered = is_answered(&request);
         if let Err(error) = cluster.request(peer.conn, request, frame) {
             self.tally.refuse(error.to_string());
@@ -209,7 +209,7 @@ impl Peers {
 
         for input in arrivals {
             match input {
-                Input::Response { conn, response } => {
+                Input::Response { conn, mut response } => {
                     let peer = self.by_conn.get(&conn).and_then(|id| self.peers.get_mut(id));
                     let Some(peer) = peer else { continue };
                     if peer.login_responses > 0 {
@@ -219,6 +219,7 @@ impl Peers {
 
                     self.tally.responses += 1;
                     let cost = peer.in_flight.pop_front().expect("a request is answered once");
+                    peer.link.admission.restrict_response(&mut response.body);
                     peer.link.respond(response, cost);
                 }
                 Input::HttpResponse { conn, response } => self.http.respond(conn, *response),
@@ -261,4 +262,13 @@ impl Peers {
             self.close(id, cluster);
         }
     }
+}
+
+/// Encodes a step of a login that the server has made or changed, without the frame's length.
+fn login_frame(request: &Request) -> Bytes {
+    let Request { correlation_id, api_version, client_id, body } = request;
+    let mut frame = BytesMut::new();
+    encode_request_frame(*correlation_id, *api_version, client_id, body, &mut frame)
+        .expect("login requests are encodable");
+    frame.split_off(4).freeze()
 }

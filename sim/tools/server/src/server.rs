@@ -1,5 +1,7 @@
 //! Accepts client connections and runs the main loop that drives the cluster.
 
+mod planned;
+
 use std::io;
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::Arc;
@@ -13,6 +15,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use trial_node::Endpoint;
 use trial_runner::OutsideHost;
 
+pub use self::planned::{BoundListener, BoundPlan};
+use crate::admission::Admission;
 use crate::advertised::{Advertised, AdvertisedAddress};
 use crate::clock::{Clock, TimeScale};
 use crate::cluster::ServedCluster;
@@ -25,7 +29,7 @@ use crate::metrics::{self, TargetLabels};
 use crate::peers::{BrokerListeners, Peers};
 use crate::socket::{Event, ListenerOptions, queue};
 use crate::stats::ServerStats;
-use crate::tls::Tls;
+use crate::tls::{Tls, TlsError};
 
 /// Shorter waits are polled, because a sleep would overshoot.
 const SLEEP_MIN: Duration = Duration::from_micros(100);
@@ -70,6 +74,14 @@ pub enum ListenError {
         /// The underlying error.
         error: io::Error,
     },
+    /// A named listener cannot speak TLS.
+    #[error("listener {listener}: {error}")]
+    Tls {
+        /// Its name.
+        listener: String,
+        /// The reason.
+        error: TlsError,
+    },
     /// The control API must be on loopback, because anyone who can reach it can break the cluster.
     #[error("{0}: the control API must listen on a loopback address such as 127.0.0.1:9021")]
     NotLocal(SocketAddr),
@@ -95,13 +107,17 @@ pub struct Server {
     to_owner: Sender<Event>,
 }
 
-/// One port per broker, for the clients of one host. A client's host is known by the port that it uses.
+/// A listener of the brokers, for the clients of one host. A client's host is known by the port that it uses.
+type Entrance = Vec<BrokerSocket>;
+
+/// One broker's port in an [`Entrance`].
 #[derive(Debug)]
-struct Entrance {
-    from: OutsideHost,
-    addresses: Vec<SocketAddr>,
-    advertised: Vec<Endpoint>,
-    listeners: Vec<TcpListener>,
+struct BrokerSocket {
+    broker: usize,
+    port: Port,
+    advertised: Endpoint,
+    tls: Option<Tls>,
+    admission: Admission,
 }
 
 /// A port that is bound, but does not accept clients yet.
@@ -145,20 +161,26 @@ impl Server {
         broker_listeners: BrokerListeners,
     ) -> Result<Server, ListenError> {
         let public = public_address(first, advertised)?;
+        let mut server = Server::without_ports(public.host.clone(), broker_listeners)?;
+        server.bind_in_a_row(OutsideHost::Shared, first, &public)?;
+        Ok(server)
+    }
+
+    /// Creates a server for [`Server::bind_plan`]. In URLs, `host` stands for a wildcard address.
+    ///
+    /// # Errors
+    /// [`ListenError`].
+    pub fn without_ports(host: String, broker_listeners: BrokerListeners) -> Result<Server, ListenError> {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.map_err(ListenError::Start)?;
-        let (listeners, addresses) = listen_from(&runtime, first, broker_listeners.brokers.len())?;
-        let advertised = public.endpoints(&addresses)?;
-
-        let entrances = vec![Entrance { from: OutsideHost::Shared, addresses, advertised, listeners }];
         let (to_owner, events) = mpsc::channel();
         Ok(Server {
             runtime,
             broker_listeners,
             tls: None,
             lifetime: Lifetime::default(),
-            host: public.host,
-            entrances,
+            host,
+            entrances: Vec::new(),
             service_ports: Vec::new(),
             peers: Peers::default(),
             events,
@@ -172,9 +194,32 @@ impl Server {
     /// [`ListenError`].
     pub fn bind_for(&mut self, from: OutsideHost) -> Result<Vec<SocketAddr>, ListenError> {
         let any_port = SocketAddr::new(self.addresses()[0].ip(), 0);
-        let (listeners, addresses) = listen_from(&self.runtime, any_port, self.addresses().len())?;
-        let advertised = AdvertisedAddress { host: self.host.clone(), port: None }.endpoints(&addresses)?;
-        self.entrances.push(Entrance { from, addresses: addresses.clone(), advertised, listeners });
+        self.bind_in_a_row(from, any_port, &AdvertisedAddress { host: self.host.clone(), port: None })
+    }
+
+    fn bind_in_a_row(
+        &mut self,
+        from: OutsideHost,
+        first: SocketAddr,
+        public: &AdvertisedAddress,
+    ) -> Result<Vec<SocketAddr>, ListenError> {
+        let brokers = &self.broker_listeners.brokers;
+        let (sockets, addresses) = listen_from(&self.runtime, first, brokers.len())?;
+
+        let mut entrance = Entrance::new();
+        for (broker, (socket, advertised)) in
+            sockets.into_iter().zip(public.endpoints(&addresses)?).enumerate()
+        {
+            let port = Port { from, to: brokers[broker].clone(), address: addresses[broker], socket };
+            entrance.push(BrokerSocket {
+                broker,
+                port,
+                advertised,
+                tls: None,
+                admission: Admission::AsCluster,
+            });
+        }
+        self.entrances.push(entrance);
         Ok(addresses)
     }
 
@@ -212,16 +257,14 @@ impl Server {
         addresses.iter().map(url).collect::<Vec<_>>().join(",")
     }
 
-    /// The listener addresses, one per broker.
-    pub fn addresses(&self) -> &[SocketAddr] {
-        &self.entrances[0].addresses
+    /// The addresses of the first listener, until the server accepts clients.
+    pub fn addresses(&self) -> Vec<SocketAddr> {
+        self.entrances[0].iter().map(|it| it.port.address).collect()
     }
 
-    /// Returns the addresses that brokers advertise, as a client's `bootstrap.servers`.
+    /// Returns the addresses that it advertises, as a client's `bootstrap.servers`.
     pub fn bootstrap_servers(&self) -> String {
-        let address =
-            |to: &Endpoint| AdvertisedAddress { host: self.host.clone(), port: Some(to.port) }.to_string();
-        self.entrances[0].advertised.iter().map(address).collect::<Vec<_>>().join(",")
+        bootstrap_servers(&self.entrances[0])
     }
 
     /// Makes [`Server::run`] end by itself.
@@ -384,18 +427,19 @@ impl Server {
     pub fn accept(&mut self, cluster: &impl ServedCluster) {
         let queue = queue();
         let mut ports = Vec::new();
-        for Entrance { from, addresses, advertised, listeners } in &mut self.entrances {
-            let options = ListenerOptions {
-                from: *from,
-                advertised: Arc::new(Advertised::new(&self.broker_listeners, advertised)),
-                tls: self.tls.clone(),
-                queue: queue.clone(),
-                before_login: self.broker_listeners.before_login,
-            };
-            for (index, socket) in listeners.drain(..).enumerate() {
-                let to = self.broker_listeners.brokers[index].clone();
-                let port = Port { from: *from, to, address: addresses[index], socket };
-                ports.push((Behind::Broker { index, options: options.clone() }, port));
+        for entrance in self.entrances.drain(..) {
+            let advertised = Vec::from_iter(entrance.iter().map(|it| (it.broker, it.advertised.clone())));
+            let advertised = Arc::new(Advertised::new(&self.broker_listeners, &advertised));
+            for BrokerSocket { broker, port, tls, admission, .. } in entrance {
+                let options = ListenerOptions {
+                    from: port.from,
+                    advertised: advertised.clone(),
+                    tls: tls.or_else(|| self.tls.clone()),
+                    admission,
+                    queue: queue.clone(),
+                    before_login: self.broker_listeners.before_login,
+                };
+                ports.push((Behind::Broker { index: broker, options }, port));
             }
         }
         for port in self.service_ports.drain(..) {
@@ -416,6 +460,13 @@ impl Server {
             self.peers.ports.push((from, to, port));
         }
     }
+}
+
+fn bootstrap_servers(entrance: &Entrance) -> String {
+    let address = |to: &Endpoint| AdvertisedAddress { host: to.host.to_string(), port: Some(to.port) };
+    let mut all = Vec::from_iter(entrance.iter().map(|it| address(&it.advertised).to_string()));
+    all.dedup();
+    all.join(",")
 }
 
 /// Returns the address that the first broker advertises.

@@ -18,6 +18,7 @@ use trial_wire::frame::split;
 use trial_wire::message::MessageError;
 use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
+use crate::admission::Admission;
 use crate::advertised::Advertised;
 use crate::command::ControlCommand;
 use crate::control::Executed;
@@ -98,6 +99,8 @@ pub(crate) struct SocketHandle {
     responses: tasks::UnboundedSender<(Response, u32)>,
     budget: Arc<Semaphore>,
     login: Arc<Login>,
+    /// The rule of the port through which the client came.
+    pub(crate) admission: Admission,
 }
 
 /// Tracks a client's SASL progress. Updates are naturally ordered, because the handshake is read before any
@@ -165,6 +168,7 @@ pub(crate) struct ListenerOptions {
     /// The brokers' real addresses.
     pub(crate) advertised: Arc<Advertised>,
     pub(crate) tls: Option<Tls>,
+    pub(crate) admission: Admission,
     /// Memory budget for requests queued for the cluster.
     pub(crate) queue: Arc<Semaphore>,
     /// [`BrokerListeners::before_login`](crate::BrokerListeners::before_login).
@@ -212,7 +216,8 @@ fn open(
     options: ListenerOptions,
     events: mpsc::Sender<Event>,
 ) {
-    let ListenerOptions { from, advertised, queue, before_login, .. } = options;
+    let ListenerOptions { from, advertised, queue, before_login, admission, .. } = options;
+    let subject = admission.principal(subject);
     let (responses, taken) = tasks::unbounded_channel();
     let budget = Arc::new(Semaphore::new(IN_PROGRESS_MAX as usize));
     let before_login = before_login.filter(|_| subject.is_none());
@@ -226,7 +231,7 @@ fn open(
         login: login.clone(),
         before_login: before_login.unwrap_or(REQUEST_MAX),
     };
-    let link = SocketHandle { responses, budget: budget.clone(), login };
+    let link = SocketHandle { responses, budget: budget.clone(), login, admission };
     // The server may already have stopped.
     if events.send(Event::Opened { peer, from, broker, subject, link }).is_err() {
         return;
@@ -440,6 +445,7 @@ mod tests {
     fn opened(before_login: Option<usize>, events: mpsc::Sender<Event>) -> tokio::io::DuplexStream {
         let (client, socket) = tokio::io::duplex(1 << 10);
         let options = ListenerOptions {
+            admission: Admission::AsCluster,
             from: OutsideHost::Shared,
             advertised: Arc::default(),
             tls: None,

@@ -11,9 +11,14 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
-use tokio_rustls::rustls::{self, InconsistentKeys, InvalidMessage, RootCertStore, ServerConfig};
+use tokio_rustls::rustls::server::{VerifierBuilderError, WantsServerCert, WebPkiClientVerifier};
+use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
+use tokio_rustls::rustls::{
+    self, ConfigBuilder, InconsistentKeys, InvalidMessage, RootCertStore, ServerConfig,
+};
 use tokio_rustls::server::TlsStream;
+use trial_remote::store::{self, Identity, Passwords, StoreError};
+use trial_scenarios::ports::TlsStores;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
 
@@ -30,6 +35,14 @@ pub enum TlsError {
     File {
         /// The file.
         path: PathBuf,
+        /// The problem.
+        what: String,
+    },
+    /// A broker's store cannot be used.
+    #[error("its {store} cannot be read: {what}")]
+    Store {
+        /// The kind of store.
+        store: &'static str,
         /// The problem.
         what: String,
     },
@@ -66,21 +79,8 @@ impl Tls {
     /// # Errors
     /// [`TlsError`].
     pub fn open(cert: &Path, key: &Path, client_ca: Option<&Path>) -> Result<Tls, TlsError> {
-        let provider = Arc::new(default_provider());
-        let config =
-            ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
-        let config = match client_ca {
-            None => config.with_no_client_auth(),
-            Some(path) => {
-                let mut roots = RootCertStore::empty();
-                for authority in certificates(path)? {
-                    roots.add(authority).map_err(|error| wrong(path, error))?;
-                }
-                let verifier =
-                    WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build()?;
-                config.with_client_cert_verifier(verifier)
-            }
-        };
+        let roots = client_ca.map(|path| roots(certificates(path)?).map_err(|error| wrong(path, error)));
+        let config = asking_clients(roots.transpose()?, true)?;
 
         let private = PrivateKeyDer::from_pem_slice(read(key)?.as_bytes()).map_err(|error| match error {
             pem::Error::NoItemsFound => {
@@ -96,6 +96,28 @@ impl Tls {
             }
             error => error.into(),
         })?;
+        Ok(Tls(TlsAcceptor::from(Arc::new(config))))
+    }
+
+    /// Loads the stores of a broker's listener.
+    ///
+    /// # Errors
+    /// [`TlsError`].
+    pub fn of_stores(stores: &TlsStores) -> Result<Tls, TlsError> {
+        let trusted = stores
+            .truststore
+            .as_ref()
+            .map(|it| store::authorities(it, stores.truststore_password.as_deref()));
+        let trusted = trusted.transpose().map_err(|error| unusable("truststore", error))?;
+        let config = asking_clients(trusted.map(roots).transpose()?, stores.requires_certificate)?;
+
+        let passwords =
+            Passwords { store: stores.keystore_password.as_deref(), key: stores.key_password.as_deref() };
+        let Identity { chain, key } =
+            store::identity(&stores.keystore, passwords).map_err(|error| unusable("keystore", error))?;
+        // `with_single_cert` would refuse X.509 v1, which `openssl x509 -req` has long made by default.
+        let key = CertifiedKey::new(chain, default_provider().key_provider.load_private_key(key)?);
+        let config = config.with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));
         Ok(Tls(TlsAcceptor::from(Arc::new(config))))
     }
 
@@ -122,6 +144,37 @@ impl Tls {
         };
         Ok((stream, subject))
     }
+}
+
+fn roots(authorities: Vec<CertificateDer<'static>>) -> Result<RootCertStore, rustls::Error> {
+    let mut roots = RootCertStore::empty();
+    authorities.into_iter().try_for_each(|authority| roots.add(authority))?;
+    Ok(roots)
+}
+
+/// Starts a config that asks clients for a certificate, if there are `roots` to verify it.
+fn asking_clients(
+    roots: Option<RootCertStore>,
+    is_required: bool,
+) -> Result<ConfigBuilder<ServerConfig, WantsServerCert>, TlsError> {
+    let provider = Arc::new(default_provider());
+    let config =
+        ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
+    let Some(roots) = roots else { return Ok(config.with_no_client_auth()) };
+
+    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
+    let verifier = if is_required { verifier } else { verifier.allow_unauthenticated() };
+    Ok(config.with_client_cert_verifier(verifier.build()?))
+}
+
+fn unusable(store: &'static str, error: StoreError) -> TlsError {
+    let what = match error {
+        StoreError::StorePassword => format!("ssl.{store}.password is missing or wrong"),
+        StoreError::KeyPassword => "ssl.key.password is missing or wrong".to_owned(),
+        StoreError::Empty(part) => format!("it holds no {part}"),
+        StoreError::Malformed(why) => why,
+    };
+    TlsError::Store { store, what }
 }
 
 /// Explains a failed handshake and how to fix the client.

@@ -13,9 +13,11 @@ use sec1::EcPrivateKey;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use x509_cert::Certificate;
 
-/// A client's certificate chain and private key.
-pub(super) struct Identity {
+/// A certificate chain and its private key.
+pub struct Identity {
+    /// The owner's certificate comes first.
     pub chain: Vec<CertificateDer<'static>>,
+    /// The owner's key.
     pub key: PrivateKeyDer<'static>,
 }
 
@@ -48,7 +50,8 @@ fn with_public_key(key: &[u8], certificate: &CertificateDer<'_>) -> Option<Priva
 
 /// The passwords for a keystore.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Passwords<'a> {
+pub struct Passwords<'a> {
+    /// The store password.
     pub store: Option<&'a str>,
     /// The key password, if different from the store password.
     pub key: Option<&'a str>,
@@ -56,7 +59,7 @@ pub(super) struct Passwords<'a> {
 
 /// A failure to read a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum StoreError {
+pub enum StoreError {
     /// The store password is missing or wrong.
     StorePassword,
     /// The key password is missing or wrong.
@@ -97,10 +100,7 @@ fn kind(bytes: &[u8]) -> Result<Kind, StoreError> {
 
 /// Returns a truststore's certificates, at least one. Unlike Java, this also accepts PKCS12 certificates that
 /// are not marked as trusted, which is how OpenSSL writes them.
-pub(super) fn authorities(
-    bytes: &[u8],
-    password: Option<&str>,
-) -> Result<Vec<CertificateDer<'static>>, StoreError> {
+pub fn authorities(bytes: &[u8], password: Option<&str>) -> Result<Vec<CertificateDer<'static>>, StoreError> {
     let found = match kind(bytes)? {
         Kind::Jks => jks::read(bytes, password)?.authorities,
         Kind::Pem => pem::certificates(bytes)?,
@@ -115,7 +115,7 @@ pub(super) fn authorities(
 }
 
 /// Returns a keystore's first key and its certificate chain.
-pub(super) fn identity(bytes: &[u8], passwords: Passwords<'_>) -> Result<Identity, StoreError> {
+pub fn identity(bytes: &[u8], passwords: Passwords<'_>) -> Result<Identity, StoreError> {
     match kind(bytes)? {
         Kind::Jks => jks::read(bytes, passwords.store)?.identity(passwords.key.or(passwords.store)),
         Kind::Pem => pem_identity(bytes, bytes, passwords.key.or(passwords.store)),

@@ -8,9 +8,10 @@ use trial_node::{Span, Time};
 use trial_process::{Exit, Line, Process, WriteWatch};
 use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{AppOrder, ProcessAction};
-use trial_scenarios::{HttpService, app_host};
+use trial_scenarios::app_host;
 use trial_server::ControlCommand;
 
+use super::access::Access;
 use super::pace::{Activity, Mark, Patience, Skipping};
 use super::{Oddity, Rig, writes};
 use crate::conduct::LONG_ABSENCE_MIN;
@@ -35,11 +36,9 @@ const LINES_KEPT: usize = 300;
 pub(super) struct Instance {
     /// The value of `INSTANCE`.
     pub number: u32,
-    pub bootstrap: String,
+    pub access: Access,
     /// The port on which it may listen.
     pub port: u16,
-    /// The scenario's services, each with its URLs.
-    pub services: Vec<(HttpService, String)>,
     pub tmp: PathBuf,
     /// True if it should run whenever its host does.
     pub is_wanted: bool,

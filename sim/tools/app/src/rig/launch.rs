@@ -8,8 +8,8 @@ use std::time::Duration;
 use trial_delivery::Entry;
 use trial_process::{Exit, Launch, run_to_end};
 use trial_reports::app::OutputLine;
-use trial_scenarios::HttpService;
 
+use super::access::Access;
 use crate::obstacle::Obstacle;
 use crate::plan::is_of_one_try;
 use crate::{App, TestPlan};
@@ -27,8 +27,7 @@ pub(super) struct Surroundings<'a> {
     pub ports: Vec<u16>,
     /// The folder that is the application's to use.
     pub dir: &'a Path,
-    pub bootstrap: &'a str,
-    pub services: &'a [(HttpService, String)],
+    pub access: &'a Access,
 }
 
 impl Surroundings<'_> {
@@ -57,7 +56,7 @@ impl Surroundings<'_> {
 
         let mut words = self.app.command.iter().map(fill);
         let program = words.next().expect("a command has a program");
-        Launch { program, args: words.collect(), env, folder: self.plan.folder.clone() }
+        self.launch(program, words.collect(), env)
     }
 
     pub fn reset(&self) -> Result<(), Obstacle> {
@@ -90,12 +89,20 @@ impl Surroundings<'_> {
         let mut env = self.common_env();
         env.extend(given.map(|(name, value)| (name.into(), self.fill(value).into())));
         let args = vec!["-c".into(), self.fill_places(command).into()];
-        Launch { program: "sh".into(), args, env, folder: self.plan.folder.clone() }
+        self.launch("sh".into(), args, env)
+    }
+
+    fn launch(&self, program: OsString, args: Vec<OsString>, env: Vec<(OsString, OsString)>) -> Launch {
+        let mut launch = Launch { program, args, env, folder: self.plan.folder.clone() };
+        if let Some(routes) = &self.access.routes {
+            routes.attach(&mut launch);
+        }
+        launch
     }
 
     fn fill(&self, text: &str) -> String {
-        let registry = self.services.iter().find(|(service, _)| service.name == "registry");
-        let text = text.replace("{bootstrap}", self.bootstrap);
+        let registry = self.access.services.iter().find(|(service, _)| service.name == "registry");
+        let text = text.replace("{bootstrap}", &self.access.bootstrap);
         self.fill_places(&text.replace("{registry}", registry.map_or("{registry}", |(_, urls)| urls)))
     }
 
@@ -125,9 +132,9 @@ impl Surroundings<'_> {
 
     fn common_env(&self) -> Vec<(OsString, OsString)> {
         let names = ["KAFKA_BOOTSTRAP_SERVERS", "SPRING_KAFKA_BOOTSTRAP_SERVERS"];
-        let mut env = Vec::from(names.map(|name| (name.into(), self.bootstrap.into())));
+        let mut env = Vec::from(names.map(|name| (name.into(), (&self.access.bootstrap).into())));
         env.push(("TRIAL_DIR".into(), self.dir.into()));
-        for (service, urls) in self.services {
+        for (service, urls) in &self.access.services {
             env.push((service.port.variable.into(), urls.into()));
         }
         env

@@ -2,6 +2,7 @@
 //!
 //! One thread drives all of them by calling [`Rig::tick`], usually through [`Rig::wait`].
 
+mod access;
 mod clients;
 mod instances;
 mod launch;
@@ -40,6 +41,7 @@ pub(crate) use pace::{Mark, Patience};
 pub use setup::DEFAULT_CLUSTER;
 pub(crate) use setup::{ClusterSetup, partitions};
 
+use self::access::Access;
 use self::instances::Instance;
 use self::launch::Surroundings;
 use self::pace::{Activity, Pace, Skipping, TICK};
@@ -204,28 +206,15 @@ impl<'a> Rig<'a> {
         let mut instances = Vec::new();
         let mut ports = Vec::new();
         for (number, host) in (0..).zip(run.scenario.app_hosts()) {
-            let addresses = server.bind_for(OutsideHost::App(number)).map_err(Obstacle::new)?;
-            let bootstrap = Vec::from_iter(addresses.iter().map(SocketAddr::to_string)).join(",");
-            ports.extend(addresses.iter().map(SocketAddr::port));
-
-            let mut services = Vec::new();
-            for service in run.scenario.known_services.with_ports() {
-                let bound = server.bind_service(
-                    OutsideHost::App(number),
-                    any_port,
-                    run.scenario.ports_of(service.name),
-                );
-                let bound = bound.map_err(Obstacle::new)?;
-                ports.extend(bound.iter().map(SocketAddr::port));
-                services.extend((!bound.is_empty()).then(|| (service, server.urls(&bound))));
-            }
+            let from = OutsideHost::App(number);
+            let access = Access::open(&mut server, from, &run.scenario, &plan.ports, scratch.path())?;
+            ports.extend(&access.ports);
 
             let tmp = folder(&host)?;
             instances.push(Instance {
                 number,
-                bootstrap,
+                access,
                 port: ports::choose(plan, &plan.apps[cluster.apps[number as usize]])?,
-                services,
                 tmp,
                 is_wanted: false,
                 running: None,
@@ -524,8 +513,7 @@ impl<'a> Rig<'a> {
                 .map(|app| self.app_ports[self.plan.instances_of(app).start as usize])
                 .collect(),
             dir: &self.dir,
-            bootstrap: &self.instances[instance as usize].bootstrap,
-            services: &self.instances[instance as usize].services,
+            access: &self.instances[instance as usize].access,
         }
     }
 }

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use trial_node::Span;
 use trial_runner::spec::Build;
+use trial_scenarios::ports::PortPlan;
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario};
 
@@ -28,6 +29,8 @@ pub struct Subject {
     pub app: AppEntry,
     /// See [`TestPlan::scenario`].
     pub scenario: Option<Scenario>,
+    /// See [`TestPlan::ports`].
+    pub ports: PortPlan,
     /// See [`TestPlan::services`].
     pub services: Vec<&'static str>,
     /// See [`TestPlan::folder`].
@@ -111,6 +114,7 @@ impl Subject {
             ordered: app.ordered,
             resend: app.resend,
             scenario: self.scenario.clone(),
+            ports: self.ports.clone(),
             services: self.services.clone(),
             partitions: app.partitions(),
             selection,

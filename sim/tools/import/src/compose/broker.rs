@@ -1,6 +1,9 @@
 //! Works out whether a container runs a broker, and with which properties.
 
+use std::cell::RefCell;
+
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::SortedSet;
 
 use super::project::{Content, Mounts, Project};
 use super::service::Service;
@@ -24,9 +27,11 @@ const SAMPLE_PROPERTIES: [(&str, &str); 3] = [
 pub(super) struct Container {
     pub service: Service,
     pub environment: Configs,
-    mounts: Mounts,
+    /// The variables that have been asked for. Any other that is no property gets a note.
+    used: RefCell<SortedSet<String>>,
+    pub mounts: Mounts,
     /// The entrypoint and the command.
-    words: Vec<String>,
+    pub words: Vec<String>,
     pub trace: Trace,
 }
 
@@ -34,21 +39,50 @@ impl Container {
     pub fn new(mut service: Service, project: &Project) -> Result<Container, ImportError> {
         let environment = service.resolve_environment()?;
         let mounts = project.mounts(&service);
-        let words = [&service.entrypoint[..], &service.command].concat();
+        let mut words = [&service.entrypoint[..], &service.command].concat();
+        if service.image.contains("curl")
+            && words.first().is_some_and(|it| it.starts_with('-') || it.contains("://"))
+        {
+            words.insert(0, "curl".to_owned());
+        }
 
         let programs = [&LAUNCHERS[..], &TOOLS].concat();
         let shell = shell::Container {
             environment: &environment,
             read: &|path| mounts.read(path),
+            list: &|folder| mounts.list(folder),
             programs: &programs,
         };
         let mut trace = shell.follow(&words);
         for hook in service.hooks.iter().chain([&service.health_check]) {
             let later = shell.follow(hook);
             trace.calls.extend(later.calls);
+            trace.uploads.extend(later.uploads);
             trace.is_incomplete |= later.is_incomplete;
         }
-        Ok(Container { service, environment, mounts, words, trace })
+        Ok(Container { service, environment, used: RefCell::default(), mounts, words, trace })
+    }
+
+    /// Returns a variable that is not empty, and counts it as obeyed.
+    pub fn variable(&self, name: &str) -> Option<&str> {
+        self.used.borrow_mut().insert(name.to_owned());
+        let environment = self.launches().next().map_or(&self.environment, |call| &call.environment);
+        environment.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+
+    /// Lists the variables that nothing has obeyed. A server's properties do not count.
+    pub fn unused_variables(&self) -> Vec<String> {
+        let mut names = match self.is_server() {
+            true => self.image().maker().translate(&self.environment).others,
+            false => self.environment.keys().cloned().collect(),
+        };
+        names.retain(|name| !self.used.borrow().contains(name));
+        names
+    }
+
+    /// Returns the text of a file that is mounted, or that the command writes.
+    pub fn read(&self, path: &str) -> Option<String> {
+        self.trace.files.get(path).cloned().or_else(|| self.mounts.read(path))
     }
 
     pub fn image(&self) -> Image<'_> {
@@ -129,12 +163,20 @@ impl Container {
 
         let edits_sample = translation.config.is_empty()
             || matches!(maker, Maker::Bitnami | Maker::Wurstmeister)
+            || !self.image().own_variables().is_empty()
             || self.image().name_and_tag().0 == "confluent-local";
         let sample = SAMPLE_PROPERTIES
             .iter()
             .filter(|_| edits_sample)
             .map(|(name, value)| (name.to_string(), value.to_string()));
         let mut config = file.unwrap_or_else(|| sample.collect());
+        for (variable, property, default) in self.image().own_variables() {
+            let value = self
+                .variable(variable)
+                .or(*default)
+                .map(|it| if it == "combined" { "broker,controller" } else { it });
+            config.extend(value.map(|value| ((*property).to_owned(), value.to_owned())));
+        }
         config.extend(translation.config);
         config.extend(overrides(arguments));
         Ok(config)
@@ -199,18 +241,27 @@ impl Container {
 
     /// The topics in `KAFKA_CREATE_TOPICS`, which Apache's, Confluent's and Bitnami's images ignore.
     pub fn listed_topics(&self, cluster: &mut Description) {
-        let variable = |name: &str| self.environment.get(name).map(String::as_str);
+        let variable = |name: &str| self.variable(name);
         let separator =
             variable("KAFKA_CREATE_TOPICS_SEPARATOR").filter(|text| text.len() == 1).unwrap_or(",");
-        let list = variable("KAFKA_CREATE_TOPICS").unwrap_or_default().trim().trim_matches(['"', '\'']);
-        cluster.topics.extend(list.split(separator).flat_map(str::split_whitespace).map(listed_topic));
+        let name =
+            if self.service.image.contains("debezium/") { "CREATE_TOPICS" } else { "KAFKA_CREATE_TOPICS" };
+        let list = variable(name)
+            .or_else(|| variable("KAFKA_CREATE_TOPICS"))
+            .unwrap_or_default()
+            .trim_matches(['"', '\'']);
 
         if !list.is_empty()
             && matches!(self.image().maker(), Maker::Apache | Maker::Bitnami | Maker::Confluent)
         {
+            if cluster.wiring.is_some() {
+                return cluster
+                    .leave_out("your image ignores it too, and creates no topics", &[name.to_owned()]);
+            }
             let note = "took the topics in KAFKA_CREATE_TOPICS, but your image ignores that variable and does not create them";
             cluster.notes.push(note.to_owned());
         }
+        cluster.topics.extend(list.split(separator).flat_map(str::split_whitespace).map(listed_topic));
     }
 }
 

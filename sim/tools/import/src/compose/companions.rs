@@ -1,13 +1,15 @@
-//! Finds Connect's workers and the schema registry among the services, and reads their variables as their images do.
+//! Finds the registry, the REST proxy, ksqlDB and Connect among the services, and reads their settings as their images do.
 
+use trial_scenarios::ports::{Place, ServicePort};
 use trial_scenarios::server_properties::Configs;
 
 use super::broker::Container;
-use crate::ImportError;
+use super::{ports, uploads};
 use crate::connect::Workers;
 use crate::description::{Companions, Description};
 use crate::images::property_name;
-use crate::registry::Instances;
+use crate::services::Instances;
+use crate::{ImportError, ImportOptions};
 
 const WORKER_IMAGES: [&str; 6] = [
     "cp-kafka-connect",
@@ -31,31 +33,170 @@ const OF_DEBEZIUM: [(&str, &str, Option<&str>); 9] = [
     ("VALUE_CONVERTER", "value.converter", Some(JSON)),
 ];
 
-/// Returns the workers and the registry among `services`, and the names of all others.
+/// The variables of a worker that runs inside ksqlDB's server.
+const EMBEDDED: &str = "KSQL_CONNECT_";
+
+/// A service of Kafka's family.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Connect,
+    Registry,
+    Rest,
+    Ksql,
+}
+
+impl Kind {
+    const ALL: [Kind; 4] = [Kind::Connect, Kind::Registry, Kind::Rest, Kind::Ksql];
+
+    /// Returns its table in a scenario, the start of its variables, its usual port, and its start script.
+    fn facts(self) -> (&'static str, &'static str, u16, &'static str) {
+        match self {
+            Kind::Connect => ("connect", "CONNECT_", 8083, "connect-distributed"),
+            Kind::Registry => ("registry", "SCHEMA_REGISTRY_", 8081, "schema-registry-start"),
+            Kind::Rest => ("rest", "KAFKA_REST_", 8082, "kafka-rest-start"),
+            Kind::Ksql => ("ksql", "KSQL_", 8088, "ksql-server-start"),
+        }
+    }
+
+    fn runs_in(self, container: &Container) -> bool {
+        let image = container.image().name_and_tag().0;
+        let has = |variable: &str| container.environment.contains_key(variable);
+        if container.is_server() {
+            return (container.image().is_all_in_one() && self != Kind::Ksql)
+                || (image == "confluent-local" && self == Kind::Rest);
+        }
+
+        self.properties_file(container).is_some()
+            || match self {
+                Kind::Connect => is_worker(container) || has("KSQL_CONNECT_GROUP_ID"),
+                Kind::Registry => is_registry(container),
+                Kind::Rest => has("KAFKA_REST_BOOTSTRAP_SERVERS") || has("KAFKA_REST_ZOOKEEPER_CONNECT"),
+                Kind::Ksql => {
+                    has("KSQL_BOOTSTRAP_SERVERS") && !image.contains("cli") && !image.contains("examples")
+                }
+            }
+    }
+
+    /// Returns the path that a command gives to the service's own start script, which knows nothing of variables.
+    fn properties_file(self, container: &Container) -> Option<&str> {
+        let (.., script) = self.facts();
+        let mut words = container.words.iter().flat_map(|word| word.split_whitespace());
+        words.find(|word| word.trim_end_matches(".sh").ends_with(script))?;
+        words.next().filter(|path| path.ends_with(".properties"))
+    }
+
+    fn properties(self, container: &Container, cluster: &mut Description) -> Result<Configs, ImportError> {
+        let name = &container.service.name;
+        let path = self.properties_file(container);
+        if let Some((path, text)) = path.and_then(|path| Some((path, container.read(path)?))) {
+            return crate::properties::embedded(&format!("{name}: {path}"), &text);
+        }
+
+        let mounted = container
+            .service
+            .volumes
+            .keys()
+            .filter(|it| it.ends_with(".properties") && !container.is_server());
+        let files = Vec::from_iter(mounted.cloned().chain(path.map(str::to_owned)));
+        cluster.leave_out(&format!("files of {name}; only its variables are read"), &files);
+        let (_, prefix, ..) = self.facts();
+        Ok(match self {
+            Kind::Connect if Kind::Ksql.runs_in(container) => variables(container, EMBEDDED),
+            Kind::Connect => worker_properties(container, cluster),
+            _ => variables(container, prefix),
+        })
+    }
+}
+
+/// Returns the services of Kafka's family in `containers`, and the names of the containers that run them. Those
+/// that use one of `other_hosts` belong to another cluster.
 pub(super) fn read(
-    services: &[Container],
+    containers: &[&Container],
+    other_hosts: &[String],
+    options: &ImportOptions,
     cluster: &mut Description,
 ) -> Result<(Companions, Vec<String>), ImportError> {
     let mut found = Companions::default();
-    let mut others = Vec::new();
-    for container in services {
-        let name = container.service.name.clone();
-        let is_wanted = is_worker(container) || is_registry(container);
-        let count = if is_wanted { super::replicas(container)? } else { 0 };
+    let mut names = Vec::new();
+    for container in
+        containers.iter().filter(|it| super::replicas(it) != Ok(0) && !is_foreign(it, other_hosts))
+    {
+        uploads::add_connectors(container, containers, &mut found, &mut cluster.notes);
+        for kind in Kind::ALL.into_iter().filter(|kind| kind.runs_in(container)) {
+            let name = container.service.name.clone();
+            let count = super::replicas(container)?;
+            let mut config = kind.properties(container, cluster)?;
+            names.push(name.clone());
 
-        if count == 0 {
-            others.push(name);
-        } else if is_worker(container) {
-            let config = worker_properties(container, cluster);
-            add_workers(&mut found.workers, Workers { name, count: Some(count), config }, cluster);
-        } else {
-            let config = properties(container, "SCHEMA_REGISTRY_", |_| false, cluster);
+            let group = config.get("group.id");
+            if kind != Kind::Connect
+                || found.workers.first().is_none_or(|first| first.config.get("group.id") == group)
+            {
+                add_ports(kind, container, count, &mut config, options, cluster)?;
+            }
+
             let (image, tag) = container.image().name_and_tag();
             let version = (image == "cp-schema-registry" && !tag.is_empty()).then(|| tag.to_owned());
-            found.registry.push(Instances { name, count, version, config });
+            match kind {
+                Kind::Connect => {
+                    add_workers(&mut found.workers, Workers { name, count: Some(count), config }, cluster)
+                }
+                Kind::Registry => found.registry.push(Instances { name, count, version, config }),
+                Kind::Rest => found.rest.push(Instances { name, count, version, config }),
+                Kind::Ksql => found.ksql.push(Instances { name, count, version, config }),
+            }
         }
     }
-    Ok((found, others))
+
+    if found.workers.is_empty() {
+        let homeless = Vec::from_iter(found.connectors.drain(..).map(|it| it.name().to_owned()));
+        cluster.leave_out("connectors, since no service was recognized as a worker", &homeless);
+    }
+    Ok((found, names))
+}
+
+fn is_foreign(container: &Container, other_hosts: &[String]) -> bool {
+    let lists = container.environment.iter().filter(|(name, _)| name.ends_with("BOOTSTRAP_SERVERS"));
+    let mut words = lists.flat_map(|(_, list)| list.split([',', ':', '/']));
+    words.any(|word| other_hosts.iter().any(|host| host == word.trim()))
+}
+
+/// Takes the service's port out of `config`, if the cluster is to be served.
+fn add_ports(
+    kind: Kind,
+    container: &Container,
+    count: u32,
+    config: &mut Configs,
+    options: &ImportOptions,
+    cluster: &mut Description,
+) -> Result<(), ImportError> {
+    let Some((wiring, options)) = cluster.wiring.as_mut().zip(options.serve.as_ref()) else { return Ok(()) };
+    let (service, _, usual, _) = kind.facts();
+    let given =
+        ["listeners", "rest.port", "port"].map(|name| config.remove(name)).into_iter().flatten().next();
+    let given = given.unwrap_or_default();
+    if given.to_ascii_lowercase().contains("https:") {
+        cluster
+            .notes
+            .push(format!("the listeners of {} speak plain HTTP here, not HTTPS", container.service.name));
+    }
+
+    let number = |address: &str| address.rsplit(':').next()?.trim_matches([' ', '/', '"', '\'']).parse().ok();
+    let mut numbers = Vec::from_iter(given.split(',').filter_map(number));
+    numbers.extend(numbers.is_empty().then_some(usual));
+    numbers.dedup();
+    let mut places = Vec::new();
+    for number in &numbers {
+        places.extend(ports::published(container, *number, options.bind)?);
+    }
+    places.extend(places.is_empty().then_some(Place::Internal(numbers[0])));
+
+    // Only one replica can have a published port.
+    let first = wiring.services.iter().rfind(|it| it.service == service).map_or(0, |it| it.instance + 1);
+    let replicas = (first + 1..first + count as usize).map(|instance| (instance, Place::Internal(0)));
+    let all = places.into_iter().map(|place| (first, place)).chain(replicas);
+    wiring.services.extend(all.map(|(instance, place)| ServicePort { service, instance, place }));
+    Ok(())
 }
 
 fn is_worker(container: &Container) -> bool {
@@ -79,41 +220,32 @@ fn is_registry(container: &Container) -> bool {
     has_store || (container.image().name_and_tag().0 == "cp-schema-registry" && is_plain)
 }
 
-/// Translates the variables that start with `prefix`. All others get a note, unless they are `known`.
-fn properties(
-    container: &Container,
-    prefix: &str,
-    known: impl Fn(&str) -> bool,
-    cluster: &mut Description,
-) -> Configs {
-    let mut config = Configs::new();
-    let mut others = Vec::new();
-    for (variable, value) in &container.environment {
-        match variable.strip_prefix(prefix) {
-            Some(name) => drop(config.insert(property_name(name), value.trim().to_owned())),
-            None if known(variable) => {}
-            None => others.push(variable.clone()),
-        }
-    }
-
-    let name = &container.service.name;
-    cluster.leave_out_settings(&format!("variables of {name} that are none of its properties"), &others);
-    let files = container.service.volumes.keys().filter(|path| path.ends_with(".properties"));
-    cluster
-        .leave_out(&format!("files of {name}; only its variables are read"), &Vec::from_iter(files.cloned()));
-    config
+/// Translates the variables that start with `prefix`.
+fn variables(container: &Container, prefix: &str) -> Configs {
+    let own =
+        container.environment.keys().filter(|variable| prefix == EMBEDDED || !variable.starts_with(EMBEDDED));
+    let property = |variable: &String| {
+        let name = property_name(variable.strip_prefix(prefix)?);
+        Some((name, container.variable(variable).unwrap_or_default().to_owned()))
+    };
+    own.filter_map(property).collect()
 }
 
 fn worker_properties(container: &Container, cluster: &mut Description) -> Configs {
     let own = if is_of_debezium(container) { &OF_DEBEZIUM[..] } else { &[] };
-    let is_own = |name: &str| own.iter().any(|(variable, ..)| *variable == name);
-    let mut config = properties(container, "CONNECT_", is_own, cluster);
+    let mut config = variables(container, "CONNECT_");
+    for converter in
+        ["key.converter", "value.converter"].into_iter().filter(|_| container.image().is_all_in_one())
+    {
+        config
+            .entry(converter.to_owned())
+            .or_insert_with(|| "io.confluent.connect.avro.AvroConverter".to_owned());
+        config.entry(format!("{converter}.schema.registry.url")).or_default();
+    }
 
     let mut replaced = Vec::new();
     for (variable, property, default) in own {
-        let given =
-            container.environment.get(*variable).map(|value| value.trim()).filter(|it| !it.is_empty());
-        if let Some(value) = given.or(*default)
+        if let Some(value) = container.variable(variable).or(*default)
             && config.insert((*property).to_owned(), value.to_owned()).is_some_and(|old| old != value)
         {
             replaced.push(format!("CONNECT_{}", property.replace('.', "_").to_ascii_uppercase()));

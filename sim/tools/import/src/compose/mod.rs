@@ -7,13 +7,19 @@
 //! `KAFKA_CFG_` variables. Bitnami's needs that prefix, except for about 30 older names.
 //!
 //! Topics come from `KAFKA_CREATE_TOPICS`, and from `kafka-topics` and `kafka-configs` in commands and
-//! mounted scripts. `companions` reads Connect's workers and the registry.
+//! mounted scripts. `companions` reads the other services of Kafka's family, and `uploads` their connectors.
+//! `served` adds what only real clients need: ids, listeners and security.
 
 mod broker;
 mod companions;
+mod listeners;
+mod ports;
 mod project;
 mod restart;
+mod security;
+mod served;
 mod service;
+mod uploads;
 mod variables;
 
 use std::path::{Path, PathBuf};
@@ -103,19 +109,26 @@ pub(crate) fn read(
     let mut containers = containers.collect::<Result<Vec<_>, _>>()?;
     keep_active(&mut containers, options, &context.variables, cluster)?;
 
+    served::share_ports(&mut containers);
+
     let (servers, mut others): (Vec<_>, Vec<_>) = containers.into_iter().partition(Container::is_server);
     let (servers, foreign) = add_nodes(servers, options, cluster)?;
     restart::add_supervisor(&servers, cluster);
-    let mut names: Vec<String> = others.iter().map(|other| other.service.name.clone()).collect();
-    if cluster.companions.is_some() {
-        let (found, rest) = companions::read(&others, cluster)?;
-        (cluster.companions, names) = (Some(found), rest);
+    if let Some(serve) = options.serve.as_ref().filter(|_| !servers.is_empty()) {
+        served::add_wiring(&servers, others.iter().chain(&foreign), serve, cluster)?;
     }
-    cluster.leave_out("services other than brokers and controllers", &names);
+
+    let other_hosts: Vec<String> = foreign.iter().flat_map(Container::hosts).collect();
+    let mut members = Vec::new();
+    if cluster.companions.is_some() {
+        let (found, names) =
+            companions::read(&Vec::from_iter(servers.iter().chain(&others)), &other_hosts, options, cluster)?;
+        (cluster.companions, members) = (Some(found), names);
+    }
+    note_other_services(others.iter().filter(|other| !members.contains(&other.service.name)), cluster);
 
     // A job that changes topics waits for the one that creates them.
     others.stable_sort_by_key(|other| !tools::creates_topics(&other.trace));
-    let other_hosts: Vec<String> = foreign.iter().flat_map(Container::hosts).collect();
     for server in &servers {
         if let Some(release) = server.image().release() {
             cluster.set_release(release);
@@ -133,15 +146,39 @@ pub(crate) fn read(
         add_script(other, &other_hosts, cluster);
     }
 
-    let relevant = servers.iter().chain(others.iter().filter(|other| {
-        servers.is_empty() || may_set_up_kafka(other) || !names.contains(&other.service.name)
-    }));
+    let is_member = |other: &&Container| members.contains(&other.service.name);
+    let family = Vec::from_iter(servers.iter().chain(others.iter().filter(is_member)));
+    let unused = SortedSet::from_iter(family.iter().flat_map(|container| container.unused_variables()));
+    cluster.leave_out_settings("variables of the JVM, of logging or of the image", &Vec::from_iter(unused));
+    served::note_unused(&family, cluster)?;
+
+    let relevant =
+        family.into_iter().chain(others.iter().filter(|other| servers.is_empty() || may_set_up_kafka(other)));
     project.unset.extend(relevant.flat_map(|container| container.service.unset.clone()));
     if !project.unset.is_empty() {
         let names = Vec::from_iter(project.unset).join(", ");
         cluster.notes.push(format!("not set in the shell or in .env, and therefore empty: {names}"));
     }
     Ok(())
+}
+
+fn note_other_services<'a>(others: impl Iterator<Item = &'a Container>, cluster: &mut Description) {
+    let name = |other: &Container| other.service.name.clone();
+    if cluster.wiring.is_none() {
+        return cluster
+            .leave_out("services other than brokers and controllers", &Vec::from_iter(others.map(name)));
+    }
+
+    let others = others.filter(|other| !other.service.image.contains("zookeeper"));
+    let (jobs, rest): (Vec<_>, Vec<_>) =
+        others.partition(|it| !it.trace.calls.is_empty() || uploads::has_connectors(it));
+    for (start, services) in [
+        ("took topics, configs, users, ACLs and connectors, but nothing else, from the scripts of", jobs),
+        ("not started, and left to you:", rest),
+    ] {
+        let names = Vec::from_iter(services.into_iter().map(name));
+        cluster.notes.extend((!names.is_empty()).then(|| format!("{start} {}", names.join(", "))));
+    }
 }
 
 fn note_unnamed_override(files: &[Document], cluster: &mut Description) {
@@ -254,6 +291,7 @@ fn may_set_up_kafka(container: &Container) -> bool {
     let calls_tools =
         trace.calls.iter().any(|call| tools::TOOLS.iter().any(|tool| call.words[0].contains(tool)));
     calls_tools
+        || uploads::has_connectors(container)
         || service.name.contains("topic")
         || trace.is_incomplete
         || container.image().is_kafka()

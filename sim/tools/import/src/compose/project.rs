@@ -164,6 +164,34 @@ impl Mounts {
         })
     }
 
+    /// Lists the names of the mounted files in a folder of the container.
+    pub fn list(&self, folder: &str) -> Vec<String> {
+        let folder = Path::new(&self.working_dir).join(folder);
+        let mut paths = Vec::new();
+        for (target, content) in &self.by_target {
+            paths.extend(Some(PathBuf::from(target)).filter(|path| path.parent() == Some(&folder)));
+            if let (Content::File(source), Ok(inner)) = (content, folder.strip_prefix(target))
+                && source.is_dir()
+            {
+                paths.extend(
+                    source.join(inner).read_dir().into_iter().flatten().flatten().map(|it| it.path()),
+                );
+            }
+        }
+
+        let names = paths.iter().filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()));
+        SortedSet::from_iter(names).into_iter().collect()
+    }
+
+    /// The bytes of a mounted file.
+    pub fn bytes(&self, path: &str) -> Option<Vec<u8>> {
+        match self.find(path)? {
+            Content::File(path) if path.is_file() => files::read_bytes(&path).ok(),
+            Content::Text(text) => Some(text.into_bytes()),
+            _ => None,
+        }
+    }
+
     /// The text of a mounted file.
     pub fn read(&self, path: &str) -> Option<String> {
         match self.find(path)? {

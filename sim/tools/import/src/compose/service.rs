@@ -35,6 +35,11 @@ pub(super) struct Service {
     pub restart_condition: String,
     pub restart_delay: String,
     pub profiles: Vec<String>,
+    pub network_mode: String,
+    /// In the short syntax.
+    pub ports: Vec<String>,
+    /// The names of the fields that nothing here reads.
+    pub unread: SortedSet<String>,
     pub entrypoint: Vec<String>,
     pub command: Vec<String>,
     /// The health check and the commands of `post_start`.
@@ -97,7 +102,14 @@ impl Service {
                 }
                 "configs" => merge_grants(&mut self.configs, value, "/", scope),
                 "secrets" => merge_grants(&mut self.secrets, value, "/run/secrets/", scope),
-                _ => {}
+                "network_mode" => merge_text(&mut self.network_mode, value, scope),
+                "ports" => {
+                    let ports = kept(value);
+                    let entries = ports.items().iter().map(|entry| scope.substitute(&port(entry)));
+                    cleared(&mut self.ports, value).extend(entries);
+                }
+                "depends_on" | "extends" => {}
+                _ => drop(self.unread.insert(field.to_owned())),
             }
         }
 
@@ -107,6 +119,8 @@ impl Service {
     fn merge_deploy(&mut self, value: &Yaml, scope: &mut Scope) {
         let deploy = kept(value);
         merge_text(cleared(&mut self.replicas, value), &deploy.at(&["replicas"]), scope);
+
+        self.unread.extend(deploy.at(&["resources"]).is_set().then(|| "deploy.resources".to_owned()));
 
         let policy = deploy.at(&["restart_policy"]);
         merge_text(cleared(&mut self.restart_delay, value), &policy.at(&["delay"]), scope);
@@ -224,6 +238,13 @@ fn merge_grants(mounts: &mut SortedMap<String, String>, value: &Yaml, folder: &s
 /// Reads an entry in Compose's short syntax, or `field` of its long syntax.
 pub(super) fn short_or(entry: &Yaml, field: &str) -> Option<String> {
     entry.text().or_else(|| entry.at(&[field]).text())
+}
+
+/// Brings an entry of `ports` into the short syntax.
+fn port(entry: &Yaml) -> String {
+    let [ip, published, target, protocol] = ["host_ip", "published", "target", "protocol"]
+        .map(|field| entry.at(&[field]).text().unwrap_or_default());
+    entry.text().unwrap_or_else(|| format!("{ip}:{published}:{target}/{protocol}"))
 }
 
 /// The target and the host's side of a mount. A named volume has an empty path.

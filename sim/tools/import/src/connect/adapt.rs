@@ -70,8 +70,7 @@ fn rename_old_settings(connector: &mut Connector, notes: &mut Vec<String>) {
 /// Replaces Datagen's schema file with its text. The path is one in a container, so any end of it counts, from the
 /// config's folder or the one above.
 fn take_in_schema(connector: &mut Connector, notes: &mut Vec<String>) {
-    let is_generator = ["Datagen", "Generator"].iter().any(|it| connector.class().contains(it));
-    let Some(name) = connector.config.get(SCHEMA_FILE).filter(|_| is_generator) else { return };
+    let Some(name) = connector.config.get(SCHEMA_FILE).filter(|_| connector.is_generator()) else { return };
     let parts = Path::new(name.trim()).components().filter(|part| matches!(part, Component::Normal(_)));
     let parts = Vec::from_iter(parts);
     let folder = Path::new(&connector.place).parent().unwrap_or(Path::new(""));

@@ -40,7 +40,7 @@ pub(crate) struct Workers {
 }
 
 /// A connector with all its settings.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Connector {
     pub place: String,
     pub config: Configs,
@@ -53,6 +53,19 @@ pub(crate) struct Connector {
 }
 
 impl Connector {
+    pub fn new(place: String, config: Configs) -> Connector {
+        Connector { place, config, ..Connector::default() }
+    }
+
+    /// Returns true if it has all settings of `other`.
+    pub fn includes(&self, other: &Connector) -> bool {
+        other.config.iter().all(|(name, value)| self.config.get(name) == Some(value))
+    }
+
+    pub fn is_generator(&self) -> bool {
+        ["Datagen", "Generator"].iter().any(|it| self.class().contains(it))
+    }
+
     pub fn class(&self) -> &str {
         self.config.get("connector.class").map_or("", |class| class.trim())
     }
@@ -77,7 +90,7 @@ impl ConnectSetup {
         let has = |name: &str| config.contains_key(name);
 
         if has("connector.class") {
-            self.connectors.push(Connector { place: place.to_owned(), config, ..Connector::default() });
+            self.connectors.push(Connector::new(place.to_owned(), config));
         } else if has("key.converter") && (has("offset.storage.topic") || has("offset.storage.file.filename"))
         {
             self.workers.push(Workers { name: place.to_owned(), count: None, config });

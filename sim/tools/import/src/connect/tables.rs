@@ -92,7 +92,11 @@ impl Databases {
     }
 
     /// Returns the tables, and says in `notes` what was assumed of them.
-    pub fn sections(&self, notes: &mut Vec<String>) -> Vec<DraftSection> {
+    pub fn sections(mut self, has_load: bool, notes: &mut Vec<String>) -> Vec<DraftSection> {
+        for table in &mut self.tables {
+            table.is_read &= has_load;
+        }
+
         let read = self.tables.iter().filter(|table| table.is_read).map(|table| table.name.clone());
         let read = Vec::from_iter(read);
         if !read.is_empty() {

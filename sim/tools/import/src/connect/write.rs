@@ -5,6 +5,7 @@ use trial_connect::{ConnectDeployment, WorkerSettings, wrong_connector};
 use trial_connector::{Converter, ConverterRole, Settings, Validation, is_harmless};
 use trial_node::Span;
 use trial_scenarios::server_properties::Configs;
+use trial_scenarios::write::Entry;
 use trial_sorted::SortedSet;
 use trial_text::format::counted;
 
@@ -79,8 +80,7 @@ pub(crate) fn add_to(
         databases.serve(connector, &read_topics);
         point_at_registry(&mut connector.config, outline);
     }
-    outline.sections.extend(databases.sections(&mut assumed));
-    outline.duration = outline.duration.max(DURATION_MIN);
+    outline.sections.extend(databases.sections(!outline.is_served, &mut assumed));
 
     let Some(settings) = add_workers(outline, workers.unwrap_or(&plain), &mut assumed) else {
         notes.extend(assumed.pop());
@@ -96,7 +96,13 @@ pub(crate) fn add_to(
 
     notes.extend(assumed.into_iter().chain(own_notes));
     outline.add_to_summary(&counted(added.len() as u64, "connector"));
-    feed_sinks(outline, &added, &settings, notes);
+    if outline.is_served {
+        let note = "connectors do not reach your databases or other systems, so of the sources only Datagen writes records";
+        notes.push(note.to_owned());
+    } else {
+        outline.duration = outline.duration.max(DURATION_MIN);
+        feed_sinks(outline, &added, &settings, notes);
+    }
     true
 }
 
@@ -178,7 +184,7 @@ fn point_at_registry(config: &mut Configs, outline: &mut Outline) {
     for (_, url) in config.iter_mut().filter(|(name, _)| name.ends_with(REGISTRY_SETTING)) {
         REGISTRY_URL.clone_into(url);
         if !std::mem::replace(&mut outline.has_registry, true) {
-            outline.sections.push(sections::registry(Vec::new()));
+            outline.sections.push(sections::registry());
         }
     }
 }
@@ -193,6 +199,8 @@ fn add_connector(
     let name = connector.name().to_owned();
     connector.config.insert("name".to_owned(), name.clone());
 
+    let generates = Entry::text("generates", if connector.is_generator() { "always" } else { "never" });
+
     let mut own_notes = Vec::new();
     let mut not_obeyed = SortedSet::new();
     let validation = task::validate(&connector.config, settings);
@@ -202,7 +210,9 @@ fn add_connector(
     config.remove("name");
 
     let auto_restart = connector.is_restarted.then_some(RECONCILIATION);
-    if let Err(why) = outline.try_section(sections::connector(&name, auto_restart, &config)) {
+    let mut section = sections::connector(&name, auto_restart, &config);
+    section.extend(Vec::from_iter(outline.is_served.then_some(generates)));
+    if let Err(why) = outline.try_section(section) {
         let why = mistake.map_or(why, |(_, what)| what);
         notes.push(format!("left out the connector {name}: {why}"));
         // Another connector of this name may have taken the label away.

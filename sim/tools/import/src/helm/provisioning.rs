@@ -51,7 +51,12 @@ pub(super) fn read(values: &Values, cluster: &mut Description) -> Result<(), Imp
 
 fn run_scripts(values: &Values, fields: &[&str], cluster: &mut Description) {
     let environment = environment(&values.at(&["provisioning", "extraEnvVars"]));
-    let container = shell::Container { environment: &environment, read: &|_| None, programs: &tools::TOOLS };
+    let container = shell::Container {
+        environment: &environment,
+        read: &|_| None,
+        list: &|_| Vec::new(),
+        programs: &tools::TOOLS,
+    };
     for field in fields {
         let script = values.at(&["provisioning", field]).texts().join("\n");
         let trace = container.follow(&["bash".to_owned(), "-c".to_owned(), script]);

@@ -15,9 +15,9 @@ const PASSIVE: [&str; 12] =
 
 impl Shell<'_> {
     pub(super) fn simple(&mut self, simple: &Simple) -> Status {
-        for target in &simple.outputs {
-            let path = self.expand_one(target);
-            self.edit(&path);
+        let outputs = Vec::from_iter(simple.outputs.iter().map(|target| self.expand_one(target)));
+        for path in &outputs {
+            self.edit(path);
         }
 
         let count = simple.words.iter().take_while(|word| assignment(word).is_some()).count();
@@ -32,6 +32,11 @@ impl Shell<'_> {
         let piped = self.input.take();
         let words = self.expand_all(words);
         let input = simple.here_string.as_ref().map(|word| self.expand_one(word)).or(piped);
+        let input = input.or_else(|| {
+            let path = self.expand_one(simple.input.as_ref()?);
+            // `read` in a loop would get the same line for ever.
+            self.read_file(&path).filter(|_| words.first().is_some_and(|program| program != "read"))
+        });
         let scope = self.locals.len();
         for word in assignments {
             if !words.is_empty() {
@@ -45,6 +50,9 @@ impl Shell<'_> {
         self.input = input;
         let status = self.call(&words);
         self.leave_scope(scope);
+        if let Some(path) = outputs.first() {
+            self.write_file(path, simple.appends);
+        }
         status
     }
 
@@ -108,7 +116,9 @@ impl Shell<'_> {
     /// Follows a command whose words are expanded.
     pub(super) fn call(&mut self, words: &[String]) -> Status {
         self.output = None;
-        let input = self.input.take().filter(|input| is_known(input));
+        // A document may have a `$` of its own.
+        let document = self.input.take();
+        let input = document.clone().filter(|input| is_known(input));
         let Some((program, arguments)) = words.split_first() else { return Status::Likely };
         if let Some(body) = self.functions.get(program).cloned() {
             let scope = self.locals.len();
@@ -143,6 +153,9 @@ impl Shell<'_> {
                 self.arguments.drain(..self.arguments.len().min(count));
             }
             ("unset", _) => self.variables.retain(|name, _| !texts.contains(&name.as_str())),
+            ("echo", ["-e", text]) | ("printf", [text]) => self.output = Some(text.replace("\\n", "\n")),
+            ("cat", []) => self.output = document,
+            ("cat", [path]) => self.output = self.read_file(path),
             ("echo", _) => self.output = Some(texts.join(" ")).filter(|text| !text.starts_with('-')),
             ("seq", [last]) => self.output = range("1", last).map(|numbers| numbers.join("\n")),
             ("seq", [first, last]) => self.output = range(first, last).map(|numbers| numbers.join("\n")),
@@ -156,13 +169,13 @@ impl Shell<'_> {
             (name, _) if PASSIVE.contains(&name) => {}
             (name, _) if name == "let" || program.starts_with("((") => return self.forget_counters(words),
             _ if program.starts_with("[[") => return Status::Unknown,
-            _ => return self.start(words),
+            _ => return self.start(words, document.as_deref()),
         }
         Status::Likely
     }
 
     /// Follows a program. Wrappers such as `exec`, `timeout` and `wait-for-it.sh` are looked through.
-    fn start(&mut self, words: &[String]) -> Status {
+    fn start(&mut self, words: &[String], input: Option<&str>) -> Status {
         let is_named = |word: &String| self.container.programs.iter().any(|program| word.contains(program));
         let has_topic = words.iter().any(|word| word.starts_with("--topic"));
         self.trace.is_incomplete |= has_topic && !is_known(&words[0]) && !words.iter().any(is_named);
@@ -173,6 +186,11 @@ impl Shell<'_> {
                 self.record(&words[at..]);
                 let is_question = arguments.iter().any(|word| word == "--describe");
                 return if is_question { Status::Unknown } else { Status::Likely };
+            }
+
+            if matches!(file_name(word), "curl" | "wget") {
+                self.request(arguments, input);
+                return Status::Likely;
             }
 
             let before = self.trace.calls.len();
@@ -199,7 +217,7 @@ impl Shell<'_> {
     }
 
     fn script(&mut self, path: &str) -> Option<String> {
-        let script = (self.container.read)(path);
+        let script = self.read_file(path);
         if script.is_none() && path.ends_with(".sh") && !file_name(path).starts_with("kafka-") {
             self.trace.missing.insert(file_name(path).to_owned());
         }

@@ -3,6 +3,7 @@
 //! A value that only a real run could tell keeps a `$` in its text, as no name or number of Kafka's does.
 
 mod builtins;
+mod files;
 mod syntax;
 mod tokens;
 mod words;
@@ -28,6 +29,10 @@ const ROUNDS_MAX: u32 = 200;
 pub(crate) struct Trace {
     /// The calls of the programs that were asked for.
     pub calls: Vec<Invocation>,
+    /// The HTTP requests that have a body.
+    pub uploads: Vec<Upload>,
+    /// The files that the script writes, as far as their text is known.
+    pub files: SortedMap<String, String>,
     /// The names of the `.properties` files that the script writes or edits.
     pub edited: SortedSet<String>,
     /// The scripts that it starts and that could not be found.
@@ -46,11 +51,21 @@ pub(crate) struct Invocation {
     pub is_certain: bool,
 }
 
+/// A request of `curl` or `wget`.
+#[derive(Debug)]
+pub(crate) struct Upload {
+    pub url: String,
+    /// `None` if its file was not found.
+    pub body: Option<String>,
+}
+
 /// The surroundings of a script.
 pub(crate) struct Container<'a> {
     pub environment: &'a Configs,
     /// Reads a file by its path in the container.
     pub read: &'a dyn Fn(&str) -> Option<String>,
+    /// Lists the names in a folder of the container.
+    pub list: &'a dyn Fn(&str) -> Vec<String>,
     /// Parts of the paths of the programs whose calls are wanted.
     pub programs: &'a [&'a str],
 }
@@ -206,7 +221,8 @@ impl Shell<'_> {
                 }
             },
             Command::For { name, words, body } => {
-                for value in self.expand_all(words) {
+                let words = self.expand_all(words);
+                for value in self.with_matching_files(words) {
                     self.set(name, value);
                     if !self.round(body) {
                         break;
@@ -316,7 +332,8 @@ mod tests {
     fn calls(script: &str) -> String {
         let environment = Configs::from([("N".to_owned(), "3".to_owned())]);
         let read = |path: &str| (path == "/more.sh").then(|| "tool \"$1\" ${2:-none}".to_owned());
-        let container = Container { environment: &environment, read: &read, programs: &["tool"] };
+        let container =
+            Container { environment: &environment, read: &read, list: &|_| Vec::new(), programs: &["tool"] };
         let trace = container.follow(&["bash", "-ec", script].map(str::to_owned));
 
         let shown = |call: &Invocation| {
@@ -336,6 +353,8 @@ mod tests {
             ("declare -A T=([a]=1); T[b]=2; for k in \"${!T[@]}\"; do tool $k ${T[$k]}; done", "a|1; b|2"),
             ("IFS=: read -r a b <<< 'x:y:z'; tool $b $(echo $b | cut -d: -f2)", "y:z|z"),
             ("f() { local N=$1; shift; tool $N \"$@\"; }; f 1; f 2 x y; tool $N", "1; 2|x|y; 3"),
+            ("cat > /s.sh <<EOF\ntool \"$N\" \\$1\nEOF\necho 'tool b' >> /s.sh; sh /s.sh a", "3|a; b"),
+            ("tool \"$(cat <<'EOF'\n{\"a\": \"$N\"}\nEOF\n)\"", "{\"a\": \"$N\"}"),
             ("i=1; while [ $i -lt $N ]; do tool $i; i=$((i+1)); done", "1; 2"),
             ("if [ \"$N\" = 4 ]; then tool a; elif true; then tool b; else tool c; fi; exit; tool d", "b"),
             ("case $N in 1|2) tool a;; *) tool b;; esac; false && tool c; /more.sh d", "b; d|none"),

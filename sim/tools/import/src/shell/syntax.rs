@@ -43,6 +43,10 @@ pub(super) struct Simple {
     pub words: Vec<String>,
     /// The targets of `>`.
     pub outputs: Vec<String>,
+    /// True if one of them follows `>>`.
+    pub appends: bool,
+    /// The file after `<`.
+    pub input: Option<String>,
     pub here_string: Option<String>,
 }
 
@@ -172,7 +176,7 @@ impl Parser {
         };
 
         // Redirections of a whole loop or group say nothing about Kafka.
-        while self.take(&Token::Output) || self.take(&Token::Input) || self.take(&Token::HereString) {
+        while [Token::Output, Token::Append, Token::Input, Token::HereString].iter().any(|it| self.take(it)) {
             self.word()?;
         }
         Some(compound)
@@ -185,10 +189,13 @@ impl Parser {
                 simple.words.push(word);
             } else if self.take(&Token::Output) {
                 simple.outputs.push(self.word()?);
+            } else if self.take(&Token::Append) {
+                simple.appends = true;
+                simple.outputs.push(self.word()?);
             } else if self.take(&Token::HereString) {
                 simple.here_string = Some(self.word()?);
             } else if self.take(&Token::Input) {
-                self.word()?;
+                simple.input = Some(self.word()?);
             } else {
                 return Some(simple);
             }

@@ -14,6 +14,8 @@ pub(super) enum Token {
     Close,
     /// `>` and its variants.
     Output,
+    /// `>>`
+    Append,
     /// `<` and its variants.
     Input,
     /// `<<<`
@@ -27,7 +29,7 @@ const OPERATORS: [(&str, Token); 18] = [
     ("&&", Token::And),
     ("||", Token::Or),
     (";;", Token::ArmEnd),
-    (">>", Token::Output),
+    (">>", Token::Append),
     (">&", Token::Output),
     ("&>", Token::Output),
     ("<&", Token::Input),
@@ -42,7 +44,7 @@ const OPERATORS: [(&str, Token); 18] = [
     ("\n", Token::End),
 ];
 
-/// Returns `None` if a quote or bracket stays open. The bodies of here-documents are dropped.
+/// Returns `None` if a quote or bracket stays open. A here-document becomes a here-string.
 pub(super) fn tokens(mut text: &str) -> Option<Vec<Token>> {
     let mut tokens = Vec::new();
     let mut delimiters = Vec::new();
@@ -62,7 +64,8 @@ pub(super) fn tokens(mut text: &str) -> Option<Vec<Token>> {
         } else if text.starts_with("<<") && !text.starts_with("<<<") {
             let rest = text[2..].trim_start_matches(['-', ' ']);
             let (delimiter, rest) = rest.split_at(length(rest, None)?);
-            delimiters.push(delimiter.replace(['"', '\'', '\\'], ""));
+            tokens.extend([Token::HereString, Token::Word(String::new())]);
+            delimiters.push((tokens.len() - 1, delimiter));
             text = rest;
         } else if let Some((operator, token)) =
             OPERATORS.iter().find(|(operator, _)| text.starts_with(operator))
@@ -70,7 +73,9 @@ pub(super) fn tokens(mut text: &str) -> Option<Vec<Token>> {
             tokens.push(token.clone());
             text = &text[operator.len()..];
             if *operator == "\n" {
-                text = delimiters.drain(..).fold(text, |text, delimiter| after_line(text, &delimiter));
+                for (at, delimiter) in delimiters.drain(..) {
+                    (tokens[at], text) = here_document(text, delimiter);
+                }
             }
         } else {
             let (word, rest) = text.split_at(length(text, None)?);
@@ -95,14 +100,19 @@ fn opaque_length(text: &str) -> Option<usize> {
     condition.contains(['&', '|', '(', '<', '>']).then_some(condition.len() + 6)
 }
 
-fn after_line<'a>(mut text: &'a str, wanted: &str) -> &'a str {
-    while let Some((line, rest)) = text.split_once('\n') {
-        text = rest;
-        if line.trim() == wanted {
-            return text;
-        }
-    }
-    ""
+/// Returns the lines up to `delimiter` as one quoted word, and the text after them.
+fn here_document<'a>(text: &'a str, delimiter: &str) -> (Token, &'a str) {
+    let bare = delimiter.replace(['"', '\'', '\\'], "");
+    let (body, rest) =
+        text.split_at(text.split_inclusive('\n').take_while(|line| line.trim() != bare).map(str::len).sum());
+    let body = body.trim_end_matches('\n');
+
+    // A quoted delimiter turns substitutions off.
+    let word = match bare == delimiter {
+        true => format!("\"{}\"", body.replace("\\\"", "\\\\\"").replace('"', "\\\"")),
+        false => format!("'{}'", body.replace('\'', r"'\''")),
+    };
+    (Token::Word(word), rest.split_once('\n').map_or("", |(_, after)| after))
 }
 
 /// The length of the word at the start of `text`, or of the text up to and including `closer`.

@@ -210,7 +210,7 @@ impl TestServer {
         let mut server =
             Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), broker_listeners).expect("ports are free");
         let control = server.control(SocketAddr::from(([127, 0, 0, 1], 0))).expect("a port is free");
-        let (addresses, stop) = (server.addresses().to_vec(), server.stop());
+        let (addresses, stop) = (server.addresses(), server.stop());
         let server = std::thread::spawn(move || serve(&mut server));
         TestServer { addresses, control, stop, server }
     }

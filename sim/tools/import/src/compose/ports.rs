@@ -1,0 +1,73 @@
+//! Reads the `ports` of services, and tells where a container's port opens on this machine.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::ops::RangeInclusive;
+
+use trial_scenarios::ports::Place;
+
+use super::broker::Container;
+use crate::ImportError;
+
+/// A published TCP port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Mapping {
+    ip: Option<IpAddr>,
+    /// 0 if Docker would pick it.
+    pub published: u16,
+    target: u16,
+}
+
+/// Lists the ports that a container publishes.
+pub(super) fn mappings(container: &Container) -> Result<Vec<Mapping>, ImportError> {
+    let mut all = Vec::new();
+    for entry in &container.service.ports {
+        let what = || {
+            format!(
+                "ports: cannot read {entry:?}; expected [IP:][HOST_PORT:]PORT, with all its variables set"
+            )
+        };
+        all.extend(parse(entry).ok_or_else(|| ImportError::new(&container.service.name, what()))?);
+    }
+    Ok(all)
+}
+
+/// Lists the places at which a container's port is published. Only `bind` opens them to other machines.
+pub(super) fn published(
+    container: &Container,
+    port: u16,
+    bind: Option<IpAddr>,
+) -> Result<Vec<Place>, ImportError> {
+    let mappings = match container.service.network_mode.as_str() {
+        "host" => vec![Mapping { ip: None, published: port, target: port }],
+        _ => mappings(container)?,
+    };
+
+    let mut places = Vec::new();
+    for mapping in mappings.iter().filter(|mapping| mapping.target == port) {
+        let ip = mapping.ip.filter(IpAddr::is_loopback).or(bind).unwrap_or(Ipv4Addr::LOCALHOST.into());
+        let place = Place::Published(SocketAddr::new(ip, mapping.published));
+        places.extend((!places.contains(&place)).then_some(place));
+    }
+    Ok(places)
+}
+
+fn parse(entry: &str) -> Option<Vec<Mapping>> {
+    let (entry, protocol) = entry.split_once('/').unwrap_or((entry, ""));
+    if protocol.eq_ignore_ascii_case("udp") {
+        return Some(Vec::new());
+    }
+
+    let mut parts = entry.rsplitn(3, ':').map(str::trim);
+    let targets = range(parts.next()?)?;
+    let published = parts.next().filter(|part| !part.is_empty()).map_or(Some(0..=0), range)?;
+    let ip = parts.next().filter(|part| !part.is_empty());
+    let ip = ip.map(|ip| ip.trim_matches(['[', ']']).parse()).transpose().ok()?;
+
+    let published = published.chain(std::iter::repeat(0));
+    Some(targets.zip(published).map(|(target, published)| Mapping { ip, published, target }).collect())
+}
+
+fn range(text: &str) -> Option<RangeInclusive<u16>> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    Some(first.parse().ok()?..=last.parse().ok()?).filter(|range| !range.is_empty())
+}

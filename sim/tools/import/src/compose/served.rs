@@ -1,0 +1,69 @@
+//! Collects the [`Wiring`] of a project that is to be served.
+
+use trial_sorted::SortedSet;
+
+use super::broker::Container;
+use super::{listeners, ports};
+use crate::description::Description;
+use crate::wiring::{Security, Wiring};
+use crate::{ImportError, ServeOptions};
+
+const CLUSTER_ID_VARIABLES: [&str; 3] = ["CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_CLUSTER_ID"];
+
+/// Gives a container with `network_mode: service:NAME` the ports that the other one publishes.
+pub(super) fn share_ports(containers: &mut [Container]) {
+    for index in 0..containers.len() {
+        let Some((_, owner)) = containers[index].service.network_mode.split_once(':') else { continue };
+        if let Some(owner) = containers.iter().find(|other| other.hosts().any(|host| host == owner)) {
+            containers[index].service.ports = owner.service.ports.clone();
+        }
+    }
+}
+
+pub(super) fn add_wiring<'a>(
+    servers: &[Container],
+    others: impl Iterator<Item = &'a Container>,
+    options: &ServeOptions,
+    cluster: &mut Description,
+) -> Result<(), ImportError> {
+    let reserved = others.flat_map(ports::mappings).flatten().map(|it| it.published).collect();
+    let mut wiring =
+        Wiring { reserved, security: options.has_listeners.then(Security::default), ..Wiring::default() };
+
+    for server in servers {
+        let id = CLUSTER_ID_VARIABLES.iter().find_map(|name| server.variable(name));
+        wiring.cluster_id = wiring.cluster_id.or(id.map(|id| id.trim_matches(['"', '\'']).to_owned()));
+
+        let mut ports = Vec::new();
+        for replica in cluster.nodes.iter_mut().filter(|node| node.name == server.service.name) {
+            ports = listeners::take(server, replica, options, &mut wiring, &mut cluster.notes)?;
+        }
+        wiring.listeners.extend(ports);
+    }
+    cluster.wiring = Some(wiring);
+    Ok(())
+}
+
+/// Names the ports and the fields of the served containers that nothing has taken.
+pub(super) fn note_unused(family: &[&Container], cluster: &mut Description) -> Result<(), ImportError> {
+    let Some(wiring) = &mut cluster.wiring else { return Ok(()) };
+    let mut fields = SortedSet::new();
+    let mut has_data = false;
+    for container in family {
+        wiring
+            .published
+            .extend(ports::mappings(container)?.iter().map(|it| it.published).filter(|port| *port > 0));
+        fields.extend(container.service.unread.iter().cloned());
+        let is_data =
+            |path: &String| ["data", "logs", "kafka", "bitnami"].iter().any(|end| path.ends_with(end));
+        has_data |= container.is_server() && container.service.volumes.keys().any(is_data);
+    }
+
+    cluster.leave_out_settings("only containers have these", &Vec::from_iter(fields));
+    if has_data {
+        cluster.notes.push(
+            "no data is read from or written to volumes; `trial serve --data-dir DIR` keeps it".to_owned(),
+        );
+    }
+    Ok(())
+}
