@@ -9,6 +9,7 @@ mod bench_split;
 mod campaign;
 mod commands;
 mod compare;
+mod compose;
 mod data_dir;
 mod earlier_versions;
 mod explain;

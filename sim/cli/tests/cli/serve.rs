@@ -15,8 +15,8 @@ use trial_wire::{RequestKind, ResponseKind};
 use crate::harness::{folder, text, trial_in};
 
 /// A `trial serve` process, killed on drop.
-struct Served {
-    process: Child,
+pub struct Served {
+    pub process: Child,
     printed: BufReader<ChildStdout>,
 }
 
@@ -27,14 +27,14 @@ impl Served {
         Served::of(&mut command)
     }
 
-    fn of(command: &mut Command) -> Served {
+    pub fn of(command: &mut Command) -> Served {
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let printed = BufReader::new(process.stdout.take().unwrap());
         Served { process, printed }
     }
 
     /// Reads up to the line `name=...`, and returns its addresses.
-    fn addresses(&mut self, name: &str) -> Vec<String> {
+    pub fn addresses(&mut self, name: &str) -> Vec<String> {
         let mut lines = self.printed.by_ref().lines().map(Result::unwrap);
         let found = lines.find_map(|line| Some(line.strip_prefix(name)?.strip_prefix('=')?.to_owned()));
         found.unwrap().split(',').map(str::to_owned).collect()
@@ -42,11 +42,11 @@ impl Served {
 
     /// Waits for the session to pass, and returns the rest of the output.
     #[track_caller]
-    fn passed(mut self) -> String {
+    pub fn passed(mut self) -> String {
         let mut rest = String::new();
         self.printed.read_to_string(&mut rest).unwrap();
         assert_eq!(self.process.wait().unwrap().code(), Some(0), "{rest}");
-        assert!(rest.contains(": pass (seed 1)"), "{rest}");
+        assert!(rest.contains(": pass (seed 1"), "{rest}");
         rest
     }
 }
@@ -58,7 +58,7 @@ impl Drop for Served {
     }
 }
 
-fn ask(socket: &mut TcpStream, version: i16, request: &RequestKind) -> ResponseKind {
+pub fn ask(socket: &mut TcpStream, version: i16, request: &RequestKind) -> ResponseKind {
     let mut frame = BytesMut::new();
     encode_request_frame(1, version, "test", request, &mut frame).unwrap();
     socket.write_all(&frame).unwrap();

@@ -23,7 +23,7 @@ fn start_curl(arguments: &[&str], body: &str) -> Child {
     curl
 }
 
-fn curl(arguments: &[&str], body: &str) -> String {
+pub fn curl(arguments: &[&str], body: &str) -> String {
     text(&start_curl(arguments, body).wait_with_output().unwrap().stdout)
 }
 

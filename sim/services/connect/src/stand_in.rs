@@ -67,12 +67,13 @@ impl Plugin for StandIn {
     fn validate(&self, config: &Properties) -> Validation {
         Settings::validate(config, |settings| {
             let class = settings.required("connector.class");
+            let amount = if self.generator.is_silent(config) { "no" } else { "numbered" };
             let (instead, unjudged) = match self.direction {
                 ConnectorType::Sink => {
                     ("takes each record at once".to_owned(), "buffers and errors, and what it stores")
                 }
                 ConnectorType::Source => (
-                    format!("writes numbered records to {}", topic(settings, config)),
+                    format!("writes {amount} records to {}", topic(settings, config)),
                     "its transforms, and whether it misses or repeats data",
                 ),
             };

@@ -35,6 +35,9 @@ pub struct Table {
     /// The number of rows at the start. Defaults to 0.
     #[serde(default)]
     pub rows: u32,
+    /// True if sources read it although it has neither rows nor changes. Such a table is otherwise one for sinks.
+    #[serde(default)]
+    pub source: bool,
     /// The rate of new rows, such as `"20/s"`. Defaults to none.
     #[serde(default, deserialize_with = "rate")]
     pub inserts: Option<Rate>,
@@ -159,7 +162,7 @@ impl Table {
 
     /// Returns true if the database fills it, and false if it is for a sink.
     pub(crate) fn is_source(&self) -> bool {
-        self.rows > 0 || self.rates().iter().any(Option::is_some)
+        self.source || self.rows > 0 || self.rates().iter().any(Option::is_some)
     }
 
     pub(crate) fn transaction_size(&self) -> u32 {

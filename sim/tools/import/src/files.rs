@@ -577,7 +577,8 @@ pub(crate) fn documents(path: &Path, text: &str) -> Result<Vec<Document>, Import
     } else {
         ""
     };
-    let all = Yaml::documents(text).map_err(|error| {
+    let all = Yaml::documents(text).or_else(|error| Yaml::documents(&indented(text)).map_err(|_| error));
+    let all = all.map_err(|error| {
         // Only a mistake in the syntax has a column.
         let syntax =
             Parser::new_from_str(text).find_map(Result::err).filter(|it| it.marker().line() == error.line);
@@ -586,6 +587,26 @@ pub(crate) fn documents(path: &Path, text: &str) -> Result<Vec<Document>, Import
         invalid_json(path, text).filter(|_| is_json(path, text)).unwrap_or(as_yaml)
     })?;
     Ok(all.into_iter().map(|yaml| Document { path: path.to_owned(), yaml }).collect())
+}
+
+/// Indents the lines within brackets or quotes that stand too far left for YAML. Compose and Kubernetes accept them.
+fn indented(text: &str) -> String {
+    /// Each line costs a pass over the file.
+    const WORK_BYTES_MAX: usize = 4 << 20;
+
+    let mut lines = Vec::from_iter(text.lines().map(str::to_owned));
+    let deepest = lines.iter().map(|line| line.len() - line.trim_start().len()).max().unwrap_or(0);
+    let mut done = 0;
+    for _ in 0..WORK_BYTES_MAX / text.len().max(1) {
+        let error = Parser::new_from_str(&lines.join("\n")).find_map(Result::err);
+        let Some(error) = error.filter(|it| it.info().starts_with("invalid indentation")) else { break };
+        // An error within quotes points at their start.
+        let is_quoted = error.info().contains("quoted");
+        done = (error.marker().line() + usize::from(is_quoted)).max(done + 1);
+        let Some(line) = lines.get_mut(done - 1) else { break };
+        line.insert_str(0, &" ".repeat(deepest + 4));
+    }
+    lines.join("\n") + "\n"
 }
 
 pub(crate) fn configs(path: &Path, text: &str) -> Result<Configs, ImportError> {

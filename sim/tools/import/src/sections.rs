@@ -23,7 +23,7 @@ pub(crate) struct TableSpec {
     pub values: Table,
     /// True if its rows never change.
     pub is_outbox: bool,
-    /// True if a source reads it. It then gets rows and a modest load.
+    /// True if a source reads it. In a scenario with a load, it then gets rows and changes.
     pub is_read: bool,
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn connector(name: &str, auto_restart: Option<Span>, config: &Configs
 }
 
 /// A `[[table]]`.
-pub(crate) fn table(table: &TableSpec) -> DraftSection {
+pub(crate) fn table(table: &TableSpec, has_load: bool) -> DraftSection {
     let texts = [("name", &table.name), ("key", &table.key), ("database", &table.database)];
     let mut entries = Vec::from(texts.map(|(key, text)| Entry::text(key, text)));
     entries.extend(table.timestamp.iter().map(|column| Entry::text("timestamp", column)));
@@ -67,7 +67,9 @@ pub(crate) fn table(table: &TableSpec) -> DraftSection {
         entries.push(Entry::value("columns", Table::from_iter(columns)));
     }
     entries.extend((!table.values.is_empty()).then(|| Entry::value("values", table.values.clone())));
-    if table.is_read {
+    if table.is_read && !has_load {
+        entries.push(Entry::value("source", true));
+    } else if table.is_read {
         entries.extend([Entry::value("rows", 100), Entry::text("inserts", "10/s")]);
         entries.extend((!table.is_outbox).then(|| Entry::text("updates", "5/s")));
     }

@@ -22,7 +22,10 @@ const KEYS: [(&str, &str, &str); 4] = [
 ];
 const ELIGIBILITY: [&str; 2] = ["leader.eligibility", "master.eligibility"];
 /// Addresses and logging, beyond those that Connect has too.
-const IDLE: [&str; 9] = [
+const IDLE: [&str; 12] = [
+    "opts",
+    "schema.registry.inter.instance.protocol",
+    "schema.registry.url",
     "config.dir",
     "zookeeper.connect",
     "ksql.connect.url",
@@ -193,5 +196,8 @@ fn try_entry(outline: &mut Outline, table: &str, entries: &mut Vec<Entry>, entry
 
 fn is_idle(name: &str, config: &Configs) -> bool {
     let is_default = name == "kafkastore.topic" && config.get(name).is_some_and(|topic| topic == "_schemas");
-    is_default || name.starts_with("cub.") || IDLE.contains(&name) || is_harmless(name, config)
+    is_default
+        || ["cub.", "ksql.logging."].iter().any(|start| name.starts_with(start))
+        || IDLE.contains(&name)
+        || is_harmless(name, config)
 }

@@ -64,6 +64,11 @@ enum Content {
 }
 
 impl Generator {
+    /// Returns true for a connector that is to make up no records.
+    pub(crate) fn is_silent(&self, config: &Properties) -> bool {
+        config.get("name").and_then(|name| self.ends.get(name)) == Some(&Time::ZERO)
+    }
+
     /// Makes the class for the workers of a scenario.
     pub fn of(scenario: &dyn ScenarioView) -> Generator {
         let connectors = Connectors::of(scenario);

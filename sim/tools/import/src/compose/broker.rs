@@ -179,6 +179,14 @@ impl Container {
         }
         config.extend(translation.config);
         config.extend(overrides(arguments));
+
+        // Other sources have hundreds of these, so later notes do not name them. Some change what is delivered.
+        let may_decide = |name: &str| name.contains(".validation") || name.contains(".placement.");
+        let foreign = config.extract_if(.., |name, _| name.starts_with("confluent.") && !may_decide(name));
+        cluster.leave_out_settings(
+            "only Confluent's broker has these",
+            &Vec::from_iter(foreign.map(|(name, _)| name)),
+        );
         Ok(config)
     }
 

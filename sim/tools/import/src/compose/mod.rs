@@ -113,6 +113,13 @@ pub(crate) fn read(
 
     let (servers, mut others): (Vec<_>, Vec<_>) = containers.into_iter().partition(Container::is_server);
     let (servers, foreign) = add_nodes(servers, options, cluster)?;
+    if servers.is_empty()
+        && options.serve.is_some()
+        && let Some(other) = others.iter().find(|it| it.image().name_and_tag().0 == "redpanda")
+    {
+        let what = "runs Redpanda, which Trial does not model; `trial serve --all --listen 127.0.0.1:PORT` gives you Kafka in its place";
+        return Err(ImportError::new(&other.service.name, what));
+    }
     restart::add_supervisor(&servers, cluster);
     if let Some(serve) = options.serve.as_ref().filter(|_| !servers.is_empty()) {
         served::add_wiring(&servers, others.iter().chain(&foreign), serve, cluster)?;
@@ -307,7 +314,10 @@ fn add_script(container: &Container, other_hosts: &[String], cluster: &mut Descr
         cluster.notes.push(format!("{name}: found no kafka-topics command, so its topics may be missing"));
     }
 
-    let missing: Vec<String> = service.missing.iter().chain(&trace.missing).cloned().collect();
+    let is_of_image =
+        |script: &&String| container.is_server() && ["entrypoint.sh", "run.sh"].contains(&script.as_str());
+    let missing: Vec<String> =
+        service.missing.iter().chain(trace.missing.iter().filter(|it| !is_of_image(it))).cloned().collect();
     cluster.leave_out(&format!("{} needs these files, which were not found", service.name), &missing);
 }
 

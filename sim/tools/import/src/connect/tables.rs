@@ -92,14 +92,10 @@ impl Databases {
     }
 
     /// Returns the tables, and says in `notes` what was assumed of them.
-    pub fn sections(mut self, has_load: bool, notes: &mut Vec<String>) -> Vec<DraftSection> {
-        for table in &mut self.tables {
-            table.is_read &= has_load;
-        }
-
+    pub fn sections(&self, has_load: bool, notes: &mut Vec<String>) -> Vec<DraftSection> {
         let read = self.tables.iter().filter(|table| table.is_read).map(|table| table.name.clone());
         let read = Vec::from_iter(read);
-        if !read.is_empty() {
+        if has_load && !read.is_empty() {
             notes.push(format!(
                 "assumed the columns and rates of {}, and that every transaction commits at once; to find rows that \
                  polling misses, set `late_by` in [[table]] to your longest transaction",
@@ -109,7 +105,7 @@ impl Databases {
         if !self.surplus.is_empty() {
             notes.push(format!("left out (more than {TABLES_MAX} tables): {}", first_few(&self.surplus)));
         }
-        self.tables.iter().map(sections::table).collect()
+        self.tables.iter().map(|table| sections::table(table, has_load)).collect()
     }
 }
 

@@ -4,6 +4,7 @@ use trial_connect::task::{self, TaskSettings};
 use trial_connect::{ConnectDeployment, WorkerSettings, wrong_connector};
 use trial_connector::{Converter, ConverterRole, Settings, Validation, is_harmless};
 use trial_node::Span;
+use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::Entry;
 use trial_sorted::SortedSet;
@@ -116,10 +117,14 @@ pub(crate) fn add_workers(
     point_at_registry(&mut config, outline);
     let validation = WorkerSettings::validate(&config);
     let config = usable("the workers", config, &[], &validation, notes, &mut outline.not_obeyed);
+    notes.extend(validation.gaps.iter().map(|gap| format!("the workers: {gap}")));
 
     match outline.try_section(sections::connect(workers.count.unwrap_or(2).min(WORKERS_MAX), &config)) {
         Ok(scenario) => {
-            ConnectDeployment::of(&scenario).map(|connect| connect.worker_config(&scenario).tasks)
+            if outline.is_served {
+                outline.add_to_summary("Connect");
+            }
+            tasks_of(&scenario)
         }
         Err(why) => {
             outline.not_obeyed.insert("connect".to_owned());
@@ -127,6 +132,10 @@ pub(crate) fn add_workers(
             None
         }
     }
+}
+
+fn tasks_of(scenario: &Scenario) -> Option<TaskSettings> {
+    ConnectDeployment::of(scenario).map(|connect| connect.worker_config(scenario).tasks)
 }
 
 /// Gives a stand-in records if it is the only connector. Any other sink, and any transform, needs certain fields.
@@ -204,21 +213,34 @@ fn add_connector(
     let mut own_notes = Vec::new();
     let mut not_obeyed = SortedSet::new();
     let validation = task::validate(&connector.config, settings);
-    let mut config =
-        usable(&name, connector.config, &connector.replaced, &validation, &mut own_notes, &mut not_obeyed);
+    let mut config = usable(
+        &name,
+        connector.config.clone(),
+        &connector.replaced,
+        &validation,
+        &mut own_notes,
+        &mut not_obeyed,
+    );
     let mistake = wrong_connector(&config, settings).into_iter().next();
     config.remove("name");
 
     let auto_restart = connector.is_restarted.then_some(RECONCILIATION);
     let mut section = sections::connector(&name, auto_restart, &config);
     section.extend(Vec::from_iter(outline.is_served.then_some(generates)));
-    if let Err(why) = outline.try_section(section) {
-        let why = mistake.map_or(why, |(_, what)| what);
-        notes.push(format!("left out the connector {name}: {why}"));
-        // Another connector of this name may have taken the label away.
-        outline.not_obeyed.insert(label(&name));
-        return None;
-    }
+    let scenario = match outline.try_section(section) {
+        Ok(scenario) => scenario,
+        Err(why) => {
+            let why = mistake.map_or(why, |(_, what)| what);
+            notes.push(format!("left out the connector {name}: {why}"));
+            // Another connector of this name may have taken the label away.
+            outline.not_obeyed.insert(label(&name));
+            return None;
+        }
+    };
+
+    // What a stand-in does depends on its entry in the scenario.
+    let gaps = task::validate(&connector.config, &tasks_of(&scenario)?).gaps;
+    own_notes.extend(gaps.iter().map(|gap| format!("{name}: {gap}")));
     outline.not_obeyed.remove(&label(&name));
     notes.append(&mut own_notes);
     outline.not_obeyed.extend(not_obeyed);
@@ -257,6 +279,5 @@ fn usable(
             (!names.is_empty()).then(|| format!("left out of {owner} ({why}): {}", names.join(", "))),
         );
     }
-    notes.extend(validation.gaps.iter().map(|gap| format!("{owner}: {gap}")));
     config
 }

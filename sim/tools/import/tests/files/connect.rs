@@ -267,7 +267,7 @@ fn each_setting_of_a_compose_files_workers_and_registry_is_obeyed_or_named() {
         "or their defaults): CONNECT_VALUE_CONVERTER",
         "!StringConverter",
         "behave differently): worker.sync.timeout.ms",
-        "none of its properties): DB_PASSWORD",
+        "of the image): DB_PASSWORD",
         "brokers and controllers): ui\n",
     ];
     assert_has(&import(&[("compose.yml", COMPOSE)], &ImportOptions::default()), &wanted);

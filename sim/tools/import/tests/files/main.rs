@@ -8,6 +8,7 @@ mod mirror_readers;
 mod mirrors;
 mod operators;
 mod prometheus;
+mod served;
 mod settings;
 mod terraform;
 

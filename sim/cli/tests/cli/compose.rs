@@ -1,0 +1,202 @@
+//! `trial serve` and `trial test` in place of a Compose file.
+
+use std::fs;
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::sync::atomic::{AtomicU16, Ordering};
+
+use trial_remote::{ClientProperties, bootstrap, inspect};
+use trial_wire::ResponseKind;
+use trial_wire::messages::MetadataRequest;
+
+use crate::harness::{folder, text, trial_in};
+use crate::serve::{Served, ask};
+use crate::service_ports::curl;
+
+/// Finds a port below those that the system hands out, so that it stays free.
+fn free_port() -> u16 {
+    static TAKEN: AtomicU16 = AtomicU16::new(0);
+    let first = 10_000 + (std::process::id() % 90) as u16 * 100;
+    let mut ports = std::iter::repeat_with(|| first + TAKEN.fetch_add(1, Ordering::Relaxed));
+    ports.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).unwrap()
+}
+
+fn serve(folder: &Path, arguments: &[&str]) -> (Served, String) {
+    let mut served = Served::of(
+        trial_in(folder).args(["serve", "--report", "report", "--exit-with-stdin"]).args(arguments),
+    );
+    let first = served.addresses("bootstrap.servers").remove(0);
+    (served, first)
+}
+
+fn stop(mut served: Served) {
+    drop(served.process.stdin.take());
+    served.passed();
+}
+
+/// Returns the cluster's id, and its brokers with their ids.
+fn identity(address: &str) -> String {
+    let response = ask(&mut TcpStream::connect(address).unwrap(), 12, &MetadataRequest::default().into());
+    let ResponseKind::Metadata(metadata) = response else { panic!("{response:?}") };
+    let brokers = metadata.brokers.iter().map(|it| format!(" {}@{}:{}", it.node_id.0, it.host, it.port));
+    metadata.cluster_id.unwrap().to_string() + &String::from_iter(brokers)
+}
+
+/// Lists the topics that a client may see, or returns `None` if it is refused.
+fn topics(port: u16, properties: &str) -> Option<String> {
+    let properties = ClientProperties::parse(Path::new("client"), properties.as_bytes()).unwrap();
+    let info = inspect(&bootstrap(&format!("127.0.0.1:{port}")).unwrap(), &properties.security).ok()?;
+    Some(Vec::from_iter(info.topics.into_iter().map(|topic| topic.name)).join(" "))
+}
+
+#[test]
+fn each_listener_has_its_own_address_and_security_and_no_password_is_saved() {
+    let folder = folder("compose-listeners");
+    let [open, named, plain, scram, registry] = [(); 5].map(|()| free_port());
+    let keys = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    fs::write(folder.join("keys.pem"), keys.signing_key.serialize_pem() + &keys.cert.pem()).unwrap();
+    let compose = format!(
+        r#"
+services:
+  kafka:
+    image: apache/kafka:4.1.1
+    ports: ["{open}:1", "{named}:2", "{plain}:3", "{scram}:4"]
+    volumes: [./keys.pem:/keys.pem]
+    environment:
+      CLUSTER_ID: MkU3OEVBNTcwNTJENDM2Qk
+      KAFKA_NODE_ID: 0
+      KAFKA_LISTENERS: A://:1,B://:2,C://:3,D://:4
+      KAFKA_ADVERTISED_LISTENERS: A://127.0.0.1:{open},B://kafka:2,C://127.0.0.1:{plain},D://127.0.0.1:{scram}
+      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: A:PLAINTEXT,B:PLAINTEXT,C:SASL_PLAINTEXT,D:SASL_SSL
+      KAFKA_SASL_ENABLED_MECHANISMS: SCRAM-SHA-256
+      KAFKA_LISTENER_NAME_C_SASL_ENABLED_MECHANISMS: PLAIN
+      KAFKA_LISTENER_NAME_C_PLAIN_SASL_JAAS_CONFIG: a.PlainLoginModule required user_ann="hunter2";
+      KAFKA_SSL_KEYSTORE_LOCATION: /keys.pem
+      KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+  registry:
+    image: confluentinc/cp-schema-registry:7.9.9
+    ports: ["{registry}:8081"]
+  init:
+    image: apache/kafka:4.1.1
+    entrypoint: [sh, -c]
+    command:
+      - |
+        kafka-topics.sh --create --topic mine --replica-assignment 0
+        kafka-topics.sh --create --topic public
+        kafka-configs.sh --alter --user ann --add-config 'SCRAM-SHA-256=[password=hunter22]'
+        kafka-acls.sh --add --allow-principal User:ann --producer --topic mi --resource-pattern-type prefixed
+        kafka-acls.sh --add --allow-principal User:ANONYMOUS --operation DESCRIBE --topic public
+"#
+    );
+    fs::write(folder.join("compose.yml"), compose).unwrap();
+    let login = |protocol, mechanism, password| {
+        format!(
+            "security.protocol={protocol}\nsasl.mechanism={mechanism}\nsasl.username=ann\nsasl.password={password}\n\
+             ssl.truststore.type=PEM\nssl.truststore.location={}",
+            folder.join("keys.pem").display()
+        )
+    };
+
+    for arguments in [&["compose.yml"][..], &[".", "--record", "s.trial"]] {
+        let (served, first) = serve(&folder, arguments);
+        assert_eq!(identity(&first), format!("MkU3OEVBNTcwNTJENDM2Qk 0@127.0.0.1:{open}"));
+        assert_eq!(identity(&format!("127.0.0.1:{named}")), "MkU3OEVBNTcwNTJENDM2Qk 0@kafka:2");
+        for (port, properties, seen) in [
+            (open, String::new(), Some("public")),
+            (plain, String::new(), None),
+            (plain, login("SASL_PLAINTEXT", "PLAIN", "hunter2"), Some("mine")),
+            (plain, login("SASL_PLAINTEXT", "PLAIN", "stand-in-1"), None),
+            (plain, login("SASL_PLAINTEXT", "SCRAM-SHA-256", "hunter22"), None),
+            (scram, login("SASL_SSL", "SCRAM-SHA-256", "hunter22"), Some("mine")),
+            (scram, login("SASL_SSL", "SCRAM-SHA-256", "hunter2"), None),
+        ] {
+            assert_eq!(topics(port, &properties).as_deref(), seen, "{arguments:?}: {properties}");
+        }
+        let answer =
+            curl(&[&format!("127.0.0.1:{registry}/subjects/s/versions")], r#"{"schema": "\"int\""}"#);
+        assert!(answer.contains(r#""id":1"#), "{answer}");
+        stop(served);
+
+        for file in fs::read_dir(folder.join("report")).unwrap().map(|it| it.unwrap().path()) {
+            assert!(!String::from_utf8_lossy(&fs::read(&file).unwrap()).contains("hunter2"), "{file:?}");
+        }
+    }
+    assert!(!String::from_utf8_lossy(&fs::read(folder.join("s.trial")).unwrap()).contains("hunter2"));
+    let replayed = text(&trial_in(&folder).args(["replay", "s.trial"]).output().unwrap().stdout);
+    assert!(replayed.contains("identical to the recording"), "{replayed}");
+}
+
+/// A broker with the id 5, and ksqlDB.
+fn with_ksql(folder: &Path) -> [u16; 2] {
+    let [kafka, ksql] = [free_port(), free_port()];
+    let compose = format!(
+        r#"
+services:
+  kafka:
+    image: confluentinc/cp-kafka:8.1.0
+    ports: ["{kafka}:{kafka}"]
+    environment: [CLUSTER_ID=mine, KAFKA_NODE_ID=5, "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:{kafka}"]
+  ksql:
+    image: confluentinc/cp-ksqldb-server:8.1.0
+    ports: ["{ksql}:8088"]
+    environment: [KSQL_BOOTSTRAP_SERVERS=kafka, KSQL_KSQL_SERVICE_ID=shop_, KSQL_KSQL_STREAMS_AUTO_OFFSET_RESET=earliest]
+"#
+    );
+    fs::write(folder.join("compose.yml"), compose).unwrap();
+    [kafka, ksql]
+}
+
+#[test]
+fn ksqldb_has_the_files_defaults() {
+    let folder = folder("compose-ksql");
+    let [_, ksql] = with_ksql(&folder);
+    let (served, _) = serve(&folder, &["compose.yml"]);
+
+    let script = "CREATE STREAM s (n INT) WITH (kafka_topic='s', partitions=1, value_format='JSON'); INSERT INTO s VALUES (77);";
+    curl(&[&format!("127.0.0.1:{ksql}/ksql")], &format!(r#"{{"ksql": "{script}"}}"#));
+    let rows =
+        curl(&[&format!("127.0.0.1:{ksql}/query")], r#"{"ksql": "SELECT n FROM s EMIT CHANGES LIMIT 1;"}"#);
+    assert!(rows.contains("[77]"), "{rows}");
+    stop(served);
+}
+
+#[test]
+fn a_data_folder_keeps_the_ids_with_which_it_was_made() {
+    let folder = folder("compose-data");
+    let [kafka, _] = with_ksql(&folder);
+    // Earlier versions served a Compose file as they imported it.
+    assert!(
+        trial_in(&folder)
+            .args(["import", "compose.yml", "--no-load", "-o", "old.toml"])
+            .status()
+            .unwrap()
+            .success()
+    );
+    stop(serve(&folder, &["old.toml", "--listen", "127.0.0.1:0", "--data-dir", "old"]).0);
+
+    for (data, ids) in [("old", "trial-cluster-000000001 1"), ("new", "mine 5"), ("new", "mine 5")] {
+        let (served, first) = serve(&folder, &["compose.yml", "--data-dir", data]);
+        assert_eq!(identity(&first), format!("{ids}@127.0.0.1:{kafka}"));
+        stop(served);
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn an_application_under_test_reaches_the_files_ports_although_they_are_taken() {
+    let folder = folder("compose-test");
+    let [kafka, ksql] = with_ksql(&folder);
+    let _taken = [kafka, ksql].map(|port| TcpListener::bind(("127.0.0.1", port)).unwrap());
+
+    let script = format!(
+        "curl -s --noproxy '*' -m 20 localhost:{ksql}/info >> seen; '{}' import --bootstrap 127.0.0.1:{kafka} >> seen",
+        crate::harness::binary()
+    );
+    let arguments = ["test", "compose.yml", "--out", "out", "--speed", "1", "--", "sh", "-c", &script];
+    let output = trial_in(&folder).args(arguments).output().unwrap();
+    let seen = fs::read_to_string(folder.join("seen")).unwrap();
+    assert!(seen.contains("shop_") && seen.contains("your ids [5]"), "{seen}\n{}", text(&output.stderr));
+
+    let refused = trial_in(&folder).args(["serve", "compose.yml", "--exit-with-stdin"]).output().unwrap();
+    assert!(text(&refused.stderr).contains("if the project's containers are up, stop them"));
+}
