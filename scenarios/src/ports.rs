@@ -12,6 +12,8 @@ pub struct PortPlan {
     pub listeners: Vec<NamedListener>,
     /// The ports of the services' instances.
     pub services: Vec<ServicePort>,
+    /// The published ports on which nothing listens.
+    pub closed: Vec<u16>,
     /// The ports that other programs need. Internal ports keep clear of them.
     pub reserved: Vec<u16>,
 }

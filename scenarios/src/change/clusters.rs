@@ -10,12 +10,15 @@ use crate::read::spelled;
 use crate::tables::region::unknown_place;
 
 /// The fields of `[cluster]`, which `cluster.NAME.FIELD` sets.
-const CLUSTER_FIELDS: [&str; 16] = [
+const CLUSTER_FIELDS: [&str; 19] = [
     "kafka",
     "regions",
     "nodes",
     "controllers",
     "combined",
+    "node_ids",
+    "id",
+    "trust_services",
     "config",
     "properties",
     "users",

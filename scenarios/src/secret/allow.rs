@@ -40,10 +40,7 @@ impl AllowList {
         let names = clusters().flat_map(Scenario::inventories).flat_map(|it| &it.names_in_urls);
         AllowList {
             mask,
-            users: clusters()
-                .flat_map(|it| it.cluster.users.keys())
-                .map(|it| trial_broker::user_name(it).to_owned())
-                .collect(),
+            users: clusters().flat_map(|it| it.cluster.user_names()).map(str::to_owned).collect(),
             names_in_urls: names.map(|name| name.to_lowercase()).collect(),
             scenario: Some(Box::new(scenario.clone())),
         }

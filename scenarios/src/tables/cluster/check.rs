@@ -13,6 +13,8 @@ use crate::check::Problems;
 use crate::tables::region::wrong_name;
 
 pub(crate) const NODES_MAX: u32 = 99;
+/// Leaves room for the servers beyond `node_ids`, and for the ids that clients give their coordinators.
+const ID_MAX: i32 = 1_000_000_000;
 
 impl Cluster {
     /// Returns the key that makes the quorum impossible, with an error message.
@@ -41,15 +43,11 @@ impl Cluster {
         }
 
         let ids = &self.node_ids;
-        let servers = self.nodes.saturating_add(self.controllers);
-        let what = if !ids.is_empty() && ids.len() != servers as usize {
-            format!("got {} for {servers} brokers and controllers; list one for each", ids.len())
-        } else if ids.iter().any(|id| *id < 0) || SortedSet::from_iter(ids).len() < ids.len() {
-            "each must be 0 or more, and differ from the others".to_owned()
-        } else {
-            return None;
-        };
-        Some(("node_ids", format!("node_ids: {what}")))
+        let is_wrong =
+            ids.iter().any(|id| !(0..=ID_MAX).contains(id)) || SortedSet::from_iter(ids).len() < ids.len();
+        is_wrong.then(|| {
+            ("node_ids", format!("node_ids: each must be from 0 to {ID_MAX}, and differ from the others"))
+        })
     }
 }
 

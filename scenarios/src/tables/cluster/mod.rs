@@ -12,7 +12,7 @@ use serde::Deserialize;
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::config::Value;
 use trial_node::{KafkaFault, KafkaVersion, KnownBug, NodeId};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::dashed;
 
 use crate::Scenario;
@@ -44,7 +44,7 @@ pub struct Cluster {
     /// if `controllers` is set.
     pub combined: Option<u32>,
     /// The `node.id` of each broker, and then of each of the `controllers`. A broker's host is named after its id, as
-    /// in `broker-0`. Defaults to 1, 2, 3 and so on.
+    /// in `broker-0`. Servers beyond the list count on from its highest id, or from 1.
     #[serde(default)]
     pub node_ids: Vec<i32>,
     /// The cluster id that clients are told.
@@ -110,7 +110,17 @@ impl Cluster {
 
     /// A server's `node.id`.
     pub fn node_id(&self, server: u32) -> NodeId {
-        NodeId(self.node_ids.get(server as usize).copied().unwrap_or(server as i32 + 1))
+        match server.checked_sub(self.node_ids.len() as u32) {
+            None => NodeId(self.node_ids[server as usize]),
+            Some(beyond) => {
+                NodeId(self.node_ids.iter().max().unwrap_or(&0).saturating_add(beyond as i32 + 1))
+            }
+        }
+    }
+
+    /// The names of its users.
+    pub fn user_names(&self) -> SortedSet<&str> {
+        self.users.keys().map(|entry| trial_broker::user_name(entry)).collect()
     }
 
     /// Makes `name` unique among the clusters of a world.

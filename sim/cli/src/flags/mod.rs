@@ -3,12 +3,14 @@
 mod monitoring;
 mod options;
 mod past_run;
+mod project;
 mod proof;
 mod search;
 mod shard;
 pub mod strict;
 mod values;
 
+pub use self::project::ProjectArgs;
 pub use monitoring::{AlertArgs, LabelArgs};
 pub use options::{
     EditFlags, PastRunFlags, ReplayFlags, ResultFlags, RunFlags, SearchFlags, SessionFlags, UpgradeFlags,

@@ -43,13 +43,9 @@ pub struct ServeArgs {
     listen: Option<SocketAddr>,
     /// Open the published ports of a Compose file at this address, such as 0.0.0.0. [default: 127.0.0.1]
     #[arg(long, value_name = "ADDRESS")]
-    bind: Option<IpAddr>,
-    /// The profiles to switch on in a Compose file; * stands for all. [default: COMPOSE_PROFILES]
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
-    profile: Vec<String>,
-    /// The cluster to take if a Compose file has several. [default: the first]
-    #[arg(long, value_name = "SERVICE")]
-    cluster: Option<String>,
+    pub bind: Option<IpAddr>,
+    #[command(flatten)]
+    project: flags::ProjectArgs,
     /// The name or address that brokers tell clients to connect to, behind a proxy or in a container. PORT is
     /// the first broker's, and the others follow; without it, each gives the port that it listens on.
     #[arg(long, value_name = "HOST[:PORT]")]
@@ -145,31 +141,18 @@ impl ServeArgs {
             // Earlier versions gave every cluster their own ids, and its data is tied to them.
             has_ids: !self.data_dir.as_deref().is_some_and(DataDir::has_default_ids),
         };
-        ImportOptions {
-            serve: Some(serve),
-            profiles: self.profile.clone(),
-            cluster: self.cluster.clone(),
-            ..ImportOptions::default()
-        }
+        self.project.options(Some(serve))
     }
 
     /// Names the flag that describes a listener in place of a Compose file's.
     pub(super) fn replacer_of_listeners(&self) -> Option<&'static str> {
         let has_port = self.advertise.as_ref().is_some_and(|it| it.port.is_some());
-        first_given([
+        let flags = [
             ("--listen", self.listen.is_some()),
             ("--tls-cert", self.tls_cert.is_some()),
             ("--advertise with a port", has_port),
-        ])
-    }
-
-    /// Names a flag that needs a Compose file.
-    pub(super) fn flag_for_compose(&self) -> Option<&'static str> {
-        first_given([
-            ("--bind", self.bind.is_some()),
-            ("--profile", !self.profile.is_empty()),
-            ("--cluster", self.cluster.is_some()),
-        ])
+        ];
+        flags.into_iter().find_map(|(flag, is_given)| is_given.then_some(flag))
     }
 
     /// Returns the address of the control API, if it is wanted.
@@ -221,10 +204,6 @@ impl ServeArgs {
     fn usual(&self, ip: IpAddr, port: u16) -> SocketAddr {
         SocketAddr::new(ip, if self.listen().port() == 0 { 0 } else { port })
     }
-}
-
-fn first_given(flags: [(&'static str, bool); 3]) -> Option<&'static str> {
-    flags.into_iter().find_map(|(flag, is_given)| is_given.then_some(flag))
 }
 
 fn address(text: &str) -> Result<SocketAddr, String> {

@@ -7,7 +7,7 @@ mod ports;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Error, Result, bail, ensure};
+use anyhow::{Context, Error, Result, ensure};
 use trial_monitoring::prometheus::Monitoring;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
@@ -38,6 +38,9 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     without_huge_pages();
     let source = source(args)?;
     let (spec, written) = spec(args, &source)?;
+    if source.ports.is_some() {
+        note_stored_logins(args, &written);
+    }
     let header = SessionHeader::new(&spec, &BUILD, wall_clock_ms()?);
     let mut prepared = prepare(args, &spec)?;
     if args.record.is_none() {
@@ -111,9 +114,8 @@ fn source(args: &ServeArgs) -> Result<ServedText> {
     };
 
     if source.ports.is_none() {
-        return args
-            .flag_for_compose()
-            .map_or(Ok(source), |flag| bail!("{flag} applies only to a Compose file with a broker"));
+        ensure!(args.bind.is_none(), "--bind applies only to a Compose file; use --listen");
+        return Ok(source);
     }
     if let Some(flag) = args.replacer_of_listeners() {
         complain!("note: {flag} replaces the brokers' listeners, with their logins and ACLs");
@@ -124,6 +126,17 @@ fn source(args: &ServeArgs) -> Result<ServedText> {
         );
     }
     Ok(source)
+}
+
+/// Under Docker, scripts would create the users and ACLs at each start. Here they come with a cluster's first records.
+fn note_stored_logins(args: &ServeArgs, scenario: &Scenario) {
+    let is_used = |folder: &Path| folder.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    if scenario.is_secured() && args.data_dir.as_deref().is_some_and(is_used) {
+        complain!(
+            "note: SCRAM users and ACLs come from --data-dir, not from the file; if it lacks some, add them with an \
+             admin client, use a new folder, or serve without logins with --listen"
+        );
+    }
 }
 
 /// Describes the run, whose scenario has no secrets. Also returns the scenario as it was written.

@@ -33,8 +33,8 @@ The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in I
 In its arguments and in --env, {bootstrap}, {instance} and {dir} are replaced.
 Exit codes: 0 it kept its promise, 1 it broke it or got stuck, 2 bad input, no verdict, or reservations with --strict.")]
 pub struct TestArgs {
-    /// A scenario with the cluster, more faults, or an [[app]] that these flags override. [default: three brokers, or
-    /// trial.toml if there is no command]
+    /// A scenario with the cluster, more faults, or an [[app]] that these flags override; or a Compose file.
+    /// [default: three brokers, or trial.toml if there is no command]
     pub scenario: Option<String>,
     /// A topic that the application reads. Can be repeated. Leave it out if it only produces.
     #[arg(long = "in", visible_alias = "input-topic", value_name = "TOPIC", value_delimiter = ',')]
@@ -84,6 +84,8 @@ pub struct TestArgs {
     /// Run a worker of Kafka Connect, as [connect] in a scenario does. Its address is in KAFKA_CONNECT_URL.
     #[arg(long)]
     pub connect: bool,
+    #[command(flatten)]
+    pub project: crate::flags::ProjectArgs,
     /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array. With several inputs, name the topic.
     #[arg(long, value_name = "[TOPIC=]FILE")]
     pub input: Vec<String>,

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use trial_app::{Keeper, Selection, Subject, TestPlan};
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
-use trial_import::{ImportOptions, ServeOptions};
+use trial_import::ServeOptions;
 use trial_registry::RegistryVersion;
 use trial_runner::ReadScenario;
 use trial_scenarios::ports::PortPlan;
@@ -20,6 +20,10 @@ use crate::version::BUILD;
 
 /// The most seeds, since every try is kept for the report.
 const SEEDS_MAX: u64 = 10_000;
+
+/// The programs whose connections cannot be led to a try's own ports.
+const UNROUTED: &str =
+    if cfg!(target_os = "linux") { "a Go program or static binary" } else { "the application" };
 
 /// Reads the scenario, if there is one, and applies the flags.
 pub fn subject(args: &TestArgs) -> Result<Subject> {
@@ -62,12 +66,12 @@ fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry, Po
     };
     let mut plan = PortPlan::default();
     // Real brokers get neither services nor logins.
-    let options = ImportOptions {
-        serve: (!args.real.is_wanted).then(ServeOptions::default),
-        ..ImportOptions::default()
-    };
+    let options = args.project.options((!args.real.is_wanted).then(ServeOptions::default));
     let read = input::served_text(named, options).and_then(|ServedText { file, text, ports }| {
-        plan = ports.unwrap_or_default();
+        if ports.is_some() {
+complain!("note: {UNROUTED} must read KAFKA_BOOTSTRAP_SERVERS: at the file's ports, it would reach your real containers");
+}
+plan = ports.unwrap_or_default();
         let read = |text: &str| Ok(Scenario::to_test(args.options.changes.kafka, &file, text, &amend)?);
         let scenario = input::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
         input::print_notes(&file, &scenario);

@@ -72,6 +72,8 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.switch("rest", args.rest);
     words.switch("ksql", args.ksql);
     words.switch("connect", args.connect);
+    words.value("profile", &args.project.profile);
+    words.value("cluster", args.project.cluster.as_ref());
     words.value("input", args.input.iter().map(|file| lasting(file, folder)));
     words.value("records", args.records);
     words.value("schema", args.schema.iter().map(|file| lasting(file, folder)));
@@ -172,7 +174,7 @@ mod tests {
     fn every_flag_about_the_application_is_kept() {
         let flags = "--in a --in d --table t --topic r --http /a --header Accept:x --send s \
             --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --registry-version 7.9.0 \
-            --rest --ksql --connect --input a=f --records 5 --schema v --message M --key-schema k \
+            --rest --ksql --connect --profile p --cluster c --input a=f --records 5 --schema v --message M --key-schema k \
             --id=-x --in-id i --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b \
             --start-timeout 9s --max-delay 8s --min-downtime 2s --max-downtime 3s --skip k \
             --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1 --strict";

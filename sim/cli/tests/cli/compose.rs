@@ -200,3 +200,24 @@ fn an_application_under_test_reaches_the_files_ports_although_they_are_taken() {
     let refused = trial_in(&folder).args(["serve", "compose.yml", "--exit-with-stdin"]).output().unwrap();
     assert!(text(&refused.stderr).contains("if the project's containers are up, stop them"));
 }
+
+#[test]
+fn faults_and_assignments_follow_the_ids_also_when_the_cluster_grows() {
+    let folder = folder("compose-ids");
+    let scenario = r#"
+        duration = "12s"
+        cluster = { nodes = 3, node_ids = [7, 0, 1001] }
+        topic = [{ name = "t", partitions = 1, replication_factor = 2, assignments = [["broker-0", "broker-1001"]] }]
+        workload = [{ kind = "produce", topic = "t", rate = "10/s" }]
+        fault = [{ at = "7s", kill = { leader_of = "t-0" }, for = "2s" }]
+    "#;
+    fs::write(folder.join("s.toml"), scenario).unwrap();
+
+    let output = trial_in(&folder)
+        .args(["run", "s.toml", "--set", "cluster.nodes=4", "--report", "report"])
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
+    let report = fs::read_to_string(folder.join("report/report.html")).unwrap();
+    assert!(report.contains("kill broker-0") && report.contains("broker-1002"), "{}", text(&output.stdout));
+}

@@ -5,7 +5,7 @@ extern char *getenv(const char *);
 extern long strtol(const char *, char **, int);
 extern void *dlsym(void *, const char *);
 
-enum { IPV4 = 2, IPV6 = 10, IPV4_BYTES = 16 };
+enum { IPV4 = 2, IPV6 = 10, IPV4_BYTES = 16, NO_ROUTE = -1 };
 /* An IPv4 address ends after `v4` and its padding. */
 typedef struct { uint16_t family; uint8_t port[2], v4[4], v6[16], scope[4]; } Address;
 typedef int Connect(int, const Address *, unsigned);
@@ -30,11 +30,12 @@ static uint8_t *local_host(Address *address) {
 }
 
 static long route_of(long port) {
-  for (char *rest = routes; *rest;) {
+  for (char *rest = routes, *before = 0; *rest && rest != before;) {
+    before = rest;
     long from = strtol(rest, &rest, 10), to = strtol(rest, &rest, 10);
-    if (from == port || !to) return to;
+    if (from == port) return to;
   }
-  return 0;
+  return NO_ROUTE;
 }
 
 __attribute__((visibility("default"))) int connect(int socket, const Address *given, unsigned length) {
@@ -45,8 +46,8 @@ __attribute__((visibility("default"))) int connect(int socket, const Address *gi
   Address address;
   __builtin_memcpy(&address, given, needed);
   uint8_t *host = local_host(&address);
-  long port = host ? route_of(address.port[0] << 8 | address.port[1]) : 0;
-  if (!port) return real_connect(socket, given, length);
+  long port = host ? route_of(address.port[0] << 8 | address.port[1]) : NO_ROUTE;
+  if (port == NO_ROUTE) return real_connect(socket, given, length);
 
   address.port[0] = port >> 8;
   address.port[1] = port;

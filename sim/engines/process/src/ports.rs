@@ -19,6 +19,9 @@ pub struct PortRoutes {
 }
 
 impl PortRoutes {
+    /// The end of a route on which connections are refused.
+    pub const REFUSED: u16 = 0;
+
     /// Takes each port with the one that it leads to. The first route of a port counts. Returns `None` if there is
     /// no route, or no library for this system.
     pub fn create(folder: &Path, routes: &[(u16, u16)]) -> io::Result<Option<PortRoutes>> {

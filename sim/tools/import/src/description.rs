@@ -67,6 +67,8 @@ pub(crate) struct Description {
     pub companions: Option<Companions>,
     /// Set for a Compose project that is to be served.
     pub wiring: Option<Wiring>,
+    /// The parts that were left out although a pass depends on them.
+    pub not_obeyed: SortedSet<String>,
     pub notes: Vec<String>,
     /// If it has neither nodes nor topics: a file that might have them, in a format that is not read.
     pub obstacle: Option<ImportError>,

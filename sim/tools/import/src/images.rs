@@ -85,9 +85,24 @@ impl<'a> Image<'a> {
         self.name_and_tag().0 == "fast-data-dev"
     }
 
+    pub fn is_debeziums(self) -> bool {
+        self.0.contains("debezium/kafka")
+    }
+
+    /// Returns true if a broker without `listeners` keeps Kafka's port. Other images take the advertised ones.
+    pub fn listens_on_9092(self) -> bool {
+        matches!(self.maker(), Maker::Bitnami | Maker::Wurstmeister) || self.is_debeziums()
+    }
+
+    /// Returns the id of a cluster whose file gives none, if the image has a fixed one.
+    pub fn cluster_id(self) -> Option<&'static str> {
+        let of_apache = (self.maker() == Maker::Apache).then_some("5L6g3nShT-eMCtK--X86sw");
+        of_apache.or((self.name_and_tag().0 == "confluent-local").then_some("4L6g3nShT-eMCtK--X86sw"))
+    }
+
     /// Lists the variables of the image's own script, each with its property and the default. A later one wins.
     pub fn own_variables(self) -> &'static [(&'static str, &'static str, Option<&'static str>)] {
-        if self.0.contains("debezium/kafka") {
+        if self.is_debeziums() {
             &[
                 ("BROKER_ID", "node.id", Some("1")),
                 ("NODE_ID", "node.id", None),
@@ -103,6 +118,19 @@ impl<'a> Image<'a> {
                 ("ADVERTISED_HOST", "advertised.host.name", None),
                 ("ADVERTISED_PORT", "advertised.port", None),
                 ("BROKER_PORT", "port", None),
+            ]
+        } else if self.name_and_tag().0 == "confluent-local" {
+            &[
+                (
+                    "KAFKA_LISTENERS",
+                    "listeners",
+                    Some("PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092"),
+                ),
+                (
+                    "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP",
+                    "listener.security.protocol.map",
+                    Some("PLAINTEXT_HOST:PLAINTEXT"),
+                ),
             ]
         } else {
             &[]
@@ -135,7 +163,11 @@ impl Maker {
         for (variable, value) in environment {
             let rest = variable.strip_prefix("KAFKA_").unwrap_or_default();
             let has_cfg = rest.starts_with("CFG_");
-            let name = property_name(rest.trim_start_matches("CFG_"));
+            let mut name = property_name(rest.trim_start_matches("CFG_"));
+            if self == Maker::Bitnami {
+                name = name.replace("sasl.plaintext", "sasl_plaintext").replace("sasl.ssl", "sasl_ssl");
+            }
+
             let is_odd = (!name.contains('.') && name != "port") || name.starts_with("rest.");
             if (is_odd || NOT_PROPERTIES.iter().any(|part| name.contains(part))) && !is_broker_config(&name) {
                 translation.others.push(variable.clone());

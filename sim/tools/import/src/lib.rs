@@ -184,6 +184,7 @@ fn convert(
 ) -> Result<Imported, ImportError> {
     cluster.notes.extend(cluster.release_note());
     let mut left_out = LeftOut::new(cluster.kafka().unwrap_or_default());
+    left_out.not_obeyed.extend(cluster.not_obeyed.clone());
     let mut layout = Layout::new(&mut cluster, options, &mut left_out)?;
     let Some((wiring, serve)) = cluster.wiring.clone().zip(options.serve.as_ref()) else {
         return checked(with_services(cluster, connect, &layout, options, left_out)?);
@@ -203,7 +204,7 @@ fn with_services(
     mut left_out: LeftOut,
 ) -> Result<Imported, ImportError> {
     let companions = cluster.companions.take().unwrap_or_default();
-    let wiring = cluster.wiring.take();
+    let wiring = cluster.wiring.clone();
     let outline = |mut cluster: Description, options: &ImportOptions, left_out: &mut LeftOut| {
         topics::fit(&mut cluster, layout, options, left_out)?;
         let mut outline = write::outline(cluster, layout, options)?;

@@ -93,7 +93,7 @@ pub(crate) fn apply(owner: &str, trace: &Trace, other_hosts: &[String], cluster:
         if call.words[0].contains("kafka-topics") {
             script.kafka_topics(&arguments, call.is_certain);
         } else if call.words[0].contains("kafka-acls") {
-            script.kafka_acls(&arguments);
+            script.kafka_acls(&arguments, call.is_certain);
         } else if call.words[0].contains("kafka-storage") {
             script.kafka_storage(&arguments);
         } else if arguments.has("alter") {

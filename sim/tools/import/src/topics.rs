@@ -52,7 +52,10 @@ pub(crate) fn fit(
     cluster.leave_out("replicas beyond the number of brokers", &lowered);
 
     rank(cluster);
-    limit(cluster, options.partitions_max.unwrap_or(PARTITIONS_DEFAULT));
+    // Real clients need every topic as it is.
+    if cluster.wiring.is_none() {
+        limit(cluster, options.partitions_max.unwrap_or(PARTITIONS_DEFAULT));
+    }
     Ok(())
 }
 

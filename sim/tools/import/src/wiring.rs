@@ -52,6 +52,8 @@ pub(crate) struct Security {
     /// Those of the first listener with PLAIN, to compare the others with.
     pub plain_users: Option<Configs>,
     pub acls: Vec<DraftSection>,
+    /// The settings without which clients may get other rights than on the real brokers.
+    pub not_obeyed: SortedSet<String>,
 }
 
 impl Wiring {
@@ -82,7 +84,7 @@ impl Wiring {
             entries.push(Entry::value("node_ids", Vec::from_iter(layout.nodes().filter_map(|node| node.id))));
             entries.extend(self.cluster_id.iter().map(|id| Entry::text("id", id)));
         }
-        let Security { mechanisms, users, acls, .. } = self.security.clone().unwrap_or_default();
+        let Security { mechanisms, users, acls, not_obeyed, .. } = self.security.clone().unwrap_or_default();
         if !mechanisms.is_empty() {
             let users = users.into_iter().map(|(name, password)| (name, password.into()));
             entries.push(Entry::value("users", Table::from_iter(users)));
@@ -94,8 +96,10 @@ impl Wiring {
         outline.duration = Span::from_secs(6);
         outline.sections.push(DraftSection::single("network", vec![Entry::text("latency", "10us")]));
 
+        outline.not_obeyed.extend(not_obeyed);
         for acl in acls {
             let refusal = outline.try_section(acl).err();
+            outline.not_obeyed.extend(refusal.is_some().then(|| "kafka-acls".to_owned()));
             outline.notes.extend(refusal.map(|why| format!("left out an ACL: {why}")));
         }
     }
@@ -118,7 +122,7 @@ impl Wiring {
         listeners.stable_sort_by_key(|listener| {
             let first = &listener.ports[0];
             let is_internal = matches!(first.place, Place::Internal(_));
-            (!works_here(listener), is_internal, first.tls.is_some(), !first.mechanisms.is_empty())
+            (is_internal, !works_here(listener), first.tls.is_some(), !first.mechanisms.is_empty())
         });
         match listeners.first() {
             None if options.has_listeners => {
@@ -142,10 +146,12 @@ impl Wiring {
             );
         }
 
-        let plan = PortPlan { listeners, services: self.services, reserved: self.reserved };
+        let mut plan =
+            PortPlan { closed: Vec::new(), listeners, services: self.services, reserved: self.reserved };
         let is_open =
             |port: u16| plan.places().any(|it| matches!(it, Place::Published(at) if at.port() == port));
-        let closed = self.published.iter().filter(|port| !is_open(**port)).map(u16::to_string);
+        plan.closed = self.published.into_iter().filter(|port| !is_open(*port)).collect();
+        let closed = plan.closed.iter().filter(|_| options.has_listeners).map(u16::to_string);
         notes.extend(settings_note(
             "published ports on which nothing listens here, such as JMX",
             &Vec::from_iter(closed),

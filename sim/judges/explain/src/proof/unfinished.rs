@@ -72,7 +72,7 @@ fn missing_acls(scenario: &Scenario) -> Vec<Suspect> {
     }
 
     let known = config.get("super.users").map_or(String::new(), |users| format!("{};", users.text()));
-    let users = scenario.cluster.users.keys().map(String::as_str);
+    let users = scenario.cluster.user_names().into_iter();
     let suspects = users.chain(scenario.cluster.users.is_empty().then_some("ANONYMOUS")).map(|user| {
         let edit = RunEdit::setting("super.users", format!("{known}User:{user}"));
         let change = Change::new(edit, format!("with all rights for User:{user}"))

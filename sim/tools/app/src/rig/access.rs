@@ -38,7 +38,9 @@ impl Access {
         let mut ports = Vec::from_iter(of_brokers.chain(of_services).map(SocketAddr::port));
 
         let published = plan.places().zip(&ports).filter(|(place, _)| matches!(place, Place::Published(_)));
-        let routes = Vec::from_iter(published.map(|(place, own)| (place.port(), *own)));
+        // The user's real containers may be up, and must get nothing from a test.
+        let closed = plan.closed.iter().map(|port| (*port, PortRoutes::REFUSED));
+        let routes = Vec::from_iter(published.map(|(place, own)| (place.port(), *own)).chain(closed));
         let routes = PortRoutes::create(scratch, &routes).map_err(Obstacle::new)?;
 
         let bootstrap = match bound.listeners.first() {

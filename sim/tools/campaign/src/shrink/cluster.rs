@@ -144,7 +144,9 @@ fn fold_reassignments(case: &mut Case, topic: &str, count: i64) {
 }
 
 pub(super) fn fewer_brokers(case: &Case) -> Vec<Edit> {
-    if tables(&case.file, "cluster").any(|cluster| cluster.contains_key("name")) {
+    if tables(&case.file, "cluster")
+        .any(|cluster| cluster.contains_key("name") || cluster.contains_key("node_ids"))
+    {
         return fewer_named_brokers(case);
     }
     let fewer = |count: i64| {
@@ -159,7 +161,7 @@ pub(super) fn fewer_brokers(case: &Case) -> Vec<Edit> {
     counts.into_iter().filter(|count| (BROKERS_MIN..case.brokers()).contains(count)).map(fewer).collect()
 }
 
-/// Proposes fewer brokers for each cluster that has a name. An edit that removes a fault's victim is invalid.
+/// Proposes fewer brokers for each cluster that has a name or its own ids. An edit that removes a fault's victim is invalid.
 fn fewer_named_brokers(case: &Case) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (index, cluster) in tables(&case.file, "cluster").enumerate() {

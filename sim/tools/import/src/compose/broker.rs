@@ -66,15 +66,19 @@ impl Container {
     /// Returns a variable that is not empty, and counts it as obeyed.
     pub fn variable(&self, name: &str) -> Option<&str> {
         self.used.borrow_mut().insert(name.to_owned());
-        let environment = self.launches().next().map_or(&self.environment, |call| &call.environment);
-        environment.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+        self.exported().get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+
+    /// Returns the variables as the image's script finds them, with those that the command exports.
+    pub fn exported(&self) -> &Configs {
+        self.launches().next().map_or(&self.environment, |call| &call.environment)
     }
 
     /// Lists the variables that nothing has obeyed. A server's properties do not count.
     pub fn unused_variables(&self) -> Vec<String> {
         let mut names = match self.is_server() {
-            true => self.image().maker().translate(&self.environment).others,
-            false => self.environment.keys().cloned().collect(),
+            true => self.image().maker().translate(self.exported()).others,
+            false => self.exported().keys().cloned().collect(),
         };
         names.retain(|name| !self.used.borrow().contains(name));
         names
@@ -82,7 +86,7 @@ impl Container {
 
     /// Returns the text of a file that is mounted, or that the command writes.
     pub fn read(&self, path: &str) -> Option<String> {
-        self.trace.files.get(path).cloned().or_else(|| self.mounts.read(path))
+        self.trace.files.get(path).cloned().unwrap_or_else(|| self.mounts.read(path))
     }
 
     pub fn image(&self) -> Image<'_> {
@@ -163,8 +167,7 @@ impl Container {
 
         let edits_sample = translation.config.is_empty()
             || matches!(maker, Maker::Bitnami | Maker::Wurstmeister)
-            || !self.image().own_variables().is_empty()
-            || self.image().name_and_tag().0 == "confluent-local";
+            || !self.image().own_variables().is_empty();
         let sample = SAMPLE_PROPERTIES
             .iter()
             .filter(|_| edits_sample)
@@ -252,12 +255,8 @@ impl Container {
         let variable = |name: &str| self.variable(name);
         let separator =
             variable("KAFKA_CREATE_TOPICS_SEPARATOR").filter(|text| text.len() == 1).unwrap_or(",");
-        let name =
-            if self.service.image.contains("debezium/") { "CREATE_TOPICS" } else { "KAFKA_CREATE_TOPICS" };
-        let list = variable(name)
-            .or_else(|| variable("KAFKA_CREATE_TOPICS"))
-            .unwrap_or_default()
-            .trim_matches(['"', '\'']);
+        let name = if self.image().is_debeziums() { "CREATE_TOPICS" } else { "KAFKA_CREATE_TOPICS" };
+        let list = variable(name).unwrap_or_default().trim_matches(['"', '\'']);
 
         if !list.is_empty()
             && matches!(self.image().maker(), Maker::Apache | Maker::Bitnami | Maker::Confluent)

@@ -45,24 +45,50 @@ enum Kind {
     Ksql,
 }
 
+struct Traits {
+    /// Its table in a scenario.
+    table: &'static str,
+    /// The start of its variables.
+    prefix: &'static str,
+    port: u16,
+    /// Its own start script.
+    script: &'static str,
+}
+
 impl Kind {
     const ALL: [Kind; 4] = [Kind::Connect, Kind::Registry, Kind::Rest, Kind::Ksql];
 
-    /// Returns its table in a scenario, the start of its variables, its usual port, and its start script.
-    fn facts(self) -> (&'static str, &'static str, u16, &'static str) {
+    fn traits(self) -> Traits {
         match self {
-            Kind::Connect => ("connect", "CONNECT_", 8083, "connect-distributed"),
-            Kind::Registry => ("registry", "SCHEMA_REGISTRY_", 8081, "schema-registry-start"),
-            Kind::Rest => ("rest", "KAFKA_REST_", 8082, "kafka-rest-start"),
-            Kind::Ksql => ("ksql", "KSQL_", 8088, "ksql-server-start"),
+            Kind::Connect => {
+                Traits { table: "connect", prefix: "CONNECT_", port: 8083, script: "connect-distributed" }
+            }
+            Kind::Registry => Traits {
+                table: "registry",
+                prefix: "SCHEMA_REGISTRY_",
+                port: 8081,
+                script: "schema-registry-start",
+            },
+            Kind::Rest => {
+                Traits { table: "rest", prefix: "KAFKA_REST_", port: 8082, script: "kafka-rest-start" }
+            }
+            Kind::Ksql => Traits { table: "ksql", prefix: "KSQL_", port: 8088, script: "ksql-server-start" },
         }
+    }
+
+    /// Returns the port that a variable of the all-in-one image gives the service. Port 0 switches it off.
+    fn port_in_all_in_one(self, container: &Container) -> Option<&str> {
+        let variable = format!("{}_PORT", self.traits().table.to_ascii_uppercase());
+        container.image().is_all_in_one().then(|| container.variable(&variable))?
     }
 
     fn runs_in(self, container: &Container) -> bool {
         let image = container.image().name_and_tag().0;
         let has = |variable: &str| container.environment.contains_key(variable);
         if container.is_server() {
-            return (container.image().is_all_in_one() && self != Kind::Ksql)
+            return (container.image().is_all_in_one()
+                && self != Kind::Ksql
+                && self.port_in_all_in_one(container) != Some("0"))
                 || (image == "confluent-local" && self == Kind::Rest);
         }
 
@@ -79,7 +105,7 @@ impl Kind {
 
     /// Returns the path that a command gives to the service's own start script, which knows nothing of variables.
     fn properties_file(self, container: &Container) -> Option<&str> {
-        let (.., script) = self.facts();
+        let script = self.traits().script;
         let mut words = container.words.iter().flat_map(|word| word.split_whitespace());
         words.find(|word| word.trim_end_matches(".sh").ends_with(script))?;
         words.next().filter(|path| path.ends_with(".properties"))
@@ -99,11 +125,11 @@ impl Kind {
             .filter(|it| it.ends_with(".properties") && !container.is_server());
         let files = Vec::from_iter(mounted.cloned().chain(path.map(str::to_owned)));
         cluster.leave_out(&format!("files of {name}; only its variables are read"), &files);
-        let (_, prefix, ..) = self.facts();
+
         Ok(match self {
             Kind::Connect if Kind::Ksql.runs_in(container) => variables(container, EMBEDDED),
             Kind::Connect => worker_properties(container, cluster),
-            _ => variables(container, prefix),
+            _ => variables(container, self.traits().prefix),
         })
     }
 }
@@ -118,10 +144,11 @@ pub(super) fn read(
 ) -> Result<(Companions, Vec<String>), ImportError> {
     let mut found = Companions::default();
     let mut names = Vec::new();
+    let mut tagged = Vec::new();
     for container in
         containers.iter().filter(|it| super::replicas(it) != Ok(0) && !is_foreign(it, other_hosts))
     {
-        uploads::add_connectors(container, containers, &mut found, &mut cluster.notes);
+        uploads::add_connectors(container, containers, &mut found, cluster);
         for kind in Kind::ALL.into_iter().filter(|kind| kind.runs_in(container)) {
             let name = container.service.name.clone();
             let count = super::replicas(container)?;
@@ -137,6 +164,7 @@ pub(super) fn read(
 
             let (image, tag) = container.image().name_and_tag();
             let version = (image == "cp-schema-registry" && !tag.is_empty()).then(|| tag.to_owned());
+            tagged.extend((kind != Kind::Registry && !tag.is_empty()).then(|| name.clone()));
             match kind {
                 Kind::Connect => {
                     add_workers(&mut found.workers, Workers { name, count: Some(count), config }, cluster)
@@ -148,8 +176,14 @@ pub(super) fn read(
         }
     }
 
+    tagged.dedup();
+    cluster.leave_out_settings(
+        "Trial has one version each of Connect, the REST proxy and ksqlDB",
+        &Vec::from_iter(tagged.iter().map(|name| format!("the image tag of {name}"))),
+    );
     if found.workers.is_empty() {
         let homeless = Vec::from_iter(found.connectors.drain(..).map(|it| it.name().to_owned()));
+        cluster.not_obeyed.extend(homeless.iter().map(|name| format!("connector {name}")));
         cluster.leave_out("connectors, since no service was recognized as a worker", &homeless);
     }
     Ok((found, names))
@@ -171,10 +205,10 @@ fn add_ports(
     cluster: &mut Description,
 ) -> Result<(), ImportError> {
     let Some((wiring, options)) = cluster.wiring.as_mut().zip(options.serve.as_ref()) else { return Ok(()) };
-    let (service, _, usual, _) = kind.facts();
+    let Traits { table: service, port: usual, .. } = kind.traits();
     let given =
         ["listeners", "rest.port", "port"].map(|name| config.remove(name)).into_iter().flatten().next();
-    let given = given.unwrap_or_default();
+    let given = given.as_deref().or(kind.port_in_all_in_one(container)).unwrap_or_default();
     if given.to_ascii_lowercase().contains("https:") {
         cluster
             .notes
@@ -223,7 +257,7 @@ fn is_registry(container: &Container) -> bool {
 /// Translates the variables that start with `prefix`.
 fn variables(container: &Container, prefix: &str) -> Configs {
     let own =
-        container.environment.keys().filter(|variable| prefix == EMBEDDED || !variable.starts_with(EMBEDDED));
+        container.exported().keys().filter(|variable| prefix == EMBEDDED || !variable.starts_with(EMBEDDED));
     let property = |variable: &String| {
         let name = property_name(variable.strip_prefix(prefix)?);
         Some((name, container.variable(variable).unwrap_or_default().to_owned()))

@@ -58,6 +58,7 @@ pub(super) fn take(
             Ok(port) => port,
             Err(why) => {
                 wiring.closed.insert(format!("left out the listener {}: {why}", own.listener));
+                logins.not_obeyed.insert(format!("listener {}", own.listener));
                 continue;
             }
         };
@@ -77,6 +78,9 @@ pub(super) fn take(
     config.retain(|name, _| !used.contains(name));
     let unused = config.extract_if(.., |name, _| SUBJECTS.iter().any(|part| name.contains(part)));
     let unused = Vec::from_iter(unused.map(|(name, _)| name));
+    logins.not_obeyed.extend(
+        unused.iter().filter(|name| name.contains("principal.") || name.contains(".handler.")).cloned(),
+    );
     notes.extend(settings_note(
         "for traffic between servers, which Trial trusts, or not implemented",
         &unused,
@@ -98,7 +102,8 @@ impl Broker<'_> {
 
     /// Returns a listener's own property, or else the broker's.
     pub fn get_for(&self, listener: &str, name: &str) -> Option<&str> {
-        self.only_for(listener, name).or(self.get(name))
+        let general = self.get(name);
+        self.only_for(listener, name).or(general)
     }
 
     fn addresses(&self, property: &str) -> Result<Vec<Address<'_>>, ImportError> {
@@ -106,9 +111,7 @@ impl Broker<'_> {
             self.get(property).unwrap_or_default().split(',').map(str::trim).filter(|it| !it.is_empty());
         let what = || format!("{property}: expected entries such as NAME://HOST:PORT, between commas");
         entries
-            .map(|entry| {
-                Address::parse(entry).ok_or_else(|| ImportError::new(&self.container.service.name, what()))
-            })
+            .map(|entry| Address::parse(entry).ok_or_else(|| self.container.service.error(&what())))
             .collect()
     }
 
@@ -120,7 +123,7 @@ impl Broker<'_> {
         }
 
         let advertised = self.addresses("advertised.listeners")?;
-        let has_own_default = matches!(self.container.image().maker(), Maker::Bitnami | Maker::Wurstmeister)
+        let has_own_default = self.container.image().listens_on_9092()
             && advertised.iter().all(|it| it.listener == "PLAINTEXT");
         if !advertised.is_empty() && !has_own_default {
             return Ok(advertised);
@@ -136,9 +139,13 @@ impl Broker<'_> {
         let mapped = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener));
         let named = mapped.map_or(listener, |(_, protocol)| protocol.trim());
 
-        // Images have a map of their own, in which the usual names are plain.
+        // Other images may have a map of their own.
+        let is_known_image =
+            matches!(self.container.image().maker(), Maker::Apache | Maker::Confluent | Maker::Wurstmeister);
+        let may_be_plain =
+            map.is_none() && !is_known_image && !listener.contains("SASL") && !listener.contains("SSL");
         let known = PROTOCOLS.into_iter().find(|protocol| protocol.eq_ignore_ascii_case(named));
-        known.or(map.is_none().then_some("PLAINTEXT")).ok_or_else(|| {
+        known.or(may_be_plain.then_some("PLAINTEXT")).ok_or_else(|| {
             "listener.security.protocol.map gives it no protocol, so a real broker would not start".to_owned()
         })
     }
@@ -186,7 +193,7 @@ impl Broker<'_> {
     /// Without a host, Kafka advertises its machine's name, which Docker makes up unless the file gives one.
     fn known_host<'a>(&'a self, host: &'a str) -> Option<&'a str> {
         let image = self.container.image();
-        let has_sample = image.maker() == Maker::Apache || image.name_and_tag().0 == "confluent-local";
+        let has_sample = image.maker() == Maker::Apache;
         let host = match host {
             "" if has_sample && !self.config.contains_key("listeners") => "localhost",
             "" | "0.0.0.0" => &self.container.service.hostname,

@@ -157,7 +157,7 @@ pub(crate) fn read(
     let family = Vec::from_iter(servers.iter().chain(others.iter().filter(is_member)));
     let unused = SortedSet::from_iter(family.iter().flat_map(|container| container.unused_variables()));
     cluster.leave_out_settings("variables of the JVM, of logging or of the image", &Vec::from_iter(unused));
-    served::note_unused(&family, cluster)?;
+    served::note_unused(&family, cluster);
 
     let relevant =
         family.into_iter().chain(others.iter().filter(|other| servers.is_empty() || may_set_up_kafka(other)));

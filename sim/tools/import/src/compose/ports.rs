@@ -21,12 +21,8 @@ pub(super) struct Mapping {
 pub(super) fn mappings(container: &Container) -> Result<Vec<Mapping>, ImportError> {
     let mut all = Vec::new();
     for entry in &container.service.ports {
-        let what = || {
-            format!(
-                "ports: cannot read {entry:?}; expected [IP:][HOST_PORT:]PORT, with all its variables set"
-            )
-        };
-        all.extend(parse(entry).ok_or_else(|| ImportError::new(&container.service.name, what()))?);
+        let what = || format!("ports: cannot read {entry:?}; expected [IP:][HOST_PORT:]PORT");
+        all.extend(parse(entry).ok_or_else(|| container.service.error(&what()))?);
     }
     Ok(all)
 }
@@ -63,6 +59,8 @@ fn parse(entry: &str) -> Option<Vec<Mapping>> {
     let ip = parts.next().filter(|part| !part.is_empty());
     let ip = ip.map(|ip| ip.trim_matches(['[', ']']).parse()).transpose().ok()?;
 
+    // Docker picks any port of a range, so no client can rely on one.
+    let published = if published.len() > targets.len() { 0..=0 } else { published };
     let published = published.chain(std::iter::repeat(0));
     Some(targets.zip(published).map(|(target, published)| Mapping { ip, published, target }).collect())
 }

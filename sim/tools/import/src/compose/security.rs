@@ -18,13 +18,18 @@ const BITNAMI_FOLDERS: [&str; 3] =
 
 pub(super) fn add_authorizer(broker: &Broker, security: &mut Security, notes: &mut Vec<String>) {
     for name in ["allow.everyone.if.no.acl.found", "sasl.server.max.receive.size", "super.users"] {
-        security.config.extend(broker.get(name).map(|value| (name.to_owned(), value.to_owned())));
+        let Some(value) = broker.get(name) else { continue };
+        if security.config.entry(name.to_owned()).or_insert_with(|| value.to_owned()) != value {
+            notes.push(format!("{name} differs between the nodes; all get the first value"));
+            security.not_obeyed.insert(name.to_owned());
+        }
     }
 
     let Some(class) = broker.get("authorizer.class.name") else { return };
     security.config.insert("authorizer.class.name".to_owned(), STANDARD_AUTHORIZER.to_owned());
     // ZooKeeper's two authorizers follow the same rules.
     if class != STANDARD_AUTHORIZER && !class.starts_with("kafka.security.") {
+        security.not_obeyed.insert("authorizer.class.name".to_owned());
         notes.push(format!(
             "authorizer.class.name: Kafka's own authorizer, with its ACLs, runs in place of {class}"
         ));
@@ -66,6 +71,7 @@ pub(super) fn add_logins(
         if users.is_empty() {
             notes.push(format!("found no JAAS config with users of PLAIN for {listener}"));
         } else if *security.plain_users.get_or_insert_with(|| users.clone()) != users {
+            security.not_obeyed.insert("sasl.jaas.config".to_owned());
             notes.push("the listeners have different users of PLAIN; here each takes all of them".to_owned());
         }
         security.users.extend(users);
@@ -90,7 +96,7 @@ fn add_bitnami_users(broker: &Broker, has_default: bool, users: &mut Configs) {
 /// Reads the file that a variable with options of the JVM names. Its other options are not obeyed, so it keeps its note.
 fn jaas_file(broker: &Broker) -> Option<String> {
     let container = broker.container;
-    let named = container.environment.iter().find_map(|(name, options)| {
+    let named = container.exported().iter().find_map(|(name, options)| {
         let (_, rest) = options.split_once("-Djava.security.auth.login.config=")?;
         let text = container.read(rest.split_whitespace().next()?.trim_matches(['"', '\'']))?;
         if options.split_whitespace().count() == 1 {
@@ -161,14 +167,16 @@ fn split_jaas(mut text: &str, separator: char) -> Vec<String> {
 /// Reads the keys of a listener, or says which are missing.
 pub(super) fn stores(broker: &Broker, listener: &str, has_sasl: bool) -> Result<TlsStores, String> {
     let container = broker.container;
+    let is_bitnami = container.image().maker() == Maker::Bitnami;
+    let of_image = |variable: &str| is_bitnami.then(|| container.variable(variable)).flatten();
     // A listener with SASL asks for certificates only if it has a setting of its own (KIP-684).
     let general = || {
-        let is_bitnami = container.image().maker() == Maker::Bitnami;
-        let of_image = is_bitnami.then(|| container.variable("KAFKA_TLS_CLIENT_AUTH").unwrap_or("required"));
-        broker.get("ssl.client.auth").or(of_image).filter(|_| !has_sasl)
+        let given = of_image("KAFKA_TLS_CLIENT_AUTH").or_else(|| broker.get("ssl.client.auth"));
+        given.or(is_bitnami.then_some("required")).filter(|_| !has_sasl)
     };
-    let client_auth =
-        broker.only_for(listener, "ssl.client.auth").or_else(general).unwrap_or("none").to_ascii_lowercase();
+    let own = of_image(&format!("KAFKA_TLS_{listener}_CLIENT_AUTH"))
+        .or_else(|| broker.only_for(listener, "ssl.client.auth"));
+    let client_auth = own.or_else(general).unwrap_or("none").to_ascii_lowercase();
     let asks = matches!(client_auth.as_str(), "required" | "requested");
 
     let password = |part: &str| {
@@ -204,7 +212,9 @@ fn store(broker: &Broker, listener: &str, kind: &str, inline: &[&str]) -> Result
 
     let property = format!("ssl.{kind}.location");
     let named = container.variable(&format!("KAFKA_SSL_{}_FILENAME", kind.to_ascii_uppercase()));
-    let named = named.map(|name| format!("{SECRETS}/{name}"));
+    let of_image =
+        || container.variable(&format!("KAFKA_TLS_{}_FILE", kind.to_ascii_uppercase())).map(str::to_owned);
+    let named = named.map(|name| format!("{SECRETS}/{name}")).or_else(of_image);
     let path = broker.only_for(listener, &property).or(named.as_deref()).or(broker.get(&property));
 
     let of_bitnami = |ending: &str| {

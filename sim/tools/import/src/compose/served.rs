@@ -5,6 +5,7 @@ use trial_sorted::SortedSet;
 use super::broker::Container;
 use super::{listeners, ports};
 use crate::description::Description;
+use crate::shell::is_known;
 use crate::wiring::{Security, Wiring};
 use crate::{ImportError, ServeOptions};
 
@@ -32,6 +33,10 @@ pub(super) fn add_wiring<'a>(
 
     for server in servers {
         let id = CLUSTER_ID_VARIABLES.iter().find_map(|name| server.variable(name));
+        if id.is_some_and(|id| !is_known(id)) {
+            cluster.leave_out("only a run could tell its value", &["CLUSTER_ID".to_owned()]);
+        }
+        let id = id.filter(|id| is_known(id)).or(server.image().cluster_id());
         wiring.cluster_id = wiring.cluster_id.or(id.map(|id| id.trim_matches(['"', '\'']).to_owned()));
 
         let mut ports = Vec::new();
@@ -45,14 +50,14 @@ pub(super) fn add_wiring<'a>(
 }
 
 /// Names the ports and the fields of the served containers that nothing has taken.
-pub(super) fn note_unused(family: &[&Container], cluster: &mut Description) -> Result<(), ImportError> {
-    let Some(wiring) = &mut cluster.wiring else { return Ok(()) };
+pub(super) fn note_unused(family: &[&Container], cluster: &mut Description) {
+    let Some(wiring) = &mut cluster.wiring else { return };
     let mut fields = SortedSet::new();
     let mut has_data = false;
     for container in family {
-        wiring
-            .published
-            .extend(ports::mappings(container)?.iter().map(|it| it.published).filter(|port| *port > 0));
+        wiring.published.extend(
+            ports::mappings(container).iter().flatten().map(|it| it.published).filter(|port| *port > 0),
+        );
         fields.extend(container.service.unread.iter().cloned());
         let is_data =
             |path: &String| ["data", "logs", "kafka", "bitnami"].iter().any(|end| path.ends_with(end));
@@ -65,5 +70,4 @@ pub(super) fn note_unused(family: &[&Container], cluster: &mut Description) -> R
             "no data is read from or written to volumes; `trial serve --data-dir DIR` keeps it".to_owned(),
         );
     }
-    Ok(())
 }

@@ -116,6 +116,14 @@ impl Service {
         self.unset = unset;
     }
 
+    /// Describes a mistake in the service. A variable that is not set is its most likely cause.
+    pub fn error(&self, what: &str) -> ImportError {
+        let unset = Vec::from_iter(self.unset.iter().cloned()).join(", ");
+        let hint =
+            if unset.is_empty() { unset } else { format!("; not set in the shell or in .env: {unset}") };
+        ImportError::new(&self.name, format!("{what}{hint}"))
+    }
+
     fn merge_deploy(&mut self, value: &Yaml, scope: &mut Scope) {
         let deploy = kept(value);
         merge_text(cleared(&mut self.replicas, value), &deploy.at(&["replicas"]), scope);

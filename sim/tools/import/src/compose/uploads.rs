@@ -5,7 +5,7 @@ use trial_service::ConfigFile;
 use super::broker::Container;
 use super::project::Content;
 use crate::connect::Connector;
-use crate::description::Companions;
+use crate::description::{Companions, Description};
 use crate::shell::{Upload, is_known};
 
 /// Returns true if the container's script sends Connect a connector.
@@ -23,13 +23,13 @@ pub(super) fn add_connectors(
     sender: &Container,
     containers: &[&Container],
     found: &mut Companions,
-    notes: &mut Vec<String>,
+    cluster: &mut Description,
 ) {
     let owner = &sender.service.name;
     for upload in &sender.trace.uploads {
         if !is_connector(upload) {
             if ["/subjects", "/config", "/ksql", "/topics"].iter().any(|path| upload.url.contains(path)) {
-                notes.push(format!(
+                cluster.notes.push(format!(
                     "{owner}: left out its HTTP requests other than for connectors; send them yourself"
                 ));
             }
@@ -39,14 +39,23 @@ pub(super) fn add_connectors(
         match connector(upload, containers) {
             // A loop that waits for Connect sends the same one again.
             Ok(new) if found.connectors.iter().any(|known| known.config == new.config) => {}
-            Ok(new) => found.connectors.push(new),
-            Err(why) => notes.push(format!("{owner}: left out a connector that it creates: {why}")),
+            Ok(new) => {
+                // A PUT replaces the config, while a second POST is refused.
+                found
+                    .connectors
+                    .retain(|known| known.name() != new.name() || !upload.url.contains("/config"));
+                found.connectors.push(new);
+            }
+            Err(why) => {
+                cluster.notes.push(format!("{owner}: left out a connector that it creates: {why}"));
+                cluster.not_obeyed.insert(format!("a connector of {owner}"));
+            }
         }
     }
 }
 
 fn connector(Upload { url, body }: &Upload, containers: &[&Container]) -> Result<Connector, String> {
-    let body = body.as_deref().ok_or("its config is not among the mounted files")?;
+    let body = body.as_deref().ok_or("its config is not among the mounted files, or the script edits it")?;
     if !body.trim_start().starts_with('{') {
         return Err("only a run could tell its config".to_owned());
     }

@@ -160,6 +160,11 @@ impl Shell<'_> {
             ("seq", [last]) => self.output = range("1", last).map(|numbers| numbers.join("\n")),
             ("seq", [first, last]) => self.output = range(first, last).map(|numbers| numbers.join("\n")),
             ("cut", _) => self.output = input.and_then(|line| cut(&line, &texts.concat())),
+            ("sed", [flags @ .., path])
+                if path.ends_with(".json") && flags.iter().any(|it| it.starts_with("-i")) =>
+            {
+                self.write_file(path, false)
+            }
             ("sed" | "tee" | "cp" | "mv", [.., path]) => self.edit(path),
             ("source" | ".", [path, ..]) => {
                 if let Some(script) = self.script(path) {

@@ -7,20 +7,23 @@ use crate::topics::matches;
 const BODY_OPTIONS: [&str; 8] =
     ["-d", "--data", "--data-ascii", "--data-binary", "--data-raw", "--json", "--post-data", "--body-data"];
 /// Those whose value is always a file.
-const FILE_OPTIONS: [&str; 3] = ["--post-file", "--body-file", "--upload-file"];
+const FILE_OPTIONS: [&str; 4] = ["-T", "--post-file", "--body-file", "--upload-file"];
 
 impl Shell<'_> {
     pub(super) fn read_file(&mut self, path: &str) -> Option<String> {
-        let text = self.trace.files.get(path).cloned().or_else(|| (self.container.read)(path))?;
+        let text = self.trace.files.get(path).cloned().unwrap_or_else(|| (self.container.read)(path))?;
         self.spend(text.len() / 64).then_some(text)
     }
 
     /// Writes the last command's output. If that is unknown, so is the file.
     pub(super) fn write_file(&mut self, path: &str, appends: bool) {
-        let old = self.trace.files.remove(path).or_else(|| (self.container.read)(path)).filter(|_| appends);
-        if let Some(output) = &self.output {
-            self.trace.files.insert(path.to_owned(), format!("{}{output}\n", old.unwrap_or_default()));
-        }
+        let old = match self.trace.files.remove(path) {
+            _ if !appends => Some(String::new()),
+            Some(written) => written,
+            None => Some((self.container.read)(path).unwrap_or_default()),
+        };
+        let text = old.zip(self.output.as_ref()).map(|(old, output)| old + output + "\n");
+        self.trace.files.insert(path.to_owned(), text);
     }
 
     /// Replaces words such as `/folder/*.json` by the files that they match, if there are any.
@@ -43,8 +46,11 @@ impl Shell<'_> {
         let mut url = None;
         let mut words = arguments.iter().map(String::as_str);
         while let Some(word) = words.next() {
-            let (option, attached) = match word.strip_prefix("-d").filter(|rest| !rest.is_empty()) {
-                Some(rest) => ("-d", Some(rest)),
+            // Flags without a value may stand before it, as in `-sd`.
+            let letters =
+                word.strip_prefix('-').map(|it| it.trim_start_matches(['s', 'S', 'f', 'i', 'v', 'k', 'L']));
+            let (option, attached) = match letters.and_then(|it| it.strip_prefix('d')) {
+                Some(rest) => ("-d", Some(rest).filter(|it| !it.is_empty())),
                 None => word.split_once('=').map_or((word, None), |(option, value)| (option, Some(value))),
             };
 

@@ -31,8 +31,8 @@ pub(crate) struct Trace {
     pub calls: Vec<Invocation>,
     /// The HTTP requests that have a body.
     pub uploads: Vec<Upload>,
-    /// The files that the script writes, as far as their text is known.
-    pub files: SortedMap<String, String>,
+    /// The files that the script writes, each with its text if that is known.
+    pub files: SortedMap<String, Option<String>>,
     /// The names of the `.properties` files that the script writes or edits.
     pub edited: SortedSet<String>,
     /// The scripts that it starts and that could not be found.

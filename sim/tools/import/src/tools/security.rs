@@ -54,20 +54,31 @@ impl Script<'_> {
     fn add_credential(&mut self, mechanism: &str, user: &str, options: &str) -> bool {
         let is_usable = |password: &&str| !password.contains("$(") && !password.contains("${");
         let password = option(options, "password").filter(is_usable);
-        let password = password.filter(|_| mechanism.starts_with("SCRAM-") && is_known(user));
+        let password =
+            password.filter(|_| matches!(mechanism, "SCRAM-SHA-256" | "SCRAM-SHA-512") && is_known(user));
         let Some((security, password)) = self.cluster.security().zip(password) else { return false };
         security.users.insert(format!("{mechanism}:{user}"), password.to_owned());
         true
     }
 
-    pub(super) fn kafka_acls(&mut self, arguments: &Arguments) {
+    pub(super) fn kafka_acls(&mut self, arguments: &Arguments, is_certain: bool) {
         let is_for_all_hosts =
             arguments.all("allow-host").chain(arguments.all("deny-host")).all(|host| host == "*");
         let is_plain = arguments.has("add") && is_for_all_hosts && !arguments.has_unread;
-        match self.cluster.security().zip(acls(arguments)).filter(|_| is_plain) {
-            Some((security, acls)) => security.acls.extend(acls),
-            None if arguments.has("list") => {}
-            None => self.problems.push("left out a kafka-acls command".to_owned()),
+        match (self.cluster.security(), acls(arguments).filter(|_| is_plain)) {
+            _ if arguments.has("list") => {}
+            (Some(security), Some(acls)) => {
+                security.acls.extend(acls);
+                self.conditional.extend((!is_certain).then(|| "ACLs".to_owned()));
+            }
+            (Some(security), None) => {
+                security.not_obeyed.insert("kafka-acls".to_owned());
+                self.problems.push(
+                    "left out a kafka-acls command; Trial follows only --add for any host, with known names"
+                        .to_owned(),
+                );
+            }
+            (None, _) => self.problems.push("left out its ACLs".to_owned()),
         }
     }
 }

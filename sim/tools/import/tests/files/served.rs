@@ -65,6 +65,7 @@ fn ports_open_where_docker_would_publish_them() {
     let two = [
         "KAFKA_ADVERTISED_LISTENERS=IN://k:29092, out://localhost:19092",
         "KAFKA_LISTENERS=IN://:29092,OUT://0.0.0.0:9092,CONTROLLER://:9093",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=IN:PLAINTEXT, out:plaintext",
     ];
     let mut all = String::new();
     for (image, ports, variables) in [
@@ -73,6 +74,12 @@ fn ports_open_where_docker_would_publish_them() {
         ("apache/kafka", "{ target: 9092, published: '19092', host_ip: 0.0.0.0 }, '[::1]:7:9092'", &two),
         ("confluentinc/cp-kafka", "'9092:9092'", &["KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://k:9092"]),
         ("bitnami/kafka", "'5000:9092'", &["KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:5000"]),
+        (
+            "confluentinc/confluent-local",
+            "'5000:9092'",
+            &["KAFKA_ADVERTISED_LISTENERS=PLAINTEXT_HOST://localhost:5000"],
+        ),
+        ("bitnami/kafka", "'1:1'", &["KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://far:1,PLAINTEXT://localhost:2"]),
         ("wurstmeister/kafka", "9092", &["KAFKA_ADVERTISED_HOST_NAME=localhost"]),
         ("lensesio/fast-data-dev", "'8081-8082:8081-8082', '9092:9092'", &["ADV_HOST=127.0.0.1"]),
     ] {
@@ -102,6 +109,14 @@ fn ports_open_where_docker_would_publish_them() {
         PLAINTEXT 0 Published(127.0.0.1:9092) as k Some(9092) []
         - bitnami/kafka '5000:9092'
         PLAINTEXT 0 Published(127.0.0.1:5000) as 127.0.0.1 Some(5000) []
+        - confluentinc/confluent-local '5000:9092'
+        PLAINTEXT_HOST 0 Published(127.0.0.1:5000) as localhost Some(5000) []
+        PLAINTEXT 0 Internal(29092) as localhost None []
+        rest 0 Internal(8082)
+        - bitnami/kafka '1:1'
+        TRIAL 0 Internal(9092) as 127.0.0.1 None ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
+        SASL_PLAINTEXT 0 Published(127.0.0.1:1) as far Some(1) ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
+        PLAINTEXT 0 Internal(2) as localhost None []
         - wurstmeister/kafka 9092
         PLAINTEXT 0 Published(127.0.0.1:0) as localhost None []
         - lensesio/fast-data-dev '8081-8082:8081-8082', '9092:9092'
@@ -112,7 +127,8 @@ fn ports_open_where_docker_would_publish_them() {
         - opened to others
         OUT 0 Published(0.0.0.0:19092) as desk None []
         IN 0 Internal(29092) as desk None []
-    "#]].assert_eq(&all);
+    "#]]
+    .assert_eq(&all);
 }
 
 #[test]
@@ -195,7 +211,7 @@ wget --post-data='{"name": "other", "config": {"connector.class": "a.MqttSourceC
         "name = other generates = never",
     ];
     assert_has(&found.scenario, &wanted);
-    assert_has(&found.scenario, &["!inserts", "!rows", "!hunter2"]);
+    assert_has(&found.scenario, &["a connector of one", "!inserts", "!rows", "!hunter2"]);
     assert_has(&found.ports, &["connect 0 Published(127.0.0.1:18083)"]);
     assert_has(
         &found.notes,
@@ -204,10 +220,26 @@ wget --post-data='{"name": "other", "config": {"connector.class": "a.MqttSourceC
 }
 
 #[test]
+fn security_that_is_left_out_reserves_the_verdict() {
+    let variables = [
+        "KAFKA_LISTENERS=PLAINTEXT://:1,SASL_PLAINTEXT://:2",
+        "KAFKA_SASL_ENABLED_MECHANISMS=OAUTHBEARER",
+        "KAFKA_AUTHORIZER_CLASS_NAME=a.OwnAuthorizer",
+        "KAFKA_SSL_PRINCIPAL_MAPPING_RULES=RULE:a/b/",
+    ];
+    let init = "  init: { image: apache/kafka, command: kafka-acls.sh --remove --topic t }\n";
+    let found = served(&(one_broker("apache/kafka", "", &variables) + init), &[]);
+    let wanted = "authorizer.class.name, kafka-acls, listener SASL_PLAINTEXT, ssl.principal.mapping.rules]";
+    assert_has(&found.scenario, &[wanted]);
+}
+
+#[test]
 fn mistakes_in_ports_and_listeners_are_named() {
     for (image, ports, variable, why) in [
         ("apache/kafka", "'x:9092'", "A=1", "error: k: ports: cannot read \"x:9092\""),
         ("apache/kafka", "", "KAFKA_LISTENERS=localhost:9092", "error: k: listeners: expected"),
+        ("apache/kafka", "'1:$PORT'", "A=1", "not set in the shell or in .env: PORT"),
+        ("apache/kafka", "", "KAFKA_LISTENERS=SASL_HOST://:1", "gives it no protocol"),
         ("redpandadata/redpanda", "", "A=1", "error: k: runs Redpanda"),
     ] {
         assert_has(&served(&one_broker(image, ports, &[variable]), &[]).notes, &[why]);
@@ -221,7 +253,7 @@ fn every_setting_is_obeyed_or_named() {
         sasl.jaas.config=hunter2 security.protocol=SSL host.name=desk confluent.tier.enable=true producer.linger.ms=7 \
         consumer.max.poll.records=7 consumer.request.timeout.ms=7 consumer.instance.timeout.ms=70000 ksql.service.id=mine \
         ksql.streams.auto.offset.reset=earliest schema.compatibility.level=FULL offset.flush.interval.ms=7000 \
-        listeners=http://0.0.0.0:7 port=7 rest.port=7 advertised.port=7 super.users=User:a create.topics=a:1:1";
+        listeners=PLAINTEXT://0.0.0.0:7 port=7 rest.port=7 advertised.port=7 super.users=User:a create.topics=a:1:1";
     let of_all = Vec::from_iter(of_all.split(' ').map(|pair| pair.split_once('=').unwrap()));
     let of_brokers = broker_configs().iter().map(|def| (def.name, def.default_in(Default::default())));
     let of_brokers =
