@@ -57,17 +57,21 @@ impl Api {
     /// Returns the entry with the versions that `kafka` serves, or `None` if it lacks the API.
     #[inline]
     pub fn released_in(&self, kafka: KafkaVersion) -> Option<Api> {
-        self.up_to(kafka.of(&self.latest))
+        self.up_to(kafka, kafka.of(&self.latest))
     }
 
     /// Like [`Api::released_in`], with `unstable.api.versions.enable`.
     #[inline]
     pub fn built_into(&self, kafka: KafkaVersion) -> Option<Api> {
-        self.up_to(kafka.of(&self.latest) + i16::from(self.unstable_in == Some(kafka)))
+        self.up_to(kafka, kafka.of(&self.latest) + i16::from(self.unstable_in == Some(kafka)))
     }
 
     #[inline]
-    fn up_to(mut self, max: i16) -> Option<Api> {
+    fn up_to(mut self, kafka: KafkaVersion, max: i16) -> Option<Api> {
+        if kafka < KafkaVersion::V4_0 && self.was_dropped(0) {
+            self.versions.min = 0;
+            self.advertised.min = 0;
+        }
         self.versions.max = max;
         self.advertised.max = max;
         (max != NONE).then_some(self)
@@ -84,16 +88,29 @@ impl Api {
         self.versions.min <= version && version <= self.versions.max
     }
 
+    /// Returns true if clients can send `version` to Kafka 3.9, but not to Kafka 4 (KIP-896).
+    #[inline]
+    pub fn was_dropped(&self, version: i16) -> bool {
+        (0..self.versions.min).contains(&version)
+            && self.served_on(Listener::Broker)
+            && KafkaVersion::V3_9.of(&self.latest) != NONE
+    }
+
+    /// Returns true if `version` is supported, or was before Kafka 4.
+    pub fn knows(&self, version: i16) -> bool {
+        self.supports(version) || self.was_dropped(version)
+    }
+
     /// Returns true if `listener` serves this API.
     pub fn served_on(&self, listener: Listener) -> bool {
         self.listener == Listener::Both || self.listener == listener
     }
 }
 
-/// All supported APIs, sorted by key, with every version that any version of Kafka serves.
+/// All supported APIs, sorted by key, with every version that any release of Kafka 4 serves.
 ///
-/// The columns of a growing API are Kafka 3.9 to 4.4. The lowest versions are those of Kafka 4.0 (KIP-896), also
-/// for 3.9.
+/// The columns of a growing API are Kafka 3.9 to 4.4. Kafka 3.9 also serves its clients the versions below the
+/// lowest, which Trial's own nodes never send.
 pub const APIS: &[Api] = &[
     // KAFKA-18659: old librdkafka stops compressing unless version 0 is advertised.
     growing(ApiKey::Produce, 3, [11, 12, 13, 13, 13, 13], Listener::Broker).advertised_from(0),
@@ -196,7 +213,7 @@ const INDEX: [Option<u8>; KEYS] = {
     index
 };
 
-/// Returns the table entry for `key`, with the versions of all versions of Kafka.
+/// Returns the table entry for `key`, with the versions of all releases of Kafka 4.
 pub fn lookup(key: ApiKey) -> Option<&'static Api> {
     INDEX[key as usize].map(|i| &APIS[usize::from(i)])
 }
@@ -205,6 +222,11 @@ pub fn lookup(key: ApiKey) -> Option<&'static Api> {
 #[inline]
 pub fn served(kafka: KafkaVersion, key: ApiKey) -> Option<Api> {
     lookup(key)?.released_in(kafka)
+}
+
+/// Returns true for a request that only Kafka 3.9 serves.
+pub fn was_dropped(key: ApiKey, version: i16) -> bool {
+    lookup(key).is_some_and(|api| api.was_dropped(version))
 }
 
 /// Returns the version that the nodes of `kafka` use with each other. For an API that `kafka` lacks, it is the

@@ -156,7 +156,7 @@ pub fn decode_response(api: ApiKey, version: i16, bytes: Bytes) -> Result<Respon
 /// Rejects the APIs and versions that no node handles, although the codec could read them.
 fn check_supported(api: ApiKey, version: i16) -> Result<(), MessageError> {
     match lookup(api) {
-        Some(line) if line.supports(version) => Ok(()),
+        Some(line) if line.knows(version) => Ok(()),
         _ => Err(MessageError { api, version, what: "unsupported API or version".to_owned() }),
     }
 }

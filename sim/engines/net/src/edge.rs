@@ -63,7 +63,7 @@ pub fn read_request(mut frame: Bytes, listener: Option<Listener>) -> Result<Requ
     let Some(line) = lookup(api).filter(|line| served(line)) else {
         return Err(Refused::NotServed { api, version });
     };
-    let body = if line.supports(version) {
+    let body = if line.knows(version) {
         decode_request(api, version, frame)?
     } else if api == ApiKey::ApiVersions {
         RequestKind::ApiVersions(ApiVersionsRequest::default())
@@ -107,8 +107,8 @@ mod tests {
 
     #[test]
     fn unsupported_requests_are_rejected() {
-        // Unsupported: CreateDelegationToken, Vote on this listener, Metadata v99 and Produce v2.
-        for (api, version) in [(38, 3), (52, 2), (3, 99), (0, 2)] {
+        // Unsupported: CreateDelegationToken, Vote on this listener, Metadata v99 and ShareFetch v0.
+        for (api, version) in [(38, 3), (52, 2), (3, 99), (78, 0)] {
             let refused = request(frame(api, version, &[0xff, 0xff, 0]));
             assert!(matches!(refused, Err(Refused::NotServed { .. })), "{api} {version}: {refused:?}");
         }

@@ -1,12 +1,12 @@
-//! Each API with its key, messages and versions. Generated from Kafka 4.4.0 by `scripts/generate/messages`; do not edit.
+//! Each API with its key, messages and versions. Generated from Kafka 3.9.1 and 4.4.0 by `scripts/generate/messages`; do not edit.
 
 apis! {
-    Produce = 0: ProduceRequest in ProduceRequest, ProduceResponse in ProduceResponse, 3..=13, flexible 9;
-    Fetch = 1: FetchRequest in FetchRequest, FetchResponse in FetchResponse, 4..=18, flexible 12;
-    ListOffsets = 2: ListOffsetsRequest in ListOffsetsRequest, ListOffsetsResponse in ListOffsetsResponse, 1..=11, flexible 6;
+    Produce = 0: ProduceRequest in ProduceRequest, ProduceResponse in ProduceResponse, 0..=13, flexible 9;
+    Fetch = 1: FetchRequest in FetchRequest, FetchResponse in FetchResponse, 0..=18, flexible 12;
+    ListOffsets = 2: ListOffsetsRequest in ListOffsetsRequest, ListOffsetsResponse in ListOffsetsResponse, 0..=11, flexible 6;
     Metadata = 3: MetadataRequest in MetadataRequest, MetadataResponse in MetadataResponse, 0..=13, flexible 9;
-    OffsetCommit = 8: OffsetCommitRequest in OffsetCommitRequest, OffsetCommitResponse in OffsetCommitResponse, 2..=10, flexible 8;
-    OffsetFetch = 9: OffsetFetchRequest in OffsetFetchRequest, OffsetFetchResponse in OffsetFetchResponse, 1..=10, flexible 6;
+    OffsetCommit = 8: OffsetCommitRequest in OffsetCommitRequest, OffsetCommitResponse in OffsetCommitResponse, 0..=10, flexible 8;
+    OffsetFetch = 9: OffsetFetchRequest in OffsetFetchRequest, OffsetFetchResponse in OffsetFetchResponse, 0..=10, flexible 6;
     FindCoordinator = 10: FindCoordinatorRequest in FindCoordinatorRequest, FindCoordinatorResponse in FindCoordinatorResponse, 0..=6, flexible 3;
     JoinGroup = 11: JoinGroupRequest in JoinGroupRequest, JoinGroupResponse in JoinGroupResponse, 0..=9, flexible 6;
     Heartbeat = 12: HeartbeatRequest in HeartbeatRequest, HeartbeatResponse in HeartbeatResponse, 0..=4, flexible 4;
@@ -16,29 +16,29 @@ apis! {
     ListGroups = 16: ListGroupsRequest in ListGroupsRequest, ListGroupsResponse in ListGroupsResponse, 0..=5, flexible 3;
     SaslHandshake = 17: SaslHandshakeRequest in SaslHandshakeRequest, SaslHandshakeResponse in SaslHandshakeResponse, 0..=1, flexible i16::MAX;
     ApiVersions = 18: ApiVersionsRequest in ApiVersionsRequest, ApiVersionsResponse in ApiVersionsResponse, 0..=5, flexible 3;
-    CreateTopics = 19: CreateTopicsRequest in CreateTopicsRequest, CreateTopicsResponse in CreateTopicsResponse, 2..=7, flexible 5;
-    DeleteTopics = 20: DeleteTopicsRequest in DeleteTopicsRequest, DeleteTopicsResponse in DeleteTopicsResponse, 1..=6, flexible 4;
+    CreateTopics = 19: CreateTopicsRequest in CreateTopicsRequest, CreateTopicsResponse in CreateTopicsResponse, 0..=7, flexible 5;
+    DeleteTopics = 20: DeleteTopicsRequest in DeleteTopicsRequest, DeleteTopicsResponse in DeleteTopicsResponse, 0..=6, flexible 4;
     DeleteRecords = 21: DeleteRecordsRequest in DeleteRecordsRequest, DeleteRecordsResponse in DeleteRecordsResponse, 0..=2, flexible 2;
     InitProducerId = 22: InitProducerIdRequest in InitProducerIdRequest, InitProducerIdResponse in InitProducerIdResponse, 0..=6, flexible 2;
-    OffsetForLeaderEpoch = 23: OffsetForLeaderEpochRequest in OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse in OffsetForLeaderEpochResponse, 2..=4, flexible 4;
+    OffsetForLeaderEpoch = 23: OffsetForLeaderEpochRequest in OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse in OffsetForLeaderEpochResponse, 0..=4, flexible 4;
     AddPartitionsToTxn = 24: AddPartitionsToTxnRequest in AddPartitionsToTxnRequest, AddPartitionsToTxnResponse in AddPartitionsToTxnResponse, 0..=5, flexible 3;
     AddOffsetsToTxn = 25: AddOffsetsToTxnRequest in AddOffsetsToTxnRequest, AddOffsetsToTxnResponse in AddOffsetsToTxnResponse, 0..=4, flexible 3;
     EndTxn = 26: EndTxnRequest in EndTxnRequest, EndTxnResponse in EndTxnResponse, 0..=5, flexible 3;
-    WriteTxnMarkers = 27: WriteTxnMarkersRequest in WriteTxnMarkersRequest, WriteTxnMarkersResponse in WriteTxnMarkersResponse, 1..=2, flexible 1;
+    WriteTxnMarkers = 27: WriteTxnMarkersRequest in WriteTxnMarkersRequest, WriteTxnMarkersResponse in WriteTxnMarkersResponse, 0..=2, flexible 1;
     TxnOffsetCommit = 28: TxnOffsetCommitRequest in TxnOffsetCommitRequest, TxnOffsetCommitResponse in TxnOffsetCommitResponse, 0..=6, flexible 3;
-    DescribeAcls = 29: DescribeAclsRequest in DescribeAclsRequest, DescribeAclsResponse in DescribeAclsResponse, 1..=3, flexible 2;
-    CreateAcls = 30: CreateAclsRequest in CreateAclsRequest, CreateAclsResponse in CreateAclsResponse, 1..=3, flexible 2;
-    DeleteAcls = 31: DeleteAclsRequest in DeleteAclsRequest, DeleteAclsResponse in DeleteAclsResponse, 1..=3, flexible 2;
-    DescribeConfigs = 32: DescribeConfigsRequest in DescribeConfigsRequest, DescribeConfigsResponse in DescribeConfigsResponse, 1..=4, flexible 4;
+    DescribeAcls = 29: DescribeAclsRequest in DescribeAclsRequest, DescribeAclsResponse in DescribeAclsResponse, 0..=3, flexible 2;
+    CreateAcls = 30: CreateAclsRequest in CreateAclsRequest, CreateAclsResponse in CreateAclsResponse, 0..=3, flexible 2;
+    DeleteAcls = 31: DeleteAclsRequest in DeleteAclsRequest, DeleteAclsResponse in DeleteAclsResponse, 0..=3, flexible 2;
+    DescribeConfigs = 32: DescribeConfigsRequest in DescribeConfigsRequest, DescribeConfigsResponse in DescribeConfigsResponse, 0..=4, flexible 4;
     AlterConfigs = 33: AlterConfigsRequest in AlterConfigsRequest, AlterConfigsResponse in AlterConfigsResponse, 0..=2, flexible 2;
-    AlterReplicaLogDirs = 34: AlterReplicaLogDirsRequest in AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse in AlterReplicaLogDirsResponse, 1..=2, flexible 2;
-    DescribeLogDirs = 35: DescribeLogDirsRequest in DescribeLogDirsRequest, DescribeLogDirsResponse in DescribeLogDirsResponse, 1..=5, flexible 2;
+    AlterReplicaLogDirs = 34: AlterReplicaLogDirsRequest in AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse in AlterReplicaLogDirsResponse, 0..=2, flexible 2;
+    DescribeLogDirs = 35: DescribeLogDirsRequest in DescribeLogDirsRequest, DescribeLogDirsResponse in DescribeLogDirsResponse, 0..=5, flexible 2;
     SaslAuthenticate = 36: SaslAuthenticateRequest in SaslAuthenticateRequest, SaslAuthenticateResponse in SaslAuthenticateResponse, 0..=2, flexible 2;
     CreatePartitions = 37: CreatePartitionsRequest in CreatePartitionsRequest, CreatePartitionsResponse in CreatePartitionsResponse, 0..=3, flexible 2;
-    CreateDelegationToken = 38: CreateDelegationTokenRequest in CreateDelegationTokenRequest, CreateDelegationTokenResponse in CreateDelegationTokenResponse, 1..=3, flexible 2;
-    RenewDelegationToken = 39: RenewDelegationTokenRequest in RenewDelegationTokenRequest, RenewDelegationTokenResponse in RenewDelegationTokenResponse, 1..=2, flexible 2;
-    ExpireDelegationToken = 40: ExpireDelegationTokenRequest in ExpireDelegationTokenRequest, ExpireDelegationTokenResponse in ExpireDelegationTokenResponse, 1..=2, flexible 2;
-    DescribeDelegationToken = 41: DescribeDelegationTokenRequest in DescribeDelegationTokenRequest, DescribeDelegationTokenResponse in DescribeDelegationTokenResponse, 1..=3, flexible 2;
+    CreateDelegationToken = 38: CreateDelegationTokenRequest in CreateDelegationTokenRequest, CreateDelegationTokenResponse in CreateDelegationTokenResponse, 0..=3, flexible 2;
+    RenewDelegationToken = 39: RenewDelegationTokenRequest in RenewDelegationTokenRequest, RenewDelegationTokenResponse in RenewDelegationTokenResponse, 0..=2, flexible 2;
+    ExpireDelegationToken = 40: ExpireDelegationTokenRequest in ExpireDelegationTokenRequest, ExpireDelegationTokenResponse in ExpireDelegationTokenResponse, 0..=2, flexible 2;
+    DescribeDelegationToken = 41: DescribeDelegationTokenRequest in DescribeDelegationTokenRequest, DescribeDelegationTokenResponse in DescribeDelegationTokenResponse, 0..=3, flexible 2;
     DeleteGroups = 42: DeleteGroupsRequest in DeleteGroupsRequest, DeleteGroupsResponse in DeleteGroupsResponse, 0..=3, flexible 2;
     ElectLeaders = 43: ElectLeadersRequest in ElectLeadersRequest, ElectLeadersResponse in ElectLeadersResponse, 0..=2, flexible 2;
     IncrementalAlterConfigs = 44: IncrementalAlterConfigsRequest in IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse in IncrementalAlterConfigsResponse, 0..=1, flexible 1;

@@ -1,4 +1,4 @@
-//! The value of each control record. Generated from Kafka 4.4.0 by `scripts/generate/messages`; do not edit.
+//! The value of each control record. Generated from Kafka 3.9.1 and 4.4.0 by `scripts/generate/messages`; do not edit.
 
 messages! {
     end_txn_marker {

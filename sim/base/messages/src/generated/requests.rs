@@ -1,35 +1,35 @@
-//! The body of each request. Generated from Kafka 4.4.0 by `scripts/generate/messages`; do not edit.
+//! The body of each request. Generated from Kafka 3.9.1 and 4.4.0 by `scripts/generate/messages`; do not edit.
 
 messages! {
     produce_request {
         ProduceRequest {
             transactional_id with_transactional_id: Option<TransactionalId>, field(3, 13);
-            acks with_acks: i16, field(3, 13);
-            timeout_ms with_timeout_ms: i32, field(3, 13);
-            topic_data with_topic_data: Vec<TopicProduceData>, field(3, 13);
+            acks with_acks: i16, field(0, 13);
+            timeout_ms with_timeout_ms: i32, field(0, 13);
+            topic_data with_topic_data: Vec<TopicProduceData>, field(0, 13);
         }
         TopicProduceData {
-            name with_name: TopicName, ignorable(3, 12);
+            name with_name: TopicName, ignorable(0, 12);
             topic_id with_topic_id: Uuid, ignorable(13, 13);
-            partition_data with_partition_data: Vec<PartitionProduceData>, field(3, 13);
+            partition_data with_partition_data: Vec<PartitionProduceData>, field(0, 13);
         }
         PartitionProduceData {
-            index with_index: i32, field(3, 13);
-            records with_records: Option<Bytes> = Some(Default::default()), field(3, 13);
+            index with_index: i32, field(0, 13);
+            records with_records: Option<Bytes> = Some(Default::default()), field(0, 13);
         }
     }
     fetch_request {
         FetchRequest {
             cluster_id with_cluster_id: Option<StrBytes>, tag(0, 12, 18);
-            replica_id with_replica_id: BrokerId = BrokerId(-1), field(4, 14);
+            replica_id with_replica_id: BrokerId = BrokerId(-1), field(0, 14);
             replica_state with_replica_state: ReplicaState, tag(1, 15, 18);
-            max_wait_ms with_max_wait_ms: i32, field(4, 18);
-            min_bytes with_min_bytes: i32, field(4, 18);
-            max_bytes with_max_bytes: i32 = 0x7fffffff, ignorable(4, 18);
+            max_wait_ms with_max_wait_ms: i32, field(0, 18);
+            min_bytes with_min_bytes: i32, field(0, 18);
+            max_bytes with_max_bytes: i32 = 0x7fffffff, ignorable(3, 18);
             isolation_level with_isolation_level: i8, ignorable(4, 18);
             session_id with_session_id: i32, ignorable(7, 18);
             session_epoch with_session_epoch: i32 = -1, ignorable(7, 18);
-            topics with_topics: Vec<FetchTopic>, field(4, 18);
+            topics with_topics: Vec<FetchTopic>, field(0, 18);
             forgotten_topics_data with_forgotten_topics_data: Vec<ForgottenTopic>, field(7, 18);
             rack_id with_rack_id: StrBytes, ignorable(11, 18);
         }
@@ -38,17 +38,17 @@ messages! {
             replica_epoch with_replica_epoch: i64 = -1, field(15, 18);
         }
         FetchTopic {
-            topic with_topic: TopicName, ignorable(4, 12);
+            topic with_topic: TopicName, ignorable(0, 12);
             topic_id with_topic_id: Uuid, ignorable(13, 18);
-            partitions with_partitions: Vec<FetchPartition>, field(4, 18);
+            partitions with_partitions: Vec<FetchPartition>, field(0, 18);
         }
         FetchPartition {
-            partition with_partition: i32, field(4, 18);
+            partition with_partition: i32, field(0, 18);
             current_leader_epoch with_current_leader_epoch: i32 = -1, ignorable(9, 18);
-            fetch_offset with_fetch_offset: i64, field(4, 18);
+            fetch_offset with_fetch_offset: i64, field(0, 18);
             last_fetched_epoch with_last_fetched_epoch: i32 = -1, field(12, 18);
             log_start_offset with_log_start_offset: i64 = -1, ignorable(5, 18);
-            partition_max_bytes with_partition_max_bytes: i32, field(4, 18);
+            partition_max_bytes with_partition_max_bytes: i32, field(0, 18);
             replica_directory_id with_replica_directory_id: Uuid, tag(0, 17, 18);
             high_watermark with_high_watermark: i64 = 9223372036854775807, tag(1, 18, 18);
         }
@@ -60,19 +60,20 @@ messages! {
     }
     list_offsets_request {
         ListOffsetsRequest {
-            replica_id with_replica_id: BrokerId, field(1, 11);
+            replica_id with_replica_id: BrokerId, field(0, 11);
             isolation_level with_isolation_level: i8, field(2, 11);
-            topics with_topics: Vec<ListOffsetsTopic>, field(1, 11);
+            topics with_topics: Vec<ListOffsetsTopic>, field(0, 11);
             timeout_ms with_timeout_ms: i32, ignorable(10, 11);
         }
         ListOffsetsTopic {
-            name with_name: TopicName, field(1, 11);
-            partitions with_partitions: Vec<ListOffsetsPartition>, field(1, 11);
+            name with_name: TopicName, field(0, 11);
+            partitions with_partitions: Vec<ListOffsetsPartition>, field(0, 11);
         }
         ListOffsetsPartition {
-            partition_index with_partition_index: i32, field(1, 11);
+            partition_index with_partition_index: i32, field(0, 11);
             current_leader_epoch with_current_leader_epoch: i32 = -1, ignorable(4, 11);
-            timestamp with_timestamp: i64, field(1, 11);
+            timestamp with_timestamp: i64, field(0, 11);
+            max_num_offsets with_max_num_offsets: i32 = 1, field(0, 0);
         }
     }
     metadata_request {
@@ -89,35 +90,36 @@ messages! {
     }
     offset_commit_request {
         OffsetCommitRequest {
-            group_id with_group_id: GroupId, field(2, 10);
-            generation_id_or_member_epoch with_generation_id_or_member_epoch: i32 = -1, ignorable(2, 10);
-            member_id with_member_id: StrBytes, ignorable(2, 10);
+            group_id with_group_id: GroupId, field(0, 10);
+            generation_id_or_member_epoch with_generation_id_or_member_epoch: i32 = -1, ignorable(1, 10);
+            member_id with_member_id: StrBytes, ignorable(1, 10);
             group_instance_id with_group_instance_id: Option<StrBytes>, field(7, 10);
             retention_time_ms with_retention_time_ms: i64 = -1, ignorable(2, 4);
-            topics with_topics: Vec<OffsetCommitRequestTopic>, field(2, 10);
+            topics with_topics: Vec<OffsetCommitRequestTopic>, field(0, 10);
         }
         OffsetCommitRequestTopic {
-            name with_name: TopicName, ignorable(2, 9);
+            name with_name: TopicName, ignorable(0, 9);
             topic_id with_topic_id: Uuid, ignorable(10, 10);
-            partitions with_partitions: Vec<OffsetCommitRequestPartition>, field(2, 10);
+            partitions with_partitions: Vec<OffsetCommitRequestPartition>, field(0, 10);
         }
         OffsetCommitRequestPartition {
-            partition_index with_partition_index: i32, field(2, 10);
-            committed_offset with_committed_offset: i64, field(2, 10);
+            partition_index with_partition_index: i32, field(0, 10);
+            committed_offset with_committed_offset: i64, field(0, 10);
             committed_leader_epoch with_committed_leader_epoch: i32 = -1, ignorable(6, 10);
-            committed_metadata with_committed_metadata: Option<StrBytes> = Some(Default::default()), field(2, 10);
+            commit_timestamp with_commit_timestamp: i64 = -1, field(1, 1);
+            committed_metadata with_committed_metadata: Option<StrBytes> = Some(Default::default()), field(0, 10);
         }
     }
     offset_fetch_request {
         OffsetFetchRequest {
-            group_id with_group_id: GroupId, field(1, 7);
-            topics with_topics: Option<Vec<OffsetFetchRequestTopic>> = Some(Default::default()), field(1, 7);
+            group_id with_group_id: GroupId, field(0, 7);
+            topics with_topics: Option<Vec<OffsetFetchRequestTopic>> = Some(Default::default()), field(0, 7);
             groups with_groups: Vec<OffsetFetchRequestGroup>, field(8, 10);
             require_stable with_require_stable: bool, field(7, 10);
         }
         OffsetFetchRequestTopic {
-            name with_name: TopicName, field(1, 7);
-            partition_indexes with_partition_indexes: Vec<i32>, field(1, 7);
+            name with_name: TopicName, field(0, 7);
+            partition_indexes with_partition_indexes: Vec<i32>, field(0, 7);
         }
         OffsetFetchRequestGroup {
             group_id with_group_id: GroupId, field(8, 10);
@@ -216,31 +218,31 @@ messages! {
     }
     create_topics_request {
         CreateTopicsRequest {
-            topics with_topics: Vec<CreatableTopic>, field(2, 7);
-            timeout_ms with_timeout_ms: i32 = 60000, field(2, 7);
-            validate_only with_validate_only: bool, field(2, 7);
+            topics with_topics: Vec<CreatableTopic>, field(0, 7);
+            timeout_ms with_timeout_ms: i32 = 60000, field(0, 7);
+            validate_only with_validate_only: bool, field(1, 7);
         }
         CreatableTopic {
-            name with_name: TopicName, field(2, 7);
-            num_partitions with_num_partitions: i32, field(2, 7);
-            replication_factor with_replication_factor: i16, field(2, 7);
-            assignments with_assignments: Vec<CreatableReplicaAssignment>, field(2, 7);
-            configs with_configs: Vec<CreatableTopicConfig>, field(2, 7);
+            name with_name: TopicName, field(0, 7);
+            num_partitions with_num_partitions: i32, field(0, 7);
+            replication_factor with_replication_factor: i16, field(0, 7);
+            assignments with_assignments: Vec<CreatableReplicaAssignment>, field(0, 7);
+            configs with_configs: Vec<CreatableTopicConfig>, field(0, 7);
         }
         CreatableReplicaAssignment {
-            partition_index with_partition_index: i32, field(2, 7);
-            broker_ids with_broker_ids: Vec<BrokerId>, field(2, 7);
+            partition_index with_partition_index: i32, field(0, 7);
+            broker_ids with_broker_ids: Vec<BrokerId>, field(0, 7);
         }
         CreatableTopicConfig {
-            name with_name: StrBytes, field(2, 7);
-            value with_value: Option<StrBytes> = Some(Default::default()), field(2, 7);
+            name with_name: StrBytes, field(0, 7);
+            value with_value: Option<StrBytes> = Some(Default::default()), field(0, 7);
         }
     }
     delete_topics_request {
         DeleteTopicsRequest {
             topics with_topics: Vec<DeleteTopicState>, field(6, 6);
-            topic_names with_topic_names: Vec<TopicName>, ignorable(1, 5);
-            timeout_ms with_timeout_ms: i32, field(1, 6);
+            topic_names with_topic_names: Vec<TopicName>, ignorable(0, 5);
+            timeout_ms with_timeout_ms: i32, field(0, 6);
         }
         DeleteTopicState {
             name with_name: Option<TopicName>, field(6, 6);
@@ -274,16 +276,16 @@ messages! {
     offset_for_leader_epoch_request {
         OffsetForLeaderEpochRequest {
             replica_id with_replica_id: BrokerId = BrokerId(-2), ignorable(3, 4);
-            topics with_topics: Vec<OffsetForLeaderTopic>, field(2, 4);
+            topics with_topics: Vec<OffsetForLeaderTopic>, field(0, 4);
         }
         OffsetForLeaderTopic {
-            topic with_topic: TopicName, field(2, 4);
-            partitions with_partitions: Vec<OffsetForLeaderPartition>, field(2, 4);
+            topic with_topic: TopicName, field(0, 4);
+            partitions with_partitions: Vec<OffsetForLeaderPartition>, field(0, 4);
         }
         OffsetForLeaderPartition {
-            partition with_partition: i32, field(2, 4);
+            partition with_partition: i32, field(0, 4);
             current_leader_epoch with_current_leader_epoch: i32 = -1, ignorable(2, 4);
-            leader_epoch with_leader_epoch: i32, field(2, 4);
+            leader_epoch with_leader_epoch: i32, field(0, 4);
         }
     }
     add_partitions_to_txn_request {
@@ -324,19 +326,19 @@ messages! {
     }
     write_txn_markers_request {
         WriteTxnMarkersRequest {
-            markers with_markers: Vec<WritableTxnMarker>, field(1, 2);
+            markers with_markers: Vec<WritableTxnMarker>, field(0, 2);
         }
         WritableTxnMarker {
-            producer_id with_producer_id: ProducerId, field(1, 2);
-            producer_epoch with_producer_epoch: i16, field(1, 2);
-            transaction_result with_transaction_result: bool, field(1, 2);
-            topics with_topics: Vec<WritableTxnMarkerTopic>, field(1, 2);
-            coordinator_epoch with_coordinator_epoch: i32, field(1, 2);
+            producer_id with_producer_id: ProducerId, field(0, 2);
+            producer_epoch with_producer_epoch: i16, field(0, 2);
+            transaction_result with_transaction_result: bool, field(0, 2);
+            topics with_topics: Vec<WritableTxnMarkerTopic>, field(0, 2);
+            coordinator_epoch with_coordinator_epoch: i32, field(0, 2);
             transaction_version with_transaction_version: i8, ignorable(2, 2);
         }
         WritableTxnMarkerTopic {
-            name with_name: TopicName, field(1, 2);
-            partition_indexes with_partition_indexes: Vec<i32>, field(1, 2);
+            name with_name: TopicName, field(0, 2);
+            partition_indexes with_partition_indexes: Vec<i32>, field(0, 2);
         }
     }
     txn_offset_commit_request {
@@ -364,53 +366,53 @@ messages! {
     }
     describe_acls_request {
         DescribeAclsRequest {
-            resource_type_filter with_resource_type_filter: i8, field(1, 3);
-            resource_name_filter with_resource_name_filter: Option<StrBytes> = Some(Default::default()), field(1, 3);
+            resource_type_filter with_resource_type_filter: i8, field(0, 3);
+            resource_name_filter with_resource_name_filter: Option<StrBytes> = Some(Default::default()), field(0, 3);
             pattern_type_filter with_pattern_type_filter: i8 = 3, field(1, 3);
-            principal_filter with_principal_filter: Option<StrBytes> = Some(Default::default()), field(1, 3);
-            host_filter with_host_filter: Option<StrBytes> = Some(Default::default()), field(1, 3);
-            operation with_operation: i8, field(1, 3);
-            permission_type with_permission_type: i8, field(1, 3);
+            principal_filter with_principal_filter: Option<StrBytes> = Some(Default::default()), field(0, 3);
+            host_filter with_host_filter: Option<StrBytes> = Some(Default::default()), field(0, 3);
+            operation with_operation: i8, field(0, 3);
+            permission_type with_permission_type: i8, field(0, 3);
         }
     }
     create_acls_request {
         CreateAclsRequest {
-            creations with_creations: Vec<AclCreation>, field(1, 3);
+            creations with_creations: Vec<AclCreation>, field(0, 3);
         }
         AclCreation {
-            resource_type with_resource_type: i8, field(1, 3);
-            resource_name with_resource_name: StrBytes, field(1, 3);
+            resource_type with_resource_type: i8, field(0, 3);
+            resource_name with_resource_name: StrBytes, field(0, 3);
             resource_pattern_type with_resource_pattern_type: i8 = 3, field(1, 3);
-            principal with_principal: StrBytes, field(1, 3);
-            host with_host: StrBytes, field(1, 3);
-            operation with_operation: i8, field(1, 3);
-            permission_type with_permission_type: i8, field(1, 3);
+            principal with_principal: StrBytes, field(0, 3);
+            host with_host: StrBytes, field(0, 3);
+            operation with_operation: i8, field(0, 3);
+            permission_type with_permission_type: i8, field(0, 3);
         }
     }
     delete_acls_request {
         DeleteAclsRequest {
-            filters with_filters: Vec<DeleteAclsFilter>, field(1, 3);
+            filters with_filters: Vec<DeleteAclsFilter>, field(0, 3);
         }
         DeleteAclsFilter {
-            resource_type_filter with_resource_type_filter: i8, field(1, 3);
-            resource_name_filter with_resource_name_filter: Option<StrBytes> = Some(Default::default()), field(1, 3);
+            resource_type_filter with_resource_type_filter: i8, field(0, 3);
+            resource_name_filter with_resource_name_filter: Option<StrBytes> = Some(Default::default()), field(0, 3);
             pattern_type_filter with_pattern_type_filter: i8 = 3, field(1, 3);
-            principal_filter with_principal_filter: Option<StrBytes> = Some(Default::default()), field(1, 3);
-            host_filter with_host_filter: Option<StrBytes> = Some(Default::default()), field(1, 3);
-            operation with_operation: i8, field(1, 3);
-            permission_type with_permission_type: i8, field(1, 3);
+            principal_filter with_principal_filter: Option<StrBytes> = Some(Default::default()), field(0, 3);
+            host_filter with_host_filter: Option<StrBytes> = Some(Default::default()), field(0, 3);
+            operation with_operation: i8, field(0, 3);
+            permission_type with_permission_type: i8, field(0, 3);
         }
     }
     describe_configs_request {
         DescribeConfigsRequest {
-            resources with_resources: Vec<DescribeConfigsResource>, field(1, 4);
+            resources with_resources: Vec<DescribeConfigsResource>, field(0, 4);
             include_synonyms with_include_synonyms: bool, field(1, 4);
             include_documentation with_include_documentation: bool, field(3, 4);
         }
         DescribeConfigsResource {
-            resource_type with_resource_type: i8, field(1, 4);
-            resource_name with_resource_name: StrBytes, field(1, 4);
-            configuration_keys with_configuration_keys: Option<Vec<StrBytes>> = Some(Default::default()), field(1, 4);
+            resource_type with_resource_type: i8, field(0, 4);
+            resource_name with_resource_name: StrBytes, field(0, 4);
+            configuration_keys with_configuration_keys: Option<Vec<StrBytes>> = Some(Default::default()), field(0, 4);
         }
     }
     alter_configs_request {
@@ -430,24 +432,24 @@ messages! {
     }
     alter_replica_log_dirs_request {
         AlterReplicaLogDirsRequest {
-            dirs with_dirs: Vec<AlterReplicaLogDir>, field(1, 2);
+            dirs with_dirs: Vec<AlterReplicaLogDir>, field(0, 2);
         }
         AlterReplicaLogDir {
-            path with_path: StrBytes, field(1, 2);
-            topics with_topics: Vec<AlterReplicaLogDirTopic>, field(1, 2);
+            path with_path: StrBytes, field(0, 2);
+            topics with_topics: Vec<AlterReplicaLogDirTopic>, field(0, 2);
         }
         AlterReplicaLogDirTopic {
-            name with_name: TopicName, field(1, 2);
-            partitions with_partitions: Vec<i32>, field(1, 2);
+            name with_name: TopicName, field(0, 2);
+            partitions with_partitions: Vec<i32>, field(0, 2);
         }
     }
     describe_log_dirs_request {
         DescribeLogDirsRequest {
-            topics with_topics: Option<Vec<DescribableLogDirTopic>> = Some(Default::default()), field(1, 5);
+            topics with_topics: Option<Vec<DescribableLogDirTopic>> = Some(Default::default()), field(0, 5);
         }
         DescribableLogDirTopic {
-            topic with_topic: TopicName, field(1, 5);
-            partitions with_partitions: Vec<i32>, field(1, 5);
+            topic with_topic: TopicName, field(0, 5);
+            partitions with_partitions: Vec<i32>, field(0, 5);
         }
     }
     sasl_authenticate_request {
@@ -474,33 +476,33 @@ messages! {
         CreateDelegationTokenRequest {
             owner_principal_type with_owner_principal_type: Option<StrBytes> = Some(Default::default()), field(3, 3);
             owner_principal_name with_owner_principal_name: Option<StrBytes> = Some(Default::default()), field(3, 3);
-            renewers with_renewers: Vec<CreatableRenewers>, field(1, 3);
-            max_lifetime_ms with_max_lifetime_ms: i64, field(1, 3);
+            renewers with_renewers: Vec<CreatableRenewers>, field(0, 3);
+            max_lifetime_ms with_max_lifetime_ms: i64, field(0, 3);
         }
         CreatableRenewers {
-            principal_type with_principal_type: StrBytes, field(1, 3);
-            principal_name with_principal_name: StrBytes, field(1, 3);
+            principal_type with_principal_type: StrBytes, field(0, 3);
+            principal_name with_principal_name: StrBytes, field(0, 3);
         }
     }
     renew_delegation_token_request {
         RenewDelegationTokenRequest {
-            hmac with_hmac: Bytes, field(1, 2);
-            renew_period_ms with_renew_period_ms: i64, field(1, 2);
+            hmac with_hmac: Bytes, field(0, 2);
+            renew_period_ms with_renew_period_ms: i64, field(0, 2);
         }
     }
     expire_delegation_token_request {
         ExpireDelegationTokenRequest {
-            hmac with_hmac: Bytes, field(1, 2);
-            expiry_time_period_ms with_expiry_time_period_ms: i64, field(1, 2);
+            hmac with_hmac: Bytes, field(0, 2);
+            expiry_time_period_ms with_expiry_time_period_ms: i64, field(0, 2);
         }
     }
     describe_delegation_token_request {
         DescribeDelegationTokenRequest {
-            owners with_owners: Option<Vec<DescribeDelegationTokenOwner>> = Some(Default::default()), field(1, 3);
+            owners with_owners: Option<Vec<DescribeDelegationTokenOwner>> = Some(Default::default()), field(0, 3);
         }
         DescribeDelegationTokenOwner {
-            principal_type with_principal_type: StrBytes, field(1, 3);
-            principal_name with_principal_name: StrBytes, field(1, 3);
+            principal_type with_principal_type: StrBytes, field(0, 3);
+            principal_name with_principal_name: StrBytes, field(0, 3);
         }
     }
     delete_groups_request {

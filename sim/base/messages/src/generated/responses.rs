@@ -1,22 +1,22 @@
-//! The body of each response. Generated from Kafka 4.4.0 by `scripts/generate/messages`; do not edit.
+//! The body of each response. Generated from Kafka 3.9.1 and 4.4.0 by `scripts/generate/messages`; do not edit.
 
 messages! {
     produce_response {
         ProduceResponse {
-            responses with_responses: Vec<TopicProduceResponse>, field(3, 13);
-            throttle_time_ms with_throttle_time_ms: i32, ignorable(3, 13);
+            responses with_responses: Vec<TopicProduceResponse>, field(0, 13);
+            throttle_time_ms with_throttle_time_ms: i32, ignorable(1, 13);
             node_endpoints with_node_endpoints: Vec<NodeEndpoint>, tag(0, 10, 13);
         }
         TopicProduceResponse {
-            name with_name: TopicName, ignorable(3, 12);
+            name with_name: TopicName, ignorable(0, 12);
             topic_id with_topic_id: Uuid, ignorable(13, 13);
-            partition_responses with_partition_responses: Vec<PartitionProduceResponse>, field(3, 13);
+            partition_responses with_partition_responses: Vec<PartitionProduceResponse>, field(0, 13);
         }
         PartitionProduceResponse {
-            index with_index: i32, field(3, 13);
-            error_code with_error_code: i16, field(3, 13);
-            base_offset with_base_offset: i64, field(3, 13);
-            log_append_time_ms with_log_append_time_ms: i64 = -1, ignorable(3, 13);
+            index with_index: i32, field(0, 13);
+            error_code with_error_code: i16, field(0, 13);
+            base_offset with_base_offset: i64, field(0, 13);
+            log_append_time_ms with_log_append_time_ms: i64 = -1, ignorable(2, 13);
             log_start_offset with_log_start_offset: i64 = -1, ignorable(5, 13);
             record_errors with_record_errors: Vec<BatchIndexAndErrorMessage>, ignorable(8, 13);
             error_message with_error_message: Option<StrBytes>, ignorable(8, 13);
@@ -39,21 +39,21 @@ messages! {
     }
     fetch_response {
         FetchResponse {
-            throttle_time_ms with_throttle_time_ms: i32, ignorable(4, 18);
+            throttle_time_ms with_throttle_time_ms: i32, ignorable(1, 18);
             error_code with_error_code: i16, ignorable(7, 18);
             session_id with_session_id: i32, field(7, 18);
-            responses with_responses: Vec<FetchableTopicResponse>, field(4, 18);
+            responses with_responses: Vec<FetchableTopicResponse>, field(0, 18);
             node_endpoints with_node_endpoints: Vec<NodeEndpoint>, tag(0, 16, 18);
         }
         FetchableTopicResponse {
-            topic with_topic: TopicName, ignorable(4, 12);
+            topic with_topic: TopicName, ignorable(0, 12);
             topic_id with_topic_id: Uuid, ignorable(13, 18);
-            partitions with_partitions: Vec<PartitionData>, field(4, 18);
+            partitions with_partitions: Vec<PartitionData>, field(0, 18);
         }
         PartitionData {
-            partition_index with_partition_index: i32, field(4, 18);
-            error_code with_error_code: i16, field(4, 18);
-            high_watermark with_high_watermark: i64, field(4, 18);
+            partition_index with_partition_index: i32, field(0, 18);
+            error_code with_error_code: i16, field(0, 18);
+            high_watermark with_high_watermark: i64, field(0, 18);
             last_stable_offset with_last_stable_offset: i64 = -1, ignorable(4, 18);
             log_start_offset with_log_start_offset: i64 = -1, ignorable(5, 18);
             diverging_epoch with_diverging_epoch: EpochEndOffset, tag(0, 12, 18);
@@ -61,7 +61,7 @@ messages! {
             snapshot_id with_snapshot_id: SnapshotId, tag(2, 12, 18);
             aborted_transactions with_aborted_transactions: Option<Vec<AbortedTransaction>> = Some(Default::default()), ignorable(4, 18);
             preferred_read_replica with_preferred_read_replica: BrokerId = BrokerId(-1), field(11, 18);
-            records with_records: Option<Bytes> = Some(Default::default()), field(4, 18);
+            records with_records: Option<Bytes> = Some(Default::default()), field(0, 18);
         }
         EpochEndOffset {
             epoch with_epoch: i32 = -1, field(12, 18);
@@ -72,8 +72,8 @@ messages! {
             leader_epoch with_leader_epoch: i32 = -1, field(12, 18);
         }
         SnapshotId {
-            end_offset with_end_offset: i64 = -1, field(4, 18);
-            epoch with_epoch: i32 = -1, field(4, 18);
+            end_offset with_end_offset: i64 = -1, field(0, 18);
+            epoch with_epoch: i32 = -1, field(0, 18);
         }
         AbortedTransaction {
             producer_id with_producer_id: ProducerId, field(4, 18);
@@ -89,15 +89,16 @@ messages! {
     list_offsets_response {
         ListOffsetsResponse {
             throttle_time_ms with_throttle_time_ms: i32, ignorable(2, 11);
-            topics with_topics: Vec<ListOffsetsTopicResponse>, field(1, 11);
+            topics with_topics: Vec<ListOffsetsTopicResponse>, field(0, 11);
         }
         ListOffsetsTopicResponse {
-            name with_name: TopicName, field(1, 11);
-            partitions with_partitions: Vec<ListOffsetsPartitionResponse>, field(1, 11);
+            name with_name: TopicName, field(0, 11);
+            partitions with_partitions: Vec<ListOffsetsPartitionResponse>, field(0, 11);
         }
         ListOffsetsPartitionResponse {
-            partition_index with_partition_index: i32, field(1, 11);
-            error_code with_error_code: i16, field(1, 11);
+            partition_index with_partition_index: i32, field(0, 11);
+            error_code with_error_code: i16, field(0, 11);
+            old_style_offsets with_old_style_offsets: Vec<i64>, field(0, 0);
             timestamp with_timestamp: i64 = -1, field(1, 11);
             offset with_offset: i64 = -1, field(1, 11);
             leader_epoch with_leader_epoch: i32 = -1, field(4, 11);
@@ -140,35 +141,35 @@ messages! {
     offset_commit_response {
         OffsetCommitResponse {
             throttle_time_ms with_throttle_time_ms: i32, ignorable(3, 10);
-            topics with_topics: Vec<OffsetCommitResponseTopic>, field(2, 10);
+            topics with_topics: Vec<OffsetCommitResponseTopic>, field(0, 10);
         }
         OffsetCommitResponseTopic {
-            name with_name: TopicName, ignorable(2, 9);
+            name with_name: TopicName, ignorable(0, 9);
             topic_id with_topic_id: Uuid, ignorable(10, 10);
-            partitions with_partitions: Vec<OffsetCommitResponsePartition>, field(2, 10);
+            partitions with_partitions: Vec<OffsetCommitResponsePartition>, field(0, 10);
         }
         OffsetCommitResponsePartition {
-            partition_index with_partition_index: i32, field(2, 10);
-            error_code with_error_code: i16, field(2, 10);
+            partition_index with_partition_index: i32, field(0, 10);
+            error_code with_error_code: i16, field(0, 10);
         }
     }
     offset_fetch_response {
         OffsetFetchResponse {
             throttle_time_ms with_throttle_time_ms: i32, ignorable(3, 10);
-            topics with_topics: Vec<OffsetFetchResponseTopic>, field(1, 7);
+            topics with_topics: Vec<OffsetFetchResponseTopic>, field(0, 7);
             error_code with_error_code: i16, ignorable(2, 7);
             groups with_groups: Vec<OffsetFetchResponseGroup>, field(8, 10);
         }
         OffsetFetchResponseTopic {
-            name with_name: TopicName, field(1, 7);
-            partitions with_partitions: Vec<OffsetFetchResponsePartition>, field(1, 7);
+            name with_name: TopicName, field(0, 7);
+            partitions with_partitions: Vec<OffsetFetchResponsePartition>, field(0, 7);
         }
         OffsetFetchResponsePartition {
-            partition_index with_partition_index: i32, field(1, 7);
-            committed_offset with_committed_offset: i64, field(1, 7);
+            partition_index with_partition_index: i32, field(0, 7);
+            committed_offset with_committed_offset: i64, field(0, 7);
             committed_leader_epoch with_committed_leader_epoch: i32 = -1, ignorable(5, 7);
-            metadata with_metadata: Option<StrBytes> = Some(Default::default()), field(1, 7);
-            error_code with_error_code: i16, field(1, 7);
+            metadata with_metadata: Option<StrBytes> = Some(Default::default()), field(0, 7);
+            error_code with_error_code: i16, field(0, 7);
         }
         OffsetFetchResponseGroup {
             group_id with_group_id: GroupId, field(8, 10);
@@ -324,13 +325,13 @@ messages! {
     create_topics_response {
         CreateTopicsResponse {
             throttle_time_ms with_throttle_time_ms: i32, ignorable(2, 7);
-            topics with_topics: Vec<CreatableTopicResult>, field(2, 7);
+            topics with_topics: Vec<CreatableTopicResult>, field(0, 7);
         }
         CreatableTopicResult {
-            name with_name: TopicName, field(2, 7);
+            name with_name: TopicName, field(0, 7);
             topic_id with_topic_id: Uuid, ignorable(7, 7);
-            error_code with_error_code: i16, field(2, 7);
-            error_message with_error_message: Option<StrBytes> = Some(Default::default()), ignorable(2, 7);
+            error_code with_error_code: i16, field(0, 7);
+            error_message with_error_message: Option<StrBytes> = Some(Default::default()), ignorable(1, 7);
             topic_config_error_code with_topic_config_error_code: i16, tag(0, 5, 7);
             num_partitions with_num_partitions: i32 = -1, ignorable(5, 7);
             replication_factor with_replication_factor: i16 = -1, ignorable(5, 7);
@@ -347,12 +348,12 @@ messages! {
     delete_topics_response {
         DeleteTopicsResponse {
             throttle_time_ms with_throttle_time_ms: i32, ignorable(1, 6);
-            responses with_responses: Vec<DeletableTopicResult>, field(1, 6);
+            responses with_responses: Vec<DeletableTopicResult>, field(0, 6);
         }
         DeletableTopicResult {
-            name with_name: Option<TopicName> = Some(Default::default()), field(1, 6);
+            name with_name: Option<TopicName> = Some(Default::default()), field(0, 6);
             topic_id with_topic_id: Uuid, ignorable(6, 6);
-            error_code with_error_code: i16, field(1, 6);
+            error_code with_error_code: i16, field(0, 6);
             error_message with_error_message: Option<StrBytes>, ignorable(5, 6);
         }
     }
@@ -384,17 +385,17 @@ messages! {
     offset_for_leader_epoch_response {
         OffsetForLeaderEpochResponse {
             throttle_time_ms with_throttle_time_ms: i32, ignorable(2, 4);
-            topics with_topics: Vec<OffsetForLeaderTopicResult>, field(2, 4);
+            topics with_topics: Vec<OffsetForLeaderTopicResult>, field(0, 4);
         }
         OffsetForLeaderTopicResult {
-            topic with_topic: TopicName, field(2, 4);
-            partitions with_partitions: Vec<EpochEndOffset>, field(2, 4);
+            topic with_topic: TopicName, field(0, 4);
+            partitions with_partitions: Vec<EpochEndOffset>, field(0, 4);
         }
         EpochEndOffset {
-            error_code with_error_code: i16, field(2, 4);
-            partition with_partition: i32, field(2, 4);
-            leader_epoch with_leader_epoch: i32 = -1, ignorable(2, 4);
-            end_offset with_end_offset: i64 = -1, field(2, 4);
+            error_code with_error_code: i16, field(0, 4);
+            partition with_partition: i32, field(0, 4);
+            leader_epoch with_leader_epoch: i32 = -1, ignorable(1, 4);
+            end_offset with_end_offset: i64 = -1, field(0, 4);
         }
     }
     add_partitions_to_txn_response {
@@ -433,19 +434,19 @@ messages! {
     }
     write_txn_markers_response {
         WriteTxnMarkersResponse {
-            markers with_markers: Vec<WritableTxnMarkerResult>, field(1, 2);
+            markers with_markers: Vec<WritableTxnMarkerResult>, field(0, 2);
         }
         WritableTxnMarkerResult {
-            producer_id with_producer_id: ProducerId, field(1, 2);
-            topics with_topics: Vec<WritableTxnMarkerTopicResult>, field(1, 2);
+            producer_id with_producer_id: ProducerId, field(0, 2);
+            topics with_topics: Vec<WritableTxnMarkerTopicResult>, field(0, 2);
         }
         WritableTxnMarkerTopicResult {
-            name with_name: TopicName, field(1, 2);
-            partitions with_partitions: Vec<WritableTxnMarkerPartitionResult>, field(1, 2);
+            name with_name: TopicName, field(0, 2);
+            partitions with_partitions: Vec<WritableTxnMarkerPartitionResult>, field(0, 2);
         }
         WritableTxnMarkerPartitionResult {
-            partition_index with_partition_index: i32, field(1, 2);
-            error_code with_error_code: i16, field(1, 2);
+            partition_index with_partition_index: i32, field(0, 2);
+            error_code with_error_code: i16, field(0, 2);
         }
     }
     txn_offset_commit_response {
@@ -465,74 +466,75 @@ messages! {
     }
     describe_acls_response {
         DescribeAclsResponse {
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 3);
-            error_code with_error_code: i16, field(1, 3);
-            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(1, 3);
-            resources with_resources: Vec<DescribeAclsResource>, field(1, 3);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 3);
+            error_code with_error_code: i16, field(0, 3);
+            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(0, 3);
+            resources with_resources: Vec<DescribeAclsResource>, field(0, 3);
         }
         DescribeAclsResource {
-            resource_type with_resource_type: i8, field(1, 3);
-            resource_name with_resource_name: StrBytes, field(1, 3);
+            resource_type with_resource_type: i8, field(0, 3);
+            resource_name with_resource_name: StrBytes, field(0, 3);
             pattern_type with_pattern_type: i8 = 3, field(1, 3);
-            acls with_acls: Vec<AclDescription>, field(1, 3);
+            acls with_acls: Vec<AclDescription>, field(0, 3);
         }
         AclDescription {
-            principal with_principal: StrBytes, field(1, 3);
-            host with_host: StrBytes, field(1, 3);
-            operation with_operation: i8, field(1, 3);
-            permission_type with_permission_type: i8, field(1, 3);
+            principal with_principal: StrBytes, field(0, 3);
+            host with_host: StrBytes, field(0, 3);
+            operation with_operation: i8, field(0, 3);
+            permission_type with_permission_type: i8, field(0, 3);
         }
     }
     create_acls_response {
         CreateAclsResponse {
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 3);
-            results with_results: Vec<AclCreationResult>, field(1, 3);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 3);
+            results with_results: Vec<AclCreationResult>, field(0, 3);
         }
         AclCreationResult {
-            error_code with_error_code: i16, field(1, 3);
-            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(1, 3);
+            error_code with_error_code: i16, field(0, 3);
+            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(0, 3);
         }
     }
     delete_acls_response {
         DeleteAclsResponse {
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 3);
-            filter_results with_filter_results: Vec<DeleteAclsFilterResult>, field(1, 3);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 3);
+            filter_results with_filter_results: Vec<DeleteAclsFilterResult>, field(0, 3);
         }
         DeleteAclsFilterResult {
-            error_code with_error_code: i16, field(1, 3);
-            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(1, 3);
-            matching_acls with_matching_acls: Vec<DeleteAclsMatchingAcl>, field(1, 3);
+            error_code with_error_code: i16, field(0, 3);
+            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(0, 3);
+            matching_acls with_matching_acls: Vec<DeleteAclsMatchingAcl>, field(0, 3);
         }
         DeleteAclsMatchingAcl {
-            error_code with_error_code: i16, field(1, 3);
-            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(1, 3);
-            resource_type with_resource_type: i8, field(1, 3);
-            resource_name with_resource_name: StrBytes, field(1, 3);
+            error_code with_error_code: i16, field(0, 3);
+            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(0, 3);
+            resource_type with_resource_type: i8, field(0, 3);
+            resource_name with_resource_name: StrBytes, field(0, 3);
             pattern_type with_pattern_type: i8 = 3, field(1, 3);
-            principal with_principal: StrBytes, field(1, 3);
-            host with_host: StrBytes, field(1, 3);
-            operation with_operation: i8, field(1, 3);
-            permission_type with_permission_type: i8, field(1, 3);
+            principal with_principal: StrBytes, field(0, 3);
+            host with_host: StrBytes, field(0, 3);
+            operation with_operation: i8, field(0, 3);
+            permission_type with_permission_type: i8, field(0, 3);
         }
     }
     describe_configs_response {
         DescribeConfigsResponse {
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 4);
-            results with_results: Vec<DescribeConfigsResult>, field(1, 4);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 4);
+            results with_results: Vec<DescribeConfigsResult>, field(0, 4);
         }
         DescribeConfigsResult {
-            error_code with_error_code: i16, field(1, 4);
-            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(1, 4);
-            resource_type with_resource_type: i8, field(1, 4);
-            resource_name with_resource_name: StrBytes, field(1, 4);
-            configs with_configs: Vec<DescribeConfigsResourceResult>, field(1, 4);
+            error_code with_error_code: i16, field(0, 4);
+            error_message with_error_message: Option<StrBytes> = Some(Default::default()), field(0, 4);
+            resource_type with_resource_type: i8, field(0, 4);
+            resource_name with_resource_name: StrBytes, field(0, 4);
+            configs with_configs: Vec<DescribeConfigsResourceResult>, field(0, 4);
         }
         DescribeConfigsResourceResult {
-            name with_name: StrBytes, field(1, 4);
-            value with_value: Option<StrBytes> = Some(Default::default()), field(1, 4);
-            read_only with_read_only: bool, field(1, 4);
+            name with_name: StrBytes, field(0, 4);
+            value with_value: Option<StrBytes> = Some(Default::default()), field(0, 4);
+            read_only with_read_only: bool, field(0, 4);
+            is_default with_is_default: bool, field(0, 0);
             config_source with_config_source: i8 = -1, ignorable(1, 4);
-            is_sensitive with_is_sensitive: bool, field(1, 4);
+            is_sensitive with_is_sensitive: bool, field(0, 4);
             synonyms with_synonyms: Vec<DescribeConfigsSynonym>, ignorable(1, 4);
             config_type with_config_type: i8, ignorable(3, 4);
             documentation with_documentation: Option<StrBytes> = Some(Default::default()), ignorable(3, 4);
@@ -557,41 +559,41 @@ messages! {
     }
     alter_replica_log_dirs_response {
         AlterReplicaLogDirsResponse {
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 2);
-            results with_results: Vec<AlterReplicaLogDirTopicResult>, field(1, 2);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 2);
+            results with_results: Vec<AlterReplicaLogDirTopicResult>, field(0, 2);
         }
         AlterReplicaLogDirTopicResult {
-            topic_name with_topic_name: TopicName, field(1, 2);
-            partitions with_partitions: Vec<AlterReplicaLogDirPartitionResult>, field(1, 2);
+            topic_name with_topic_name: TopicName, field(0, 2);
+            partitions with_partitions: Vec<AlterReplicaLogDirPartitionResult>, field(0, 2);
         }
         AlterReplicaLogDirPartitionResult {
-            partition_index with_partition_index: i32, field(1, 2);
-            error_code with_error_code: i16, field(1, 2);
+            partition_index with_partition_index: i32, field(0, 2);
+            error_code with_error_code: i16, field(0, 2);
         }
     }
     describe_log_dirs_response {
         DescribeLogDirsResponse {
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 5);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 5);
             error_code with_error_code: i16, ignorable(3, 5);
-            results with_results: Vec<DescribeLogDirsResult>, field(1, 5);
+            results with_results: Vec<DescribeLogDirsResult>, field(0, 5);
         }
         DescribeLogDirsResult {
-            error_code with_error_code: i16, field(1, 5);
-            log_dir with_log_dir: StrBytes, field(1, 5);
-            topics with_topics: Vec<DescribeLogDirsTopic>, field(1, 5);
+            error_code with_error_code: i16, field(0, 5);
+            log_dir with_log_dir: StrBytes, field(0, 5);
+            topics with_topics: Vec<DescribeLogDirsTopic>, field(0, 5);
             total_bytes with_total_bytes: i64 = -1, ignorable(4, 5);
             usable_bytes with_usable_bytes: i64 = -1, ignorable(4, 5);
             is_cordoned with_is_cordoned: bool, ignorable(5, 5);
         }
         DescribeLogDirsTopic {
-            name with_name: TopicName, field(1, 5);
-            partitions with_partitions: Vec<DescribeLogDirsPartition>, field(1, 5);
+            name with_name: TopicName, field(0, 5);
+            partitions with_partitions: Vec<DescribeLogDirsPartition>, field(0, 5);
         }
         DescribeLogDirsPartition {
-            partition_index with_partition_index: i32, field(1, 5);
-            partition_size with_partition_size: i64, field(1, 5);
-            offset_lag with_offset_lag: i64, field(1, 5);
-            is_future_key with_is_future_key: bool, field(1, 5);
+            partition_index with_partition_index: i32, field(0, 5);
+            partition_size with_partition_size: i64, field(0, 5);
+            offset_lag with_offset_lag: i64, field(0, 5);
+            is_future_key with_is_future_key: bool, field(0, 5);
         }
     }
     sasl_authenticate_response {
@@ -615,54 +617,54 @@ messages! {
     }
     create_delegation_token_response {
         CreateDelegationTokenResponse {
-            error_code with_error_code: i16, field(1, 3);
-            principal_type with_principal_type: StrBytes, field(1, 3);
-            principal_name with_principal_name: StrBytes, field(1, 3);
+            error_code with_error_code: i16, field(0, 3);
+            principal_type with_principal_type: StrBytes, field(0, 3);
+            principal_name with_principal_name: StrBytes, field(0, 3);
             token_requester_principal_type with_token_requester_principal_type: StrBytes, field(3, 3);
             token_requester_principal_name with_token_requester_principal_name: StrBytes, field(3, 3);
-            issue_timestamp_ms with_issue_timestamp_ms: i64, field(1, 3);
-            expiry_timestamp_ms with_expiry_timestamp_ms: i64, field(1, 3);
-            max_timestamp_ms with_max_timestamp_ms: i64, field(1, 3);
-            token_id with_token_id: StrBytes, field(1, 3);
-            hmac with_hmac: Bytes, field(1, 3);
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 3);
+            issue_timestamp_ms with_issue_timestamp_ms: i64, field(0, 3);
+            expiry_timestamp_ms with_expiry_timestamp_ms: i64, field(0, 3);
+            max_timestamp_ms with_max_timestamp_ms: i64, field(0, 3);
+            token_id with_token_id: StrBytes, field(0, 3);
+            hmac with_hmac: Bytes, field(0, 3);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 3);
         }
     }
     renew_delegation_token_response {
         RenewDelegationTokenResponse {
-            error_code with_error_code: i16, field(1, 2);
-            expiry_timestamp_ms with_expiry_timestamp_ms: i64, field(1, 2);
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 2);
+            error_code with_error_code: i16, field(0, 2);
+            expiry_timestamp_ms with_expiry_timestamp_ms: i64, field(0, 2);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 2);
         }
     }
     expire_delegation_token_response {
         ExpireDelegationTokenResponse {
-            error_code with_error_code: i16, field(1, 2);
-            expiry_timestamp_ms with_expiry_timestamp_ms: i64, field(1, 2);
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 2);
+            error_code with_error_code: i16, field(0, 2);
+            expiry_timestamp_ms with_expiry_timestamp_ms: i64, field(0, 2);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 2);
         }
     }
     describe_delegation_token_response {
         DescribeDelegationTokenResponse {
-            error_code with_error_code: i16, field(1, 3);
-            tokens with_tokens: Vec<DescribedDelegationToken>, field(1, 3);
-            throttle_time_ms with_throttle_time_ms: i32, field(1, 3);
+            error_code with_error_code: i16, field(0, 3);
+            tokens with_tokens: Vec<DescribedDelegationToken>, field(0, 3);
+            throttle_time_ms with_throttle_time_ms: i32, field(0, 3);
         }
         DescribedDelegationToken {
-            principal_type with_principal_type: StrBytes, field(1, 3);
-            principal_name with_principal_name: StrBytes, field(1, 3);
+            principal_type with_principal_type: StrBytes, field(0, 3);
+            principal_name with_principal_name: StrBytes, field(0, 3);
             token_requester_principal_type with_token_requester_principal_type: StrBytes, field(3, 3);
             token_requester_principal_name with_token_requester_principal_name: StrBytes, field(3, 3);
-            issue_timestamp with_issue_timestamp: i64, field(1, 3);
-            expiry_timestamp with_expiry_timestamp: i64, field(1, 3);
-            max_timestamp with_max_timestamp: i64, field(1, 3);
-            token_id with_token_id: StrBytes, field(1, 3);
-            hmac with_hmac: Bytes, field(1, 3);
-            renewers with_renewers: Vec<DescribedDelegationTokenRenewer>, field(1, 3);
+            issue_timestamp with_issue_timestamp: i64, field(0, 3);
+            expiry_timestamp with_expiry_timestamp: i64, field(0, 3);
+            max_timestamp with_max_timestamp: i64, field(0, 3);
+            token_id with_token_id: StrBytes, field(0, 3);
+            hmac with_hmac: Bytes, field(0, 3);
+            renewers with_renewers: Vec<DescribedDelegationTokenRenewer>, field(0, 3);
         }
         DescribedDelegationTokenRenewer {
-            principal_type with_principal_type: StrBytes, field(1, 3);
-            principal_name with_principal_name: StrBytes, field(1, 3);
+            principal_type with_principal_type: StrBytes, field(0, 3);
+            principal_name with_principal_name: StrBytes, field(0, 3);
         }
     }
     delete_groups_response {

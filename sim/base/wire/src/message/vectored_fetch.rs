@@ -13,7 +13,7 @@ use crate::Fields;
 /// Record sets of at least this many bytes are passed by reference. Smaller ones are cheaper to copy.
 const ZERO_COPY_MIN: usize = 16 << 10;
 
-/// All versions.
+/// All versions of Kafka 4.
 const FETCH: RangeInclusive<i16> = 4..=18;
 /// The first version with log start offsets.
 const LOG_START_OFFSET: i16 = 5;

@@ -14,7 +14,7 @@ use crate::Fields;
 /// giving the socket an extra slice.
 const ZERO_COPY_MIN: usize = 4 << 10;
 
-/// All versions.
+/// All versions of Kafka 4.
 const PRODUCE: RangeInclusive<i16> = 3..=13;
 /// The first flexible version (KIP-482).
 const FLEXIBLE: i16 = 9;

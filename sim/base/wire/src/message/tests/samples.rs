@@ -236,7 +236,7 @@ impl Decoded {
 }
 
 pub(super) fn everything() -> impl Iterator<Item = (Direction, ApiKey, i16)> {
-    let versions = |api: &'static Api| api.versions.min..=api.versions.max;
+    let versions = |api: &'static Api| (0..=api.versions.max).filter(|version| api.knows(*version));
     let both = |(api, version)| [(Direction::Request, api, version), (Direction::Response, api, version)];
     APIS.iter().flat_map(move |api| versions(api).map(|version| (api.key, version))).flat_map(both)
 }
@@ -376,7 +376,7 @@ fn unsupported_apis_never_reach_the_decoder() {
     let bytes = Bytes::from_static(&[0x7f, 0xff, 0xff, 0xff]);
     for api in ApiKey::iter() {
         for version in -1..20 {
-            if crate::api::lookup(api).is_some_and(|line| line.supports(version)) {
+            if crate::api::lookup(api).is_some_and(|line| line.knows(version)) {
                 continue;
             }
             for error in [
