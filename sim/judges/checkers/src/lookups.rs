@@ -69,7 +69,8 @@ impl Lookups {
         };
 
         match &*request.body {
-            RequestKind::ListOffsets(list) if list.replica_id.0 == CONSUMER => {
+            // Version 0 lists segments, and promises less.
+            RequestKind::ListOffsets(list) if list.replica_id.0 == CONSUMER && request.api_version > 0 => {
                 let read_committed = list.isolation_level == 1;
                 for topic in &list.topics {
                     for p in &topic.partitions {

@@ -103,7 +103,8 @@ impl ClusterWatch {
                 for topic in &found.topics {
                     for it in topic.partitions.iter().filter(|it| it.error_code == 0) {
                         let tp = TopicPartition { topic: topic.name.clone(), partition: it.partition_index };
-                        self.log_spans(at, &tp, Offset(it.offset)..Offset(it.offset));
+                        let start = Offset(it.old_style_offsets.first().copied().unwrap_or(it.offset));
+                        self.log_spans(at, &tp, start..start);
                     }
                 }
             }

@@ -46,6 +46,7 @@ impl Requests {
     pub fn arrived(&mut self, conn: ConnId, request: &Request) {
         use ApiKey::*;
         let is_followed = match request_api(&request.body) {
+            key if trial_wire::api::was_dropped(key, request.api_version) => false,
             OffsetCommit | OffsetFetch => request.api_version < TOPIC_IDS,
             JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat => true,
             TxnOffsetCommit => request.api_version < TRANSACTIONAL_TOPIC_IDS,

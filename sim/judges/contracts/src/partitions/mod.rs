@@ -164,6 +164,8 @@ impl Requests {
             return;
         }
 
+        // The versions that Kafka 4 has dropped follow other rules. Like held requests, they are not judged.
+        let at_once = at_once && !trial_wire::api::was_dropped(request.body.api(), version);
         match &*request.body {
             RequestKind::Fetch(fetch) => self.fetches.asked(scene, (call, at_once), version, fetch),
             _ if !at_once => {}

@@ -2,13 +2,28 @@
 
 use trial_metadata::supported_features;
 use trial_node::Io;
+use trial_sorted::Sort;
 use trial_wire::api::{APIS, Api, Listener, lookup};
 use trial_wire::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
-use trial_wire::{ApiKey, ErrorCode, ResponseKind, StrBytes};
+use trial_wire::{ApiKey, ErrorCode, KafkaVersion, ResponseKind, StrBytes};
 
 use super::{Caller, offered};
 use crate::{Broker, Token};
+
+/// The APIs of Kafka 3.9 that Trial lacks, with their latest versions.
+///
+/// Some old clients, such as Ansible's, know a release only by its exact list, so they are offered these too. Newer
+/// clients are not, because they report a missing API at once, but retry after a disconnect.
+const LACKING_IN_3_9: [(ApiKey, i16); 7] = [
+    (ApiKey::AlterReplicaLogDirs, 2),
+    (ApiKey::CreateDelegationToken, 3),
+    (ApiKey::RenewDelegationToken, 2),
+    (ApiKey::ExpireDelegationToken, 2),
+    (ApiKey::DescribeDelegationToken, 3),
+    (ApiKey::AddRaftVoter, 0),
+    (ApiKey::RemoveRaftVoter, 0),
+];
 
 pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &ApiVersionsRequest) {
     let own = lookup(ApiKey::ApiVersions).and_then(|api| offered(broker, api));
@@ -54,6 +69,13 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
                 .with_supported_features(supported.collect())
                 .with_finalized_features(finalized.collect())
                 .with_finalized_features_epoch(broker.published.next_offset.0 - 1);
+        } else if broker.effective.behavior.kafka() == KafkaVersion::V3_9
+            && caller.listener() == Listener::Broker
+        {
+            let lacking = LACKING_IN_3_9
+                .map(|(key, max)| ApiVersion::default().with_api_key(key as i16).with_max_version(max));
+            response.api_keys.extend(lacking);
+            response.api_keys.stable_sort_by_key(|api| api.api_key);
         }
         response
     };

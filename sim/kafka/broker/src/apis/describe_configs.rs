@@ -124,6 +124,7 @@ fn shown(
             .with_source(synonym.source as i8)
     });
     let doc = entry.doc.filter(|_| request.include_documentation).or(legacy.then_some(""));
+    // Kafka 3.9 never sets version 0's `is_default`.
     DescribeConfigsResourceResult::default()
         .with_name(StrBytes::from(entry.name))
         .with_value(entry.value.map(StrBytes::from))

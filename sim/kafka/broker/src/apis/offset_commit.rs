@@ -31,6 +31,10 @@ pub(super) fn serve(
         parts.extend([Part::Done(named.into()), Part::Done(errors(&unknown, ErrorCode::UnknownTopicId))]);
     }
 
+    // Version 0 stores offsets in ZooKeeper. Without it, any partition that exists fails the whole request.
+    let refusal =
+        (caller.token.api_version == 0).then(|| errors(&request.topics, ErrorCode::UnsupportedVersion));
+
     let mut unknown = Vec::new();
     request.topics.retain_mut(|topic| {
         let gone = take_unknown(broker, &topic.name, &mut topic.partitions, |p| p.partition_index);
@@ -39,6 +43,9 @@ pub(super) fn serve(
         }
         !topic.partitions.is_empty()
     });
+    if let Some(refusal) = refusal.filter(|_| !request.topics.is_empty()) {
+        return broker.connections.respond(io, caller.token, refusal);
+    }
     if !unknown.is_empty() {
         parts.push(Part::Done(errors(&unknown, ErrorCode::UnknownTopicOrPartition)));
     }

@@ -28,6 +28,12 @@ pub(super) fn serve(
     (caller, client_id): (Caller, &StrBytes),
     mut request: OffsetFetchRequest,
 ) {
+    // Version 0 reads offsets from ZooKeeper.
+    if caller.token.api_version == 0 {
+        let refusal = refuse(&request.into(), 0, ErrorCode::UnsupportedVersion);
+        return broker.connections.respond(io, caller.token, refusal);
+    }
+
     let kind = CoordinatorKind::Group;
     if caller.token.api_version >= TOPIC_ID_VERSION {
         return by_topic_id(broker, now, io, (caller, client_id), request);

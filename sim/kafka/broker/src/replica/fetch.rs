@@ -34,6 +34,8 @@ use remote::RemoteLimit;
 /// A partition read stops after this many bytes if reading more would need a copy. Another request is
 /// cheaper.
 const ENOUGH: usize = 256 << 10;
+/// The first version whose clients can read record batches (KIP-98).
+const BATCH_VERSION: i16 = 4;
 /// The first version that consumers may send to followers too (KIP-392).
 const FETCH_FROM_FOLLOWER_VERSION: i16 = 11;
 /// The first version that names topics by id (KIP-516).
@@ -459,6 +461,10 @@ impl ReplicaManager {
                 });
             let mut data = match in_zstd {
                 true => error_data(tp.partition, ErrorCode::UnsupportedCompressionType),
+                // As in Kafka 3.9 with `message.downconversion.enable=false` (KIP-283).
+                false if version < BATCH_VERSION && self.partitions.get(&tp).is_some() => {
+                    error_data(tp.partition, ErrorCode::UnsupportedVersion)
+                }
                 false => partition_data(read, &session.params),
             };
             if version >= CURRENT_LEADER_VERSION && data.error_code != 0 {

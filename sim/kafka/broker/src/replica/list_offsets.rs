@@ -1,5 +1,6 @@
 //! Handles ListOffsets and OffsetForLeaderEpoch, which look up offsets by timestamp and by leader epoch.
 
+mod old_style;
 mod remote;
 
 use trial_node::{LeaderEpoch, Offset, TopicIdPartition};
@@ -85,6 +86,11 @@ impl ReplicaManager {
         version: i16,
         request: ListOffsetsRequest,
     ) {
+        if version == 0 {
+            let response = self.list_old_style_offsets(ctx, &request);
+            return self.after.respond(token, response.into());
+        }
+
         let params = LookupParams {
             replica: request.replica_id.0,
             read_committed: request.isolation_level == 1,

@@ -19,6 +19,10 @@ use super::purgatory::WatchStatus;
 use super::{ChangeFlags, PendingWork, ReplicaContext, ReplicaManager, ReplicaOutput, record_errors};
 use crate::Token;
 
+/// The first version that must carry record batches (KIP-98).
+const BATCH_VERSION: i16 = 3;
+/// The position of the magic byte, which is the same in all message formats.
+const MAGIC_POSITION: usize = 16;
 /// The first version with zstd (KIP-110).
 const ZSTD_VERSION: i16 = 7;
 /// The first version whose responses include the current leader (KIP-951).
@@ -234,8 +238,17 @@ impl ReplicaManager {
         (acks, version): (i16, i16),
         records: Option<Bytes>,
     ) -> Result<AppendInfo, Rejection> {
+        // Kafka 3.9 converts the message formats from before 0.11. Clients do not retry this error.
+        if version < BATCH_VERSION
+            && matches!(records.as_ref().and_then(|it| it.get(MAGIC_POSITION)), Some(0 | 1))
+        {
+            return Err(ErrorCode::UnsupportedForMessageFormat.into());
+        }
+
         let batch = only_batch(records)?;
-        if version < ZSTD_VERSION && batch.header().compression() == Compression::Zstd {
+        if (BATCH_VERSION..ZSTD_VERSION).contains(&version)
+            && batch.header().compression() == Compression::Zstd
+        {
             return Err(ErrorCode::UnsupportedCompressionType.into());
         }
         if batch.header().base_offset != 0 {

@@ -7,6 +7,7 @@ mod cluster;
 mod coordinators;
 mod harness;
 mod log_dirs;
+mod old_versions;
 mod quotas;
 mod security;
 mod shares;

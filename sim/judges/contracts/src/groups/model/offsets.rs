@@ -324,8 +324,9 @@ impl Model<'_> {
         let config = self.around.config;
         let lead_ms =
             if config.behavior.has(KafkaFault::ClockAhead) { 0 } else { self.around.wall_clock_lead_ms };
-        let end_ms =
-            offset.expires_ms.unwrap_or(since_ms + i64::from(config.offsets_retention_minutes) * 60_000);
+        let end_ms = offset
+            .expires_ms
+            .unwrap_or(since_ms.saturating_add(i64::from(config.offsets_retention_minutes) * 60_000));
         self.around.now.wall_ms - lead_ms >= end_ms
     }
 

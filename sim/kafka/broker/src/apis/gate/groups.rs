@@ -96,7 +96,8 @@ impl Gate<'_> {
             if !self.access.group(Describe, &request.group_id) {
                 return Some(offset_fetch::refuse(&request.clone().into(), self.version, GROUP_REFUSED));
             }
-            return self.offset_fetch_of_one(request);
+            // Version 0 is refused whatever its topics.
+            return if self.version == 0 { None } else { self.offset_fetch_of_one(request) };
         }
 
         let mut refused = OffsetFetchResponse::default();

@@ -25,6 +25,8 @@ const MEMBER_EPOCH: i16 = 9;
 const GROUP_ERRORS: i16 = 6;
 /// The `retention_time_ms` that selects the broker's default.
 const DEFAULT_RETENTION: i64 = -1;
+/// The `commit_timestamp` that selects the broker's time.
+const NO_TIMESTAMP: i64 = -1;
 
 /// Handles OffsetCommit.
 pub(in crate::group) fn commit(
@@ -47,6 +49,7 @@ pub(in crate::group) fn commit(
             offset: entry.committed_offset,
             leader_epoch: entry.committed_leader_epoch,
             metadata: entry.committed_metadata.as_ref(),
+            timestamp_ms: Some(entry.commit_timestamp).filter(|&timestamp| timestamp != NO_TIMESTAMP),
         });
         let partitions = commits.add_topic(offsets, ctx, &topic.name, entry, |partition, code| {
             OffsetCommitResponsePartition::default().with_partition_index(partition).with_error_code(code)
@@ -79,6 +82,7 @@ pub(in crate::group) fn commit_in_transaction(
             offset: entry.committed_offset,
             leader_epoch: entry.committed_leader_epoch,
             metadata: entry.committed_metadata.as_ref(),
+            timestamp_ms: None,
         });
         let partitions = commits.add_topic(offsets, ctx, &topic.name, entry, |partition, code| {
             TxnOffsetCommitResponsePartition::default().with_partition_index(partition).with_error_code(code)
@@ -199,6 +203,8 @@ struct PartitionCommit<'a> {
     offset: i64,
     leader_epoch: i32,
     metadata: Option<&'a StrBytes>,
+    /// The time from which retention counts. Only OffsetCommit v1 can give one.
+    timestamp_ms: Option<i64>,
 }
 
 impl Commits<'_> {
@@ -240,7 +246,7 @@ impl Commits<'_> {
             offset: Offset(entry.offset),
             leader_epoch: LeaderEpoch(entry.leader_epoch),
             metadata,
-            commit_timestamp_ms: ctx.env.now.wall_ms,
+            commit_timestamp_ms: entry.timestamp_ms.unwrap_or(ctx.env.now.wall_ms),
             expire_timestamp_ms: self.expire_timestamp_ms,
         };
         self.records.push(GroupRecord::Offset { key, value: Some(value) }.encode());
