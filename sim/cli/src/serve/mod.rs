@@ -74,6 +74,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     let (served, stats, journal) = run_server(&mut ports.server, served, journal, users, args)?;
 
     served.last_hints().iter().for_each(|hint| print_hint(hint));
+    let old_clients = served.old_clients();
     say!("\nClients disconnected. Finishing the scenario and running the checks.");
     let (events, hash) = served.run.position();
     let mut record = served.run.finish(&mut |_| ())?.record;
@@ -98,6 +99,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     }
 
     print_results(&record, html?, &stats, &RunSpec { session: args.record.clone(), ..spec });
+    old_clients.iter().for_each(|client| say!("  Kafka 4       would cut off {client}"));
     strict::passed(args.options.strict, &record)
 }
 

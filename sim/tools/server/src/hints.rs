@@ -3,12 +3,14 @@
 //! Some send a request that the version lacks. Most read in ApiVersions that it is missing, and give up without
 //! a word. A share consumer or a Streams application has by then found its group's coordinator and connected to it,
 //! so it shows as a client that does this and then never speaks of a group.
+//!
+//! Others send a version that Kafka 4 has dropped (KIP-896). Under 3.9 they work, and are named as a warning.
 
 use trial_net::edge::Refused;
 use trial_node::{ConnId, KafkaVersion, Request, Span, Time};
 use trial_sorted::SortedMap;
 use trial_wire::frame::FrameError;
-use trial_wire::message::request_api;
+use trial_wire::message::{MessageError, request_api};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api};
 
 /// The time that a client has for its first request to the coordinator.
@@ -39,7 +41,7 @@ const GROUP_APIS: [ApiKey; 11] = [
     ApiKey::DeleteGroups,
 ];
 
-/// Watches the traffic of external clients, and changes nothing in it.
+/// Watches the traffic of external clients.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct VersionHints {
     connections: SortedMap<ConnId, Connection>,
@@ -50,6 +52,10 @@ pub(crate) struct VersionHints {
     hints: Vec<String>,
     /// The number of hints that were taken.
     taken: usize,
+    /// The dropped versions that Kafka 3.9 got, by the client's name and then by API key and version.
+    old_clients: SortedMap<String, SortedMap<(i16, i16), String>>,
+    /// The news in `old_clients`. Unlike a hint, a warning explains no failure.
+    warnings: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -58,8 +64,17 @@ struct Connection {
     /// True if the broker also serves unstable versions.
     has_unstable: bool,
     client_id: StrBytes,
+    /// The name and version of the client's software, if it gave them (KIP-511).
+    software: Option<String>,
     /// True if its ApiVersions request came after its client's lookup of a coordinator.
     follows_lookup: bool,
+}
+
+impl Connection {
+    fn client_name(&self) -> String {
+        let software = self.software.as_ref().map(|software| format!(" ({software})"));
+        format!("client `{}`{}", shown(&self.client_id), software.unwrap_or_default())
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,20 +86,25 @@ enum Progress {
 
 impl VersionHints {
     pub fn opened(&mut self, conn: ConnId, kafka: KafkaVersion, has_unstable: bool) {
-        if kafka < KafkaVersion::NEWEST {
-            self.connections.insert(
-                conn,
-                Connection { kafka, has_unstable, client_id: StrBytes::new(), follows_lookup: false },
-            );
-        }
+        self.connections.insert(
+            conn,
+            Connection {
+                kafka,
+                has_unstable,
+                client_id: StrBytes::new(),
+                software: None,
+                follows_lookup: false,
+            },
+        );
     }
 
     pub fn closed(&mut self, conn: ConnId) {
         self.connections.remove(&conn);
     }
 
-    pub fn request(&mut self, conn: ConnId, request: &Request) {
-        let Some(connection) = self.connections.get_mut(&conn) else { return };
+    /// Returns an error if the request is too old for its broker.
+    pub fn request(&mut self, conn: ConnId, request: &Request) -> Result<(), MessageError> {
+        let Some(connection) = self.connections.get_mut(&conn) else { return Ok(()) };
         if connection.client_id != request.client_id {
             // A copy, so that the request's buffer can be freed.
             connection.client_id = StrBytes::from_string(request.client_id.to_string());
@@ -93,21 +113,88 @@ impl VersionHints {
         let progress = self.clients.get(&connection.client_id).copied();
 
         // Clients try their newest ApiVersions first, and then fall back.
-        if key == ApiKey::ApiVersions {
+        if let RequestKind::ApiVersions(it) = &*request.body {
             connection.follows_lookup = progress == Some(Progress::LookedUp);
-            return;
+            if !it.client_software_name.is_empty() {
+                connection.software = Some(format!(
+                    "{} {}",
+                    shown(&it.client_software_name),
+                    shown(&it.client_software_version)
+                ));
+            }
+            return Ok(());
         }
 
         let client = connection.client_id.clone();
         let is_lookup =
             matches!(&*request.body, RequestKind::FindCoordinator(it) if it.key_type == GROUP_KEY);
-        if let Some(since) = lacking(connection, key, version) {
+        let since = lacking(connection, key, version);
+        if let Some(api) = api::lookup(key).filter(|api| api.was_dropped(version)) {
+            let name = connection.client_name();
+            self.dropped(name, kafka, api, version)?;
+        }
+
+        if let Some(since) = since {
             self.hint(&client, since, &format!("sent {key:?} v{version}, which Kafka {kafka} lacks"));
         } else if is_lookup && progress.is_none() && kafka < NEW_GROUPS {
             self.advance(&client, Progress::LookedUp);
         } else if GROUP_APIS.contains(&key) && progress != Some(Progress::Hinted) {
             self.advance(&client, Progress::UsesGroup);
         }
+        Ok(())
+    }
+
+    /// Notes a request that Kafka 4 has dropped.
+    fn dropped(
+        &mut self,
+        client: String,
+        kafka: KafkaVersion,
+        api: &api::Api,
+        version: i16,
+    ) -> Result<(), MessageError> {
+        let (key, lowest) = (api.key, api.versions.min);
+        let lack = match (key, version) {
+            (ApiKey::Produce | ApiKey::Fetch, _) => Some("the message formats from before Kafka 0.11"),
+            (ApiKey::OffsetCommit | ApiKey::OffsetFetch, 0) => Some("offsets in ZooKeeper"),
+            _ => None,
+        };
+        let advice = format!("use a client that sends v{lowest} or later");
+
+        if kafka >= KafkaVersion::V4_0 {
+            let or = if lack.is_none() { ", or --kafka 3.9" } else { "" };
+            self.push(format!(
+                "{client} was cut off for {key:?} v{version}, which Kafka 4 has dropped; {advice}{or}"
+            ));
+            return Err(MessageError { api: key, version, what: format!("Kafka {kafka} does not serve it") });
+        }
+        if self.old_clients.len() >= CLIENTS_MAX && !self.old_clients.contains_key(&client) {
+            return Ok(());
+        }
+
+        let request = format!("{key:?} v{version} (needs v{lowest})");
+        let sent = self.old_clients.entry(client.clone()).or_default();
+        if sent.insert((key as i16, version), request.clone()).is_none() {
+            self.warnings.push(format!("Kafka 4 would cut off {client} for {request}"));
+            if let Some(lack) = lack {
+                self.push(format!(
+                    "{client} sent {key:?} v{version}, for {lack}, which Trial lacks; {advice}"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the warnings since the last call.
+    pub fn take_warnings(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.warnings)
+    }
+
+    /// Describes each client that Kafka 4 would cut off.
+    pub fn old_clients(&self) -> Vec<String> {
+        let lines = self.old_clients.iter().map(|(client, sent)| {
+            format!("{client} for {}", Vec::from_iter(sent.values().cloned()).join(", "))
+        });
+        lines.collect()
     }
 
     pub fn response(&mut self, now: Time, conn: ConnId, response: &ResponseKind) {
@@ -157,8 +244,7 @@ impl VersionHints {
 
     fn hint(&mut self, client: &StrBytes, since: KafkaVersion, what: &str) {
         if self.advance(client, Progress::Hinted) {
-            let client = client.as_str().escape_debug().to_string();
-            self.push(format!("client `{client:.SHOWN_MAX$}` {what}; use --kafka {since} or later"));
+            self.push(format!("client `{}` {what}; use --kafka {since} or later", shown(client)));
         }
     }
 
@@ -171,6 +257,11 @@ impl VersionHints {
         }
         has_room
     }
+}
+
+/// Makes a client's text safe to print.
+fn shown(text: &str) -> String {
+    text.escape_debug().take(SHOWN_MAX).collect()
 }
 
 /// Explains the refusal of a request that Trial serves in no version of Kafka. Malformed input gets no hint.
@@ -186,10 +277,9 @@ pub(crate) fn unsupported(refused: &Refused) -> Option<String> {
     let why = match api::lookup(key) {
         None => "Trial does not implement; turn off the feature that sends it".to_owned(),
         Some(api) if !api.served_on(api::Listener::Broker) => "only controllers serve".to_owned(),
-        Some(api) if version < api.versions.min => format!(
-            "Kafka 4 has dropped and Trial lacks even with --kafka 3.9; use a client that sends v{} or later",
-            api.versions.min
-        ),
+        Some(api) if version < api.versions.min => {
+            format!("is too old for Trial; use a client that sends v{} or later", api.versions.min)
+        }
         Some(_) => "is too new for Trial; let the client negotiate its versions".to_owned(),
     };
     Some(format!("a client was cut off for {key:?} v{version}, which {why}"))
@@ -206,7 +296,7 @@ fn lacking(connection: &Connection, key: ApiKey, version: i16) -> Option<KafkaVe
 mod tests {
     use trial_wire::messages::{
         ApiVersionsRequest, ApiVersionsResponse, ConsumerGroupHeartbeatRequest,
-        ConsumerGroupHeartbeatResponse, FindCoordinatorRequest, OffsetFetchRequest,
+        ConsumerGroupHeartbeatResponse, CreateTopicsRequest, FindCoordinatorRequest, OffsetFetchRequest,
     };
 
     use super::*;
@@ -217,7 +307,9 @@ mod tests {
 
     fn send(hints: &mut VersionHints, conn: ConnId, api_version: i16, body: impl Into<RequestKind>) {
         let body = Box::new(body.into());
-        hints.request(conn, &Request { correlation_id: 0, api_version, client_id: "worker\n".into(), body });
+        hints
+            .request(conn, &Request { correlation_id: 0, api_version, client_id: "worker\n".into(), body })
+            .unwrap();
     }
 
     /// Lets a client look up its coordinator and connect to it.
@@ -252,7 +344,7 @@ mod tests {
     fn requests_that_trial_never_serves_are_named_once() {
         let mut hints = VersionHints::default();
         for (key, version, expected) in [
-            (19, 1, "CreateTopics v1, which Kafka 4 has dropped"),
+            (78, 0, "ShareFetch v0, which is too old"),
             (3, 99, "Metadata v99, which is too new"),
             (38, 3, "CreateDelegationToken v3, which Trial does not implement"),
             (52, 2, "Vote v2, which only controllers serve"),
@@ -277,6 +369,36 @@ mod tests {
             send(&mut hints, BOOTSTRAP, 10, OffsetFetchRequest::default());
             assert_eq!(hints.take(None).is_empty(), has_unstable);
         }
+    }
+
+    #[test]
+    fn clients_that_kafka_4_would_cut_off_are_named_once() {
+        let mut hints = VersionHints::default();
+        hints.opened(BOOTSTRAP, KafkaVersion::V3_9, false);
+        let software = ApiVersionsRequest::default().with_client_software_name("old".into());
+        send(&mut hints, BOOTSTRAP, 3, software.with_client_software_version("1.0".into()));
+        for version in [0, 0, 2] {
+            send(&mut hints, BOOTSTRAP, version, CreateTopicsRequest::default());
+        }
+        assert_eq!(hints.take_warnings().len(), 1);
+        assert_eq!(hints.take(None), [""; 0], "nothing has failed");
+
+        send(&mut hints, BOOTSTRAP, 0, OffsetFetchRequest::default());
+        assert!(hints.take(None)[0].contains("ZooKeeper"));
+        assert_eq!(
+            hints.old_clients(),
+            ["client `worker\\n` (old 1.0) for OffsetFetch v0 (needs v1), CreateTopics v0 (needs v2)"]
+        );
+    }
+
+    #[test]
+    fn kafka_4_refuses_dropped_versions() {
+        let mut hints = VersionHints::default();
+        hints.opened(BOOTSTRAP, KafkaVersion::NEWEST, false);
+        let body = Box::new(CreateTopicsRequest::default().into());
+        let request = Request { correlation_id: 0, api_version: 1, client_id: "old".into(), body };
+        assert!(hints.request(BOOTSTRAP, &request).is_err());
+        assert!(hints.take(None)[0].ends_with("sends v2 or later, or --kafka 3.9"));
     }
 
     #[test]

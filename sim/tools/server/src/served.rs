@@ -52,6 +52,11 @@ impl ServedRun {
     pub fn last_hints(&self) -> Vec<String> {
         self.hints.clone().take(None)
     }
+
+    /// Describes each client that Kafka 4 would cut off, with the requests that are too old.
+    pub fn old_clients(&self) -> Vec<String> {
+        self.hints.old_clients()
+    }
 }
 
 impl BrokerListeners {
@@ -92,6 +97,7 @@ impl ServedCluster for ServedRun {
             (self.on_failure)(&host, &why);
         }
         if let Some(tell) = self.on_hint {
+            self.hints.take_warnings().iter().for_each(|warning| tell(warning));
             self.hints.take(Some(self.run.now())).iter().for_each(|hint| tell(hint));
         }
         ran
@@ -122,7 +128,7 @@ impl ServedCluster for ServedRun {
     }
 
     fn request(&mut self, conn: ConnId, request: Request, _frame: Bytes) -> Result<(), MessageError> {
-        self.hints.request(conn, &request);
+        self.hints.request(conn, &request)?;
         self.run.request(conn, request)
     }
 

@@ -17,7 +17,7 @@ const CHANGES: [(KafkaVersion, &str); 9] = [
     ),
     (
         V4_0,
-        "3.9: old clients and message formats, which 4.0 refuses (KIP-896). Trial refuses them in 3.9 too.",
+        "3.9: old clients, which 4.0 refuses (KIP-896). Run yours against `trial serve --kafka 3.9`, which names them.",
     ),
     (V4_0, "3.9: elections without a pre-vote (KIP-996), and clients that never bootstrap again (KIP-899)."),
     (V4_1, "4.1: the fault min-isr-ignored, which came with eligible leader replicas."),
