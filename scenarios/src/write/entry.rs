@@ -68,8 +68,8 @@ impl Entry {
 
     /// Writes the entry as part of the table named `parent`.
     pub(super) fn write(&self, parent: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let is_bare = self.key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        let key = if is_bare { self.key.clone() } else { Value::from(self.key.as_str()).to_string() };
+        let is_bare = !self.key.is_empty() && self.key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        let key = if is_bare { self.key.clone() } else { quoted(&self.key) };
 
         let value = match &self.item {
             Item::Value(value) => value.to_string(),
@@ -130,13 +130,14 @@ fn inline<'a>(configs: impl IntoIterator<Item = (&'a String, &'a String)>) -> St
     format!("{{ {} }}", pairs(configs).join(", "))
 }
 
-/// Writes `"name" = value` for each config. Numbers and booleans get no quotes.
+/// Writes `"name" = value` for each config. Numbers and booleans get no quotes, unless that would change them, as it
+/// would `007`.
 fn pairs<'a>(configs: impl IntoIterator<Item = (&'a String, &'a String)>) -> Vec<String> {
     let pair = |(name, value): (&String, &String)| {
         let value = match value.parse::<i64>() {
-            Ok(number) => number.to_string(),
+            Ok(number) if number.to_string() == *value => value.clone(),
             Err(_) if value.parse::<bool>().is_ok() => value.clone(),
-            Err(_) => quoted(value),
+            _ => quoted(value),
         };
         format!("{} = {value}", quoted(name))
     };

@@ -4,6 +4,8 @@
 
 mod edit;
 mod entry;
+#[cfg(test)]
+mod round_trip;
 mod sections;
 #[cfg(test)]
 mod tests;
@@ -44,6 +46,9 @@ const LEADING: [&str; 17] = [
 /// The tables that mean nothing without keys. An empty `[nemesis]`, or the empty table of a service, switches it on.
 const VOID_IF_EMPTY: &str =
     "acl admin app cluster expect fault link machine network region share_group topic variants workload";
+
+/// The same for the tables within a table. Others, such as `roll = {}`, ask for their defaults.
+const VOID_KEYS: [&str; 5] = ["config", "consumer", "expect", "features", "producer"];
 
 /// A scenario that has not been checked. It displays as a file; [`crate::Services::read_draft`] checks it.
 #[derive(Clone, Debug)]
@@ -137,7 +142,9 @@ pub fn render(file: &Table, faults: &FaultPlan) -> String {
 }
 
 fn entries(table: &Table) -> Vec<Entry> {
-    let filled = ordered(table).filter(|(_, value)| !value.as_table().is_some_and(Table::is_empty));
+    let is_void =
+        |key: &str, value: &Value| VOID_KEYS.contains(&key) && value.as_table().is_some_and(Table::is_empty);
+    let filled = ordered(table).filter(|(key, value)| !is_void(key, value));
     filled.map(|(key, value)| Entry::value(key, value.clone())).collect()
 }
 

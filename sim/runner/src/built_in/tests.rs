@@ -21,6 +21,9 @@ fn every_scenario_of_the_catalog_loads_and_can_be_saved() {
         let file = scenario.file();
         assert_eq!(render(&file, &FaultPlan::default()).parse(), Ok(file), "{name}");
         assert_eq!(scenario.masked_text(&scenario.mask()), scenario.text_as_saved(), "{name} loses a value");
+
+        let saved = scenario.text_as_saved();
+        assert_eq!(Scenario::from_toml(name, &saved).unwrap().text_as_saved(), saved, "{name} changes");
     }
 }
 
