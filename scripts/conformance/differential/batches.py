@@ -2,6 +2,7 @@
 
 import gzip
 import struct
+import zlib
 
 from protocol import varint
 
@@ -47,6 +48,12 @@ def batch(times=(THEN,), key=b"key", value=b"value", base_offset=0, magic=2, off
     )
     body = HEADER.pack(*header.values()) + compress(header["attributes"] & 7, records)
     return FRONT.pack(base_offset, len(body) + 9, -1, magic, crc32c(body)) + body
+
+
+def old_message() -> bytes:
+    """Returns a message of magic 0, without a key or a value."""
+    body = struct.pack(">bbii", 0, 0, -1, -1)
+    return struct.pack(">qiI", 0, len(body) + 4, zlib.crc32(body)) + body
 
 
 def parse(data):

@@ -23,6 +23,7 @@ class Recording:
     def __init__(self, files):
         parts = [json.loads(file.read_text()) for file in files]
         self.offered = {(api, version) for part in parts for api, versions in part["offered"].items() for version in versions}
+        self.offered = {it for it in self.offered if protocol.is_compared(*it)}
         self.answers = {(api, label, version): fields for part in parts for api, label, version, fields in part["answers"]}
         self.broken = [entry for part in parts for entry in part["broken"]]
 
@@ -66,7 +67,8 @@ def problems(kafka, trial, apis):
         for pattern in entry.get("lines", []) + entry.get(f"only in {short_release()}", []):
             matches = set(filter(re.compile(".*".join(map(re.escape, pattern.split("*")))).fullmatch, found))
             explained |= matches
-            if not matches and (not apis or pattern.split()[0] in apis):
+            is_reached = protocol.release() >= (4, 0) or pattern not in entry.get("lines", [])
+            if is_reached and not matches and (not apis or pattern.split()[0] in apis):
                 yield "known.toml", f"no longer differs: {pattern}"
     for line, versions in found.items():
         if line not in explained:
@@ -86,7 +88,7 @@ def report(kafka, trial, apis):
             print(f"    {text}")
     compared = sum((api, version) in shared for api, _, version in trial.answers)
     print(f"Compared {compared} answers in {len(shared)} versions of {len(names)} APIs.")
-    if not apis:
+    if not apis and protocol.release() >= (4, 0):
         lacking = sorted({api for api, _ in kafka.offered - trial.offered})
         print(f"Kafka {short_release()} also offers: {', '.join(lacking)}")
     return not any(failures[name] for name in [*names, "known.toml"])

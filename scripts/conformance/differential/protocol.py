@@ -20,11 +20,22 @@ NO_ID = uuid.UUID(int=0)
 DEFAULT_RELEASE = "4.1.1"
 # Later releases have another name for the same field.
 RENAMED = {"GenerationIdOrMemberEpoch": "GenerationId"}
+# The lowest versions that Kafka 4 serves (KIP-896).
+LOWEST_IN_4 = {
+    "Produce": 3, "Fetch": 4, "ListOffsets": 1, "OffsetCommit": 2, "OffsetFetch": 1, "CreateTopics": 2, "DeleteTopics": 1,
+    "OffsetForLeaderEpoch": 2, "WriteTxnMarkers": 1, "DescribeAcls": 1, "CreateAcls": 1, "DeleteAcls": 1, "DescribeConfigs": 1,
+    "DescribeLogDirs": 1,
+}  # fmt: skip
 
 
 def release() -> tuple[int, ...]:
     """Returns the version of Kafka under test, such as (4, 1)."""
     return tuple(map(int, os.environ.get("KAFKA_VERSION", DEFAULT_RELEASE).split(".")[:2]))
+
+
+def is_compared(api: str, version: int) -> bool:
+    """Limits the test of Kafka 3.9 to its offer, and to the versions that Kafka 4 has dropped."""
+    return release() >= (4, 0) or version < LOWEST_IN_4.get(api, 0) or (api, version) == ("ApiVersions", 0)
 
 
 @functools.cache

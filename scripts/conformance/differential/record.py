@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster import Cluster
 from probe import CASES, GROUP, TRANSACTION, Probe, is_switched_off
+from protocol import is_compared
 
 
 def main(setup, file, *apis):
@@ -25,7 +26,7 @@ def main(setup, file, *apis):
     for wanted, api, since, function in CASES:
         if wanted != setup or (apis and api not in apis) or is_switched_off(api):
             continue
-        for version in (version for version in cluster.offered.get(api, []) if version >= since):
+        for version in (version for version in cluster.offered.get(api, []) if version >= since and is_compared(api, version)):
             probe = Probe(cluster, api, version)
             try:
                 function(probe)

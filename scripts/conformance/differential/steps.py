@@ -89,6 +89,8 @@ def assign_every(p: Probe, group: str, interval_ms: int) -> None:
 def consumer_member(p, topic, word="consumer", **fields):
     """Starts a KIP-848 group with one member. Returns the same fields as `classic_member`."""
     p.use_coordinator(GROUP)
+    if release() < (4, 0):
+        return classic_member(p, word)  # the protocol is off
     assign_every(p, p.name(word), 0)
     joined = p.prepare("ConsumerGroupHeartbeat", **first_heartbeat(p.name(word), topic, **fields))
     return {"groupId": p.name(word), "memberId": joined["memberId"], "generationId": joined["memberEpoch"]}

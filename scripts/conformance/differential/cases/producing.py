@@ -1,7 +1,8 @@
 """Produce, with plain, idempotent and transactional batches."""
 
-from batches import CONTROL, GZIP, LOG_APPEND_TIME, THEN, ZSTD, batch
-from probe import Topic, case
+from batches import CONTROL, GZIP, LOG_APPEND_TIME, THEN, ZSTD, batch, old_message
+from probe import Probe, Topic, case
+from protocol import release
 from steps import Producer, produce, record_log
 
 FUTURE = 9_000_000_000_000
@@ -11,7 +12,7 @@ FUTURE = 9_000_000_000_000
 def routing(p):
     topic = p.topic(replicas=[[1, 2]])
     p.check("acks=all", **produce(topic, batch()))
-    if p.version < 3:
+    if p.version < 3 and release() >= (4, 0):
         return  # offered, but not served
     p.check("acks=1", **produce(topic, batch(), acks=1))
     p.check("acks=2", **produce(topic, batch(), acks=2))
@@ -27,6 +28,14 @@ def routing(p):
         connection = p.connect()
         connection.send(p.api, p.version, produce(target, batch(), acks=0))
         p.record(label, connection.ask(p.api, p.version, produce(topic, batch())))
+
+
+@case("Produce")
+def old_formats(p: Probe) -> None:
+    if p.version < 3:
+        topic = p.topic()
+        p.check("zstd", **produce(topic, batch(attributes=ZSTD)))
+        p.check("magic 0", **produce(topic, old_message()))
 
 
 @case("Produce", since=3)

@@ -1,7 +1,7 @@
 """APIs that a partition's leader answers from its log."""
 
 from batches import THEN, ZSTD, batch
-from probe import case
+from probe import Probe, case
 from steps import Producer, fetch, fill, partition_of
 
 
@@ -92,6 +92,20 @@ def timestamps(p):
     p.check("follower", node=2, **request(topic))
     p.check("follower, for debugging", node=2, **request(topic) | {"replicaId": -2})
     misrouted(p, topic, request)
+
+
+@case("ListOffsets")
+def segments(p: Probe) -> None:
+    if p.version > 0:
+        return
+    topic = p.topic(configs={"segment.ms": "1000"})
+    fill(p, topic, *(batch([THEN + 5000 * step] * 2) for step in range(3)))
+    for start in (0, 1):
+        p.prepare("DeleteRecords", timeoutMs=30_000, **partition_of(topic, offset=start))
+        for timestamp in (-1, -2, 0, 9 * THEN):
+            for count in (-1, 0, 2, 9):
+                request = partition_of(topic, timestamp=timestamp, maxNumOffsets=count)
+                p.check(f"{count} before {timestamp}, from {start}", replicaId=-1, **request)
 
 
 @case("OffsetForLeaderEpoch")
