@@ -1,13 +1,14 @@
 //! `trial serve` and `trial test` in place of a Compose file.
 
 use std::fs;
+use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use trial_remote::{ClientProperties, bootstrap, inspect};
 use trial_wire::ResponseKind;
-use trial_wire::messages::MetadataRequest;
+use trial_wire::messages::{MetadataRequest, SaslHandshakeRequest};
 
 use crate::harness::{folder, text, trial_in};
 use crate::serve::{Served, ask};
@@ -47,6 +48,17 @@ fn topics(port: u16, properties: &str) -> Option<String> {
     let properties = ClientProperties::parse(Path::new("client"), properties.as_bytes()).unwrap();
     let info = inspect(&bootstrap(&format!("127.0.0.1:{port}")).unwrap(), &properties.security).ok()?;
     Some(Vec::from_iter(info.topics.into_iter().map(|topic| topic.name)).join(" "))
+}
+
+/// Logs in as clients did before KIP-152.
+fn takes_bare_token(port: u16, password: &str) -> bool {
+    let mut socket = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    ask(&mut socket, 0, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()).into());
+
+    let token = format!("\0ann\0{password}");
+    socket.write_all(&[&(token.len() as u32).to_be_bytes(), token.as_bytes()].concat()).unwrap();
+    socket.read_exact(&mut [0; 4]).is_ok()
+        && matches!(ask(&mut socket, 12, &MetadataRequest::default().into()), ResponseKind::Metadata(_))
 }
 
 #[test]
@@ -112,6 +124,7 @@ services:
         ] {
             assert_eq!(topics(port, &properties).as_deref(), seen, "{arguments:?}: {properties}");
         }
+        assert_eq!(["hunter2", "wrong"].map(|password| takes_bare_token(plain, password)), [true, false]);
         let answer =
             curl(&[&format!("127.0.0.1:{registry}/subjects/s/versions")], r#"{"schema": "\"int\""}"#);
         assert!(answer.contains(r#""id":1"#), "{answer}");

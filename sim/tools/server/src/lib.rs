@@ -57,6 +57,7 @@ mod http;
 mod lifetime;
 mod limits;
 mod listener;
+mod login;
 mod metrics;
 mod origin;
 mod outgoing;

@@ -3,10 +3,13 @@
 use std::collections::VecDeque;
 use std::io::IoSlice;
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use trial_node::Response;
+use trial_wire::ResponseKind;
 use trial_wire::frame::encode_response_frame_vectored;
 use trial_wire::message::MessageError;
+
+use crate::login::BARE_TOKEN;
 
 /// Maximum buffer capacity kept for reuse.
 const KEPT_MAX: usize = 2 << 20;
@@ -31,6 +34,16 @@ impl Outgoing {
         let frames = self.frames.len();
         let apart = self.apart.len();
         let Response { correlation_id, api_version, body, .. } = response;
+        if let (BARE_TOKEN, ResponseKind::SaslAuthenticate(step)) = (*correlation_id, &**body) {
+            // That form has no errors: the broker only closes the connection.
+            if step.error_code == 0 {
+                self.frames.put_u32(step.auth_bytes.len() as u32);
+                self.frames.put_slice(&step.auth_bytes);
+                self.len += self.frames.len() - frames;
+            }
+            return Ok(());
+        }
+
         encode_response_frame_vectored(
             *correlation_id,
             *api_version,

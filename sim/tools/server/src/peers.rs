@@ -2,16 +2,16 @@
 
 use std::collections::VecDeque;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use trial_node::{ConnId, Endpoint, Input, Request};
 use trial_runner::OutsideHost;
 use trial_sorted::SortedMap;
-use trial_wire::frame::encode_request_frame;
 
 use crate::cluster::ServedCluster;
 use crate::control::Executed;
 use crate::files::FileServer;
 use crate::listener::PortHandle;
+use crate::login::login_frame;
 use crate::service_port::HttpPeers;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
 use crate::stats::ServerStats;
@@ -262,13 +262,4 @@ impl Peers {
             self.close(id, cluster);
         }
     }
-}
-
-/// Encodes a step of a login that the server has made or changed, without the frame's length.
-fn login_frame(request: &Request) -> Bytes {
-    let Request { correlation_id, api_version, client_id, body } = request;
-    let mut frame = BytesMut::new();
-    encode_request_frame(*correlation_id, *api_version, client_id, body, &mut frame)
-        .expect("login requests are encodable");
-    frame.split_off(4).freeze()
 }

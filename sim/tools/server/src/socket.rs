@@ -2,7 +2,6 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::mpsc;
 use std::time::Duration;
 
@@ -24,6 +23,7 @@ use crate::command::ControlCommand;
 use crate::control::Executed;
 use crate::hints;
 use crate::limits::ConnectionPermit;
+use crate::login::Login;
 use crate::metrics::Scrape;
 use crate::outgoing::Outgoing;
 use crate::service_port::HttpEvent;
@@ -101,45 +101,6 @@ pub(crate) struct SocketHandle {
     login: Arc<Login>,
     /// The rule of the port through which the client came.
     pub(crate) admission: Admission,
-}
-
-/// Tracks a client's SASL progress. Updates are naturally ordered, because the handshake is read before any
-/// response is sent.
-#[derive(Debug)]
-struct Login {
-    /// Authentication steps remaining, or [`Login::UNCHOSEN`].
-    steps_left: AtomicU8,
-}
-
-impl Login {
-    /// No mechanism has been chosen yet.
-    const UNCHOSEN: u8 = u8::MAX;
-
-    fn new(has_to: bool) -> Login {
-        Login { steps_left: AtomicU8::new(if has_to { Login::UNCHOSEN } else { 0 }) }
-    }
-
-    /// Records the chosen mechanism. Only the first choice counts; the broker rejects a second handshake
-    /// during login.
-    fn choose(&self, mechanism: &str) {
-        // SCRAM only proves the client's identity in its second step.
-        let steps = if mechanism.starts_with("SCRAM-") { 2 } else { 1 };
-        self.update(|left| (left == Login::UNCHOSEN).then_some(steps));
-    }
-
-    /// Records a successful authentication step.
-    fn step(&self) {
-        self.update(|left| if left == Login::UNCHOSEN { None } else { left.checked_sub(1) });
-    }
-
-    fn update(&self, to: impl Fn(u8) -> Option<u8>) {
-        // `Err` only means that the value was left unchanged.
-        self.steps_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, to).ok();
-    }
-
-    fn is_done(&self) -> bool {
-        self.steps_left.load(Ordering::Relaxed) == 0
-    }
 }
 
 impl SocketHandle {
@@ -280,6 +241,7 @@ impl RequestReader {
         let mut unpaid = 0;
         loop {
             while let Some(frame) = split(&mut received, self.largest())? {
+                let frame = self.login.translate(frame);
                 let expected = expected(&frame);
                 let cost = within(expected.saturating_add(unpaid), COST_MIN, IN_PROGRESS_MAX);
                 let Ok(permits) = self.budget.acquire_many(cost).await else { return Ok(()) };
