@@ -79,6 +79,8 @@ pub struct TlsStores {
     pub truststore_password: Option<String>,
     /// True for `ssl.client.auth=required`.
     pub requires_certificate: bool,
+    /// `ssl.principal.mapping.rules`.
+    pub principal_rules: Option<String>,
 }
 
 impl fmt::Debug for TlsStores {

@@ -94,6 +94,12 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     let html = report::attach(replay.as_ref(), Some(&folder)).and_then(|()| report::write(&record, &folder));
     recorded?;
     if let Some(stored) = replay.as_ref().filter(|_| html.is_ok()) {
+        if !record.passed && !args.proof.no_reruns {
+            complain!(
+                "The session failed, and its report is in {}. Looking for the cause; --no-reruns skips that.",
+                folder.display()
+            );
+        }
         crate::proof::Proving { stored, named: stored, folder: Some(&folder), limit: args.proof }
             .add_to_report(&mut record)?;
     }
@@ -120,7 +126,7 @@ fn source(args: &ServeArgs) -> Result<ServedText> {
         return Ok(source);
     }
     if let Some(flag) = args.replacer_of_listeners() {
-        complain!("note: {flag} replaces the brokers' listeners, with their logins and ACLs");
+        complain!("note: {flag} replaces the file's listeners, so there are no logins and no ACLs");
     }
     if has_old_ids {
         complain!(

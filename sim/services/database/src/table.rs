@@ -162,7 +162,12 @@ impl Table {
 
     /// Returns true if the database fills it, and false if it is for a sink.
     pub(crate) fn is_source(&self) -> bool {
-        self.source || self.rows > 0 || self.rates().iter().any(Option::is_some)
+        self.source || self.makes_rows()
+    }
+
+    /// Returns true if the database itself writes to it.
+    pub(crate) fn makes_rows(&self) -> bool {
+        self.rows > 0 || self.rates().iter().any(Option::is_some)
     }
 
     pub(crate) fn transaction_size(&self) -> u32 {

@@ -16,8 +16,7 @@ const BROKER_IMAGES: [&str; 7] = [
     "confluent-local",
 ];
 /// Parts of the variables that configure the JVM or the image's scripts, after translation to property names.
-const NOT_PROPERTIES: [&str; 8] =
-    ["opts", "jmx.", "log4j", "kraft", "create.topics", "cluster.id", "credentials", "filename"];
+const NOT_PROPERTIES: [&str; 7] = ["opts", "jmx.", "log4j", "kraft", "cluster.id", "credentials", "filename"];
 /// The properties that Bitnami's image also takes without `CFG_`. These spellings win.
 const BITNAMI_PLAIN: &str = "advertised.listeners auto.create.topics.enable broker.id \
     controller.quorum.bootstrap.servers controller.quorum.voters default.replication.factor delete.topic.enable \
@@ -168,7 +167,8 @@ impl Maker {
                 name = name.replace("sasl.plaintext", "sasl_plaintext").replace("sasl.ssl", "sasl_ssl");
             }
 
-            let is_odd = (!name.contains('.') && name != "port") || name.starts_with("rest.");
+            let is_odd = (!name.contains('.') && name != "port")
+                || ["rest.", "create.topics"].iter().any(|start| name.starts_with(start));
             if (is_odd || NOT_PROPERTIES.iter().any(|part| name.contains(part))) && !is_broker_config(&name) {
                 translation.others.push(variable.clone());
                 continue;

@@ -152,10 +152,7 @@ impl Wiring {
             |port: u16| plan.places().any(|it| matches!(it, Place::Published(at) if at.port() == port));
         plan.closed = self.published.into_iter().filter(|port| !is_open(*port)).collect();
         let closed = plan.closed.iter().filter(|_| options.has_listeners).map(u16::to_string);
-        notes.extend(settings_note(
-            "published ports on which nothing listens here, such as JMX",
-            &Vec::from_iter(closed),
-        ));
+        notes.extend(settings_note("published ports on which nothing listens here", &Vec::from_iter(closed)));
         Ok(plan)
     }
 

@@ -62,6 +62,7 @@ mod metrics;
 mod origin;
 mod outgoing;
 mod peers;
+mod principal_rules;
 mod served;
 mod server;
 mod service_port;

@@ -14,7 +14,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::{VerifierBuilderError, WantsServerCert, WebPkiClientVerifier};
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::rustls::{
-    self, ConfigBuilder, InconsistentKeys, InvalidMessage, RootCertStore, ServerConfig,
+    self, CertificateError, ConfigBuilder, InconsistentKeys, InvalidMessage, RootCertStore, ServerConfig,
 };
 use tokio_rustls::server::TlsStream;
 use trial_remote::store::{self, Identity, Passwords, StoreError};
@@ -22,6 +22,7 @@ use trial_scenarios::ports::TlsStores;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
 
+use crate::principal_rules::PrincipalRules;
 use crate::subject::rfc_2253;
 
 /// Handshake timeout.
@@ -38,6 +39,9 @@ pub enum TlsError {
         /// The problem.
         what: String,
     },
+    /// The rules for users' names are invalid.
+    #[error("ssl.principal.mapping.rules: {0}")]
+    Rules(String),
     /// A broker's store cannot be used.
     #[error("its {store} cannot be read: {what}")]
     Store {
@@ -64,7 +68,10 @@ pub enum TlsError {
 
 /// Server configuration for TLS 1.2 and 1.3.
 #[derive(Clone)]
-pub struct Tls(TlsAcceptor);
+pub struct Tls {
+    acceptor: TlsAcceptor,
+    rules: Arc<PrincipalRules>,
+}
 
 impl std::fmt::Debug for Tls {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -96,7 +103,7 @@ impl Tls {
             }
             error => error.into(),
         })?;
-        Ok(Tls(TlsAcceptor::from(Arc::new(config))))
+        Ok(Tls { acceptor: Arc::new(config).into(), rules: Arc::default() })
     }
 
     /// Loads the stores of a broker's listener.
@@ -118,7 +125,14 @@ impl Tls {
         // `with_single_cert` would refuse X.509 v1, which `openssl x509 -req` has long made by default.
         let key = CertifiedKey::new(chain, default_provider().key_provider.load_private_key(key)?);
         let config = config.with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));
-        Ok(Tls(TlsAcceptor::from(Arc::new(config))))
+
+        let rules = stores
+            .principal_rules
+            .as_deref()
+            .map(PrincipalRules::parse)
+            .transpose()
+            .map_err(TlsError::Rules)?;
+        Ok(Tls { acceptor: Arc::new(config).into(), rules: rules.unwrap_or_default().into() })
     }
 
     /// Performs the handshake and returns the client certificate's subject, if any (e.g.
@@ -128,7 +142,7 @@ impl Tls {
         &self,
         stream: TcpStream,
     ) -> Result<(TlsStream<TcpStream>, Option<String>), (String, Option<TcpStream>)> {
-        let stream = match timeout(HANDSHAKE_MAX, self.0.accept(stream).into_fallible()).await {
+        let stream = match timeout(HANDSHAKE_MAX, self.acceptor.accept(stream).into_fallible()).await {
             Ok(Ok(stream)) => stream,
             Ok(Err((error, stream))) => return Err((format!("TLS: {}", refusal(&error)), Some(stream))),
             Err(_) => return Err(("TLS: the handshake timed out".to_owned(), None)),
@@ -139,7 +153,9 @@ impl Tls {
             Some(certificate) => {
                 let subject = Certificate::from_der(certificate)
                     .and_then(|parsed| rfc_2253(parsed.tbs_certificate().subject()));
-                Some(subject.map_err(|error| (format!("TLS: {error}"), None))?)
+                let subject = subject.map_err(|error| (format!("TLS: {error}"), None))?;
+                let unmapped = || (format!("TLS: none of ssl.principal.mapping.rules fits {subject}"), None);
+                Some(self.rules.apply(&subject).ok_or_else(unmapped)?)
             }
         };
         Ok((stream, subject))
@@ -192,6 +208,12 @@ fn refusal(error: &io::Error) -> String {
         }
         Some(rustls::Error::NoCertificatesPresented) => {
             "the client did not present the required certificate".to_owned()
+        }
+        Some(rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { .. })) => {
+            "the client's certificate was rejected: it has expired".to_owned()
+        }
+        Some(rustls::Error::InvalidCertificate(CertificateError::Other(why))) => {
+            format!("the client's certificate was rejected: {why}; it must be X.509 v3, and no CA's")
         }
         Some(rustls::Error::InvalidCertificate(why)) => {
             format!("the client's certificate was rejected: {why}")

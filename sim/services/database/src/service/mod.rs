@@ -82,6 +82,11 @@ impl Deployment for TableDeployment {
         self.catalog.databases.iter().map(|database| vec![database.host.clone()]).collect()
     }
 
+    /// A database starts anew in each session, so the rows of its own would come again.
+    fn can_keep_data(&self) -> bool {
+        !self.catalog.tables.iter().any(|table| table.makes_rows())
+    }
+
     fn inventory(&self) -> Inventory {
         let hosts =
             self.catalog.databases.iter().map(|it| ServiceHost { name: it.host.clone(), has_disk: true });

@@ -167,6 +167,7 @@ impl Container {
 
         let edits_sample = translation.config.is_empty()
             || matches!(maker, Maker::Bitnami | Maker::Wurstmeister)
+            || self.service.image.contains("obsidiandynamics/")
             || !self.image().own_variables().is_empty();
         let sample = SAMPLE_PROPERTIES
             .iter()

@@ -145,8 +145,9 @@ pub(crate) fn read(
     }
     if cluster.release.is_none() && !servers.is_empty() {
         let kafka = trial_node::KafkaVersion::default();
+        let setting = if cluster.wiring.is_some() { "--kafka" } else { "kafka under [cluster]" };
         cluster.notes.push(format!(
-            "assumed Kafka {kafka}, since the brokers' image shows no version; set kafka under [cluster] to yours"
+            "assumed Kafka {kafka}, since the brokers' image shows no version; set {setting} to yours"
         ));
     }
     for other in others.iter().filter(|other| may_set_up_kafka(other) && replicas(other) != Ok(0)) {

@@ -195,6 +195,10 @@ pub(super) fn stores(broker: &Broker, listener: &str, has_sasl: bool) -> Result<
         truststore: asks.then_some(truststore).transpose()?,
         truststore_password: password("truststore"),
         requires_certificate: client_auth == "required",
+        principal_rules: broker
+            .get_for(listener, "ssl.principal.mapping.rules")
+            .filter(|_| !has_sasl)
+            .map(str::to_owned),
     })
 }
 

@@ -67,7 +67,7 @@ pub(super) fn note_unused(family: &[&Container], cluster: &mut Description) {
     cluster.leave_out_settings("only containers have these", &Vec::from_iter(fields));
     if has_data {
         cluster.notes.push(
-            "no data is read from or written to volumes; `trial serve --data-dir DIR` keeps it".to_owned(),
+            "the brokers' volumes are not used; to keep data between sessions, use `trial serve --data-dir DIR`".to_owned(),
         );
     }
 }

@@ -98,7 +98,7 @@ pub(crate) fn add_to(
     notes.extend(assumed.into_iter().chain(own_notes));
     outline.add_to_summary(&counted(added.len() as u64, "connector"));
     if outline.is_served {
-        let note = "connectors do not reach your databases or other systems, so of the sources only Datagen writes records";
+        let note = "connectors get empty, simulated databases and reach no other system; only Datagen writes records";
         notes.push(note.to_owned());
     } else {
         outline.duration = outline.duration.max(DURATION_MIN);

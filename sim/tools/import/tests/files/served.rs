@@ -225,11 +225,11 @@ fn security_that_is_left_out_reserves_the_verdict() {
         "KAFKA_LISTENERS=PLAINTEXT://:1,SASL_PLAINTEXT://:2",
         "KAFKA_SASL_ENABLED_MECHANISMS=OAUTHBEARER",
         "KAFKA_AUTHORIZER_CLASS_NAME=a.OwnAuthorizer",
-        "KAFKA_SSL_PRINCIPAL_MAPPING_RULES=RULE:a/b/",
+        "KAFKA_PRINCIPAL_BUILDER_CLASS=a.OwnBuilder",
     ];
     let init = "  init: { image: apache/kafka, command: kafka-acls.sh --remove --topic t }\n";
     let found = served(&(one_broker("apache/kafka", "", &variables) + init), &[]);
-    let wanted = "authorizer.class.name, kafka-acls, listener SASL_PLAINTEXT, ssl.principal.mapping.rules]";
+    let wanted = "authorizer.class.name, kafka-acls, listener SASL_PLAINTEXT, principal.builder.class]";
     assert_has(&found.scenario, &[wanted]);
 }
 
