@@ -1,7 +1,5 @@
 //! Persists a served cluster's data on disk between sessions (`--data-dir`).
 
-mod replicas;
-
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -9,16 +7,13 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use trial_disk::FileDisk;
 use trial_disk::SimDisk;
-use trial_memory::TooLarge;
-use trial_node::{Disk, DiskError, Rng, Span};
+use trial_node::{DiskError, Rng, Span};
 use trial_scenarios::{Scenario, plan};
-use trial_sorted::{Sort, SortedMap};
+use trial_sorted::Sort;
 use trial_storage::log_dir::META_PROPERTIES;
 use trial_world::{Engine, Platform};
 
 use crate::run::{Run, RunError};
-use replicas::Replicas;
-use trial_scenarios::footprint::Footprint;
 
 /// The manifest that identifies the cluster stored in a folder.
 const ABOUT: &str = "trial.json";
@@ -82,9 +77,6 @@ pub enum DataDirError {
     /// A broker's data cannot be read.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The data does not fit into the memory budget.
-    #[error(transparent)]
-    TooLarge(#[from] TooLarge),
     /// The scenario has workloads.
     #[error(
         "scenario {0} has workloads, whose records the next session would mistake for duplicates; remove \
@@ -218,31 +210,11 @@ fn check_log_dirs(broker: &Path, log_dirs: &[String]) -> Result<(), DataDirError
     Err(DataDirError::LeftOut { path, log_dirs: log_dirs.join(",") })
 }
 
-/// Adds up the longest replica of each partition.
-fn log_bytes(folders: &mut [FileDisk]) -> Result<u64, DiskError> {
-    let mut longest: SortedMap<String, u64> = SortedMap::new();
-    for folder in folders {
-        let mut own: SortedMap<String, u64> = SortedMap::new();
-        for path in folder.files()? {
-            let Some(partition) = replicas::partition_of(&path) else { continue };
-            let file = folder.open(&path, false)?;
-            *own.entry(partition.to_owned()).or_default() += folder.len(file);
-            folder.close(file);
-        }
-
-        for (partition, bytes) in own {
-            let known = longest.entry(partition).or_default();
-            *known = bytes.max(*known);
-        }
-    }
-    Ok(longest.values().sum())
-}
-
 impl Run {
     /// Backs the disk of each broker, and of an object store, with its subfolder. Call this before the run starts.
     ///
     /// # Errors
-    /// [`DataDirError`] if a folder is unreadable, too large, or has data outside `log.dirs`.
+    /// [`DataDirError`] if a folder is unreadable or has data outside `log.dirs`.
     pub fn keep_in(&mut self, data: &DataDir) -> Result<(), DataDirError> {
         let log_dirs = self.broker_config().log_dirs;
         let mut folders = Vec::new();
@@ -265,19 +237,8 @@ impl Run {
             folders.push(FileDisk::new(&path).map_err(|error| DataDirError::Io { path, error })?);
         }
 
-        let footprint =
-            Footprint { logs: log_bytes(&mut folders)? as f64, ..Footprint::idle(&self.scenario) };
-        trial_memory::admit(
-            &data.root.display().to_string(),
-            footprint.bytes(),
-            "start with an empty folder",
-        )?;
-
-        let mut replicas = Replicas::default();
         for (host, folder) in hosts.into_iter().zip(folders) {
-            let disk =
-                SimDisk::mirrored_with(folder, &mut |folder, path, file| replicas.read(folder, path, file));
-            self.world.set_disk(host, disk?);
+            self.world.set_disk(host, SimDisk::mirrored(folder)?);
         }
         self.watch.first_mut().checkers.begins_with_data();
         if !data.is_new {

@@ -3,6 +3,11 @@
 
 use bytes::Bytes;
 
+use crate::Swap;
+
+/// The lowest `least` for which [`Disk::read_some`] returns the same with and without swap space, in bytes.
+pub const PARTIAL_READ_MIN: u64 = 256 << 10;
+
 /// An open file of one node. Valid until it is closed or the node restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FileId(pub u32);
@@ -129,6 +134,11 @@ pub trait Disk {
     fn is_cached(&self, file: FileId, position: u64) -> bool {
         let _unknown = (file, position);
         false
+    }
+
+    /// The machine's swap space, if it has any.
+    fn swap(&self) -> Option<&Swap> {
+        None
     }
 
     /// Truncates the file to `len` bytes, which must not exceed its length.

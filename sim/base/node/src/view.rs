@@ -57,6 +57,17 @@ pub trait BrokerView {
         each: &mut dyn FnMut(LogRecordView<'_>),
     ) -> Result<(), DiskError>;
 
+    /// Reads the type of the control record at `offset`, if the log has one there.
+    ///
+    /// # Errors
+    /// Same as [`BrokerView::records`].
+    fn control_type(
+        &self,
+        disk: &mut dyn Disk,
+        tp: TopicIdPartition,
+        offset: Offset,
+    ) -> Result<Option<trial_wire::ControlType>, DiskError>;
+
     /// Calls `each` for every transaction the replica considers open, ordered by producer id.
     fn open_transactions(&self, tp: TopicIdPartition, each: &mut dyn FnMut(OpenTransactionView));
 

@@ -5,6 +5,8 @@ use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
 
+use crate::piece::ReadAhead;
+
 /// The maximum number of buffers kept. The oldest is dropped first.
 const READS: usize = 8;
 /// The maximum total capacity in bytes, sized for a few consecutive reads rather than a whole disk.
@@ -15,6 +17,7 @@ const BYTES: usize = 16 << 20;
 pub(super) struct BufferPool {
     reads: VecDeque<(usize, Bytes)>,
     bytes: usize,
+    pub(super) ahead: ReadAhead,
 }
 
 impl BufferPool {

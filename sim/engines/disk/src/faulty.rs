@@ -302,6 +302,10 @@ impl Disk for NodeDisk<'_> {
         Ok(())
     }
 
+    fn swap(&self) -> Option<&trial_node::Swap> {
+        self.disk.swap()
+    }
+
     fn is_cached(&self, file: FileId, position: u64) -> bool {
         self.disk.is_cached(file, position)
     }

@@ -1,11 +1,12 @@
 //! A `Disk` backed by a real file system.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, IoSlice, Read, Seek, SeekFrom, Write};
+use std::io::{self, IoSlice, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use trial_node::{Disk, DiskError, FileId};
+use trial_node::{Disk, DiskError, FileId, Swapped};
 use trial_sorted::Sort;
 
 /// A data folder on a real file system. Rejects absolute paths, `..` and empty names, so nothing outside the
@@ -18,9 +19,24 @@ pub struct FileDisk {
 
 #[derive(Debug)]
 struct OpenFile {
-    file: File,
+    file: Arc<File>,
     path: String,
     len: u64,
+}
+
+/// A file that stays readable after it is closed, renamed or removed.
+#[derive(Debug)]
+struct SharedFile {
+    file: Arc<File>,
+    path: PathBuf,
+}
+
+impl Swapped for SharedFile {
+    fn read_into(&self, position: u64, out: &mut [u8]) {
+        if let Err(error) = read_at(&self.file, position, out) {
+            panic!("{}: cannot be read, or another process has cut it: {error}", self.path.display());
+        }
+    }
 }
 
 impl FileDisk {
@@ -60,6 +76,12 @@ impl FileDisk {
         }
         files.stable_sort();
         Ok(files)
+    }
+
+    /// Returns a way to read an open file later.
+    pub(super) fn shared(&self, file: FileId) -> Arc<dyn Swapped> {
+        let open = self.open[file.0 as usize].as_ref().expect("the file must be open");
+        Arc::new(SharedFile { file: open.file.clone(), path: self.root.join(&open.path) })
     }
 
     /// Creates a folder and any missing parents.
@@ -111,9 +133,29 @@ fn error(path: &str) -> impl FnOnce(io::Error) -> DiskError {
     }
 }
 
+#[cfg(unix)]
+pub(super) fn read_at(file: &File, position: u64, out: &mut [u8]) -> io::Result<()> {
+    std::os::unix::fs::FileExt::read_exact_at(file, out, position)
+}
+
+#[cfg(unix)]
+pub(super) fn write_at(file: &File, position: u64, bytes: &[u8]) -> io::Result<()> {
+    std::os::unix::fs::FileExt::write_all_at(file, bytes, position)
+}
+
+#[cfg(not(unix))]
+pub(super) fn read_at(_: &File, _: u64, _: &mut [u8]) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+#[cfg(not(unix))]
+pub(super) fn write_at(_: &File, _: u64, _: &[u8]) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
 /// Writes the chunks in order. Uses vectored writes because a batch arrives as separate header and body
 /// chunks.
-fn write_all(file: &mut File, chunks: &[Bytes]) -> io::Result<()> {
+fn write_all(mut file: &File, chunks: &[Bytes]) -> io::Result<()> {
     const AT_ONCE: usize = 16;
     for chunks in chunks.chunks(AT_ONCE) {
         let mut slices = [IoSlice::new(&[]); AT_ONCE];
@@ -143,12 +185,14 @@ impl Disk for FileDisk {
         let file =
             OpenOptions::new().read(true).append(true).create(create).open(&full).map_err(error(path))?;
         let len = file.metadata().map_err(error(path))?.len();
-        self.open.push(Some(OpenFile { file, path: path.to_owned(), len }));
+        self.open.push(Some(OpenFile { file: Arc::new(file), path: path.to_owned(), len }));
         Ok(FileId(u32::try_from(self.open.len() - 1).expect("fewer than 2^32 opens in one process")))
     }
 
     fn close(&mut self, file: FileId) {
         self.open[file.0 as usize] = None;
+        // Checkpoints are opened and closed for as long as a broker runs.
+        self.open.pop_if(|last| last.is_none());
     }
 
     fn len(&self, file: FileId) -> u64 {
@@ -157,7 +201,7 @@ impl Disk for FileDisk {
 
     fn append(&mut self, file: FileId, chunks: &[Bytes]) -> Result<(), DiskError> {
         let open = self.file(file);
-        if let Err(e) = write_all(&mut open.file, chunks) {
+        if let Err(e) = write_all(&open.file, chunks) {
             open.len = open.file.metadata().map_err(error(&open.path))?.len();
             return Err(error(&open.path)(e));
         }
@@ -171,8 +215,7 @@ impl Disk for FileDisk {
             return Err(DiskError::PastEnd { path: open.path.clone(), position, len, file_len: open.len });
         }
         let mut out = BytesMut::zeroed(len as usize);
-        open.file.seek(SeekFrom::Start(position)).map_err(error(&open.path))?;
-        open.file.read_exact(&mut out).map_err(error(&open.path))?;
+        read_at(&open.file, position, &mut out).map_err(error(&open.path))?;
         Ok(out.freeze())
     }
 

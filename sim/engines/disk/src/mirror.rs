@@ -1,6 +1,8 @@
 //! Mirrors a simulated disk to a real folder.
 
-use trial_node::{Disk, DiskError, FileId};
+use std::sync::Arc;
+
+use trial_node::{Disk, DiskError, FileId, Swapped};
 use trial_sorted::SortedMap;
 
 use super::file::FileDisk;
@@ -8,8 +10,6 @@ use super::rope::Rope;
 
 /// Temporary file used to replace another file atomically. Nodes never use this name.
 const REWRITTEN: &str = ".rewritten";
-/// The most that is read at a time to compare it.
-const COMPARED_BYTES: usize = 256 << 10;
 
 /// An optional real folder that receives every write. A cloned disk is only a snapshot, so the folder stays
 /// with the original.
@@ -67,6 +67,11 @@ impl Mirror {
         }
     }
 
+    /// Returns a way to read an open file later, if there is a folder that is in sync.
+    pub(super) fn shared(&self, file: FileId) -> Option<Arc<dyn Swapped>> {
+        self.folder.as_ref().filter(|_| self.error.is_none()).map(|folder| folder.shared(file))
+    }
+
     pub(super) fn is_enabled(&self) -> bool {
         self.folder.is_some()
     }
@@ -109,20 +114,20 @@ fn rewrite_file(folder: &mut FileDisk, path: &str, content: &Rope) -> Result<(),
         }
     }
     let file = folder.open(REWRITTEN, true)?;
-    content.chunks().try_for_each(|chunk| folder.append(file, std::slice::from_ref(chunk)))?;
+    content.blocks().try_for_each(|block| folder.append(file, &[block]))?;
     folder.sync(file)?;
     folder.close(file);
     folder.rename(REWRITTEN, path)
 }
 
-/// Compares a file with `content`, without a copy of either.
+/// Compares a file with `content`, a block at a time.
 fn holds(folder: &mut FileDisk, file: FileId, content: &Rope) -> Result<bool, DiskError> {
     if folder.len(file) != content.len() {
         return Ok(false);
     }
 
     let mut position = 0;
-    for expected in content.chunks().flat_map(|chunk| chunk.chunks(COMPARED_BYTES)) {
+    for expected in content.blocks() {
         if folder.read(file, position, expected.len() as u64)? != expected {
             return Ok(false);
         }

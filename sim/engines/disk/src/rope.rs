@@ -1,10 +1,14 @@
 //! Stores a simulated file's content as a list of reference-counted chunks.
 
+mod swapping;
+
 use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 
 use super::buffer_pool::BufferPool;
+use super::piece::{Piece, ReadAhead};
+pub(super) use swapping::CHUNK_OVERHEAD;
 
 /// A read merges chunks permanently only up to this total size, in bytes. Larger reads come from readers that
 /// are catching up and are rarely repeated, so a merged copy of shared chunks would waste memory.
@@ -23,12 +27,12 @@ pub(super) struct Rope {
 #[derive(Clone, Debug)]
 struct Chunk {
     start: u64,
-    bytes: Bytes,
+    piece: Piece,
 }
 
 impl Chunk {
     fn end(&self) -> u64 {
-        self.start + self.bytes.len() as u64
+        self.start + self.piece.len() as u64
     }
 }
 
@@ -37,18 +41,18 @@ impl Rope {
         self.len
     }
 
-    /// Lists the chunks in order.
-    pub(super) fn chunks(&self) -> impl Iterator<Item = &Bytes> {
-        self.chunks.iter().map(|chunk| &chunk.bytes)
+    pub(super) fn push(&mut self, bytes: Bytes) {
+        self.push_piece(Piece::Resident(bytes));
     }
 
-    pub(super) fn push(&mut self, bytes: Bytes) {
-        if !bytes.is_empty() {
+    #[inline]
+    fn push_piece(&mut self, piece: Piece) {
+        if piece.len() > 0 {
             // Most files of a large cluster are written once.
             if self.chunks.capacity() == 0 {
                 self.chunks.reserve_exact(1);
             }
-            self.chunks.push(Chunk { start: self.len, bytes });
+            self.chunks.push(Chunk { start: self.len, piece });
             self.len = self.chunks.last().expect("just pushed").end();
         }
     }
@@ -100,7 +104,7 @@ impl Rope {
         read.unwrap_or_else(|| self.read_across(position, len, &mut BufferPool::default()))
     }
 
-    /// Like [`Rope::read`], but returns `None` if the bytes span chunks. `cursor` caches the reader's chunk
+    /// Like [`Rope::read`], but returns `None` if the bytes span chunks or are not in memory. `cursor` caches the reader's chunk
     /// between calls and may start at any value.
     pub(super) fn read_within(&self, cursor: &mut usize, position: u64, len: u64) -> Option<Bytes> {
         if len == 0 {
@@ -122,10 +126,10 @@ impl Rope {
         assert!(position + len <= self.len, "the caller must bounds-check reads");
         let chunk = self.chunks.get(self.find_from(cursor, position))?;
         let from = position.checked_sub(chunk.start)? as usize;
-        (position + len <= chunk.end()).then_some((&chunk.bytes, from..from + len as usize))
+        (position + len <= chunk.end()).then_some((chunk.piece.resident()?, from..from + len as usize))
     }
 
-    /// Like [`Rope::read`], for bytes that span chunks. Long reads take their buffer from `buffer_pool`.
+    /// Like [`Rope::read`], for all other bytes. Long reads take their buffer from `buffer_pool`.
     pub(super) fn read_across(&mut self, position: u64, len: u64, buffer_pool: &mut BufferPool) -> Bytes {
         let first = self.find(position);
         let last = self.find(position + len - 1);
@@ -133,32 +137,36 @@ impl Rope {
         let touched = self.chunks[last].end() - start;
 
         // Don't merge two large chunks just to read a few bytes at their boundary.
-        if touched > 4 * len || touched > JOINED_MAX {
+        let is_swapped = |chunk: &Chunk| chunk.piece.resident().is_none();
+        if touched > 4 * len || touched > JOINED_MAX || self.chunks[first..=last].iter().any(is_swapped) {
             let long = len >= LONG;
             let mut out = match long {
                 true => buffer_pool.take(len as usize),
                 false => BytesMut::with_capacity(len as usize),
             };
-            for chunk in &self.chunks[first..=last] {
-                let from = position.saturating_sub(chunk.start) as usize;
-                let to = (position + len - chunk.start).min(chunk.bytes.len() as u64) as usize;
-                out.extend_from_slice(&chunk.bytes[from..to]);
-            }
+            self.copy_to(first, position..position + len, &mut out, &mut buffer_pool.ahead);
             return if long { buffer_pool.lend(out) } else { out.freeze() };
         }
 
         // The joined chunk replaces its parts, so that reading these bytes again copies nothing.
         let mut joined = BytesMut::with_capacity(touched as usize);
-        for chunk in &self.chunks[first..=last] {
-            joined.extend_from_slice(&chunk.bytes);
-        }
+        self.copy_to(first, start..start + touched, &mut joined, &mut buffer_pool.ahead);
         let bytes = joined.freeze();
 
         let from = (position - start) as usize;
         let out = bytes.slice(from..from + len as usize);
-        self.chunks[first] = Chunk { start, bytes };
+        self.chunks[first] = Chunk { start, piece: Piece::Resident(bytes) };
         self.chunks.drain(first + 1..=last);
         out
+    }
+
+    /// Appends a range that begins in the chunk `first` to `out`.
+    fn copy_to(&self, first: usize, range: Range<u64>, out: &mut BytesMut, ahead: &mut ReadAhead) {
+        for chunk in self.chunks[first..].iter().take_while(|chunk| chunk.start < range.end) {
+            let from = range.start.saturating_sub(chunk.start) as usize;
+            let to = (range.end.min(chunk.end()) - chunk.start) as usize;
+            chunk.piece.copy_to(from..to, out, ahead);
+        }
     }
 
     /// Truncates the rope to `len` bytes and returns the rest.
@@ -170,9 +178,9 @@ impl Rope {
         let first = self.find(len);
         for chunk in self.chunks.split_off(first) {
             let keep = len.saturating_sub(chunk.start) as usize;
-            tail.push(chunk.bytes.slice(keep..));
+            tail.push_piece(chunk.piece.slice(keep..chunk.piece.len()));
             if keep > 0 {
-                self.chunks.push(Chunk { start: chunk.start, bytes: chunk.bytes.slice(..keep) });
+                self.chunks.push(Chunk { start: chunk.start, piece: chunk.piece.slice(0..keep) });
             }
         }
         self.len = len;
@@ -181,7 +189,7 @@ impl Rope {
 
     pub(super) fn extend(&mut self, other: Rope) {
         for chunk in other.chunks {
-            self.push(chunk.bytes);
+            self.push_piece(chunk.piece);
         }
     }
 }

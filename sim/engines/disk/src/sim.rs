@@ -5,11 +5,12 @@
 //! keeps a prefix of each folder's pending operations, and all, some or none of each file's unsynced bytes.
 
 mod damage;
+mod swapping;
 
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use trial_node::{Disk, DiskError, FileId, Rng};
+use trial_node::{Disk, DiskError, FileId, Rng, Swap};
 use trial_sorted::SortedMap;
 
 use super::buffer_pool::BufferPool;
@@ -42,7 +43,7 @@ pub struct SimDisk {
     /// Freed slots are reused. Node 0 is the data folder.
     nodes: Vec<Option<Node>>,
     free: Vec<u32>,
-    /// Open files by id. Ids are not reused within a process, so stale ids are detected.
+    /// Open files by id. Without swap space, ids are not reused within a process, so stale ids are detected.
     handles: Vec<Option<Handle>>,
     /// The nodes whose `dirty` flag is set, for the flusher.
     dirty: Vec<u32>,
@@ -54,14 +55,14 @@ pub struct SimDisk {
     /// Lost files that are still open. They are freed when the process dies.
     lost: Vec<u32>,
     buffer_pool: BufferPool,
+    swap: Option<Swap>,
+    /// The memory that writes have taken since bytes were last swapped out.
+    written_since_pass: u64,
     /// True once a fault has corrupted any file.
     damaged: bool,
     /// True once a fault has struck that can destroy flushed data.
     pub(crate) unfaithful: bool,
 }
-
-/// Returns the content of an open file of a real folder, given its path.
-pub type ReadFile<'a> = dyn FnMut(&mut FileDisk, &str, FileId) -> Result<Vec<Bytes>, DiskError> + 'a;
 
 const NOT_OPEN: &str = "the file must be open in the current process";
 
@@ -115,6 +116,8 @@ struct File {
     cold_to: u64,
     /// The length the device falsely reported as synced.
     unsynced_by_device: Option<u64>,
+    /// The length when bytes were last swapped out.
+    len_at_pass: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -287,38 +290,26 @@ impl SimDisk {
             faults: None,
             lost: Vec::new(),
             buffer_pool: BufferPool::default(),
+            swap: None,
+            written_since_pass: 0,
             damaged: false,
             unfaithful: false,
         }
     }
 
     /// Loads a disk from a real folder and mirrors all later writes and syncs to that folder. Clones of the
-    /// disk are not mirrored.
+    /// disk are not mirrored. They read large files from the folder too, so drop them before the disk is changed.
     ///
     /// # Errors
     /// Fails if the folder cannot be read.
-    pub fn mirrored(folder: FileDisk) -> Result<SimDisk, DiskError> {
-        SimDisk::mirrored_with(folder, &mut |folder, _, file| {
-            Ok(vec![folder.read(file, 0, folder.len(file))?])
-        })
-    }
-
-    /// Like [`SimDisk::mirrored`], but lets `read` supply each file's content in pieces, which it may share with
-    /// other disks.
-    ///
-    /// # Errors
-    /// Fails if the folder cannot be read.
-    pub fn mirrored_with(mut folder: FileDisk, read: &mut ReadFile<'_>) -> Result<SimDisk, DiskError> {
+    pub fn mirrored(mut folder: FileDisk) -> Result<SimDisk, DiskError> {
         let mut disk = SimDisk::new();
         Mirror::remove_temp_file(&mut folder)?;
         for path in folder.files()? {
-            let from = folder.open(&path, false)?;
-            let pieces = read(&mut folder, &path, from)?;
-            folder.close(from);
             let file = disk.open(&path, true)?;
-            // The pieces of one write would be merged into a copy.
-            pieces.into_iter().try_for_each(|piece| disk.append(file, &[piece]))?;
-            disk.sync(file)?;
+            let inner = disk.file_mut(file);
+            inner.content = swapping::load(&mut folder, &path)?;
+            inner.sync();
             disk.close(file);
         }
         disk.sync_everything();
@@ -413,8 +404,8 @@ impl SimDisk {
 
         if self.mirror.is_enabled() {
             self.mirror.close_all();
-            let contents = self.contents();
-            self.mirror.rewrite(&contents);
+            self.mirror.rewrite(&self.contents());
+            self.reload_from_mirror();
         }
     }
 
@@ -497,7 +488,6 @@ impl SimDisk {
         }
     }
 
-    /// Reads need mutable access too, because they may merge chunks.
     fn file_mut(&mut self, file: FileId) -> &mut File {
         let node = self.handle(file).node;
         match &mut self.nodes[node as usize].as_mut().expect("open files exist").kind {
@@ -525,6 +515,14 @@ impl SimDisk {
             return Ok((&inner.content, &mut handle.cursor));
         }
         Err(DiskError::PastEnd { path: handle.path.to_string(), position, len, file_len })
+    }
+
+    fn read_across(&mut self, file: FileId, position: u64, len: u64) -> Bytes {
+        let node = self.handle(file).node;
+        let Some(Node { kind: Kind::File(inner), .. }) = &mut self.nodes[node as usize] else {
+            unreachable!("only files are opened, and open files exist")
+        };
+        Arc::make_mut(inner).content.read_across(position, len, &mut self.buffer_pool)
     }
 
     fn handle(&self, file: FileId) -> &Handle {
@@ -694,6 +692,8 @@ impl Disk for SimDisk {
         if let Some(handle) = self.handles[file.0 as usize].take() {
             self.mirror.close(handle.mirrored.0);
         }
+        // Checkpoints are opened and closed for as long as a broker runs.
+        self.handles.pop_if(|last| self.swap.is_some() && last.is_none());
     }
 
     fn len(&self, file: FileId) -> u64 {
@@ -709,6 +709,7 @@ impl Disk for SimDisk {
         let written = content.len() - before;
         self.dirty_bytes += written;
         self.usage.bytes_written += written;
+        self.count_for_swap(written, chunks.len());
         self.usage.operations += 1;
         self.mark_dirty(node);
         Ok(())
@@ -718,12 +719,7 @@ impl Disk for SimDisk {
         let (content, cursor) = self.content_for(file, position, len)?;
         Ok(match content.read_within(cursor, position, len) {
             Some(bytes) => bytes,
-            None => {
-                let mut buffer_pool = std::mem::take(&mut self.buffer_pool);
-                let read = self.file_mut(file).content.read_across(position, len, &mut buffer_pool);
-                self.buffer_pool = buffer_pool;
-                read
-            }
+            None => self.read_across(file, position, len),
         })
     }
 
@@ -738,10 +734,15 @@ impl Disk for SimDisk {
         let len = out.len() as u64;
         let (content, cursor) = self.content_for(file, position, len)?;
         match content.peek_within(cursor, position, len) {
+            _ if len == 0 => {}
             Some(bytes) => out.copy_from_slice(bytes),
-            None => out.copy_from_slice(&self.file_mut(file).content.read(position, len)),
+            None => out.copy_from_slice(&self.read_across(file, position, len)),
         }
         Ok(())
+    }
+
+    fn swap(&self) -> Option<&Swap> {
+        self.swap.as_ref()
     }
 
     fn is_cached(&self, file: FileId, position: u64) -> bool {
@@ -751,6 +752,11 @@ impl Disk for SimDisk {
     fn truncate(&mut self, file: FileId, len: u64) -> Result<(), DiskError> {
         assert!(len <= self.len(file), "truncating to {len}, but the file has {}", self.len(file));
         let Handle { node, mirrored, .. } = *self.handle(file);
+        if self.mirror.is_enabled() && len < self.file(file).synced {
+            let swap = self.swap.clone();
+            let inner = self.file_mut(file);
+            inner.content.detach(len..inner.synced, swap.as_ref());
+        }
         self.mirror.apply(|folder| folder.truncate(mirrored.0, len))?;
         let inner = self.file_mut(file);
         let before = inner.dirty_bytes();

@@ -101,6 +101,15 @@ impl BrokerView for Broker {
         self.replicas.records(disk, tp, from, each)
     }
 
+    fn control_type(
+        &self,
+        disk: &mut dyn Disk,
+        tp: TopicIdPartition,
+        offset: Offset,
+    ) -> Result<Option<trial_wire::ControlType>, DiskError> {
+        self.replicas.control_type(disk, tp, offset)
+    }
+
     fn open_transactions(&self, tp: TopicIdPartition, each: &mut dyn FnMut(OpenTransactionView)) {
         self.replicas.open_transactions(tp, each);
     }

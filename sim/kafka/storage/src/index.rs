@@ -1,18 +1,18 @@
 //! A segment's offset index (offset to position) and time index (timestamp to offset). For the aborted
 //! transaction index, see [`crate::txn_index`].
 //!
-//! Entries stay in memory until the segment is rolled or closed. Until then the segment is at or after the
+//! Entries are not written until the segment is rolled or closed. Until then the segment is at or after the
 //! recovery point, so crash recovery rebuilds its indexes anyway.
+//!
+//! Kafka maps its indexes into memory, and the kernel evicts their pages. Ours use swap space, if there is any.
 
 use bytes::{BufMut, Bytes, BytesMut};
-use trial_node::{Disk, DiskError};
+use trial_node::{Disk, DiskError, Swap};
+
+use crate::paged::{FixedSize, PagedIter, PagedList};
 
 /// A fixed-size, big-endian index entry.
-pub(crate) trait IndexEntry: Copy {
-    const SIZE: usize;
-    fn encode(&self, out: &mut BytesMut);
-    /// Returns `None` for an unknown format version.
-    fn decode(bytes: &[u8]) -> Option<Self>;
+pub(crate) trait IndexEntry: FixedSize {
     /// Returns true if `self` may directly follow `previous`.
     fn follows(&self, previous: &Self) -> bool;
 }
@@ -33,7 +33,7 @@ pub(crate) struct TimeEntry {
     pub(crate) relative_offset: u32,
 }
 
-impl IndexEntry for OffsetEntry {
+impl FixedSize for OffsetEntry {
     const SIZE: usize = 8;
 
     fn encode(&self, out: &mut BytesMut) {
@@ -45,13 +45,15 @@ impl IndexEntry for OffsetEntry {
         let field = |at: usize| u32::from_be_bytes(bytes[at..at + 4].try_into().expect("four bytes"));
         Some(OffsetEntry { relative_offset: field(0), position: field(4) })
     }
+}
 
+impl IndexEntry for OffsetEntry {
     fn follows(&self, previous: &Self) -> bool {
         self.relative_offset > previous.relative_offset && self.position > previous.position
     }
 }
 
-impl IndexEntry for TimeEntry {
+impl FixedSize for TimeEntry {
     const SIZE: usize = 12;
 
     fn encode(&self, out: &mut BytesMut) {
@@ -65,41 +67,46 @@ impl IndexEntry for TimeEntry {
             relative_offset: u32::from_be_bytes(bytes[8..12].try_into().expect("four bytes")),
         })
     }
+}
 
+impl IndexEntry for TimeEntry {
     fn follows(&self, previous: &Self) -> bool {
         self.timestamp > previous.timestamp && self.relative_offset > previous.relative_offset
     }
 }
 
-/// An in-memory index that tracks how many of its entries are on disk.
+/// An index that tracks how many of its entries are on disk.
 #[derive(Clone, Debug)]
 pub(crate) struct Index<E> {
-    entries: Vec<E>,
+    entries: PagedList<E>,
     /// The number of entries written to the file. Stale entries may follow them there.
     persisted: usize,
 }
 
-impl<E> Default for Index<E> {
-    fn default() -> Self {
-        Index { entries: Vec::new(), persisted: 0 }
-    }
-}
-
 impl<E: IndexEntry> Index<E> {
+    pub(crate) fn new(swap: Option<&Swap>) -> Index<E> {
+        Index { entries: PagedList::new(swap), persisted: 0 }
+    }
+
     /// Loads the index file. The inner error explains why the file is unusable.
     pub(crate) fn load(disk: &mut dyn Disk, path: &str) -> Result<Result<Index<E>, String>, DiskError> {
         let Some(bytes) = crate::whole_file::read(disk, path)? else { return Ok(Err("missing".to_owned())) };
-        Ok(Index::decode(&bytes))
+        Ok(Index::decode(&bytes, disk.swap()))
     }
 
     /// Decodes the content of an index file, or explains why it is unusable.
-    pub(crate) fn decode(bytes: &[u8]) -> Result<Index<E>, String> {
+    pub(crate) fn decode(bytes: &[u8], swap: Option<&Swap>) -> Result<Index<E>, String> {
         if !bytes.len().is_multiple_of(E::SIZE) {
             return Err(format!("its size {} is not a multiple of {}", bytes.len(), E::SIZE));
         }
-        let entries: Option<Vec<E>> = bytes.chunks_exact(E::SIZE).map(E::decode).collect();
-        let Some(entries) = entries else { return Err("it has an entry of another version".to_owned()) };
-        if !entries.windows(2).all(|pair| pair[1].follows(&pair[0])) {
+        let mut entries = PagedList::new(swap);
+        let mut is_ordered = true;
+        for bytes in bytes.chunks_exact(E::SIZE) {
+            let entry = E::decode(bytes).ok_or("it has an entry of another version")?;
+            is_ordered &= entries.last().is_none_or(|last| entry.follows(last));
+            entries.push(entry);
+        }
+        if !is_ordered {
             return Err("its entries are not in order".to_owned());
         }
         let persisted = entries.len();
@@ -108,7 +115,7 @@ impl<E: IndexEntry> Index<E> {
 
     /// Returns the content of the index file.
     pub(crate) fn encode(&self) -> Bytes {
-        encode(&self.entries)
+        encode(self.entries.iter())
     }
 
     /// Brings the index file up to date.
@@ -121,7 +128,7 @@ impl<E: IndexEntry> Index<E> {
 
     /// Rewrites the index file atomically and durably.
     pub(crate) fn replace(&mut self, disk: &mut dyn Disk, path: &str) -> Result<(), DiskError> {
-        crate::whole_file::replace(disk, path, encode(&self.entries))?;
+        crate::whole_file::replace(disk, path, encode(self.entries.iter()))?;
         self.persisted = self.entries.len();
         Ok(())
     }
@@ -136,8 +143,8 @@ impl<E: IndexEntry> Index<E> {
         if disk.len(file) > held {
             disk.truncate(file, held)?;
         }
-        let new = &self.entries[self.persisted..];
-        if !new.is_empty() {
+        let new = self.entries.range(self.persisted..self.entries.len());
+        if new.len() > 0 {
             disk.append(file, &[encode(new)])?;
             self.persisted = self.entries.len();
         }
@@ -148,7 +155,7 @@ impl<E: IndexEntry> Index<E> {
         self.entries.is_empty()
     }
 
-    pub(crate) fn entries(&self) -> &[E] {
+    pub(crate) fn entries(&self) -> &PagedList<E> {
         &self.entries
     }
 
@@ -168,14 +175,14 @@ impl<E: IndexEntry> Index<E> {
     }
 
     /// Keeps the leading entries for which `stays` is true and drops the rest.
-    pub(crate) fn truncate(&mut self, stays: impl FnMut(&E) -> bool) {
+    pub(crate) fn truncate(&mut self, stays: impl Fn(&E) -> bool) {
         let len = self.entries.partition_point(stays);
         self.entries.truncate(len);
         self.persisted = self.persisted.min(len);
     }
 }
 
-fn encode<E: IndexEntry>(entries: &[E]) -> Bytes {
+fn encode<E: IndexEntry>(entries: PagedIter<'_, E>) -> Bytes {
     let mut out = BytesMut::with_capacity(entries.len() * E::SIZE);
     for entry in entries {
         entry.encode(&mut out);
@@ -187,7 +194,7 @@ impl Index<OffsetEntry> {
     /// Returns the last entry at or below the offset, which is where the scan for its batch starts.
     pub(crate) fn floor(&self, relative_offset: u32) -> Option<OffsetEntry> {
         let n = self.entries.partition_point(|entry| entry.relative_offset <= relative_offset);
-        n.checked_sub(1).map(|i| self.entries[i])
+        self.entries.get(n.checked_sub(1)?)
     }
 
     /// Returns the file position from which to scan for the offset.
@@ -201,7 +208,7 @@ impl Index<TimeEntry> {
     /// timestamps.
     pub(crate) fn lookup(&self, timestamp: i64) -> u32 {
         let n = self.entries.partition_point(|entry| entry.timestamp < timestamp);
-        n.checked_sub(1).map_or(0, |i| self.entries[i].relative_offset)
+        n.checked_sub(1).and_then(|i| self.entries.get(i)).map_or(0, |entry| entry.relative_offset)
     }
 }
 
@@ -216,7 +223,7 @@ mod tests {
     }
 
     fn offsets(entries: &[(u32, u32)]) -> Index<OffsetEntry> {
-        let mut index = Index::default();
+        let mut index = Index::new(None);
         for &(relative_offset, position) in entries {
             index.maybe_append(OffsetEntry { relative_offset, position });
         }
@@ -241,7 +248,7 @@ mod tests {
         index.persist(&mut disk, "i").unwrap();
         assert_eq!(read(&mut disk)[8..], [0, 0, 0, 12, 0, 0, 0, 150]);
         let loaded = Index::<OffsetEntry>::load(&mut disk, "i").unwrap().unwrap();
-        assert_eq!(loaded.entries(), index.entries());
+        assert!(loaded.entries().iter().eq(index.entries().iter()));
     }
 
     #[test]

@@ -26,6 +26,7 @@ mod index;
 mod leader_epoch;
 pub mod log;
 pub mod log_dir;
+mod paged;
 mod producer_snapshot;
 mod producer_state;
 mod remote_indexes;
@@ -41,6 +42,7 @@ pub use log::{
     LogReadError, ProducerDescription, RecordFault, RecoveryReport, RejectedRecord, Repair,
     TimestampAndOffset, UnifiedLog,
 };
+pub use paged::{FixedSize, PagedIter, PagedList};
 pub use producer_state::inspect::{CachedBatch, ProducerView, WrittenView};
 pub use remote_indexes::RemoteIndexes;
 pub use segment::inspect::{IndexedAbort, SegmentView};

@@ -46,9 +46,9 @@ impl RemoteIndexes {
             let len = object.try_get_u32().ok().map(|len| len as usize).filter(|len| *len <= object.len());
             len.map(|len| object.split_to(len)).ok_or("it ends too early")
         };
-        let offsets = Index::decode(&section()?)?;
-        let times = Index::decode(&section()?)?;
-        let aborts = Index::decode(&section()?)?;
+        let offsets = Index::decode(&section()?, None)?;
+        let times = Index::decode(&section()?, None)?;
+        let aborts = Index::decode(&section()?, None)?;
         let snapshot = section()?;
         let epochs = LeaderEpochCache::decode(&section()?)?;
 
@@ -64,9 +64,9 @@ impl RemoteIndexes {
         let entries = self.offsets.entries();
         let start = self.offsets.lookup(relative);
 
-        let later = &entries[entries.partition_point(|entry| entry.relative_offset < relative)..];
-        let later = later.get(1..).unwrap_or_default();
-        let end = later.get(later.partition_point(|entry| ((entry.position - start) as usize) < bytes));
+        let first = entries.partition_point(|entry| entry.relative_offset < relative) + 1;
+        let enough = entries.partition_point(|entry| (entry.position.saturating_sub(start) as usize) < bytes);
+        let end = entries.get(first.max(enough));
         start..end.map_or(size, |entry| entry.position)
     }
 

@@ -8,9 +8,10 @@ use trial_wire::batch::HEADER_LEN;
 use trial_wire::{Batch, BatchError, Header};
 
 use crate::config::LogConfig;
-use crate::index::{Index, IndexEntry, OffsetEntry, TimeEntry};
+use crate::index::{Index, OffsetEntry, TimeEntry};
 use crate::leader_epoch::LeaderEpochCache;
 use crate::log::LogReadError;
+use crate::paged::FixedSize;
 use crate::txn_index::AbortedTxn;
 use crate::whole_file;
 
@@ -98,9 +99,9 @@ impl LogSegment {
             file,
             size,
             next_offset: base_offset,
-            offset_index: Index::default(),
-            time_index: Index::default(),
-            txn_index: Index::default(),
+            offset_index: Index::new(disk.swap()),
+            time_index: Index::new(disk.swap()),
+            txn_index: Index::new(disk.swap()),
             has_txn_index_file: true,
             txn_index_lost: false,
             bytes_since_index_entry: 0,
@@ -327,9 +328,9 @@ impl LogSegment {
         epochs: Option<&LeaderEpochCache>,
         index_interval_bytes: u32,
     ) -> Result<Option<BadBatch>, DiskError> {
-        self.offset_index = Index::default();
-        self.time_index = Index::default();
-        self.txn_index = Index::default();
+        self.offset_index = Index::new(disk.swap());
+        self.time_index = Index::new(disk.swap());
+        self.txn_index = Index::new(disk.swap());
         self.has_txn_index_file = true;
         self.txn_index_lost = true;
         self.indexes_durable = false;
@@ -399,7 +400,7 @@ impl LogSegment {
         }
         self.txn_index_lost = false;
         let out_of_range =
-            |txn: &AbortedTxn| txn.last_offset < self.base_offset || txn.first_offset >= txn.last_offset;
+            |txn: AbortedTxn| txn.last_offset < self.base_offset || txn.first_offset >= txn.last_offset;
         let what = match Index::load(disk, &path)? {
             Ok(index) if index.entries().iter().any(out_of_range) => "it does not fit the log".to_owned(),
             Ok(index) => {

@@ -6,6 +6,7 @@ use trial_node::view::AbortedTransactionView;
 use trial_node::{Offset, ProducerId};
 
 use crate::index::{Index, IndexEntry};
+use crate::paged::FixedSize;
 
 const VERSION: i16 = 0;
 
@@ -21,7 +22,7 @@ pub(crate) struct AbortedTxn {
     pub(crate) last_stable_offset: Offset,
 }
 
-impl IndexEntry for AbortedTxn {
+impl FixedSize for AbortedTxn {
     const SIZE: usize = 34;
 
     fn encode(&self, out: &mut BytesMut) {
@@ -42,7 +43,9 @@ impl IndexEntry for AbortedTxn {
             last_stable_offset: Offset(field(26)),
         })
     }
+}
 
+impl IndexEntry for AbortedTxn {
     fn follows(&self, previous: &Self) -> bool {
         self.last_offset > previous.last_offset
     }
@@ -57,8 +60,7 @@ impl Index<AbortedTxn> {
         to: Offset,
         each: &mut dyn FnMut(AbortedTransactionView),
     ) -> bool {
-        let first = self.entries().partition_point(|txn| txn.last_offset < from);
-        for txn in &self.entries()[first..] {
+        for txn in self.entries().after(|txn| txn.last_offset < from) {
             if txn.first_offset < to {
                 each(AbortedTransactionView {
                     producer_id: txn.producer_id,
@@ -92,7 +94,7 @@ mod tests {
     #[test]
     fn the_file_has_kafkas_format() {
         let mut disk = SimDisk::new();
-        let mut index = Index::default();
+        let mut index = Index::new(None);
         index.maybe_append(txn(5, 10, 20, 12));
         index.persist(&mut disk, "i").unwrap();
         let bytes = whole_file::read(&mut disk, "i").unwrap().unwrap();
@@ -105,7 +107,7 @@ mod tests {
         ];
         assert_eq!(bytes[..], expected.concat());
         let loaded = Index::<AbortedTxn>::load(&mut disk, "i").unwrap().unwrap();
-        assert_eq!(loaded.entries(), index.entries());
+        assert!(loaded.entries().iter().eq(index.entries().iter()));
         let mut newer = bytes.to_vec();
         newer[1] = 1;
         whole_file::write(&mut disk, "i", newer.into()).unwrap();
@@ -115,7 +117,7 @@ mod tests {
 
     #[test]
     fn collect_returns_transactions_that_overlap_the_range() {
-        let mut index = Index::default();
+        let mut index = Index::new(None);
         // Producer 1 aborts 0..=5, overlapping producer 2's 3..=9.
         for aborted in [txn(1, 0, 5, 3), txn(2, 3, 9, 10), txn(3, 12, 15, 16)] {
             index.maybe_append(aborted);

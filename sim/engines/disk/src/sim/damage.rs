@@ -121,6 +121,12 @@ impl SimDisk {
 
     /// Corrupts bytes on the device. Observers, which bypass faults, still see the original data.
     pub(crate) fn overwrite(&mut self, path: &str, position: u64, bytes: &[u8]) {
+        if self.mirror.is_enabled() {
+            let swap = self.swap.clone();
+            self.change_file(path, |file| {
+                file.content.detach(position..position + bytes.len() as u64, swap.as_ref())
+            });
+        }
         let written = self.mirror.apply(|folder| folder.overwrite(path, position, bytes));
         // The mirror reports any error on its next operation.
         drop(written);
@@ -154,7 +160,7 @@ impl SimDisk {
         damage.map(move |(at, byte)| ((at - position) as usize, *byte))
     }
 
-    fn change_file(&mut self, path: &str, change: impl FnOnce(&mut File)) {
+    pub(super) fn change_file(&mut self, path: &str, change: impl FnOnce(&mut File)) {
         let id = self.lookup(path).expect("the caller checked that the file exists");
         if let Kind::File(file) = &mut self.nodes[id as usize].as_mut().expect("named nodes exist").kind {
             change(Arc::make_mut(file));

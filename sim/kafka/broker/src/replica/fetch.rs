@@ -33,7 +33,7 @@ use remote::RemoteLimit;
 
 /// A partition read stops after this many bytes if reading more would need a copy. Another request is
 /// cheaper.
-const ENOUGH: usize = 256 << 10;
+const ENOUGH: usize = trial_node::disk::PARTIAL_READ_MIN as usize;
 /// The first version that consumers may send to followers too (KIP-392).
 const FETCH_FROM_FOLLOWER_VERSION: i16 = 11;
 /// The first version that names topics by id (KIP-516).

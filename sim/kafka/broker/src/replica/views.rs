@@ -77,6 +77,15 @@ impl ReplicaManager {
         }
     }
 
+    pub(crate) fn control_type(
+        &self,
+        disk: &mut dyn Disk,
+        tp: TopicIdPartition,
+        offset: Offset,
+    ) -> Result<Option<trial_wire::ControlType>, DiskError> {
+        self.readable(tp).map_or(Ok(None), |partition| partition.log.control_type(disk, offset))
+    }
+
     /// Calls `each` with every transaction that is open in the replica's log, by producer id.
     pub fn open_transactions(&self, tp: TopicIdPartition, each: &mut dyn FnMut(OpenTransactionView)) {
         if let Some(partition) = self.readable(tp) {

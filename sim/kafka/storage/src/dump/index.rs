@@ -12,6 +12,7 @@ use super::text::Optional;
 use super::{Dump, DumpError, InputFile};
 use crate::index::{IndexEntry, OffsetEntry, TimeEntry};
 use crate::leader_epoch::LeaderEpochCache;
+use crate::paged::FixedSize;
 use crate::producer_snapshot;
 use crate::txn_index::AbortedTxn;
 

@@ -5,7 +5,7 @@ mod inspect;
 use bytes::Bytes;
 use trial_node::view::BatchView;
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
-use trial_wire::{Batch, BatchError, Batches, Header};
+use trial_wire::{Batch, BatchError, Batches, ControlType, Header};
 
 use super::{FetchData, LogReadError, TimestampAndOffset, UnifiedLog};
 use crate::segment::{Check, LogSegment};
@@ -245,6 +245,40 @@ impl UnifiedLog {
             each(&header, &mut || segment.batch_at(disk, batch.position, &header, Check::Headers))?;
         }
         Ok(())
+    }
+
+    /// Reads the type of the control record at `offset`, if there is one. For observers.
+    ///
+    /// # Errors
+    /// Fails on a disk error, or with [`DiskError::Corrupt`] if the batch cannot be decoded.
+    pub fn control_type(
+        &self,
+        disk: &mut dyn Disk,
+        offset: Offset,
+    ) -> Result<Option<ControlType>, DiskError> {
+        self.read_control_type(disk, offset).map_err(|error| self.unreadable(error))
+    }
+
+    fn read_control_type(
+        &self,
+        disk: &mut dyn Disk,
+        offset: Offset,
+    ) -> Result<Option<ControlType>, LogReadError> {
+        let segment = &self.segments[self.segment_of(offset)];
+        let found = match self.tail_from(offset).and_then(|place| self.tail.get(place)) {
+            Some(batch) => Some((batch.position, segment.header_at(disk, batch.position)?)),
+            None => segment.find(disk, offset)?,
+        };
+        let Some((position, header)) = found else { return Ok(None) };
+
+        let mut kind = None;
+        let batch = segment.batch_at(disk, position, &header, Check::Headers)?;
+        batch.for_each_record(DECOMPRESSED_BATCH_LIMIT, |record| {
+            if record.offset == offset.0 {
+                kind = record.key.and_then(|key| ControlType::of_key(key).ok());
+            }
+        })?;
+        Ok(kind)
     }
 
     /// Finds the first record at or after the log start offset whose timestamp is at least `timestamp` (ms

@@ -39,7 +39,7 @@ impl UnifiedLog {
 
     /// Every entry of the transaction indexes, in marker order.
     pub fn indexed_aborts(&self) -> impl Iterator<Item = AbortedTransactionView> {
-        self.segments.iter().flat_map(|segment| segment.txn_index().entries()).map(|txn| {
+        self.segments.iter().flat_map(|segment| segment.txn_index().entries().iter()).map(|txn| {
             AbortedTransactionView {
                 producer_id: txn.producer_id,
                 first_offset: txn.first_offset,
