@@ -51,27 +51,8 @@ impl<T> Chunked<T> {
         self.len += 1;
     }
 
-    /// Inserts an entry at `index`, shifting all later entries.
-    pub(crate) fn insert(&mut self, index: usize, entry: T) {
-        self.push(entry);
-        for last in (index / CHUNK_LEN..self.chunks.len()).rev() {
-            let first = if last == index / CHUNK_LEN { index % CHUNK_LEN } else { 0 };
-            self.chunks[last][first..].rotate_right(1);
-            if last > index / CHUNK_LEN {
-                let (before, chunk) = self.chunks.split_at_mut(last);
-                let end = before[last - 1].last_mut().expect("only the last chunk may be empty");
-                std::mem::swap(end, &mut chunk[0][0]);
-            }
-        }
-    }
-
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> + Clone {
         self.chunks.iter().flatten()
-    }
-
-    /// Iterates over a range of indexes, which must be in bounds.
-    pub(crate) fn range(&self, places: Range<usize>) -> impl DoubleEndedIterator<Item = &T> + Clone {
-        places.map(|place| &self.chunks[place / CHUNK_LEN][place % CHUNK_LEN])
     }
 
     /// Like [`Chunked::partition_point`] over the whole list, but faster when the result is near the end.
@@ -109,14 +90,6 @@ impl<T: Clone> Chunked<T> {
     }
 }
 
-impl<T> Extend<T> for Chunked<T> {
-    fn extend<I: IntoIterator<Item = T>>(&mut self, entries: I) {
-        for entry in entries {
-            self.push(entry);
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -125,33 +98,14 @@ mod tests {
     fn indexes_across_chunks() {
         let end = 3 * CHUNK_LEN + 7;
         let mut list = Chunked::default();
-        list.extend((0..end).map(|i| i * 2));
+        (0..end).for_each(|i| list.push(i * 2));
         assert_eq!((list.len(), list.last(), list.get(end)), (end, Some(&(2 * end - 2)), None));
         assert!(list.iter().copied().eq((0..end).map(|i| i * 2)));
-        assert!(
-            list.range(CHUNK_LEN - 1..CHUNK_LEN + 2)
-                .copied()
-                .eq((CHUNK_LEN - 1..CHUNK_LEN + 2).map(|i| i * 2))
-        );
         for i in [0, CHUNK_LEN - 1, CHUNK_LEN, end - 9, end - 7, end - 1, end] {
             assert_eq!(list.partition_point(0..end, |entry| *entry < 2 * i), i);
             assert_eq!(list.last_partition_point(|entry| *entry < 2 * i), i);
         }
         *list.get_or_grow(end + 1, &7) += 1;
         assert_eq!((list.len(), list.get(end), list.last()), (end + 2, Some(&7), Some(&8)));
-    }
-
-    #[test]
-    fn insert_shifts_later_entries() {
-        for at in [0, 5, CHUNK_LEN - 1, CHUNK_LEN, CHUNK_LEN + 1, 2 * CHUNK_LEN, 2 * CHUNK_LEN + 3] {
-            for len in [2 * CHUNK_LEN, 2 * CHUNK_LEN + 3].into_iter().filter(|len| *len >= at) {
-                let mut plain: Vec<usize> = (0..len).collect();
-                let mut list = Chunked::default();
-                list.extend(plain.iter().copied());
-                plain.insert(at, 999);
-                list.insert(at, 999);
-                assert!(list.iter().eq(&plain), "at {at} of {len}");
-            }
-        }
     }
 }

@@ -3,6 +3,7 @@
 use trial_node::view::{BatchView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
+use trial_storage::{PagedIter, PagedList};
 
 use crate::cause::Scope;
 use crate::deletion::{CLOCK_TOLERANCE_MS, SAME_CLOCK_TOLERANCE_MS};
@@ -17,11 +18,20 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// One replica's log before and after compaction.
-struct Cleaning {
+struct Cleaning<'a> {
     /// The batches as the replica appended them or found them at startup.
-    before: Vec<BatchView>,
-    /// The checksums of the batches that are left, by base offset.
-    after: SortedMap<Offset, u32>,
+    before: PagedIter<'a, BatchView>,
+    /// The batches that are left.
+    after: PagedList<BatchView>,
+}
+
+/// The effect of compaction on a batch.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fate {
+    Unchanged,
+    /// It has lost records or was given a delete horizon.
+    Rewritten,
+    Removed,
 }
 
 impl Checkers {
@@ -36,9 +46,9 @@ impl Checkers {
         let node = broker.node_id();
         let Some((id, replica, committed)) = self.model.intact_replica(name, node) else { return Ok(()) };
         let range = replica.head.log_start_offset..replica.head.high_watermark;
-        let mut after = SortedMap::new();
-        broker.batches(disk, id, range.start, &mut |batch| after.extend([(batch.base_offset, batch.crc)]))?;
-        let cleaning = Cleaning { before: replica.batches.from(range.start).copied().collect(), after };
+        let mut after = PagedList::new(disk.swap());
+        broker.batches(disk, id, range.start, &mut |batch| after.push(batch))?;
+        let cleaning = Cleaning { before: replica.batches.from(range.start), after };
 
         let wall_ms =
             self.history.load().wall_start_ms.saturating_add_unsigned(at.since(Time::ZERO).as_millis());
@@ -84,19 +94,22 @@ impl Checkers {
     }
 }
 
-impl Cleaning {
-    fn is_left(&self, batch: &BatchView) -> bool {
-        self.after.contains_key(&batch.base_offset)
-    }
-
-    /// Returns true if the batch is gone, has lost records or was given a delete horizon.
-    fn is_changed(&self, batch: &BatchView) -> bool {
-        self.after.get(&batch.base_offset) != Some(&batch.crc)
+impl Cleaning<'_> {
+    fn newest_first(&self) -> impl Iterator<Item = (BatchView, Fate)> {
+        let mut after = self.after.iter().rev().peekable();
+        self.before.clone().rev().map(move |batch| {
+            while after.next_if(|left| left.base_offset > batch.base_offset).is_some() {}
+            match after.peek().filter(|left| left.base_offset == batch.base_offset) {
+                Some(left) if left.crc == batch.crc => (batch, Fate::Unchanged),
+                Some(_) => (batch, Fate::Rewritten),
+                None => (batch, Fate::Removed),
+            }
+        })
     }
 
     fn uncommitted(&self, committed_end: Offset) -> Option<String> {
-        let batch =
-            self.before.iter().find(|batch| batch.base_offset >= committed_end && self.is_changed(batch))?;
+        let uncommitted = self.newest_first().take_while(|(batch, _)| batch.base_offset >= committed_end);
+        let (batch, _) = uncommitted.filter(|(_, fate)| *fate != Fate::Unchanged).last()?;
         Some(format!(
             "changed offset {}, but records are only committed up to {committed_end}",
             batch.base_offset
@@ -104,16 +117,15 @@ impl Cleaning {
     }
 
     fn broken_transaction(&self) -> Option<String> {
-        let mut next_markers: SortedMap<ProducerId, &BatchView> = SortedMap::new();
-        for batch in self.before.iter().rev().filter(|batch| batch.transactional) {
+        let mut next_markers: SortedMap<ProducerId, (Offset, Fate)> = SortedMap::new();
+        for (batch, fate) in self.newest_first().filter(|(batch, _)| batch.transactional) {
             let offset = batch.base_offset;
             match next_markers.get(&batch.producer_id) {
-                _ if batch.control => next_markers.extend([(batch.producer_id, batch)]),
-                None if self.is_changed(batch) => {
+                _ if batch.control => next_markers.extend([(batch.producer_id, (offset, fate))]),
+                None if fate != Fate::Unchanged => {
                     return Some(format!("changed offset {offset}, whose transaction is open"));
                 }
-                Some(marker) if self.is_changed(marker) && self.is_left(batch) => {
-                    let marker = marker.base_offset;
+                Some((marker, Fate::Rewritten | Fate::Removed)) if fate != Fate::Removed => {
                     return Some(format!(
                         "gave up the marker at offset {marker}, but kept its record at {offset}"
                     ));
@@ -126,8 +138,9 @@ impl Cleaning {
 
     fn forgotten_producer(&self, may_have_expired: impl Fn(&BatchView) -> bool) -> Option<String> {
         let mut seen = SortedSet::from([ProducerId::NONE]);
-        let mut last = self.before.iter().rev().filter(|batch| seen.insert(batch.producer_id));
-        let batch = last.find(|batch| !batch.control && !self.is_left(batch) && !may_have_expired(batch))?;
+        let mut last = self.newest_first().filter(|(batch, _)| seen.insert(batch.producer_id));
+        let (batch, _) =
+            last.find(|(batch, fate)| !batch.control && *fate == Fate::Removed && !may_have_expired(batch))?;
         Some(format!(
             "removed offset {}, the last batch of producer {}",
             batch.base_offset, batch.producer_id

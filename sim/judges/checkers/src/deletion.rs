@@ -17,6 +17,7 @@ use trial_wire::{ControlType, Uuid};
 use crate::cause::Scope;
 use crate::load::DeclaredLoad;
 use crate::model::Change;
+use crate::offset_set::OffsetSet;
 use crate::settings::Cleanup;
 use crate::violation::Findings;
 use crate::{Property, PropertyInfo};
@@ -59,7 +60,7 @@ pub(crate) struct RemovableRecords {
     /// leader knows when it handles one, but each moves the log start at most once.
     asked_for_all: u32,
     /// Records that compaction may remove: overwritten values, tombstones and aborted records.
-    pub(crate) superseded: SortedSet<Offset>,
+    pub(crate) superseded: OffsetSet,
     /// The last committed record of each key in a compacted topic.
     last_of_key: SortedMap<Vec<u8>, Offset>,
     /// Records of open transactions.
@@ -206,7 +207,7 @@ fn justification(
     // Age cannot justify deleting records that we never saw committed.
     let has_seen_any = deleted.clone().next().is_some();
     // What compaction has removed no longer counts towards a segment's age.
-    let may_be_gone = |batch: &&BatchView| batch.control || removable.superseded.contains(&batch.last_offset);
+    let may_be_gone = |batch: &BatchView| batch.control || removable.superseded.contains(&batch.last_offset);
     let kept = deleted.filter(|batch| !(change.compacted && may_be_gone(batch)));
     let newest =
         kept.map(|batch| batch.max_timestamp).max().unwrap_or(if has_seen_any { 0 } else { i64::MAX });
@@ -349,7 +350,7 @@ pub(crate) fn at_rest(
 
     let in_log = |offset: Offset| (log.log_start_offset()..log.log_end_offset()).contains(&offset);
     let lost = removable.last_of_key.iter().filter(|(_, offset)| {
-        in_log(**offset) && !removable.superseded.contains(*offset) && !found.contains(*offset)
+        in_log(**offset) && !removable.superseded.contains(offset) && !found.contains(*offset)
     });
     for (key, offset) in lost {
         out.report(

@@ -59,22 +59,18 @@ impl ForgottenBatches {
     pub(crate) fn deleted(&mut self, change: &Change<'_>, from: Offset, setting: &str) {
         let start = change.now.head.earliest_offset;
         let deleted = change.committed.batches.range(from, start);
-        let producers: SortedSet<_> = deleted.clone().filter_map(producer_of).collect();
+        let producers: SortedSet<_> = deleted.clone().filter_map(|batch| producer_of(&batch)).collect();
         for producer in producers {
-            let own = |batch: &&BatchView| producer_of(batch) == Some(producer);
+            let own = |batch: &BatchView| producer_of(batch) == Some(producer);
             let kept = change.now.batches.from(start).filter(own);
             if kept.clone().nth(IN_FLIGHT_MAX - 1).is_none() {
                 let reason = match setting {
                     REQUEST => format!("{REQUEST} removed batches that their producer was still retrying"),
                     _ => format!("retention ({setting}) was shorter than delivery.timeout.ms"),
                 };
-                let batches: Vec<_> = deleted
-                    .clone()
-                    .filter(|batch| batch.last_offset < start)
-                    .filter(own)
-                    .chain(kept)
-                    .collect();
-                self.forget(change, batches.into_iter().rev(), &reason);
+                let gone =
+                    change.committed.batches.back_from(start).take_while(|batch| batch.last_offset >= from);
+                self.forget(change, kept.rev().chain(gone.filter(own)), &reason);
             }
         }
     }
@@ -90,14 +86,14 @@ impl ForgottenBatches {
         }
 
         // A batch of a new epoch settles what was in flight, before its producer can be forgotten again.
-        for batch in change.appended {
-            self.settle_in_flight(change, batch);
+        for batch in change.appended.iter() {
+            self.settle_in_flight(change, &batch);
         }
         self.find_expired(at, wall_start_ms, change);
-        for batch in change.appended {
-            let in_flight = producer_of(batch).and_then(|id| self.unknown.of(change.slot).get_mut(&id));
+        for batch in change.appended.iter() {
+            let in_flight = producer_of(&batch).and_then(|id| self.unknown.of(change.slot).get_mut(&id));
             if let Some(in_flight) = in_flight.filter(|it| it.epoch == batch.producer_epoch) {
-                in_flight.batches.push(*batch);
+                in_flight.batches.push(batch);
             }
         }
     }
@@ -113,14 +109,14 @@ impl ForgottenBatches {
         let InFlight { epoch, batches, reason } =
             unknown.remove(&batch.producer_id).expect("it was just found");
         if batch.producer_epoch > epoch {
-            self.mark(change, batches.iter(), &reason);
+            self.mark(change, batches.into_iter(), &reason);
         }
     }
 
     fn find_expired(&mut self, at: Time, wall_start_ms: Option<i64>, change: &Change<'_>) {
         let Some(expiration) = self.expiration else { return };
-        for batch in change.appended {
-            let Some(producer) = producer_of(batch) else { continue };
+        for batch in change.appended.iter() {
+            let Some(producer) = producer_of(&batch) else { continue };
             let last = self.last_append.of(change.slot).insert(producer, at);
             let was_silent = last.is_some_and(|last| at.since(last) >= expiration);
             if !was_silent && !self.expired_sooner_than(DELIVERY_TIMEOUT_MS) {
@@ -169,12 +165,7 @@ impl ForgottenBatches {
     }
 
     /// Marks the last few of one producer's batches, which come newest first.
-    fn forget<'a>(
-        &mut self,
-        change: &Change<'_>,
-        batches: impl Iterator<Item = &'a BatchView>,
-        reason: &str,
-    ) {
+    fn forget(&mut self, change: &Change<'_>, batches: impl Iterator<Item = BatchView>, reason: &str) {
         let mut last_few = batches.take(IN_FLIGHT_MAX).peekable();
         if let Some(last) = last_few.peek() {
             let in_flight =
@@ -185,7 +176,7 @@ impl ForgottenBatches {
         self.mark(change, last_few, reason);
     }
 
-    fn mark<'a>(&mut self, change: &Change<'_>, batches: impl Iterator<Item = &'a BatchView>, reason: &str) {
+    fn mark(&mut self, change: &Change<'_>, batches: impl Iterator<Item = BatchView>, reason: &str) {
         let (slot, marks) = self.batches.entry(change.name.clone()).or_insert((change.slot, Marks::new()));
         if *slot == change.slot {
             marks.extend(batches.map(|batch| (batch.base_offset, (batch.last_offset, reason.to_owned()))));

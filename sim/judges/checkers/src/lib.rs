@@ -18,6 +18,9 @@
 //! [`Checkers::committed_offsets`], [`Checkers::at_rest`] for each log, and finally [`Checkers::finish`].
 //! [`Checkers::violations`] is available at any time.
 //!
+//! Lists that grow with the logs are `PagedList`s. They leave memory if the disks have swap space, so a long session
+//! is judged as fully as a short one.
+//!
 //! Architecture invariant: no judge sees a record id that an external client wrote, since clients may copy
 //! the header `trial-id`. `outside` matches appends with their Produce requests.
 
@@ -46,6 +49,7 @@ mod lookups;
 mod lost;
 mod misplaced;
 mod model;
+mod offset_set;
 mod outside;
 mod overdue;
 mod quorum;

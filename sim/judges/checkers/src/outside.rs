@@ -55,16 +55,16 @@ impl OutsideWrites {
         change: &Change<'_>,
     ) {
         let head = &change.now.head;
-        let is_new = |batch: &&BatchView| head.leader && batch.leader_epoch == head.leader_epoch;
+        let is_new = |batch: &BatchView| head.leader && batch.leader_epoch == head.leader_epoch;
 
         for batch in change.appended.iter().filter(is_new) {
             let is_outside = match batch.producer_id {
                 ProducerId(0..) => self.producers.contains(&(batch.producer_id, batch.producer_epoch)),
                 _ if self.awaited.is_empty() => false,
-                _ => digest_in_log(broker, disk, tp, batch).is_some_and(|digest| self.take_awaited(digest)),
+                _ => digest_in_log(broker, disk, tp, &batch).is_some_and(|digest| self.take_awaited(digest)),
             };
             if is_outside {
-                self.add(change.slot, batch);
+                self.add(change.slot, &batch);
             }
         }
     }
@@ -93,7 +93,7 @@ impl OutsideWrites {
             return true;
         }
         let found = (!self.written.is_empty()).then(|| model.readable_batch(tp, offset)).flatten();
-        found.and_then(|(slot, batch)| self.run_at(slot, batch)).is_some_and(|(_, end)| offset < end)
+        found.and_then(|(slot, batch)| self.run_at(slot, &batch)).is_some_and(|(_, end)| offset < end)
     }
 }
 

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use trial_node::view::{AbortedTransactionView, BatchView, OpenTransactionView};
 use trial_node::{Disk, LeaderEpoch, NodeId, Now, Offset, OpenError, ProducerId};
 use trial_sorted::SortedSet;
-use trial_storage::{LogOpen, ProducerDescription, UnifiedLog};
+use trial_storage::{LogOpen, PagedList, ProducerDescription, UnifiedLog};
 
 use crate::log_files::segment_bases;
 use crate::violation::Findings;
@@ -19,14 +19,14 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Log state other than the records.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 struct State {
     ends: (Offset, Offset),
     high_watermark: Offset,
     last_stable_offset: Offset,
     producers: Vec<ProducerDescription>,
     open: Vec<OpenTransactionView>,
-    aborted: Vec<AbortedTransactionView>,
+    aborted: PagedList<AbortedTransactionView>,
     /// The end offset of each leader epoch that has records, newest first.
     epochs: Vec<(LeaderEpoch, Offset)>,
 }
@@ -34,14 +34,14 @@ struct State {
 impl State {
     /// Captures the state of `log`, which consists of `batches`. Leaves out producers whose records all
     /// precede the log start, which recovery never reads.
-    fn of(log: &UnifiedLog, batches: &[BatchView]) -> State {
+    fn of(log: &UnifiedLog, batches: &PagedList<BatchView>) -> State {
         let mut state = State {
             ends: (log.earliest_offset(), log.log_end_offset()),
             high_watermark: log.high_watermark(),
             last_stable_offset: log.last_stable_offset(),
             producers: Vec::new(),
             open: Vec::new(),
-            aborted: Vec::new(),
+            aborted: PagedList::new(batches.swap()),
             epochs: Vec::new(),
         };
 
@@ -74,8 +74,8 @@ impl State {
 
         log.aborted_transactions(log.log_start_offset(), log.log_end_offset(), &mut |aborted| {
             // A rebuilt index cannot know of records that compaction or retention has removed.
-            let from = batches.partition_point(|batch| batch.base_offset < aborted.first_offset);
-            let mut left = batches[from..].iter().take_while(|batch| batch.base_offset < aborted.last_offset);
+            let later = batches.after(|batch| batch.base_offset < aborted.first_offset);
+            let mut left = later.take_while(|batch| batch.base_offset < aborted.last_offset);
             if let Some(first) = left.find(|batch| batch.producer_id == aborted.producer_id) {
                 state.aborted.push(AbortedTransactionView { first_offset: first.base_offset, ..aborted });
             }
@@ -135,13 +135,18 @@ impl State {
             list.iter().map(|entry| format!("{entry:?}")).collect()
         }
 
+        let aborted = self
+            .aborted
+            .iter()
+            .ne(again.aborted.iter())
+            .then(|| [self, again].map(|state| text(&Vec::from_iter(state.aborted.iter()))));
         [
             line("log start and end", &self.ends, &again.ends),
             line("high watermark", &self.high_watermark, &again.high_watermark),
             line("last stable offset", &self.last_stable_offset, &again.last_stable_offset),
             only("producers", text(&self.producers), text(&again.producers)),
             only("open transactions", text(&self.open), text(&again.open)),
-            only("aborted transactions", text(&self.aborted), text(&again.aborted)),
+            aborted.and_then(|[live, again]| only("aborted transactions", live, again)),
             only("leader epochs", text(&self.epochs), text(&again.epochs)),
         ]
         .into_iter()
@@ -185,7 +190,7 @@ fn compare(
     };
     let (mut again, _) = UnifiedLog::open(disk, live.folder(), options, now.wall_ms)?;
 
-    let mut batches = Vec::new();
+    let mut batches = PagedList::new(disk.swap());
     again.batches(disk, again.log_start_offset(), &mut |batch| {
         if batch.producer_id != ProducerId::NONE {
             batches.push(batch);
@@ -227,7 +232,7 @@ fn compare(
 ///
 /// A follower adopts its leader's high watermark, and a new leader's can be lower than the old one's. The
 /// running broker remembers that the markers in between were committed, but nothing on disk says so.
-fn recall_committed_markers(log: &mut UnifiedLog, batches: &[BatchView], live: Offset) {
+fn recall_committed_markers(log: &mut UnifiedLog, batches: &PagedList<BatchView>, live: Offset) {
     let high_watermark = log.high_watermark();
     for marker in batches.iter().filter(|batch| batch.control && batch.base_offset >= high_watermark) {
         if log.last_stable_offset() >= live {

@@ -73,7 +73,7 @@ impl Checkers {
             self.quorum_model.commit(&found);
             if let Some(metadata) = &mut self.metadata {
                 self.findings.of(quorum::metadata_agreement::INFO.property);
-                metadata.seen(at, broker.node_id(), broker.metadata(), &mut self.findings);
+                metadata.seen(at, broker.node_id(), broker.metadata(), disk.swap(), &mut self.findings);
             }
         }
         Ok(())

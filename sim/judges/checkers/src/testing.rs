@@ -54,6 +54,8 @@ pub(crate) struct FakeReplica {
 
 pub(crate) struct FakeBroker {
     pub(crate) id: i32,
+    /// An empty disk, which may have swap space.
+    disk: trial_disk::SimDisk,
     /// The time of its steps.
     pub(crate) now: Time,
     /// The partition that `step` modifies.
@@ -103,6 +105,7 @@ impl FakeBroker {
     pub(crate) fn new(id: i32) -> FakeBroker {
         FakeBroker {
             id,
+            disk: Default::default(),
             now: Time(1),
             tp: TP,
             topic: TopicName("orders".into()),
@@ -122,6 +125,13 @@ impl FakeBroker {
             offline_log_dirs: Vec::new(),
             configs: Vec::new(),
         }
+    }
+
+    /// Lets the checkers swap out what they know of this broker. Returns the file, which is empty until they do.
+    pub(crate) fn swap(&mut self) -> std::fs::File {
+        let file = tempfile::tempfile().expect("a file for the test");
+        self.disk.swap_to(trial_disk::SwapFile::new(file.try_clone().expect("a free descriptor")));
+        file
     }
 
     fn shown(&self, tp: TopicIdPartition) -> Option<ReplicaView<'_>> {
@@ -148,7 +158,7 @@ impl FakeBroker {
         change(self.replicas.entry(self.tp).or_default());
         self.changed = vec![self.tp];
         self.changed_coordinators = self.changed.clone();
-        checkers.broker_stepped(self.now, self, &mut NoDisk).expect("a fake has no disk to fail");
+        checkers.broker_stepped(self.now, self, &mut self.disk.clone()).expect("a fake has no disk to fail");
         self.changed.clear();
         self.changed_coordinators.clear();
     }
@@ -157,7 +167,7 @@ impl FakeBroker {
     pub(crate) fn remove(&mut self, checkers: &mut Checkers) {
         self.replicas.remove(&TP);
         self.changed = vec![TP];
-        checkers.broker_stepped(self.now, self, &mut NoDisk).expect("a fake has no disk to fail");
+        checkers.broker_stepped(self.now, self, &mut self.disk.clone()).expect("a fake has no disk to fail");
         self.changed.clear();
     }
 
@@ -174,7 +184,7 @@ impl FakeBroker {
         change(self);
         self.quorum.log_end_offset = self.quorum_batches.last().map_or(Offset(0), |b| b.last_offset + 1);
         self.quorum_changed = true;
-        checkers.broker_stepped(self.now, self, &mut NoDisk).expect("a fake has no disk to fail");
+        checkers.broker_stepped(self.now, self, &mut self.disk.clone()).expect("a fake has no disk to fail");
         self.quorum_changed = false;
     }
 }
@@ -268,6 +278,21 @@ impl BrokerView for FakeBroker {
         }
         Ok(())
     }
+    fn control_type(
+        &self,
+        disk: &mut dyn Disk,
+        tp: TopicIdPartition,
+        offset: Offset,
+    ) -> Result<Option<trial_wire::ControlType>, DiskError> {
+        let mut kind = None;
+        self.records(disk, tp, offset, &mut |record| {
+            if record.offset == offset {
+                kind = record.key.and_then(|key| trial_wire::ControlType::of_key(key).ok());
+            }
+        })?;
+        Ok(kind)
+    }
+
     fn open_transactions(&self, tp: TopicIdPartition, each: &mut dyn FnMut(OpenTransactionView)) {
         self.replicas[&tp].open.iter().copied().for_each(each);
     }

@@ -42,6 +42,7 @@ impl ClientProperty for ConsumerSkip {
         _: &mut Findings,
     ) {
         let (consumer, from, to) = match event {
+            Event::Polled { id: None, .. } if history.audits_only_outside_clients() => return,
             Event::Polled { consumer, offset, .. } => (consumer, history.position(consumer, slot), offset),
             Event::Single(ClientEvent::PositionReset { consumer, from, to, .. })
                 if *from != Offset::UNKNOWN =>

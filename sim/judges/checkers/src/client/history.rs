@@ -523,6 +523,15 @@ impl History {
         self.auditors = Some(first);
     }
 
+    /// Returns true during the audit of a run in which no workload writes or reads. No check then asks which offsets
+    /// it found.
+    pub(crate) fn audits_only_outside_clients(&self) -> bool {
+        self.auditors.is_some()
+            && self.sent.is_empty()
+            && self.load.readers.is_empty()
+            && self.load.pipelines.is_empty()
+    }
+
     /// Records that the audit read a partition to its end.
     pub(crate) fn audited_to_the_end(&mut self, tp: TopicPartition) {
         self.audited.insert(tp);
@@ -590,6 +599,9 @@ impl History {
                 if self.auditors.is_some_and(|first| consumer >= first) =>
             {
                 self.positions.set(consumer, slot, offset + 1);
+                if id.is_none() && self.audits_only_outside_clients() {
+                    return;
+                }
                 let found = &mut self.partitions[slot as usize].audited;
                 if found.last().is_none_or(|(last, _)| *last < offset) {
                     found.push((offset, id));

@@ -3,9 +3,9 @@
 use trial_node::view::BatchView;
 use trial_node::{LeaderEpoch, Offset, Time};
 use trial_sorted::SortedMap;
+use trial_storage::PagedList;
 
-use crate::chunked::Chunked;
-use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges, first_from, same_batch, show};
+use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges, same_batch, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, Property, PropertyInfo};
 
@@ -17,7 +17,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Clone, Default)]
 pub(crate) struct BatchIdentity {
-    seen: PerSlot<SortedMap<LeaderEpoch, Chunked<BatchView>>>,
+    /// Lists in offset order. A batch that is first seen after a later one needs another list.
+    seen: PerSlot<SortedMap<LeaderEpoch, Vec<PagedList<BatchView>>>>,
 }
 
 impl ClusterProperty for BatchIdentity {
@@ -29,27 +30,33 @@ impl ClusterProperty for BatchIdentity {
         if change.compacted {
             return;
         }
-        for batch in change.appended {
+        for batch in change.appended.iter() {
             let seen = self.seen.of(change.slot).entry(batch.leader_epoch).or_default();
-            let at_index = first_from(seen, batch.base_offset);
-            match seen.get(at_index) {
-                Some(known) if overlaps(known, batch) => {
-                    if !same_batch(known, batch) {
+            let is_before = |known: &BatchView| known.last_offset < batch.base_offset;
+            let next = seen.iter().filter_map(|list| list.after(is_before).next());
+            match next.min_by_key(|known| known.base_offset) {
+                Some(known) if overlaps(&known, &batch) => {
+                    if !same_batch(&known, &batch) {
                         out.about(change.name, None).report(
                             at,
                             vec![
-                                format!(
-                                    "{} on broker {}: {}",
-                                    change.name,
-                                    change.broker,
-                                    show(Some(*batch))
-                                ),
-                                format!("seen before: {}", show(Some(*known))),
+                                format!("{} on broker {}: {}", change.name, change.broker, show(Some(batch))),
+                                format!("seen before: {}", show(Some(known))),
                             ],
                         );
                     }
                 }
-                _ => seen.insert(at_index, *batch),
+                _ => {
+                    let place = seen
+                        .iter()
+                        .position(|list| list.last().is_some_and(is_before))
+                        .unwrap_or_else(|| {
+                            seen.reserve_exact(1);
+                            seen.push(PagedList::new(change.now.batches.swap()));
+                            seen.len() - 1
+                        });
+                    seen[place].push(batch);
+                }
             }
         }
     }

@@ -39,7 +39,7 @@ impl ClusterProperty for ProducerSequence {
         // A replica whose log directory was offline may have been truncated in the meantime. An empty one
         // may be a new replica, on a broker that the partition left earlier.
         let fresh = !change.before.up || change.before.log_end_offset <= change.before.log_start_offset;
-        let reopened = || fresh.then(|| change.appended.first().map(|batch| batch.base_offset));
+        let reopened = || fresh.then(|| change.appended.iter().next().map(|batch| batch.base_offset));
         if let Some(cut) = change.truncated_to.or_else(|| reopened().flatten()) {
             // Truncated batches were checked when appended. Rebuild the producer state from the remaining
             // ones.
@@ -60,14 +60,14 @@ impl ClusterProperty for ProducerSequence {
             // (KAFKA-7190).
             if let Some((epoch, sequence, offset)) = before
                 && offset >= change.now.head.log_start_offset
-                && !follows((epoch, sequence), batch)
+                && !follows((epoch, sequence), &batch)
                 && !out.forgotten.has(change.name, offset)
             {
                 out.report_in(
                     Scope::Replicas(change.name),
                     at,
                     vec![
-                        format!("{} on broker {}: {}", change.name, change.broker, show(Some(*batch))),
+                        format!("{} on broker {}: {}", change.name, change.broker, show(Some(batch))),
                         format!(
                             "producer {}'s previous batch had epoch {epoch} and last sequence {sequence}",
                             batch.producer_id

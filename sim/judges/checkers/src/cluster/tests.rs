@@ -537,3 +537,25 @@ fn detects_a_proposal_to_add_a_follower_that_is_behind() {
     checkers.isr_proposed(Time(1), &AlterPartitionRequest::default().with_topics(vec![topic]));
     assert!(matches!(evidence(&checkers)[..], [line] if line.starts_with("broker 3 was proposed")));
 }
+
+#[test]
+fn detects_a_change_of_a_batch_that_was_swapped_out() {
+    for property in [Property::LogMatching, Property::BatchIdentity, Property::LeaderCompleteness] {
+        let mut checkers = only(property);
+        let mut broker = FakeBroker::new(1);
+        let swap = broker.swap();
+        broker.step(&mut checkers, |r| {
+            r.batches = (0..3_000).map(|offset| batch(offset, 0, 1)).collect();
+            (r.leader, r.high_watermark) = (true, 3_000);
+        });
+        assert!(swap.metadata().unwrap().len() > 100_000);
+
+        broker.step(&mut checkers, |r| (r.truncations, r.epoch) = (1, 1));
+        assert_eq!(evidence(&checkers), [""; 0]);
+        broker.step(&mut checkers, |r| (r.batches[7].crc, r.truncations, r.epoch) = (2, 2, 2));
+        assert_eq!(evidence(&checkers).len(), 1, "{property:?}");
+        assert!(
+            checkers.violations()[0].evidence.concat().contains("offset 7 of leader epoch 0 (crc 0x00000001")
+        );
+    }
+}

@@ -1,44 +1,66 @@
 //! The batch headers of one log.
 
-use trial_node::Offset;
 use trial_node::view::BatchView;
-
-use crate::chunked::Chunked;
+use trial_node::{Offset, Swap};
+use trial_storage::{PagedIter, PagedList};
 
 /// A log's batches in offset order.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Batches(pub(super) Chunked<BatchView>);
+pub(crate) struct Batches(pub(super) PagedList<BatchView>);
+
+/// The last batches of a log. After a restart, they can be all of it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Appended<'a> {
+    pub(super) log: &'a Batches,
+    /// The number of batches before them.
+    pub(super) known: usize,
+}
+
+impl<'a> Appended<'a> {
+    pub(crate) fn is_empty(self) -> bool {
+        self.known == self.log.0.len()
+    }
+
+    pub(crate) fn iter(self) -> PagedIter<'a, BatchView> {
+        self.log.0.range(self.known..self.log.0.len())
+    }
+}
 
 impl Batches {
+    pub(crate) fn swap(&self) -> Option<&Swap> {
+        self.0.swap()
+    }
+
     /// The offset after the last batch; `log_start` if there is none.
     pub(super) fn end(&self, log_start: Offset) -> Offset {
         self.0.last().map_or(log_start, |batch| batch.last_offset + 1).max(log_start)
     }
 
     /// The batches that end at or after `from`.
-    pub(crate) fn from(&self, from: Offset) -> impl Iterator<Item = &BatchView> + Clone {
+    pub(crate) fn from(&self, from: Offset) -> PagedIter<'_, BatchView> {
         self.0.range(first_from(&self.0, from)..self.0.len())
     }
 
     /// The batches that end before `offset`, newest first.
-    pub(crate) fn back_from(&self, offset: Offset) -> impl Iterator<Item = &BatchView> + Clone {
+    pub(crate) fn back_from(&self, offset: Offset) -> impl Iterator<Item = BatchView> + Clone {
         self.0.range(0..first_from(&self.0, offset)).rev()
     }
 
     /// The batches that hold an offset in `from..to`.
-    pub(crate) fn range(&self, from: Offset, to: Offset) -> impl Iterator<Item = &BatchView> + Clone {
+    pub(crate) fn range(&self, from: Offset, to: Offset) -> impl Iterator<Item = BatchView> + Clone {
         self.from(from).take_while(move |batch| batch.base_offset < to)
     }
 
     /// Appends the batches of `other` that overlap `from..to`.
     pub(super) fn extend_from(&mut self, other: &Batches, from: Offset, to: Offset) {
-        self.0.extend(other.range(from, to).copied());
+        self.0.swap_to(other.swap());
+        self.0.extend(other.range(from, to));
     }
 }
 
 /// Returns the index of the first batch that ends at or after `from`. This is usually near the end.
-pub(crate) fn first_from(batches: &Chunked<BatchView>, from: Offset) -> usize {
-    batches.last_partition_point(|batch| batch.last_offset < from)
+fn first_from(batches: &PagedList<BatchView>, from: Offset) -> usize {
+    batches.partition_point(|batch| batch.last_offset < from)
 }
 
 /// Returns the first pair of batches in `from..to` that differs between two logs.
@@ -56,8 +78,8 @@ pub(crate) fn first_difference(
     loop {
         match (a.next(), b.next()) {
             (None, None) => return None,
-            (Some(x), Some(y)) if same_batch(x, y) => {}
-            (x, y) => return Some((x.copied(), y.copied())),
+            (Some(x), Some(y)) if same_batch(&x, &y) => {}
+            (x, y) => return Some((x, y)),
         }
     }
 }
@@ -83,33 +105,32 @@ pub(crate) fn show(batch: Option<BatchView>) -> String {
 }
 
 impl Batches {
-    /// Replaces the known batches with a full reread of the log, leaving only the new ones in `fresh`. If the
-    /// log was truncated, returns the end of the unchanged prefix. A compacted log counts as unchanged up to
+    /// Replaces the known batches with a full reread of the log. Returns the number of batches that are not new
+    /// and, if the log was truncated, the end of the unchanged prefix. A compacted log counts as unchanged up to
     /// its end.
     pub(super) fn replace(
         &mut self,
         log_start: Offset,
         compacted: bool,
-        fresh: &mut Vec<BatchView>,
-    ) -> Option<Offset> {
-        let mut now = Batches::default();
-        now.0.extend(fresh.iter().copied());
-        let before = std::mem::replace(self, now);
+        fresh: PagedList<BatchView>,
+    ) -> (usize, Option<Offset>) {
+        let before = std::mem::replace(self, Batches(fresh));
         if compacted {
             let before = before.end(log_start);
             let end = self.end(log_start);
-            fresh.drain(..fresh.partition_point(|batch| batch.base_offset < before));
-            return (end < before).then_some(end);
+            return (
+                self.0.partition_point(|batch| batch.base_offset < before),
+                (end < before).then_some(end),
+            );
         }
-        let known = before.0.len();
-        let skipped = before.0.partition_point(0..known, |b| b.last_offset < log_start);
-        let same = before.0.range(skipped..known).zip(&*fresh).take_while(|(a, b)| same_batch(a, b)).count();
+
+        let known = before.from(log_start);
+        let same = known.clone().zip(self.0.iter()).take_while(|(a, b)| same_batch(a, b)).count();
         // A log that restarts past its previous end has a gap before its new start.
         let reopened =
-            skipped == known && before.0.last().is_some_and(|last| last.last_offset + 1 < log_start);
-        let cut = known - skipped > same || reopened;
-        let end = fresh[..same].last().map_or(log_start, |b| b.last_offset + 1);
-        fresh.drain(..same);
-        cut.then_some(end)
+            known.len() == 0 && before.0.last().is_some_and(|last| last.last_offset + 1 < log_start);
+        let cut = known.len() > same || reopened;
+        let end = self.0.range(0..same).next_back().map_or(log_start, |b| b.last_offset + 1);
+        (same, cut.then_some(end))
     }
 }

@@ -9,9 +9,10 @@ use trial_node::{
     Disk, DiskError, LeaderEpoch, NodeId, Offset, PartitionMap, TopicIdPartition, TopicPartition,
 };
 use trial_sorted::{SortedMap, SortedSet};
+use trial_storage::PagedList;
 use trial_wire::TopicName;
 
-pub(crate) use batches::{Batches, first_difference, first_from, same_batch, show};
+pub(crate) use batches::{Appended, Batches, first_difference, same_batch, show};
 pub(crate) use quorum::{QuorumChange, QuorumModel};
 
 /// Replica state other than its log.
@@ -116,9 +117,7 @@ impl Inherited {
 pub(crate) struct ClusterModel {
     slots: PartitionMap<Slot>,
     partitions: Vec<Partition>,
-    /// New batches found by the last [`ClusterModel::update`].
-    appended: Vec<BatchView>,
-    /// The other results of that update.
+    /// The results of the last [`ClusterModel::update`].
     found: ReplicaUpdate,
     /// The partitions in which each broker has at some time led with uncommitted records. An idle one is not looked at.
     written: SortedMap<NodeId, SortedSet<Slot>>,
@@ -268,6 +267,8 @@ struct ReplicaUpdate {
     /// The replica's index within the partition.
     place: usize,
     before: ReplicaState,
+    /// The number of the replica's batches that are not new.
+    known_batches: usize,
     truncated_to: Option<Offset>,
     inherited_before: Offset,
     lost: bool,
@@ -320,7 +321,7 @@ pub(crate) struct Change<'a> {
     pub(crate) before: &'a ReplicaState,
     pub(crate) now: &'a Replica,
     /// Newly appended batches.
-    pub(crate) appended: &'a [BatchView],
+    pub(crate) appended: Appended<'a>,
     /// If the log was truncated, the end of the unchanged prefix.
     pub(crate) truncated_to: Option<Offset>,
     /// The committed prefix before this change.
@@ -414,21 +415,22 @@ impl ClusterModel {
         let found = &mut self.found;
         found.before = replica.head;
         let before = &found.before;
-        let appended = &mut self.appended;
-        appended.clear();
+        found.known_batches = replica.batches.0.len();
         let truncated_to = if !before.up
             || view.truncations != before.truncations
             || view.log_end_offset < before.log_end_offset
         {
-            broker.batches(disk, tp, view.log_start_offset, &mut |b| appended.push(b))?;
+            let mut fresh = PagedList::new(disk.swap());
+            broker.batches(disk, tp, view.log_start_offset, &mut |b| fresh.push(b))?;
             // A log that starts over at its own end loses no offset, but all that it knew of producers.
             let start = view.log_start_offset;
             let started_over = before.up && before.log_start_offset < start && start == before.log_end_offset;
-            replica.batches.replace(start, *compacted, appended).or(started_over.then_some(start))
+            let (known, cut) = replica.batches.replace(start, *compacted, fresh);
+            found.known_batches = known;
+            cut.or(started_over.then_some(start))
         } else {
             if view.log_end_offset > before.log_end_offset {
-                broker.batches(disk, tp, before.log_end_offset, &mut |b| appended.push(b))?;
-                replica.batches.0.extend(appended.iter().copied());
+                broker.batches(disk, tp, before.log_end_offset, &mut |b| replica.batches.0.push(b))?;
             }
             None
         };
@@ -533,14 +535,15 @@ impl ClusterModel {
     pub(crate) fn change(&self) -> Change<'_> {
         let found = &self.found;
         let partition = &self.partitions[found.slot.0 as usize];
+        let now = &partition.replicas.0[found.place].1;
         Change {
             slot: found.slot,
             place: found.place,
             name: &partition.name,
             broker: found.broker,
             before: &found.before,
-            now: &partition.replicas.0[found.place].1,
-            appended: &self.appended,
+            now,
+            appended: Appended { log: &now.batches, known: found.known_batches },
             truncated_to: found.truncated_to,
             committed: &partition.committed,
             inherited: partition.inherited,
@@ -739,7 +742,7 @@ impl ClusterModel {
 
     /// Returns the batch that a consumer gets at an offset. Once committed records are lost, only the newest leader
     /// can tell.
-    pub(crate) fn readable_batch(&self, tp: &TopicPartition, offset: Offset) -> Option<(Slot, &BatchView)> {
+    pub(crate) fn readable_batch(&self, tp: &TopicPartition, offset: Offset) -> Option<(Slot, BatchView)> {
         let slot = *self.named.get(tp)?;
         let Partition { replicas, committed, diverged, .. } = &self.partitions[slot.0 as usize];
 

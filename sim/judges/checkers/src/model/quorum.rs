@@ -3,6 +3,7 @@
 use trial_node::view::{BatchView, BrokerView, QuorumView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset};
 use trial_sorted::SortedMap;
+use trial_storage::PagedList;
 
 use super::{Batches, Committed};
 
@@ -93,9 +94,10 @@ impl QuorumModel {
             || view.truncations != before.truncations
             || view.log_end_offset < before.log_end_offset
         {
-            let mut fresh = Vec::new();
+            let mut fresh = PagedList::new(disk.swap());
             broker.quorum_batches(disk, view.log_start_offset, &mut |b| fresh.push(b))?;
-            known.batches.replace(view.log_start_offset, false, &mut fresh)
+            let (_, cut) = known.batches.replace(view.log_start_offset, false, fresh);
+            cut
         } else {
             if view.log_end_offset > before.log_end_offset {
                 let batches = &mut known.batches.0;

@@ -153,7 +153,7 @@ impl Checkers {
         let is_gone = self.model.id_of(name) != Some(id) || self.is_deleted(&name.topic);
 
         for batch in committed.batches.range(from, committed.end).filter(|batch| !batch.control) {
-            if group.settings.reads_committed && batch.transactional && self.may_be_aborted(slot, batch) {
+            if group.settings.reads_committed && batch.transactional && self.may_be_aborted(slot, &batch) {
                 continue;
             }
             for offset in (batch.base_offset.max(from).0..=batch.last_offset.0).map(Offset) {
@@ -175,9 +175,8 @@ impl Checkers {
 
     fn may_be_aborted(&self, slot: Slot, batch: &BatchView) -> bool {
         let Some(aborted) = self.transactions.aborted(slot) else { return true };
-        let later = &aborted[aborted.partition_point(|it| it.last_offset < batch.base_offset)..];
-        later
-            .iter()
+        aborted
+            .after(|it| it.last_offset < batch.base_offset)
             .find(|it| it.producer_id == batch.producer_id)
             .is_some_and(|it| it.first_offset <= batch.base_offset)
     }

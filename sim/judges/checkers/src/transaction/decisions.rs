@@ -1,9 +1,13 @@
 //! Tracks the transaction coordinators' decisions by reading their committed logs.
 
+use std::borrow::Cow;
+
 use trial_coordinator::transaction::record::{decode_key, decode_value};
 use trial_node::view::{BrokerView, TransactionState};
 use trial_node::{Disk, DiskError, Offset, ProducerEpoch, ProducerId, TopicIdPartition, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
+
+use super::archive::DecisionArchive;
 
 /// The latest logged state of a producer's transaction.
 #[derive(Clone, Debug)]
@@ -34,6 +38,8 @@ pub(crate) struct Decisions {
     current: SortedMap<ProducerId, LoggedTransaction>,
     /// Keyed by the producer id and epoch in the markers.
     decided: SortedMap<(ProducerId, ProducerEpoch), Decision>,
+    /// With swap space, the decisions that a later one for the same producer id has moved out of `decided`.
+    archive: DecisionArchive,
 }
 
 impl Decisions {
@@ -41,8 +47,9 @@ impl Decisions {
         self.current.get(&producer_id)
     }
 
-    pub(crate) fn decided(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> Option<&Decision> {
-        self.decided.get(&(producer_id, epoch))
+    pub(crate) fn decided(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> Option<Cow<'_, Decision>> {
+        let latest = self.decided.get(&(producer_id, epoch)).map(Cow::Borrowed);
+        latest.or_else(|| self.archive.find((producer_id, epoch)).map(Cow::Owned))
     }
 
     /// Records a marker that an administrator requested directly from the partition leader
@@ -54,7 +61,10 @@ impl Decisions {
         tp: TopicPartition,
     ) {
         let none = Decision { commit, partitions: SortedSet::new() };
-        let decision = self.decided.entry((producer_id, epoch)).or_insert(none);
+        let decision = self
+            .decided
+            .entry((producer_id, epoch))
+            .or_insert_with(|| self.archive.find((producer_id, epoch)).unwrap_or(none));
         if decision.commit == commit {
             decision.partitions.insert(tp);
         }
@@ -70,6 +80,7 @@ impl Decisions {
         (from, to): (Offset, Offset),
         completed: &mut Vec<Completed>,
     ) -> Result<(), DiskError> {
+        let swap = disk.swap().cloned();
         broker.records(disk, tp, from, &mut |record| {
             if !(from..to).contains(&record.offset) || record.control {
                 return;
@@ -85,6 +96,14 @@ impl Decisions {
             };
             if let Some(commit) = decision {
                 let decision = Decision { commit, partitions: value.partitions.clone() };
+                let earlier = (value.producer_id, ProducerEpoch(0))
+                    ..(value.producer_id, value.producer_epoch.max(ProducerEpoch(0)));
+                while let Some(swap) = &swap
+                    && let Some((&producer, old)) = self.decided.range(earlier.clone()).next()
+                {
+                    self.archive.add(producer, old, swap);
+                    self.decided.remove(&producer);
+                }
                 self.decided.insert((value.producer_id, value.producer_epoch), decision);
             }
 

@@ -1,8 +1,11 @@
 //! Derives the open, ended and aborted transactions from a log's batches.
 
 use trial_node::view::{AbortedTransactionView, BatchView, BrokerView};
-use trial_node::{Disk, DiskError, Offset, ProducerEpoch, ProducerId, TopicIdPartition, TopicPartition};
+use trial_node::{
+    Disk, DiskError, Offset, ProducerEpoch, ProducerId, Swap, TopicIdPartition, TopicPartition,
+};
 use trial_sorted::{Sort, SortedMap};
+use trial_storage::PagedList;
 use trial_wire::ControlType;
 
 /// A transaction marker in a log.
@@ -22,12 +25,7 @@ impl Marker {
         tp: TopicIdPartition,
         batch: &BatchView,
     ) -> Result<Marker, DiskError> {
-        let mut kind = None;
-        broker.records(disk, tp, batch.base_offset, &mut |record| {
-            if record.offset == batch.base_offset {
-                kind = record.key.and_then(|key| ControlType::of_key(key).ok());
-            }
-        })?;
+        let kind = broker.control_type(disk, tp, batch.base_offset)?;
         Ok(Marker {
             producer_id: batch.producer_id,
             producer_epoch: batch.producer_epoch,
@@ -49,13 +47,17 @@ pub(crate) struct OpenTransaction {
 pub(crate) struct LogTransactions {
     name: Option<(TopicPartition, TopicIdPartition)>,
     open: SortedMap<ProducerId, OpenTransaction>,
-    /// First offset and marker of transactions that ended, in the order of their markers.
+    /// First offset and marker of transactions whose markers are not committed, in the order of their markers.
     ended: Vec<(Offset, Offset)>,
     /// Aborted transactions in the order of their markers.
-    aborted: Vec<AbortedTransactionView>,
+    aborted: PagedList<AbortedTransactionView>,
 }
 
 impl LogTransactions {
+    pub(crate) fn new(swap: Option<&Swap>) -> LogTransactions {
+        LogTransactions { aborted: PagedList::new(swap), ..LogTransactions::default() }
+    }
+
     pub(crate) fn open(&self, producer_id: ProducerId) -> Option<OpenTransaction> {
         self.open.get(&producer_id).copied()
     }
@@ -64,15 +66,15 @@ impl LogTransactions {
         &self.open
     }
 
-    pub(crate) fn aborted(&self) -> &[AbortedTransactionView] {
+    pub(crate) fn aborted(&self) -> &PagedList<AbortedTransactionView> {
         &self.aborted
     }
 
     /// Replaces the aborted transactions with markers at or after `from` by those that survived compaction.
-    pub(crate) fn replace_aborted(&mut self, from: Offset, left: Vec<AbortedTransactionView>) {
-        self.aborted.retain(|aborted| aborted.last_offset < from);
+    pub(crate) fn replace_aborted(&mut self, from: Offset, mut left: Vec<AbortedTransactionView>) {
+        left.stable_sort_by_key(|aborted| aborted.last_offset);
+        self.aborted.truncate(self.aborted.partition_point(|aborted| aborted.last_offset < from));
         self.aborted.extend(left);
-        self.aborted.stable_sort_by_key(|aborted| aborted.last_offset);
     }
 
     /// Sets the partition that this log belongs to.
@@ -105,11 +107,11 @@ impl LogTransactions {
     }
 
     /// Applies a marker, ending its producer's open transaction.
-    pub(crate) fn marker(&mut self, marker: &Marker) {
+    pub(crate) fn marker(&mut self, marker: &Marker, high_watermark: Offset) {
         let Some(OpenTransaction { first_offset, .. }) = self.open.remove(&marker.producer_id) else {
             return;
         };
-        self.ended.push((first_offset, marker.offset));
+        self.ended.extend((marker.offset >= high_watermark).then_some((first_offset, marker.offset)));
         if !marker.commit {
             let producer_id = marker.producer_id;
             let last_offset = marker.offset;

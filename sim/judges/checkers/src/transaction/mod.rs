@@ -1,5 +1,6 @@
 //! Transaction properties, checked against the replicas' logs and the coordinators' logs.
 
+mod archive;
 mod decisions;
 mod log_transactions;
 pub(crate) mod one_marker;
@@ -9,12 +10,13 @@ pub(crate) mod stable_offset;
 mod tests;
 
 use trial_coordinator::TRANSACTION_STATE;
-use trial_node::view::BrokerView;
+use trial_node::view::{AbortedTransactionView, BrokerView};
 use trial_node::{
     Disk, DiskError, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time, TopicIdPartition,
     TopicPartition,
 };
 use trial_sorted::SortedMap;
+use trial_storage::PagedList;
 
 use crate::model::{Change, PerSlot, Slot};
 use crate::violation::Findings;
@@ -62,7 +64,7 @@ impl TransactionChecks {
     }
 
     /// Returns the aborted transactions in a partition's committed prefix, if they are followed.
-    pub(crate) fn aborted(&self, slot: Slot) -> Option<&[trial_node::view::AbortedTransactionView]> {
+    pub(crate) fn aborted(&self, slot: Slot) -> Option<&PagedList<AbortedTransactionView>> {
         self.committed.get(&slot).map(LogTransactions::aborted)
     }
 
@@ -110,13 +112,13 @@ impl TransactionChecks {
             *fold = stable_offset::at_log_start(broker, tp, change);
         }
 
-        let all =
-            again.then(|| change.now.batches.from(change.now.head.log_start_offset)).into_iter().flatten();
-        let new = if again { &[] } else { change.appended };
-        for batch in all.chain(new).filter(|batch| batch.transactional) {
+        let head = &change.now.head;
+        let unread =
+            if again { change.now.batches.from(head.log_start_offset) } else { change.appended.iter() };
+        for batch in unread.filter(|batch| batch.transactional) {
             match batch.control {
-                false => fold.data(batch),
-                true => fold.marker(&Marker::read(broker, disk, tp, batch)?),
+                false => fold.data(&batch),
+                true => fold.marker(&Marker::read(broker, disk, tp, &batch)?, head.high_watermark),
             }
         }
         if again && change.compacted {
@@ -158,22 +160,22 @@ impl TransactionChecks {
         }
 
         for batch in change.now.batches.range(from, to).filter(|batch| batch.transactional) {
-            let fold = self.committed.entry(change.slot).or_default();
+            let fold = self.committed.entry(change.slot).or_insert_with(|| LogTransactions::new(disk.swap()));
             if !batch.control {
                 let opens = fold.open(batch.producer_id).is_none();
-                fold.data(batch);
-                if opens && self.registered && !change.inherited.has(batch) {
+                fold.data(&batch);
+                if opens && self.registered && !change.inherited.has(&batch) {
                     out.of(registered::INFO.property);
-                    registered::check(at, change.name, batch, &self.decisions, out);
+                    registered::check(at, change.name, &batch, &self.decisions, out);
                 }
                 continue;
             }
 
-            let marker = Marker::read(broker, disk, tp, batch)?;
+            let marker = Marker::read(broker, disk, tp, &batch)?;
             let closes = fold.open(marker.producer_id);
             fold.name(change.name, tp);
-            fold.marker(&marker);
-            if let Some(open) = closes.filter(|_| self.one_marker && !change.inherited.has(batch)) {
+            fold.marker(&marker, to);
+            if let Some(open) = closes.filter(|_| self.one_marker && !change.inherited.has(&batch)) {
                 out.of(one_marker::INFO.property);
                 one_marker::check_marker(at, change.name, &marker, &open, &self.decisions, out);
             }

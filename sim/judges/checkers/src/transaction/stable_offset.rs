@@ -3,6 +3,7 @@
 use trial_node::view::{AbortedTransactionView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicIdPartition};
 use trial_sorted::{Sort, SortedMap, SortedSet};
+use trial_storage::PagedList;
 
 use crate::model::Change;
 use crate::transaction::log_transactions::{LogTransactions, Marker, OpenTransaction};
@@ -24,7 +25,7 @@ pub(super) fn at_log_start(
     tp: TopicIdPartition,
     change: &Change<'_>,
 ) -> LogTransactions {
-    let mut fold = LogTransactions::default();
+    let mut fold = LogTransactions::new(change.now.batches.swap());
     let start = change.now.head.log_start_offset;
     broker.open_transactions(tp, &mut |t| {
         let mut deleted = change.committed.batches.range(t.first_offset, start);
@@ -131,15 +132,20 @@ pub(crate) fn check(
         false => fold.aborted().last().map_or(start, |last| last.first_offset.max(start)),
     };
 
-    let mut indexed = Vec::new();
+    let mut indexed = PagedList::new(disk.swap());
     broker.aborted_transactions(disk, tp, from, view.log_end_offset, &mut |aborted| {
         indexed.extend(undeleted(change, aborted));
     })?;
-    indexed.stable_sort();
-    let recent = fold.aborted().iter().filter(|aborted| aborted.last_offset >= from);
-    let mut expected: Vec<_> = recent.filter_map(|aborted| undeleted(change, *aborted)).collect();
-    expected.stable_sort();
+    let recent = fold.aborted().after(|aborted| aborted.last_offset < from);
+    let expected = recent.filter_map(|aborted| undeleted(change, aborted));
+    if indexed.iter().eq(expected.clone()) {
+        return Ok(());
+    }
 
+    let mut indexed = Vec::from_iter(indexed.iter());
+    let mut expected = Vec::from_iter(expected);
+    indexed.stable_sort();
+    expected.stable_sort();
     if indexed == expected {
         return Ok(());
     }
@@ -196,20 +202,20 @@ fn matches_compacted_log(
     (start, from): (Offset, Offset),
     indexed: &[AbortedTransactionView],
 ) -> Result<bool, DiskError> {
-    let mut batches = Vec::new();
+    let mut batches = PagedList::new(disk.swap());
     broker.batches(disk, tp, start, &mut |batch| batches.push(batch))?;
 
     let mut left = LogTransactions::default();
     let mut others = SortedMap::new();
     for batch in batches.iter().filter(|batch| batch.transactional) {
         if !batch.control {
-            left.data(batch);
+            left.data(&batch);
             others.entry(batch.producer_id).or_insert_with(Vec::new).push(batch.base_offset);
             continue;
         }
 
-        let marker = Marker::read(broker, disk, tp, batch)?;
-        left.marker(&marker);
+        let marker = Marker::read(broker, disk, tp, &batch)?;
+        left.marker(&marker, marker.offset + 1);
         let ended = others.remove(&batch.producer_id).unwrap_or_default();
         let covers = |named: &AbortedTransactionView| {
             let own = !marker.commit && named.last_offset == marker.offset;
@@ -221,7 +227,7 @@ fn matches_compacted_log(
         }
     }
 
-    let named = |left: &AbortedTransactionView| {
+    let named = |left: AbortedTransactionView| {
         indexed.iter().any(|named| {
             (named.producer_id, named.last_offset) == (left.producer_id, left.last_offset)
                 && named.first_offset <= left.first_offset

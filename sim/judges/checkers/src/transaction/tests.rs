@@ -285,6 +285,39 @@ fn detects_a_marker_without_a_decision() {
 }
 
 #[test]
+fn a_marker_is_compared_with_a_decision_that_was_swapped_out() {
+    let (mut one, mut two) = cluster();
+    let swap = one.swap();
+    let mut checkers = only(Property::TransactionMarker);
+    one.step(&mut checkers, |r| {
+        for epoch in 0..1_000 {
+            let topic = if epoch == 1 { "invoices" } else { "orders" };
+            let value = log_value(TransactionState::PrepareCommit, [TopicPartition::new(topic, 0)].into());
+            let value = TransactionLogValue { producer_epoch: ProducerEpoch(epoch), ..value };
+            let record = encode("billing-0", Some(&value), 2);
+            r.batches.push(batch(epoch.into(), 0, 1));
+            r.contents.insert(epoch.into(), (record.key, record.value.unwrap()));
+        }
+        (r.leader, r.high_watermark) = (true, 1_000);
+    });
+    assert!(swap.metadata().unwrap().len() > 0);
+
+    for (epoch, commits) in [(0, true), (1, true), (2, false)] {
+        let offset = 2 * i64::from(epoch);
+        append(&mut checkers, &mut two, in_transaction(offset, false), false);
+        let marker = BatchView { producer_epoch: ProducerEpoch(epoch), ..in_transaction(offset + 1, true) };
+        append(&mut checkers, &mut two, marker, commits);
+    }
+    assert_eq!(
+        Vec::from_iter(checkers.violations().iter().map(|it| it.evidence[1].as_str())),
+        [
+            "the partition is not registered with the transaction's coordinator",
+            "its coordinator has decided to commit"
+        ]
+    );
+}
+
+#[test]
 fn only_transactions_from_this_run_are_checked() {
     for name in [Property::TransactionRegistered, Property::TransactionMarker] {
         let mut checkers = only(name);
