@@ -88,6 +88,7 @@ fn replay_as_recorded(
     let recorded_by = session.header.build();
     Footprint::of(&prepared.scenario, None).admit()?;
     let mut served = ServedRun::new(prepared, session.header.wall_start_ms)?;
+    crate::serve::swap::enable(&mut served, None);
 
     let replayed = match session.replay(&mut served, &BUILD) {
         Ok(replayed) => replayed,

@@ -4,13 +4,13 @@ use trial_broker::BrokerConfig;
 use trial_impact::RequestStats;
 use trial_metadata::MetadataImage;
 use trial_metadata::config::StaticConfig;
-use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Time};
+use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Swap, Time};
 use trial_records::OutsideTraffic;
 use trial_scenarios::plan;
 use trial_scenarios::properties;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
-use trial_world::{ClusterId, Engine};
+use trial_world::{ClusterId, Engine, Platform};
 
 use crate::OutsideHost;
 use crate::observe::ClusterWatch;
@@ -78,6 +78,15 @@ impl Run {
         let end = self.planned();
         end <= self.now()
             && (clients.all(|client| client.is_done()) || end + self.scenario.settle() <= self.now())
+    }
+
+    /// Keeps the older parts of the hosts' files, and of what the checkers know of them, in `file` instead of memory.
+    /// This changes neither the run nor its verdict. Call it after [`Run::keep_in`], before the run starts.
+    pub fn swap_to(&mut self, file: std::fs::File) {
+        let swap: Swap = trial_disk::SwapFile::new(file);
+        for (host, _) in self.watch.hosts.all() {
+            self.world.core(host).disk.swap_to(swap.clone());
+        }
     }
 
     /// Starts to collect the failures for [`Run::take_failures`].

@@ -3,6 +3,7 @@
 mod args;
 mod data_dir;
 mod ports;
+pub mod swap;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -45,6 +46,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     // Holds the folder's lock until we return.
     let data = args.data_dir.as_ref().map(|folder| data_dir::keep_in(folder, &scenario, &mut served));
     let data = data.transpose().context("--data-dir")?;
+    swap::enable(&mut served, args.data_dir.as_deref());
     let mut ports = Ports::bind(args, &served.run)?;
 
     // Earlier results are replaced only once the cluster can be served.
@@ -255,8 +257,7 @@ fn print_results(record: &RunRecord, html: PathBuf, stats: &ServerStats, spec: &
     }
 }
 
-/// Disables transparent huge pages. A served cluster keeps everything clients send, so it constantly touches
-/// new memory, and the kernel zeroes a whole cold huge page on each fault. In a VM, that took most of the
+/// Disables transparent huge pages. The kernel zeroes a whole cold huge page on each fault. In a VM, that took most of the
 /// Produce time, against a fifth with small pages. If the call fails, the server is only slower.
 #[cfg(target_os = "linux")]
 fn without_huge_pages() {

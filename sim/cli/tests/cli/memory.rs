@@ -32,15 +32,19 @@ fn with_scenario(test: &str, scenario: &str) -> std::path::PathBuf {
 }
 
 /// Runs the binary under `ulimit`, which also keeps a broken build from filling the machine. On macOS only
-/// `--max-memory` applies.
+/// `--max-memory` applies. A session has no temporary file unless the test creates the folder `tmp`.
 fn limited(folder: &Path, limit: &str, arguments: &[&str]) -> Output {
     if cfg!(target_os = "macos") {
-        return trial_in(folder).args(arguments).output().unwrap();
+        return trial_in(folder).args(arguments).env("TMPDIR", folder.join("tmp")).output().unwrap();
     }
 
     let script = format!("ulimit {limit} && exec \"$0\" \"$@\"");
     let mut command = Command::new("sh");
-    command.args(["-c", &script, binary()]).args(arguments).current_dir(folder);
+    command
+        .args(["-c", &script, binary()])
+        .args(arguments)
+        .current_dir(folder)
+        .env("TMPDIR", folder.join("tmp"));
     command.output().unwrap()
 }
 
@@ -108,13 +112,27 @@ fn a_served_cluster_stops_with_its_report_and_a_whole_recording() {
         "serve s.toml --listen 127.0.0.1:0 --time-scale 100 --report r --record s.trial --max-memory 130MB";
     let served = limited(&folder, "-d 2000000", &Vec::from_iter(arguments.split(' ')));
 
-    assert_error(&served, &["no verdict", "130 MB (--max-memory)"]);
+    assert_error(&served, &["all data stays in memory", "no verdict", "130 MB (--max-memory)"]);
     assert_stopped(&folder.join("r"));
 
     // With a little more memory the replay passes the end of the session, and stops in the rest of the load.
     let replayed = limited(&folder, "-d 2000000", &["replay", "s.trial", "--max-memory", "170MB"]);
     assert_error(&replayed, &["no verdict"]);
     assert!(text(&replayed.stdout).contains("identical to the recording"));
+}
+
+#[test]
+fn a_session_and_its_replay_hold_more_data_than_their_budget() {
+    let folder = with_scenario("memory-swapped", &GROWING.replace("2m", "30s"));
+    std::fs::create_dir(folder.join("tmp")).unwrap();
+
+    for command in ["serve s.toml --listen 127.0.0.1:0 --exit-with-stdin --record s.trial", "replay s.trial"]
+    {
+        let arguments = command.split(' ').chain(["--max-memory", "170MB"]);
+        let output = limited(&folder, "-d 2000000", &Vec::from_iter(arguments));
+        assert!(output.status.success(), "{}", text(&output.stderr));
+    }
+    assert_eq!(folder.join("tmp").read_dir().unwrap().count(), 0);
 }
 
 #[test]

@@ -22,7 +22,7 @@
 //! therefore the trace hash. A session on different ports would be a different run, and could not be replayed
 //! without its sockets.
 //!
-//! **Fetched records are not copied.** A log chunk becomes the records of a Fetch response. It is hashed in
+//! **Recent records are fetched without a copy.** A log chunk becomes the records of a Fetch response. It is hashed in
 //! place and written straight to the socket with the rest of the frame (`encode_response_frame_vectored` in
 //! `sim/base/wire`, and `outgoing.rs`). Only small chunks are merged first, into buffers recycled from
 //! earlier reads (`sim/engines/disk/src/buffer_pool.rs`).
@@ -38,8 +38,8 @@
 //!
 //! **Persistent data is written twice.** With `--data-dir`, a broker still uses a `SimDisk`, so power loss,
 //! costs and stalled syncs behave as usual. Every write and sync goes to a `FileDisk` first. After a
-//! simulated power loss, the surviving data is written out again. The next session loads the directory into a
-//! `SimDisk`, and the brokers recover as after a crash.
+//! simulated power loss, the surviving data is written out again. The `SimDisk` reads older bytes back from
+//! those files, as does that of the next session, whose brokers recover as after a crash.
 //!
 //! A *connection permit* is one of the slots that `max.connections` allows on a listener.
 
