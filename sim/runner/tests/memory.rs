@@ -1,4 +1,4 @@
-//! Counts the heap of a served run. It is a program of its own, because counting replaces the allocator.
+//! Runs with swap space. This is a program of its own, because counting the heap replaces the allocator.
 
 use allocation_counter::measure;
 use trial_node::{ConnId, Input, Request, Span};
@@ -115,4 +115,29 @@ fn a_transaction_leaves_next_to_nothing_in_memory() {
     let (few, many) = (heap(1_100), heap(4_100));
     let per_transaction = [0, 1].map(|phase| (many[phase] - few[phase]) / 3_000);
     assert!(per_transaction.iter().all(|bytes| *bytes < 20), "{per_transaction:?}");
+}
+
+/// A follower catches up, and the leader recovers from a power failure.
+const FAULTY: &str = r#"
+duration = "15s"
+cluster = { nodes = 3 }
+topic = [{ name = "orders", partitions = 1, replication_factor = 3, assignments = [["broker-1", "broker-2", "broker-3"]] }]
+workload = [{ kind = "produce", topic = "orders", rate = "10/s", value_bytes = "SIZE" }]
+fault = [{ at = "6s", kill = "broker-2", for = "5s" }, { at = "13s", power_off = "broker-1", for = "1s" }]
+"#;
+
+#[test]
+fn swapping_changes_neither_the_trace_nor_the_verdict() {
+    for size in ["100kB", "300kB"] {
+        let file = tempfile::tempfile().unwrap();
+        let [plain, swapped] = [None, file.try_clone().ok()].map(|swap| {
+            let scenario = Scenario::from_toml("faulty.toml", &FAULTY.replace("SIZE", size)).unwrap();
+            let mut run = Run::new(scenario, RunOptions::default()).unwrap();
+            swap.into_iter().for_each(|file| run.swap_to(file));
+            run.finish(&mut |_| ()).unwrap().record
+        });
+
+        assert!(file.metadata().unwrap().len() > 2_000_000);
+        assert_eq!((plain.trace_hash, plain.violations), (swapped.trace_hash, swapped.violations));
+    }
 }

@@ -26,7 +26,6 @@ mod share_why;
 mod small;
 mod stand_ins;
 mod supervisor;
-mod swap;
 mod tables;
 mod tasks;
 mod tiered;
