@@ -1,6 +1,6 @@
 //! `ssl.principal.mapping.rules` (KIP-371), which turn a certificate's subject into a user's name.
 
-use trial_java::pattern::{Pattern, WholePattern};
+use trial_java::{Pattern, WholePattern};
 
 /// One rule, and the comma after it. The groups are its pattern, its replacement, its letter case and all later rules.
 const SYNTAX: &str = r"(?s)\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?)[^,]*)\s*(?:,(.*))?";
