@@ -99,6 +99,7 @@ fn replay(spec: &RunSpec, file: &Path, prepared: PreparedRun) -> Result<Finished
     let name = file.display();
     let mut session = SessionFile::open(file)?;
     let mut served = ServedRun::new(prepared, session.header.wall_start_ms)?;
+    crate::serve::swap::enable(&mut served, None);
     let replayed = session.replay(&mut served, &BUILD).with_context(|| name.to_string())?;
 
     let (removed, kept) = served.run.removed_faults();

@@ -80,10 +80,10 @@ impl Run {
             && (clients.all(|client| client.is_done()) || end + self.scenario.settle() <= self.now())
     }
 
-    /// Keeps the older parts of the hosts' files, and of what the checkers know of them, in `file` instead of memory.
-    /// This changes neither the run nor its verdict. Call it after [`Run::keep_in`], before the run starts.
-    pub fn swap_to(&mut self, file: std::fs::File) {
-        let swap: Swap = trial_disk::SwapFile::new(file);
+    /// Keeps the older parts of the hosts' files, and of what the checkers know of them, in `swap` instead of memory.
+    /// Call it after [`Run::keep_in`], before the run starts. Only with a data folder can it change the run, in the
+    /// sizes of fetches.
+    pub fn swap_to(&mut self, swap: Swap) {
         for (host, _) in self.watch.hosts.all() {
             self.world.core(host).disk.swap_to(swap.clone());
         }

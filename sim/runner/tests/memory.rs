@@ -36,7 +36,7 @@ impl Session {
     fn start() -> Session {
         let options = RunOptions { outside: Some(0), detail: Detail::Samples, ..RunOptions::default() };
         let mut run = Run::new(Scenario::to_serve("memory.toml", SCENARIO).unwrap(), options).unwrap();
-        run.swap_to(tempfile::tempfile().unwrap());
+        run.swap_to(trial_disk::SwapFile::new(tempfile::tempfile().unwrap()));
         run.run_until(run.warm()).unwrap();
         let conn = run.connect(OutsideHost::Shared, &run.bootstrap()[0]).unwrap();
 
@@ -133,7 +133,7 @@ fn swapping_changes_neither_the_trace_nor_the_verdict() {
         let [plain, swapped] = [None, file.try_clone().ok()].map(|swap| {
             let scenario = Scenario::from_toml("faulty.toml", &FAULTY.replace("SIZE", size)).unwrap();
             let mut run = Run::new(scenario, RunOptions::default()).unwrap();
-            swap.into_iter().for_each(|file| run.swap_to(file));
+            swap.into_iter().for_each(|file| run.swap_to(trial_disk::SwapFile::new(file)));
             run.finish(&mut |_| ()).unwrap().record
         });
 

@@ -1,22 +1,75 @@
 //! Gives a session a temporary file for its older data.
 
+use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Once};
 
+use trial_disk::SwapFile;
+use trial_node::{SwapSpace, Swapped};
 use trial_server::ServedRun;
 
 use crate::out::complain;
 
-/// Creates the file, without a name, in the data folder or else in a folder for temporary files.
+/// A swap file that leaves room on its disk. It has no name, so nobody could tell what had filled that.
+#[derive(Debug)]
+struct BoundedSwap {
+    swap: Arc<SwapFile>,
+    file: File,
+    free_bytes_min: u64,
+    note: Once,
+}
+
+/// Creates the file in the data folder, or else in a folder for temporary files.
 pub fn enable(served: &mut ServedRun, data_dir: Option<&Path>) {
-    let file = match data_dir.map(PathBuf::from).or(std::env::var_os("TMPDIR").map(PathBuf::from)) {
-        Some(folder) => tempfile::tempfile_in(folder),
-        // Many systems keep /tmp in memory.
-        None => tempfile::tempfile_in("/var/tmp").or_else(|_| tempfile::tempfile()),
-    };
-    match file {
-        Ok(file) => served.run.swap_to(file),
-        Err(error) => complain!(
-            "note: no temporary file ({error}), so all data stays in memory; set TMPDIR to a writable folder"
+    let own = data_dir.map(PathBuf::from).into_iter().chain(std::env::var_os("TMPDIR").map(PathBuf::from));
+    let files = own.chain(["/var/tmp", "/tmp"].map(PathBuf::from)).flat_map(tempfile::tempfile_in);
+    match files.filter(|file| !is_in_memory(file)).find_map(|file| BoundedSwap::new(file).ok()) {
+        Some(swap) => served.run.swap_to(Arc::new(swap)),
+        None => complain!(
+            "note: all data stays in memory; to change that, set TMPDIR to a writable folder on a disk"
         ),
+    }
+}
+
+impl BoundedSwap {
+    fn new(file: File) -> io::Result<BoundedSwap> {
+        let free_bytes_min = free_bytes(&file)? / 4;
+        Ok(BoundedSwap { swap: SwapFile::new(file.try_clone()?), file, free_bytes_min, note: Once::new() })
+    }
+}
+
+impl SwapSpace for BoundedSwap {
+    fn store(self: Arc<Self>, bytes: &[u8]) -> Option<Arc<dyn Swapped>> {
+        let has_room = free_bytes(&self.file).is_ok_and(|free| free > self.free_bytes_min);
+        let stored = has_room.then(|| self.swap.clone().store(bytes)).flatten();
+        if stored.is_none() {
+            self.note.call_once(|| {
+                complain!("note: the disk is filling up, so the session's new data stays in memory")
+            });
+        }
+        stored
+    }
+}
+
+fn free_bytes(file: &File) -> io::Result<u64> {
+    let space = rustix::fs::fstatvfs(file)?;
+    Ok(space.f_bavail.saturating_mul(space.f_frsize))
+}
+
+/// A file in tmpfs would take memory that the budget does not see.
+fn is_in_memory(file: &File) -> bool {
+    cfg!(target_os = "linux") && rustix::fs::fstatfs(file).is_ok_and(|system| system.f_type == 0x0102_1994)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_takes_nothing_once_the_disk_is_low() {
+        let swap = || BoundedSwap::new(tempfile::tempfile().unwrap()).unwrap();
+        assert!(Arc::new(swap()).store(b"x").is_some());
+        assert!(Arc::new(BoundedSwap { free_bytes_min: u64::MAX, ..swap() }).store(b"x").is_none());
     }
 }
