@@ -301,6 +301,10 @@ impl UnifiedLog {
             // Snapshots always fall on batch boundaries.
             if header.is_control() && header.producer_id >= 0 {
                 aborted.extend(producers.update(header, Some(&batch()?)));
+                // Otherwise every transaction of the replay would be held until its end.
+                if Offset(header.base_offset) < high_watermark {
+                    producers.on_high_watermark_updated(high_watermark);
+                }
             } else {
                 producers.update(header, None);
             }
