@@ -281,7 +281,9 @@ fn judge_requests(effects: &[Effect], model: &Model<'_>) -> Option<String> {
         }
         (Ask::Fetch(Fetch { replica, epoch, end, high_watermark, .. }), _) => {
             let known = member.high_watermark.map_or(-1, |it| it.0);
-            is_own(*replica, *epoch) && end.offset == member.log_end && *high_watermark == known
+            // Before Kafka 4.1, a fetch has no high watermark (KIP-1166).
+            let is_right = [known, i64::MAX].contains(high_watermark);
+            is_own(*replica, *epoch) && end.offset == member.log_end && is_right
         }
         (Ask::Snapshot { replica, epoch, id, .. }, Role::Follower { download, .. }) => {
             is_own(*replica, *epoch) && *download == Some(*id)
