@@ -172,7 +172,7 @@ mod tests {
 
     #[test]
     fn every_flag_about_the_application_is_kept() {
-        let flags = "--in a --in d --table t --topic r --http /a --header Accept:x --send s \
+        let flags = "compose.yml --in a --in d --table t --topic r --http /a --header Accept:x --send s \
             --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --registry-version 7.9.0 \
             --rest --ksql --connect --profile p --cluster c --input a=f --records 5 --schema v --message M --key-schema k \
             --id=-x --in-id i --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b \

@@ -13,7 +13,7 @@ use crate::testing::{BROKER_EPOCH, FakeBroker, NoDisk, TP, batch, evidence, only
 use crate::{Checkers, Occasion};
 
 fn request(body: impl Into<RequestKind>) -> Request {
-    Request { correlation_id: 1, api_version: 0, client_id: "c".into(), body: Box::new(body.into()) }
+    Request { correlation_id: 1, api_version: 1, client_id: "c".into(), body: Box::new(body.into()) }
 }
 
 /// Judges one exchange with a leader in epoch 3 whose metadata log ends at offset 5 in epoch 2.
