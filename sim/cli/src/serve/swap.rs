@@ -22,8 +22,9 @@ struct BoundedSwap {
 
 /// Creates the file in the data folder, or else in a folder for temporary files.
 pub fn enable(served: &mut ServedRun, data_dir: Option<&Path>) {
-    let own = data_dir.map(PathBuf::from).into_iter().chain(std::env::var_os("TMPDIR").map(PathBuf::from));
-    let files = own.chain(["/var/tmp", "/tmp"].map(PathBuf::from)).flat_map(tempfile::tempfile_in);
+    let own = data_dir.map(PathBuf::from).or(std::env::var_os("TMPDIR").map(PathBuf::from));
+    let folders = own.map_or_else(|| vec!["/var/tmp".into(), "/tmp".into()], |own| vec![own]);
+    let files = folders.into_iter().flat_map(tempfile::tempfile_in);
     match files.filter(|file| !is_in_memory(file)).find_map(|file| BoundedSwap::new(file).ok()) {
         Some(swap) => served.run.swap_to(Arc::new(swap)),
         None => complain!(

@@ -232,5 +232,9 @@ fn faults_and_assignments_follow_the_ids_also_when_the_cluster_grows() {
         .unwrap();
     assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
     let report = fs::read_to_string(folder.join("report/report.html")).unwrap();
-    assert!(report.contains("kill broker-0") && report.contains("broker-1002"), "{}", text(&output.stdout));
+    assert!(
+        report.contains("process of broker-0") && report.contains("broker-1002"),
+        "{}",
+        text(&output.stdout)
+    );
 }
