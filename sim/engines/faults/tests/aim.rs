@@ -52,6 +52,10 @@ const EXCLUDED: &[(ApiKey, &str)] = &[
     (ApiKey::Metadata, "InvalidRequest UnknownTopicId"),
     // This carries a member id that the coordinator must know.
     (ApiKey::JoinGroup, "MemberIdRequired"),
+    // Only the versions that Kafka 4 has dropped get these.
+    (ApiKey::Produce, "UnsupportedForMessageFormat"),
+    (ApiKey::OffsetFetch, "UnsupportedVersion"),
+    (ApiKey::Fetch, "UnsupportedVersion"),
     // This only accompanies another partition's error.
     (ApiKey::AddPartitionsToTxn, "OperationNotAttempted"),
 ];
