@@ -265,12 +265,14 @@ fn judge_files(broker: &Broker, log: &Log, member: &Member) -> Option<String> {
 fn judge_requests(effects: &[Effect], model: &Model<'_>) -> Option<String> {
     let Model { config, member, .. } = model;
     let requests = effects.iter().filter_map(|effect| match effect {
-        Effect::Send { message: Message::Request(request), .. } => messages::ask(request, &config.cluster_id),
+        Effect::Send { message: Message::Request(request), .. } => {
+            Some((messages::ask(request, &config.cluster_id)?, request.api_version))
+        }
         _ => None,
     });
 
     let is_own = |node: NodeId, epoch| node == config.node_id && epoch == member.epoch;
-    let is_true = |ask: &Ask| match (ask, &member.role) {
+    let is_true = |ask: &Ask, version: i16| match (ask, &member.role) {
         (Ask::Vote { candidate, epoch, end, pre_vote, .. }, Role::Prospective(_) | Role::Candidate(_)) => {
             let is_prospective = matches!(member.role, Role::Prospective(_));
             is_own(*candidate, *epoch) && end.offset == member.log_end && *pre_vote == is_prospective
@@ -282,7 +284,7 @@ fn judge_requests(effects: &[Effect], model: &Model<'_>) -> Option<String> {
         (Ask::Fetch(Fetch { replica, epoch, end, high_watermark, .. }), _) => {
             let known = member.high_watermark.map_or(-1, |it| it.0);
             // Before Kafka 4.1, a fetch has no high watermark (KIP-1166).
-            let is_right = [known, i64::MAX].contains(high_watermark);
+            let is_right = version < 18 || *high_watermark == known;
             is_own(*replica, *epoch) && end.offset == member.log_end && is_right
         }
         (Ask::Snapshot { replica, epoch, id, .. }, Role::Follower { download, .. }) => {
@@ -292,5 +294,8 @@ fn judge_requests(effects: &[Effect], model: &Model<'_>) -> Option<String> {
         (Ask::OtherPartition | Ask::Describe, _) => true,
         _ => false,
     };
-    requests.filter(|ask| !is_true(ask)).map(|ask| format!("sent {ask:?} as {member:?}")).next()
+    requests
+        .filter(|(ask, version)| !is_true(ask, *version))
+        .map(|(ask, _)| format!("sent {ask:?} as {member:?}"))
+        .next()
 }
