@@ -1,5 +1,7 @@
 //! The parts of a Compose project that only real clients need: ids, security and ports.
 
+use std::net::{IpAddr, Ipv4Addr};
+
 use toml::Table;
 use trial_node::Span;
 use trial_scenarios::Scenario;
@@ -187,18 +189,29 @@ impl Wiring {
 /// Returns true if each broker advertises an address of this machine at which it listens.
 fn works_here(listener: &NamedListener) -> bool {
     listener.ports.iter().all(|port| {
-        let listens =
-            |number| listener.ports.iter().any(|it| it.broker == port.broker && it.place.port() == number);
-        port.advertises_loopback() && port.advertised_port.is_none_or(listens)
+        let ip: IpAddr = port.advertised_host.parse().unwrap_or(Ipv4Addr::LOCALHOST.into());
+        let is_there = |place: Place| {
+            let is_elsewhere =
+                matches!(place, Place::Published(at) if at.ip() != ip && !at.ip().is_unspecified());
+            !is_elsewhere && port.advertised_port.is_none_or(|number| number == place.port())
+        };
+        port.advertises_loopback()
+            && listener.ports.iter().any(|it| it.broker == port.broker && is_there(it.place))
     })
 }
 
 /// Copies a listener for clients on this machine.
 fn added_listener(model: &NamedListener, notes: &mut Vec<String>) -> NamedListener {
     let BrokerPort { advertised_host, advertised_port, place, .. } = &model.ports[0];
+    let host = match place {
+        Place::Published(at) if at.ip() != Ipv4Addr::LOCALHOST && !at.ip().is_unspecified() => {
+            at.ip().to_string()
+        }
+        _ => "localhost".to_owned(),
+    };
     notes.push(format!(
         "added the listener {ADDED_LISTENER}: {} advertises {advertised_host}:{}, which may not lead back to this \
-         machine; `trial serve --advertise localhost` makes the file's own ports work",
+         machine; `trial serve --advertise {host}` makes the file's own ports work",
         model.name,
         advertised_port.unwrap_or(place.port())
     ));

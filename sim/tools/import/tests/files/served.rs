@@ -132,6 +132,15 @@ fn ports_open_where_docker_would_publish_them() {
 }
 
 #[test]
+fn localhost_does_not_lead_to_a_port_that_is_bound_to_another_address() {
+    for (address, first) in [("192.0.2.1", "TRIAL"), ("0.0.0.0", "PLAINTEXT")] {
+        let serve = ServeOptions { bind: address.parse().ok(), ..Default::default() };
+        let ports = served_with(&one_broker("apache/kafka", "'9092:9092'", &[]), &[], serve).ports;
+        assert!(ports.starts_with(first), "{ports}");
+    }
+}
+
+#[test]
 fn ids_are_the_files_or_the_images() {
     for (image, variables, wanted) in [
         (
