@@ -52,17 +52,17 @@ pub(crate) fn admit(
 /// Estimates the cluster and the clients before any record is sent.
 pub(crate) fn idle(scenario: &Scenario, loads: &[Load]) -> Footprint {
     let mut footprint = Footprint::idle(scenario);
-    let mut hosts = u64::from(scenario.cluster.servers());
+    let mut all_clients = 0;
     for load in loads {
         let consumers: u64 = load.groups.iter().map(|group| u64::from(group.consumers)).sum();
         let clients = u64::from(load.producers) + consumers;
         for topic in &load.topics {
             footprint.add_metadata(clients, topic.partitions.into());
-            hosts += clients;
+            all_clients += clients;
         }
     }
 
-    footprint.set_hosts(hosts);
+    footprint.set_hosts(scenario.cluster.servers(), all_clients);
     footprint
 }
 

@@ -74,12 +74,14 @@ impl Footprint {
     /// Estimates a scenario's clusters and clients before any record is sent.
     pub fn idle(scenario: &Scenario) -> Footprint {
         let mut footprint = Footprint::default();
-        let hosts = scenario.each_cluster().map(|cluster| footprint.add_cluster(cluster)).sum();
-        footprint.set_hosts(hosts);
+        for cluster in scenario.each_cluster() {
+            let clients = footprint.add_cluster(cluster);
+            footprint.hosts += hosts_bytes(cluster.cluster.servers(), clients);
+        }
         footprint
     }
 
-    /// Counts one cluster's partitions, and returns the number of its hosts.
+    /// Counts one cluster's partitions, and returns the number of its clients.
     fn add_cluster(&mut self, scenario: &Scenario) -> u64 {
         let servers = f64::from(scenario.cluster.servers());
         let mut partitions = SortedMap::new();
@@ -96,14 +98,12 @@ impl Footprint {
             self.add_metadata(workload.clients().into(), known);
             clients += u64::from(workload.clients());
         }
-
-        u64::from(scenario.cluster.servers()) + clients
+        clients
     }
 
-    /// Sets the number of brokers and clients.
-    pub fn set_hosts(&mut self, count: u64) {
-        let count = count as f64;
-        self.hosts = count * HOST_BYTES + count * count * LINK_BYTES;
+    /// Sets the number of servers and clients.
+    pub fn set_hosts(&mut self, servers: u32, clients: u64) {
+        self.hosts = hosts_bytes(servers, clients);
     }
 
     /// Counts the metadata of clients that each use this many partitions.
@@ -234,4 +234,11 @@ fn sendable_part(
 
     let limit = flow::record_bytes_max(producer, &flow::Configs::of(scenario, topic).topic).clamp(min, max);
     (limit * limit - min * min) / (max * max - min * min)
+}
+
+/// Servers have links to all hosts and back. Clients have none to each other.
+fn hosts_bytes(servers: u32, clients: u64) -> f64 {
+    let servers = f64::from(servers);
+    let clients = clients as f64;
+    (servers + clients) * HOST_BYTES + servers * (servers + 2.0 * clients) * LINK_BYTES
 }

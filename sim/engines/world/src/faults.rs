@@ -175,15 +175,14 @@ impl Sim {
             Fault::Partition(on) | Fault::LinkDelay { on, .. } | Fault::LinkBandwidth { on, .. } => {
                 let mut uses = 0;
                 for (from, to) in on.directed(self.machines.len() as u32, |name| self.find(name)) {
-                    let (from, to) = (from as usize, to as usize);
                     // Real clients meet a partition at their socket, before the world hears of them.
                     if matches!(fault, Fault::Partition(_))
-                        && (self.machines[from].outside || self.machines[to].outside)
+                        && (self.machines[from as usize].outside || self.machines[to as usize].outside)
                     {
                         return None;
                     }
                     // A link also carries the acknowledgements for the other direction.
-                    uses += self.net.links[from][to].uses + self.net.links[to][from].uses;
+                    uses += self.net.links.get(from, to).uses + self.net.links.get(to, from).uses;
                 }
                 Some(uses)
             }

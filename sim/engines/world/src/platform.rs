@@ -165,7 +165,7 @@ impl<N: Node> Platform<N> for World<N> {
     }
 
     fn set_link_fault(&mut self, from: HostId, to: HostId, fault: LinkFault, active: bool) {
-        let link = &mut self.sim.net.links[from.0 as usize][to.0 as usize];
+        let link = self.sim.net.links.get_mut(from.0, to.0);
         match (fault, active) {
             (LinkFault::Cut, true) => link.cuts += 1,
             (LinkFault::Cut, false) => link.cuts = link.cuts.saturating_sub(1),

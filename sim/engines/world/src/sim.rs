@@ -39,7 +39,7 @@ impl Sim {
             queue: EventQueue::default(),
             machines: Vec::new(),
             names: SortedMap::new(),
-            net: Network::default(),
+            net: Network::new(config.link),
             addresses: Addresses::default(),
             regions: Regions::new(&config.regions),
             trace: TraceHash::new(config.seed, config.checkpoint_every),

@@ -12,7 +12,7 @@ use crate::error::WorldError;
 use crate::lifecycle::HostControl;
 use crate::machine::{Busy, Machine, Pending, Work};
 use crate::model::Usage;
-use crate::net::{Link, Obstruction};
+use crate::net::Obstruction;
 use crate::observer::Observer;
 use crate::outside::Arrival;
 use crate::platform::Platform;
@@ -105,11 +105,7 @@ impl<N: Node> World<N> {
         let id = self.nodes.len() as u32;
         let taken = self.sim.names.insert(machine.core.name.clone(), id);
         assert!(taken.is_none(), "two hosts called {}", machine.core.name);
-        let link = || Link::new(self.config.link);
-        for row in &mut self.sim.net.links {
-            row.push(link());
-        }
-        self.sim.net.links.push((0..=id).map(|_| link()).collect());
+        self.sim.net.links.add_host();
         self.sim.machines.push(machine);
         self.nodes.push(None);
         self.configs.push(config);
@@ -118,7 +114,7 @@ impl<N: Node> World<N> {
 
     /// Sets the profile for one direction of a link.
     pub fn set_link(&mut self, from: HostId, to: HostId, profile: LinkProfile) {
-        self.sim.net.links[from.0 as usize][to.0 as usize].set_profile(profile);
+        self.sim.net.links.get_mut(from.0, to.0).set_profile(profile);
     }
 
     /// Schedules the host's node to start at `at`, unless it is already running by then.

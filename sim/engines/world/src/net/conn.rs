@@ -4,8 +4,9 @@ use std::collections::VecDeque;
 
 use trial_node::{CloseReason, ConnId, Time};
 
-use super::Link;
+use super::LinkTable;
 use super::addresses::Route;
+use crate::config::LinkProfile;
 use crate::messages::Messages;
 
 /// A unit of in-order delivery on a pipe.
@@ -175,17 +176,22 @@ impl ConnTable {
 }
 
 /// All connections, links and in-flight messages.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct Network {
     pub(crate) conns: Vec<Conn>,
     pub(crate) free: Vec<u32>,
     epochs: u32,
-    /// Indexed by sender, then receiver.
-    pub(crate) links: Vec<Vec<Link>>,
+    pub(crate) links: LinkTable,
     pub(crate) messages: Messages,
 }
 
 impl Network {
+    /// Creates a network whose links have this profile until they get their own.
+    pub(crate) fn new(link: LinkProfile) -> Network {
+        let links = LinkTable::new(link);
+        Network { conns: Vec::new(), free: Vec::new(), epochs: 0, links, messages: Messages::default() }
+    }
+
     /// Allocates a unique epoch.
     pub(crate) fn next_epoch(&mut self) -> u32 {
         self.epochs = self.epochs.checked_add(1).expect("a run has fewer than 2^32 connections");
@@ -269,12 +275,12 @@ impl Network {
 
     /// Returns true if traffic in this direction is dropped.
     pub(crate) fn is_cut(&self, from: u32, to: u32) -> bool {
-        self.links[from as usize][to as usize].is_cut()
+        self.links.get(from, to).is_cut()
     }
 
     /// Counts a packet on a link, and returns true if it gets through.
     pub(crate) fn pass(&mut self, from: u32, to: u32) -> bool {
-        let link = &mut self.links[from as usize][to as usize];
+        let link = self.links.get_mut(from, to);
         link.uses += 1;
         !link.is_cut()
     }

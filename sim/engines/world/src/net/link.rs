@@ -1,9 +1,50 @@
-//! Models the latency, bandwidth and faults of a link between two hosts.
+//! Models the latency, bandwidth and faults of the links between hosts.
 
 use trial_node::{Rng, Span, Time};
 
 use crate::config::LinkProfile;
 use crate::machine::transfer_time;
+
+/// The links between all hosts.
+///
+/// A sender's row ends at the last host that it has had to do with. Clients talk to brokers, which are the first
+/// hosts, so their rows stay short and the table does not grow with the square of their number.
+#[derive(Clone, Debug)]
+pub(crate) struct LinkTable {
+    /// Indexed by sender, then receiver.
+    rows: Vec<Vec<Link>>,
+    /// Stands for each link beyond the end of a row.
+    unused: Link,
+}
+
+impl LinkTable {
+    pub(crate) fn new(profile: LinkProfile) -> LinkTable {
+        LinkTable { rows: Vec::new(), unused: Link::new(profile) }
+    }
+
+    pub(crate) fn add_host(&mut self) {
+        self.rows.push(Vec::new());
+    }
+
+    #[inline]
+    pub(crate) fn get(&self, from: u32, to: u32) -> &Link {
+        self.rows[from as usize].get(to as usize).unwrap_or(&self.unused)
+    }
+
+    #[inline]
+    pub(crate) fn get_mut(&mut self, from: u32, to: u32) -> &mut Link {
+        let row = &mut self.rows[from as usize];
+        if row.len() <= to as usize {
+            row.resize(to as usize + 1, self.unused.clone());
+        }
+        &mut row[to as usize]
+    }
+
+    #[cfg(test)]
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Link> {
+        self.rows.iter().flatten()
+    }
+}
 
 /// One direction of a link: its profile and active faults.
 #[derive(Clone, Debug)]
@@ -121,6 +162,20 @@ mod tests {
         assert_eq!(took(&mut link), 2_000);
         link.remove_limit(500);
         assert_eq!(took(&mut link), 1_000);
+    }
+
+    #[test]
+    fn clients_of_a_few_brokers_have_no_links_to_each_other() {
+        let mut links = LinkTable::new(LinkProfile { latency: Latency::Constant(Span(7)), bytes_per_s: 0 });
+        (0..100).for_each(|_| links.add_host());
+        for client in 1..100 {
+            links.get_mut(client, 0).cuts += 1;
+            links.get_mut(0, client).uses += 1;
+        }
+
+        assert_eq!(links.iter().count(), 99 + 100);
+        assert!(links.get(50, 0).is_cut() && !links.get(0, 50).is_cut() && !links.get(50, 51).is_cut());
+        assert_eq!(links.get(50, 51).typical_max(), Span(7));
     }
 
     #[test]

@@ -14,6 +14,6 @@ mod transport;
 pub(crate) use addresses::Addresses;
 pub use addresses::{Obstruction, Resolver};
 pub(crate) use conn::{ConnTable, EndState, Network, Segment, SegmentKind};
-pub(crate) use link::Link;
+use link::{Link, LinkTable};
 pub(crate) use nic::Nic;
 pub(crate) use regions::Regions;

@@ -119,7 +119,7 @@ impl Sim {
         }
         let from = conn.ends[0].host;
         let to = conn.ends[1].host;
-        if self.net.links[to as usize][from as usize].is_cut() {
+        if self.net.links.get(to, from).is_cut() {
             self.syn_lost(slot);
             return None;
         }

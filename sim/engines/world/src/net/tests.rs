@@ -136,6 +136,6 @@ proptest! {
         prop_assert!(left.is_empty(), "a connection has no end: {left:?}");
         prop_assert_eq!(net.free.len(), net.conns.len());
         prop_assert_eq!(net.messages.len(), 0, "a message has no end");
-        prop_assert!(net.links.iter().flatten().all(|link| !link.is_cut()));
+        prop_assert!(net.links.iter().all(|link| !link.is_cut()));
     }
 }

@@ -22,8 +22,7 @@ impl Sim {
         if from == to {
             return self.loopback;
         }
-        let link =
-            self.net.links[from as usize][to as usize].latency(&mut self.machines[from as usize].net_rng);
+        let link = self.net.links.get(from, to).latency(&mut self.machines[from as usize].net_rng);
         self.zone_latency(from, to).map_or(link, |extra| link + extra)
     }
 
@@ -129,7 +128,7 @@ impl Sim {
         let (from, to) = self.net.hosts(pipe);
         let mut left = match from == to {
             true => self.now,
-            false => self.net.links[from as usize][to as usize].carry(first, self.now, segment.bytes),
+            false => self.net.links.get_mut(from, to).carry(first, self.now, segment.bytes),
         };
         left = left.max(self.regions.carry((from, to), first, self.now, segment.bytes));
         let mut latency = self.latency(from, to);
@@ -300,7 +299,7 @@ impl Sim {
 
     fn rto(&self, pipe: u32, attempt: u32) -> Span {
         let (from, to) = self.net.hosts(pipe);
-        let one_way = |from: u32, to: u32| self.net.links[from as usize][to as usize].typical_max();
+        let one_way = |from: u32, to: u32| self.net.links.get(from, to).typical_max();
         let round_trip = one_way(from, to) + one_way(to, from);
         RTO_MIN.max(round_trip.times(2)).times(1 << attempt.min(32)).min(RTO_MAX)
     }
