@@ -1,6 +1,7 @@
 //! Generates the built-in record values.
 
 use std::io::{self, Write};
+use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
 use trial_node::Rng;
@@ -10,6 +11,12 @@ use trial_workloads::{Corpus, ValueSize};
 const VALUES_MAX: usize = 4_096;
 /// Seed for the built-in text. Changing it changes every trace hash.
 const TEXT_SEED: u64 = 1;
+/// The longest values whose text is worth its memory after the run.
+const KEPT_VALUE_BYTES_MAX: u32 = 4_096;
+
+/// The values that were generated last, with their size. They take an eighth of a short run, and the runs of a
+/// campaign or a proof all have the same.
+static LATEST: Mutex<Option<(u32, Corpus)>> = Mutex::new(None);
 
 /// Generates values whose sizes are spread evenly over a range.
 pub fn generate_sized(size: ValueSize) -> Corpus {
@@ -26,6 +33,17 @@ pub fn generate_sized(size: ValueSize) -> Corpus {
 /// compresses like real messages: the structure repeats, names come from a small skewed set, and ids and
 /// amounts are random.
 pub fn generate(value_bytes: u32) -> Corpus {
+    if value_bytes > KEPT_VALUE_BYTES_MAX {
+        return generate_anew(value_bytes);
+    }
+
+    let mut latest = LATEST.lock().unwrap_or_else(PoisonError::into_inner);
+    latest.take_if(|(size, _)| *size != value_bytes);
+    let (_, values) = latest.get_or_insert_with(|| (value_bytes, generate_anew(value_bytes)));
+    values.clone()
+}
+
+fn generate_anew(value_bytes: u32) -> Corpus {
     let mut rng = Rng::named(TEXT_SEED, "corpus");
     let mut text = Vec::new();
     let wanted = (value_bytes as usize).saturating_mul(512).min(8 << 20).max(value_bytes as usize);

@@ -3,7 +3,7 @@
 mod translate;
 
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use fancy_regex::{Captures, Regex, RegexBuilder};
 use trial_sorted::SortedMap;
@@ -14,6 +14,12 @@ const AUTOMATON_BYTES_MAX: usize = 10 << 20;
 const WHOLE_BYTES_MAX: usize = 100_000;
 /// The longest text that replacements may make.
 const REPLACED_BYTES_MAX: usize = 64 << 20;
+/// The number of whole patterns that are remembered.
+const RECENT_MAX: usize = 16;
+
+/// The whole patterns that were compiled last, oldest first. A proof reads the same configs hundreds of times, and
+/// compiling them costs more than most runs. A pattern follows from its text alone, so no node can observe this.
+static RECENT: Mutex<Vec<WholePattern>> = Mutex::new(Vec::new());
 
 /// A pattern that is searched for in a text, as by `Matcher.find`.
 #[derive(Clone, Debug)]
@@ -139,7 +145,18 @@ impl Pattern {
 impl WholePattern {
     /// Compiles a pattern.
     pub fn new(java: &str) -> Result<WholePattern, PatternError> {
-        WholePattern::within(java, AUTOMATON_BYTES_MAX)
+        let recent = || RECENT.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = recent().iter().find(|known| known.as_str() == java) {
+            return Ok(known.clone());
+        }
+
+        let pattern = WholePattern::within(java, AUTOMATON_BYTES_MAX)?;
+        let mut recent = recent();
+        if recent.len() == RECENT_MAX {
+            recent.remove(0);
+        }
+        recent.push(pattern.clone());
+        Ok(pattern)
     }
 
     /// Compiles a pattern, unless it needs a larger automaton than this.

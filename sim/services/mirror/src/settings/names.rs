@@ -59,6 +59,21 @@ pub enum ConfigUse {
 
 /// Looks up a config by its name within one flow, which is without a prefix such as `A->B.`.
 pub fn config_use(name: &str) -> ConfigUse {
+    let is_of = |kind| advice_if_unknown(kind, name).is_none();
+    match listed_use(name) {
+        Some(ConfigUse::Client)
+            if of_client(name).is_some_and(|(kind, bare)| is_foreign_to_java(kind, bare)) =>
+        {
+            ConfigUse::NoEffect
+        }
+        Some(found) => found,
+        None if is_of(ClientKind::Producer) || is_of(ClientKind::Consumer) => ConfigUse::NoEffect,
+        None => ConfigUse::Unknown,
+    }
+}
+
+/// Finds a name in MirrorMaker's own lists. That is much quicker than asking the clients about it.
+fn listed_use(name: &str) -> Option<ConfigUse> {
     let lists = [
         (NO_EFFECT, ConfigUse::NoEffect),
         (CONNECTOR, ConfigUse::Connector),
@@ -66,18 +81,7 @@ pub fn config_use(name: &str) -> ConfigUse {
         (CLIENT, ConfigUse::Client),
     ];
     let fits = |known: &str| known.strip_suffix('*').map_or(known == name, |start| name.starts_with(start));
-    let is_of = |kind| advice_if_unknown(kind, name).is_none();
-
-    match lists.into_iter().find(|(list, _)| list.split(' ').any(fits)) {
-        Some((_, ConfigUse::Client))
-            if of_client(name).is_some_and(|(kind, bare)| is_foreign_to_java(kind, bare)) =>
-        {
-            ConfigUse::NoEffect
-        }
-        Some((_, found)) => found,
-        None if is_of(ClientKind::Producer) || is_of(ClientKind::Consumer) => ConfigUse::NoEffect,
-        None => ConfigUse::Unknown,
-    }
+    lists.into_iter().find(|(list, _)| list.split(' ').any(fits)).map(|(_, found)| found)
 }
 
 /// Splits a client's config into the kind of client and the name that it gets.
@@ -104,7 +108,7 @@ pub fn is_unobeyed(name: &str, value: &str) -> bool {
 /// Returns true for the names that `--set NAME=VALUE` gives to mirrors alone. Workloads have the others too.
 pub(crate) fn is_own(name: &str) -> bool {
     let is_shared = ["session.timeout.ms", "heartbeat.interval.ms"].contains(&name);
-    matches!(config_use(name), ConfigUse::Connector | ConfigUse::Worker) && !is_shared
+    matches!(listed_use(name), Some(ConfigUse::Connector | ConfigUse::Worker)) && !is_shared
 }
 
 /// Says what is wrong with a name that MirrorMaker does not know.
