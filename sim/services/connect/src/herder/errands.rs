@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use trial_node::{Io, Now, Span, Time};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::operations::{Operation, Origin};
 use super::{Herder, LeaderCall, Request, Ticket};
@@ -13,6 +13,9 @@ use crate::{DeclaredConnector, WorkerConfig};
 
 const BACKOFF: Span = Span::from_millis(250);
 const BACKOFF_MAX: Span = Span::from_secs(60);
+/// The most errands that are all asked for again after a rebalance. That gets past a lost call at once. But each
+/// stored change brings a rebalance, so many errands would queue up behind their own copies without end.
+const REPEATED_MAX: usize = 8;
 
 /// A change that a worker needs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +42,8 @@ pub(super) struct Errands {
     open: SortedMap<Errand, Attempts>,
     last_ticket: Ticket,
     calls: VecDeque<LeaderCall>,
+    /// The URL of the leader that has the attempts in progress.
+    leader: String,
 }
 
 impl Errands {
@@ -48,6 +53,7 @@ impl Errands {
             open: SortedMap::new(),
             last_ticket: 0,
             calls: VecDeque::new(),
+            leader: String::new(),
         }
     }
 
@@ -55,9 +61,14 @@ impl Errands {
         self.undeclared.retain(|declared| declared.name != name);
     }
 
-    /// Stops waiting for answers and backoffs, since the leader may have changed.
-    pub fn start_over(&mut self) {
-        self.open.clear();
+    /// Stops waiting for answers and backoffs after a rebalance. Many attempts with the same leader go on.
+    pub fn start_over(&mut self, leader: &str) {
+        if self.leader == leader && self.open.len() > REPEATED_MAX {
+            self.open.retain(|_, attempts| attempts.ticket.is_some());
+        } else {
+            self.open.clear();
+            leader.clone_into(&mut self.leader);
+        }
     }
 }
 
@@ -112,7 +123,8 @@ impl Herder {
         }
 
         let needed = self.needed_errands(now);
-        self.errands.open.retain(|errand, _| needed.contains(errand));
+        let is_needed = SortedSet::from_iter(&needed);
+        self.errands.open.retain(|errand, _| is_needed.contains(errand));
         for errand in needed {
             let Attempts { ticket, next_at, .. } = *self.errands.open.entry(errand.clone()).or_default();
             if ticket.is_none() && self.has_come(next_at, now) {

@@ -46,7 +46,7 @@ impl Herder {
                 delay: assignment.delay,
             });
             self.rebalances.since.get_or_insert(now.mono);
-            self.errands.start_over();
+            self.errands.start_over(&assignment.leader_url);
         }
 
         // The others may have its jobs by now (KAFKA-9184).

@@ -17,9 +17,9 @@ pub(super) fn of_application(
     ends: &Ends,
 ) -> Option<Pending> {
     let id = application.plan.application_id();
-    let views = instances.iter().map(|instance| instance.view());
-    let views =
-        Vec::from_iter(views.filter(|view| view.application == id && view.state != InstanceState::Stopped));
+    let own = instances.iter().filter(|instance| instance.plan().application_id() == id);
+    let views = own.map(|instance| instance.view());
+    let views = Vec::from_iter(views.filter(|view| view.state != InstanceState::Stopped));
 
     let failure = views.iter().find(|view| matches!(view.state, InstanceState::Failed(_)));
     let busy = failure.into_iter().chain(&views).find_map(|view| of_instance(view, ends));
