@@ -26,3 +26,7 @@ pub fn finish(engine: EngineKind, scenario: Scenario) -> Finished {
 pub fn run(rest: &str, settings: &[&str]) -> RunRecord {
     finish(EngineKind::World, read(rest, settings).unwrap()).record
 }
+
+pub fn run_file(text: &str) -> RunRecord {
+    finish(EngineKind::World, Scenario::from_toml("own.toml", text).unwrap()).record
+}

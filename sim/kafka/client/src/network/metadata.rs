@@ -54,6 +54,7 @@ pub struct Metadata {
     rack: Option<Box<Rack>>,
     controller: NodeId,
     topics: Vec<CachedTopic>,
+    slots_by_name: SortedMap<TopicName, TopicSlot>,
     slots_by_id: SortedMap<Uuid, TopicSlot>,
     lacks_topic_ids: bool,
     version: u64,
@@ -95,6 +96,7 @@ impl Metadata {
             rack: None,
             controller: NodeId::NONE,
             topics: Vec::new(),
+            slots_by_name: SortedMap::new(),
             slots_by_id: SortedMap::new(),
             lacks_topic_ids: false,
             version: 0,
@@ -147,9 +149,10 @@ impl Metadata {
 
     /// Starts tracking a topic and returns its slot.
     pub fn add_topic(&mut self, name: &TopicName) -> TopicSlot {
-        if let Some(slot) = self.topics.iter().position(|topic| topic.name == *name) {
-            return TopicSlot(slot);
+        if let Some(slot) = self.slot_by_name(name) {
+            return slot;
         }
+        self.slots_by_name.insert(name.clone(), TopicSlot(self.topics.len()));
         self.topics.push(CachedTopic {
             name: name.clone(),
             id: Uuid::nil(),
@@ -176,7 +179,7 @@ impl Metadata {
 
     /// The slot of the topic with this name, if it was added.
     pub fn slot_by_name(&self, name: &TopicName) -> Option<TopicSlot> {
-        self.topics.iter().position(|topic| topic.name == *name).map(TopicSlot)
+        self.slots_by_name.get(name).copied()
     }
 
     /// Returns a topic's partition count, if known.

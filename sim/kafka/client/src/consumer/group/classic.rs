@@ -507,8 +507,9 @@ impl Consumer {
         let mut counts = SortedMap::new();
         let topics: SortedSet<TopicName> =
             subscribers.iter().flat_map(|member| member.topics.iter().cloned()).collect();
-        for name in topics {
-            let slot = self.topic(&name);
+        // As in Java, one Metadata request asks for all of them.
+        let slots = Vec::from_iter(topics.iter().map(|name| self.topic(name)));
+        for (name, slot) in topics.into_iter().zip(slots) {
             let topic = self.network.metadata().topic(slot);
             if !topic.known && topic.error.is_none() {
                 return None;

@@ -254,11 +254,19 @@ impl ClassicGroup {
         if self.is_empty() {
             return !protocol_type.is_empty() && !params.protocols.is_empty();
         }
+
+        // The members have a protocol in common, so whoever has all of one member's has that one too. This spares a
+        // large group from asking every member at every join.
+        let has_all_of = |member: &ClassicGroupMember| {
+            member.params.protocols.iter().all(|(name, _)| params.supports(name))
+        };
         self.protocol_type.as_deref() == Some(protocol_type)
-            && params
-                .protocols
-                .iter()
-                .any(|(name, _)| self.members.values().all(|member| member.params.supports(name)))
+            && (self.members.values().next().is_some_and(has_all_of)
+                || params.protocols.iter().any(|(name, _)| self.all_support(name)))
+    }
+
+    fn all_support(&self, protocol: &str) -> bool {
+        self.members.values().all(|member| member.params.supports(protocol))
     }
 
     pub(super) fn is_leader(&self, member_id: &str) -> bool {
@@ -281,10 +289,13 @@ impl ClassicGroup {
 
     /// The assignor that most members prefer among those that all support.
     pub(super) fn select_protocol(&self) -> Option<StrBytes> {
-        let is_candidate = |name: &str| self.members.values().all(|member| member.params.supports(name));
+        let offered = self.members.values().next()?.params.protocols.iter().map(|(name, _)| name);
+        let candidates = Vec::from_iter(offered.filter(|name| self.all_support(name)));
         let mut votes: SortedMap<&StrBytes, usize> = SortedMap::new();
         for member in self.members.values() {
-            if let Some((name, _)) = member.params.protocols.iter().find(|(name, _)| is_candidate(name)) {
+            if let Some((name, _)) =
+                member.params.protocols.iter().find(|(name, _)| candidates.contains(&name))
+            {
                 *votes.entry(name).or_default() += 1;
             }
         }

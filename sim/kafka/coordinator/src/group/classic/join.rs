@@ -198,7 +198,8 @@ impl ClassicGroup {
         match self.state {
             ClassicGroupState::Empty => true,
             ClassicGroupState::PreparingRebalance { .. } => {
-                member.is_some_and(|member| member.join.is_some()) || self.awaiting_join() < max
+                let has_place = member.is_some_and(|member| member.join.is_some());
+                has_place || self.members.len() < max || self.awaiting_join() < max
             }
             ClassicGroupState::CompletingRebalance | ClassicGroupState::Stable => {
                 member.is_some() || self.members.len() < max

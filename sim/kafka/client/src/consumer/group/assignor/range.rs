@@ -10,10 +10,16 @@ use super::Member;
 /// the first subscribers get one extra. Topics with the same partition count and subscribers are assigned
 /// alike, so co-partitioned data goes to the same member.
 pub(super) fn assign(members: &[&Member], counts: &SortedMap<TopicName, usize>) -> Vec<Vec<TopicPartition>> {
+    let mut by_topic: SortedMap<&TopicName, Vec<usize>> = SortedMap::new();
+    for (index, member) in members.iter().enumerate() {
+        for topic in &member.topics {
+            by_topic.entry(topic).or_default().push(index);
+        }
+    }
+
     let mut assigned = vec![Vec::new(); members.len()];
-    for (topic, count) in counts {
-        let subscribers: Vec<usize> =
-            (0..members.len()).filter(|member| members[*member].topics.contains(topic)).collect();
+    for (topic, subscribers) in by_topic {
+        let Some(count) = counts.get(topic) else { continue };
         let mut next = 0;
         for (rank, member) in subscribers.iter().enumerate() {
             let share = count / subscribers.len() + usize::from(rank < count % subscribers.len());
