@@ -24,6 +24,8 @@ const FINEST_NS: u64 = 10_000;
 /// Relative resolution (one part in this many), used when coarser than [`FINEST_NS`]. A batch can hold
 /// thousands of records scheduled a few nanoseconds apart.
 const FINEST_PART: u64 = 1_000;
+/// The same if only totals are timed. Those runs are short, so their percentiles vary by more than this.
+const TOTALS_FINEST_PART: u64 = 200;
 /// A batch that was read but not acknowledged to our producers within this time came from another producer
 /// and is forgotten.
 const UNMATCHED_READ_TTL: Span = Span::from_secs(60);
@@ -71,6 +73,8 @@ struct MeteredLoad {
     total: Totals,
     /// Since the last interval ended.
     latest: Latest,
+    /// False if only the totals need latencies.
+    times_intervals: bool,
     omitted: OmittedBytes,
 }
 
@@ -99,8 +103,9 @@ struct Latest {
     acked_bytes: u64,
     batch_bytes: u64,
     read_records: u64,
-    produce: Histogram,
-    end_to_end: Histogram,
+    /// A histogram is made for its first latency, since that costs as much as thousands of them.
+    produce: Option<Histogram>,
+    end_to_end: Option<Histogram>,
 }
 
 /// Matches a partition's acknowledged batches with their reads, until every group has read them.
@@ -132,6 +137,7 @@ impl Meter {
             partitions: load.topics.iter().map(|_| Vec::new()).collect(),
             total: Totals::new(load.groups.len()),
             latest: Latest::default(),
+            times_intervals: true,
             omitted: OmittedBytes::default(),
         });
         Meter {
@@ -170,9 +176,7 @@ impl Meter {
         if let Some(pushback) = &mut self.pushback {
             pushback.throttles = Throttles::default();
         }
-        for load in
-            self.loads.iter_mut().filter(|load| load.latest.acked_records + load.latest.read_records > 0)
-        {
+        for load in &mut self.loads {
             load.latest = Latest::default();
         }
     }
@@ -237,10 +241,12 @@ impl Meter {
 
         let measured = self.measuring;
         let close = |(load, status): (&mut MeteredLoad, &LoadStatus)| {
-            let latest = std::mem::take(&mut load.latest);
-            let at = |histogram: &Histogram, quantile| {
-                (histogram.count() > 0).then(|| histogram.at_quantile(quantile))
-            };
+            let mut latest = std::mem::take(&mut load.latest);
+            for histogram in [&mut latest.produce, &mut latest.end_to_end] {
+                histogram.take_if(|it| it.count() == 0);
+            }
+            let at =
+                |histogram: &Option<Histogram>, quantile| Some(histogram.as_ref()?.at_quantile(quantile));
             BenchInterval {
                 from_ns: from.since(self.stage_start).0,
                 length_ns: now.since(from).0,
@@ -256,8 +262,8 @@ impl Meter {
                 end_to_end_p99_ns: at(&latest.end_to_end, 0.99),
                 client_cpu_permille: None,
                 batch_bytes: latest.batch_bytes,
-                produce: packed(&latest.produce),
-                end_to_end: packed(&latest.end_to_end),
+                produce: latest.produce.as_ref().map(PackedHistogram::from),
+                end_to_end: latest.end_to_end.as_ref().map(PackedHistogram::from),
             }
         };
 
@@ -303,11 +309,17 @@ impl Meter {
         }
     }
 
+    /// Leaves the latencies out of all further intervals.
+    pub(crate) fn time_only_totals(&mut self) {
+        self.loads.iter_mut().for_each(|load| load.times_intervals = false);
+    }
+
     fn measure(&mut self, at: Time, measure: &Measure) {
         let measuring = self.measuring;
         match measure {
             Measure::Acked { tp, base_offset, intended, sent, payload, size, .. } => {
                 let Some((load, topic)) = self.partition(tp) else { return };
+                let finest_part = load.finest_part();
                 let records = count(intended);
                 let payload = payload + records * load.omitted.value;
                 let size = u64::from(*size) + records * load.omitted.sent;
@@ -315,15 +327,17 @@ impl Meter {
                 load.latest.acked_records += records;
                 load.latest.acked_bytes += payload;
                 load.latest.batch_bytes += size;
-                record(&mut load.latest.produce, at, intended);
+                if load.times_intervals {
+                    record(load.latest.produce.get_or_insert_default(), at, intended, finest_part);
+                }
                 if measuring {
                     let total = &mut load.total;
                     total.acked_records += records;
                     total.acked_bytes += payload;
                     total.batches += 1;
                     total.batch_bytes += size;
-                    record(&mut total.produce, at, intended);
-                    record(&mut total.waiting, *sent, intended);
+                    record(&mut total.produce, at, intended, finest_part);
+                    record(&mut total.waiting, *sent, intended, finest_part);
                 }
 
                 if base_offset.0 < 0 || load.groups.is_empty() {
@@ -370,7 +384,7 @@ impl Meter {
                 partition.positions[group] = base_offset.0 + i64::from(*records);
                 partition.read[group] = partition.positions[group];
                 let intended = partition.acked.get(&base_offset.0).cloned();
-                partition.forget_read_batches();
+                partition.forget_read_batches(group);
                 match intended {
                     Some(intended) => load.read(group, at, &intended, measuring),
                     None => partition.early.entry(base_offset.0).or_default().push((group, at)),
@@ -381,10 +395,12 @@ impl Meter {
 }
 
 impl Partition {
-    fn forget_read_batches(&mut self) {
-        let read_by_all = self.positions.iter().copied().min().unwrap_or(0);
+    /// Forgets the batches that all groups have read. `group` has read last.
+    fn forget_read_batches(&mut self, group: usize) {
+        // Groups mostly read in turn, so the search for one that is behind ends at the next.
+        let (earlier, later) = self.positions.split_at(group);
         while let Some(oldest) = self.acked.first_entry()
-            && *oldest.key() < read_by_all
+            && later.iter().chain(earlier).all(|position| oldest.key() < position)
         {
             oldest.remove();
         }
@@ -403,6 +419,10 @@ impl Totals {
 }
 
 impl MeteredLoad {
+    fn finest_part(&self) -> u64 {
+        if self.times_intervals { FINEST_PART } else { TOTALS_FINEST_PART }
+    }
+
     /// Returns a partition, which is tracked from then on.
     fn partition(&mut self, topic: usize, index: usize) -> &mut Partition {
         let partitions = &mut self.partitions[topic];
@@ -417,9 +437,12 @@ impl MeteredLoad {
     }
 
     fn read(&mut self, group: usize, at: Time, intended: &[Intended], measuring: bool) {
-        record(&mut self.latest.end_to_end, at, intended);
+        let finest_part = self.finest_part();
+        if self.times_intervals {
+            record(self.latest.end_to_end.get_or_insert_default(), at, intended, finest_part);
+        }
         if measuring {
-            record(&mut self.total.groups[group].end_to_end, at, intended);
+            record(&mut self.total.groups[group].end_to_end, at, intended, finest_part);
         }
     }
 }
@@ -435,21 +458,16 @@ pub struct LoadStatus {
     pub lags: Vec<u64>,
 }
 
-/// Packs a histogram for storage in an interval; `None` if it is empty.
-fn packed(histogram: &Histogram) -> Option<PackedHistogram> {
-    (histogram.count() > 0).then(|| PackedHistogram::from(histogram))
-}
-
 fn count(intended: &[Intended]) -> u64 {
     intended.iter().map(|run| u64::from(run.records)).sum()
 }
 
 /// Records each record's latency from its intended send time to `at`, in bulk where latencies barely differ.
-fn record(histogram: &mut Histogram, at: Time, intended: &[Intended]) {
+fn record(histogram: &mut Histogram, at: Time, intended: &[Intended], finest_part: u64) {
     for run in intended {
         let longest = at.since(run.first).0;
         let shortest = at.since(run.last).0;
-        let finest = FINEST_NS.max(longest / FINEST_PART);
+        let finest = FINEST_NS.max(longest / finest_part);
         let steps = (longest - shortest) / finest + 1;
         if steps >= u64::from(run.records) {
             for n in 0..run.records {

@@ -23,6 +23,15 @@ const CARRIED_MIN: f64 = 0.97;
 /// A window that carries more than this share may just have seen queues settle, and is repeated.
 const DOUBTFUL_MIN: f64 = 0.87;
 const REPEATS_MAX: u32 = 2;
+/// A calm cluster is measured for one part in this many of a window.
+const CALM_PARTS: u64 = 4;
+/// It uses no resource above this, in permille.
+const CALM_USE_MAX: u64 = 300;
+/// Its p99 is at most this many times its median, so that a few hundred batches give it within a few percent.
+const CALM_TAIL_MAX: f64 = 2.2;
+const CALM_BATCHES_MIN: u64 = 200;
+/// Its p99 fits this many times into the goal.
+const CALM_MARGIN: u64 = 3;
 /// The number of times that a long run which is too slow goes on for as long again.
 const EXTENSIONS_MAX: u32 = 3;
 
@@ -62,6 +71,19 @@ impl Rig<'_> {
         Ok(ExperimentResult { run, suspects, stalled_by, stalls_ns })
     }
 
+    /// Returns true if a warm-up is so far from any limit that a longer measurement could not change the verdict.
+    pub fn is_calm_in(&self, early: &BenchRun) -> bool {
+        let question = &self.lab.question;
+        let run = self.judge(early, &Latencies::of(early));
+        let Some((p50, p99)) = run.p50_ns.zip(run.p99_ns) else { return false };
+        let judged = question.judged_p99(&run).unwrap_or(p99);
+
+        early.loads.iter().all(|load| load.batches >= CALM_BATCHES_MIN)
+            && p99 as f64 <= p50 as f64 * CALM_TAIL_MAX
+            && question.p99_max(&run).is_none_or(|goal| judged * CALM_MARGIN <= goal.0)
+            && limits::ranked(early).iter().all(|used| used.permille <= CALM_USE_MAX)
+    }
+
     /// Lengthens a long run while it is too slow. A few stalls decide its p99, and they may have been unlucky.
     fn outlast_bad_luck(&mut self, measured: &mut BenchRun) -> Result<()> {
         for _ in 0..EXTENSIONS_MAX {
@@ -89,7 +111,8 @@ impl Rig<'_> {
             self.session.engine.suspend_stalls();
         }
         let before = self.unreplicated();
-        let measured = self.sample(long.unwrap_or(self.window), SAMPLES)?;
+        let window = if self.is_calm { Span(self.window.0 / CALM_PARTS) } else { self.window };
+        let measured = self.sample(long.unwrap_or(window), SAMPLES)?;
         let carried = self.carried_share(&measured, &before);
         Ok((measured, carried))
     }

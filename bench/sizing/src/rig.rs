@@ -41,6 +41,8 @@ pub(super) struct Rig<'a> {
     pub rate: f64,
     /// The length of a measurement.
     pub window: Span,
+    /// True if the warm-up has shown that a short measurement will do.
+    pub is_calm: bool,
     /// See [`Slice::long`].
     pub long: Option<Span>,
 }
@@ -83,7 +85,8 @@ impl<'a> Rig<'a> {
         }
 
         let victims = Vec::new();
-        let mut rig = Rig { lab, experiment, session, stage, brokers, victims, rate, window, long };
+        let mut rig =
+            Rig { lab, experiment, session, stage, brokers, victims, rate, window, is_calm: false, long };
         rig.set_rate(rate);
         rig.victims = rig.choose_victims();
         Ok(rig)
@@ -95,7 +98,12 @@ impl<'a> Rig<'a> {
         let mut rig = Rig::idle(lab, experiment)?;
         rig.fail()?;
         rig.start_load()?;
-        rig.advance(Span(rig.window.0 / 3))?;
+
+        let early = rig.advance(Span(rig.window.0 / 6))?;
+        rig.is_calm = rig.is_calm_in(&early);
+        if !rig.is_calm {
+            rig.advance(Span(rig.window.0 / 3 - rig.window.0 / 6))?;
+        }
         Ok(rig)
     }
 

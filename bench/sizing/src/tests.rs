@@ -583,3 +583,25 @@ fn a_latency_that_no_remedy_reaches_is_not_blamed_on_one_limit() {
         assert!(record.answer.contains(phrase), "{}", record.answer);
     }
 }
+
+#[test]
+fn only_a_cluster_far_from_its_goal_and_its_limits_is_measured_briefly() {
+    let quarters = |megabytes: f64, goal_ms: u64| {
+        let mut question = question(megabytes);
+        question.goal.p99 = Some(Span::from_millis(goal_ms));
+        (question.demand.contents, question.demand.record_bytes) = (Contents::built_in(1_000), 1_000);
+        question.demand.rate = megabytes * 1_000.0;
+        set(&mut question.pins.configs.producer, "linger.ms", 20);
+        set(&mut question.pins.configs.producer, "batch.size", 262_144);
+
+        let supervisor = until("never");
+        let experiment = cluster(&question, 3).at(ClusterHealth::Healthy, question.demand.rate);
+        let lab = Lab::new(question, &supervisor);
+        let window = Rig::idle(&lab, &experiment).unwrap().window;
+        (lab.run(&experiment).unwrap().run.measured_ns as f64 / window.0 as f64 * 4.0).round()
+    };
+
+    assert_eq!(quarters(5.0, 1_000), 1.0);
+    assert_eq!(quarters(5.0, 50), 4.0, "the goal is near");
+    assert_eq!(quarters(40.0, 1_000), 4.0, "the disks are half busy");
+}

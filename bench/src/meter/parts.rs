@@ -63,7 +63,7 @@ impl Meter {
                             *position = partition.end;
                         }
                     }
-                    partition.forget_read_batches();
+                    partition.forget_read_batches(0);
                 }
             }
         }
@@ -116,7 +116,7 @@ impl Meter {
             latest.acked_records += part.acked_records;
             latest.acked_bytes += part.acked_bytes;
             latest.batch_bytes += part.batch_bytes;
-            latest.produce.merge(&part.produce);
+            latest.produce.get_or_insert_default().merge(&part.produce);
 
             let total = &mut load.total;
             total.acked_records += part.acked_records;
@@ -131,7 +131,7 @@ impl Meter {
 
             for (group, of_part) in total.groups.iter_mut().zip(&part.groups) {
                 latest.read_records += of_part.read_records;
-                latest.end_to_end.merge(&of_part.end_to_end);
+                latest.end_to_end.get_or_insert_default().merge(&of_part.end_to_end);
                 group.read_records += of_part.read_records;
                 group.batch_bytes += of_part.batch_bytes;
                 group.end_to_end.merge(&of_part.end_to_end);

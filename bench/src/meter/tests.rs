@@ -67,7 +67,7 @@ fn a_read_before_the_ack_keeps_its_own_time() {
 fn a_large_batch_is_recorded_in_parts_that_hardly_differ() {
     let mut whole = Histogram::default();
     let run = Intended { records: 10_000, first: Time(0), last: Time(5_000_000) };
-    record(&mut whole, Time(25_000_000), &[run]);
+    record(&mut whole, Time(25_000_000), &[run], FINEST_PART);
     assert_eq!(whole.count(), 10_000);
     let mut each = Histogram::default();
     for n in 0..10_000 {

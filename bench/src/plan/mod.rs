@@ -9,13 +9,15 @@ mod wishes;
 
 use std::path::Path;
 
+use trial_client::producer::ProducerConfig;
 use trial_node::Span;
 use trial_openmessaging::Openmessaging;
 use trial_scenarios::corpus::{self, Contents};
 use trial_scenarios::write::ClusterSpec;
 use trial_scenarios::{Machine, Scenario};
 use trial_sorted::SortedSet;
-use trial_workloads::{Pace, Rate, WorkloadConfig};
+use trial_wire::Compression;
+use trial_workloads::{Keys, Pace, Rate, WorkloadConfig};
 
 use crate::amounts::is_too_fast;
 use crate::load::{BenchTopic, Group, Load, Properties};
@@ -246,6 +248,25 @@ impl BenchPlan {
             }
         }
         Ok(())
+    }
+
+    /// Returns true if a search for the highest rate needs only the size of each value. Compression, keys and the
+    /// configs of topics and brokers can depend on the bytes themselves, and large values change how batches fill.
+    pub fn counts_only_bytes(&self) -> bool {
+        let is_plain = |load: &Load| {
+            let bytes = load.values.value(0).len();
+            let producer = ProducerConfig::from_properties(&load.producer);
+            producer.is_ok_and(|it| it.compression.codec == Compression::None && bytes <= it.batch_size / 4)
+                && load.keys == Keys::None
+                && load.transaction.is_none()
+                && (0..load.values.len() as u64).all(|n| load.values.value(n).len() == bytes)
+                && load.topics.iter().all(|topic| topic.config == short_retention())
+        };
+        let has_acks = |load: &Load| load.producer.get("acks").is_none_or(|acks| acks != "0");
+
+        matches!(self.question, BenchQuestion::HighestRate { .. })
+            && self.cluster.config.is_empty()
+            && matches!(&self.loads[..], [load] if is_plain(load) && has_acks(load))
     }
 
     /// Switches tiered storage on for all topics. Trial's brokers get segments that close within a measurement.

@@ -20,7 +20,7 @@ impl BenchSession<World<Member>> {
     }
 
     /// Measures the stage that was started last, for `length` and in steps of `interval`. Its clients keep
-    /// running.
+    /// running. The intervals have no latencies, which would cost a fifth of the time.
     ///
     /// # Errors
     /// [`SessionError`].
@@ -32,6 +32,7 @@ impl BenchSession<World<Member>> {
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
         self.timing.interval = interval;
+        self.meter.time_only_totals();
         self.measure_for(stage, length, progress)
     }
 

@@ -16,10 +16,16 @@ pub struct Intended {
 
 impl Intended {
     /// Returns the scheduled send time of record `n`, counted from 0.
+    #[inline]
     pub fn nth(&self, n: u32) -> Time {
         let steps = u64::from(self.records.saturating_sub(1)).max(1);
-        let after = u128::from(self.last.since(self.first).0) * u128::from(n) / u128::from(steps);
-        self.first + Span(after as u64)
+        let length = self.last.since(self.first).0;
+        // This runs per record, and a division with 128 bits is several times as slow.
+        let after = match length.checked_mul(n.into()) {
+            Some(product) => product / steps,
+            None => (u128::from(length) * u128::from(n) / u128::from(steps)) as u64,
+        };
+        self.first + Span(after)
     }
 }
 

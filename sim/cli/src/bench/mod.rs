@@ -159,7 +159,8 @@ fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     let fleet = bench.hardware.apply(&mut table)?;
     let failed_check = machine::failed_check(&table, &fleet)?;
     let zones = bench.zones.unwrap_or(racks.clamp(1, 9));
-    let setup = Setup { zones, miniature: bench.miniature, ..Setup::on(plan.cluster.clone(), &fleet) };
+    let miniature = bench.miniature || (plan.counts_only_bytes() && !bench.no_reuse);
+    let setup = Setup { zones, miniature, ..Setup::on(plan.cluster.clone(), &fleet) };
     simulated::admit(&setup, &plan.loads, &plan.question, timing(bench, plan, SIMULATED))?;
 
     let mut progress = TerminalProgress::new(bench.json, false)?;

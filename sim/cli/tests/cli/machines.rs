@@ -226,6 +226,20 @@ fn a_miniature_has_the_figures_of_the_real_load() {
 }
 
 #[test]
+fn a_search_that_moves_no_real_bytes_finds_the_rate_of_one_that_does() {
+    let search = |flags: &str| {
+        let line = format!("bench --json --duration 2s --consumers 0 --machine-config nic=20MB/s {flags}");
+        let record: BenchRecord = serde_json::from_slice(&trial(Path::new("."), &line).stdout).unwrap();
+        record.runs[0].loads[0].clone()
+    };
+
+    let (sizes, bytes) = (search(""), search("--broker-config num.io.threads=8"));
+    assert_eq!(sizes.produce, search("--miniature").produce);
+    assert_ne!(sizes.produce, bytes.produce, "a config of the brokers may concern real bytes");
+    assert_near(sizes.acked_bytes, bytes.acked_bytes, 5);
+}
+
+#[test]
 fn a_scenario_survives_faults_on_a_machine_from_the_file_beside_it() {
     let folder = folder("machines-scenario");
     std::fs::create_dir(folder.join("sub")).unwrap();
