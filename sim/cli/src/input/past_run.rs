@@ -103,7 +103,19 @@ impl PastRun {
 
     /// Returns the whole recording.
     pub fn load(&self) -> Result<(Recording, RunRecord)> {
-        self.read(&Archive::load)
+        let path = self.archive_path()?;
+        let (recording, record) = match File::open(&path).and_then(Archive::open).and_then(|mut it| it.load())
+        {
+            Ok(saved) => saved,
+            Err(_) => {
+                let (recording, record) = self.record()?;
+                save(&path, &recording, &record)?;
+                (recording, record)
+            }
+        };
+
+        self.note_other_hash(&record.trace_hash);
+        Ok((recording, record))
     }
 
     /// Reads from the saved recording. If there is none, or it is damaged, the run is recorded first.
@@ -112,40 +124,30 @@ impl PastRun {
         let mut read = |mut archive: Archive<File>| Ok((read(&mut archive)?, archive));
         let (value, archive) = match File::open(&path).and_then(Archive::open).and_then(&mut read) {
             Ok(found) => found,
-            Err(_) => read(self.record(&path)?).context("cannot read the recording")?,
+            Err(_) => {
+                let (recording, record) = self.record()?;
+                read(save(&path, &recording, &record)?).context("cannot read the recording")?
+            }
         };
 
+        self.note_other_hash(archive.trace_hash());
+        Ok(value)
+    }
+
+    fn note_other_hash(&self, trace_hash: &str) {
         if let Some(record) = &self.original
-            && fs::read_to_string(record).is_ok_and(|text| !text.contains(archive.trace_hash()))
+            && fs::read_to_string(record).is_ok_and(|text| !text.contains(trace_hash))
         {
             complain!(
                 "note: {}: repeating the run gives another trace hash; has Trial or an input changed?",
                 record.display()
             );
         }
-        Ok(value)
     }
 
-    fn record(&self, path: &Path) -> Result<Archive<File>> {
+    fn record(&self) -> Result<(Recording, RunRecord)> {
         let finished = rerun::run_recording(&self.spec, Detail::Full, self.cluster)?;
-        let recording = finished.recording.expect("a whole run with all detail has a recording");
-        let write = |file| Archive::create(file, &recording, &finished.record);
-
-        let save = || {
-            fs::create_dir_all(RECORDINGS)?;
-            for old in newest_first(RECORDINGS, "").iter().skip(RECORDINGS_MAX - 1) {
-                // Another process may have removed it already.
-                fs::remove_file(old).ok();
-            }
-            let (file, temporary) = tempfile::NamedTempFile::new_in(RECORDINGS)?.into_parts();
-            let archive = write(file)?;
-            temporary.persist(path)?;
-            Ok(archive)
-        };
-        save().or_else(|error: io::Error| {
-            complain!("note: {RECORDINGS}: {error}; the next look will repeat the run again");
-            tempfile::tempfile().and_then(write).context("cannot write the recording")
-        })
+        Ok((finished.recording.expect("a whole run with all detail has a recording"), finished.record))
     }
 
     /// Names the recording after all that determines it: the spec, its files and this binary.
@@ -159,6 +161,26 @@ impl PastRun {
         }
         Ok(Path::new(RECORDINGS).join(format!("{:016x}", hasher.finish())))
     }
+}
+
+/// Writes a recording for later commands, and makes room for it.
+fn save(path: &Path, recording: &Recording, record: &RunRecord) -> Result<Archive<File>> {
+    let write = |file| Archive::create(file, recording, record);
+    let save = || {
+        fs::create_dir_all(RECORDINGS)?;
+        for old in newest_first(RECORDINGS, "").iter().skip(RECORDINGS_MAX - 1) {
+            // Another process may have removed it already.
+            fs::remove_file(old).ok();
+        }
+        let (file, temporary) = tempfile::NamedTempFile::new_in(RECORDINGS)?.into_parts();
+        let archive = write(file)?;
+        temporary.persist(path)?;
+        Ok(archive)
+    };
+    save().or_else(|error: io::Error| {
+        complain!("note: {RECORDINGS}: {error}; the next look will repeat the run again");
+        tempfile::tempfile().and_then(write).context("cannot write the recording")
+    })
 }
 
 fn cluster_names(scenario: &Scenario) -> Vec<String> {

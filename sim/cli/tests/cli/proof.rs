@@ -281,7 +281,7 @@ fn the_commands_of_cures_can_be_pasted() {
     assert!(headline.contains("because unclean.leader.election.enable=true"), "{printed}");
     assert!(!headline.contains("fault 2") && !headline.contains("linger"), "{printed}");
     assert!(
-        printed.contains("With min.insync.replicas=2, no record is lost in 20 of 20 seeds; writes then stop"),
+        printed.contains("With min.insync.replicas=2, no record is lost in 6 of 6 seeds; writes then stop"),
         "{printed}"
     );
 

@@ -1,7 +1,7 @@
 //! Finds out which suspects are causes of one harm.
 //!
 //! 1. Events after the harm began are taken out, so that none of them can be blamed, or hide a result.
-//! 2. Each suspect is taken away in the run's own world. Most change nothing, and are ruled out.
+//! 2. The suspects are [screened](super::screening) in the run's own world. Unlikely ones wait until they are needed.
 //! 3. The others must pass the test against [luck](super::luck).
 //! 4. Suspects that change nothing alone are taken away together, to find causes that are each enough.
 //! 5. If the setup is still not explained, a [sweep](super::sweep) tries all other settings.
@@ -20,12 +20,12 @@ use trial_sorted::Sort;
 
 use super::harm::{Effect, Harm};
 use super::lab::{Lab, Outcome, World};
+use super::light::LightRun;
 use super::luck::{Answer, Confirmation, Family, Sample};
+use super::screening::Screening;
 use super::suspect::{Change, Standing, Suspect, keep_usable};
 use super::sweep::Sweep;
 
-/// The most events that are tested one by one.
-const EVENTS_MAX: usize = 16;
 /// The most causes that are named in the setup, and the most that can each be enough.
 const NAMED_MAX: usize = 4;
 /// Among so few events, it is no accident if one matters.
@@ -38,16 +38,12 @@ pub(super) struct Tested {
     pub(super) suspect: Suspect,
     /// True for an event that came after the harm had begun.
     pub(super) is_late: bool,
+    /// True once its turn to be screened has come, even if no repetition was left for it.
+    pub(super) was_screened: bool,
     /// The best of its changes in the run's own world.
     pub(super) screening: Option<Screening>,
     /// True if it went through the test against luck, whatever came of it.
     pub(super) was_doubted: bool,
-}
-
-pub(super) struct Screening {
-    pub(super) change: Change,
-    pub(super) effect: Effect,
-    pub(super) outcome: Outcome,
 }
 
 /// One proved cause, or several that are each enough.
@@ -81,6 +77,7 @@ pub(super) struct Investigation<'a> {
     /// The change that takes out later events; all others are made on top of it.
     pub(super) base: RunEdit,
     pub(super) baseline: Outcome,
+    pub(super) light: Option<LightRun>,
     began_ns: Option<u64>,
     has_other_seeds: bool,
     seeds: Option<Sample>,
@@ -97,7 +94,7 @@ impl<'a> Investigation<'a> {
         let tested = suspects.into_iter().map(|suspect| {
             let is_late =
                 suspect.kind.is_event() && began_ns.is_some_and(|began| suspect.at_ns > Some(began));
-            Tested { suspect, is_late, screening: None, was_doubted: false }
+            Tested { suspect, is_late, was_screened: false, screening: None, was_doubted: false }
         });
         let mut tested = Vec::from_iter(tested);
         tested.stable_sort_by_key(|it| (it.suspect.standing, !it.suspect.kind.is_event()));
@@ -109,6 +106,7 @@ impl<'a> Investigation<'a> {
             findings: Vec::new(),
             base,
             baseline: None,
+            light: None,
             began_ns,
             has_other_seeds,
             seeds: None,
@@ -118,8 +116,14 @@ impl<'a> Investigation<'a> {
 
     pub(super) fn run(&mut self, lab: &mut Lab<'_>, groups: Vec<Vec<Suspect>>) -> Result<(), CutShort> {
         let baseline = self.find_baseline(lab)?;
-        self.screen(lab, &baseline)?;
+        if self.has_other_seeds {
+            self.light = LightRun::find(lab, self.harm, (&self.base, &baseline))?;
+        }
 
+        // A safeguard can be a cure, or hide a cause, whatever its standing.
+        self.screen(lab, &|it| {
+            it.standing <= Standing::Noted || it.kind.is_event() || super::is_safeguard(it)
+        })?;
         for standing in [Standing::Linked, Standing::Noted] {
             self.confirm_each(lab, standing)?;
         }
@@ -127,7 +131,7 @@ impl<'a> Investigation<'a> {
 
         // A client's conduct may be harmless with the default configs.
         if self.root_causes().all(|kind| matches!(kind, SuspectKind::Fault | SuspectKind::Client)) {
-            self.confirm_each(lab, Standing::Present)?;
+            self.test_all(lab, Standing::Present)?;
         }
         if !self.explains_setup() {
             self.find_enough(lab, &baseline, Among::Setup)?;
@@ -139,9 +143,14 @@ impl<'a> Investigation<'a> {
             self.sweep(lab, &baseline, groups)?;
         }
         if self.findings.is_empty() {
-            self.confirm_each(lab, Standing::Incidental)?;
+            self.test_all(lab, Standing::Incidental)?;
         }
         Ok(())
+    }
+
+    /// Screens the suspects that the search for causes has not needed.
+    pub(super) fn screen_rest(&mut self, lab: &mut Lab<'_>) -> Result<(), CutShort> {
+        self.screen(lab, &|_| true)
     }
 
     /// Returns the finding that has the suspect at `index`.
@@ -163,31 +172,9 @@ impl<'a> Investigation<'a> {
         Err(CutShort::NotRepeatable)
     }
 
-    /// Tries each suspect's changes in the run's own world, until one takes the harm away.
-    fn screen(&mut self, lab: &mut Lab<'_>, baseline: &RunRecord) -> Result<(), CutShort> {
-        // Most of the repetitions are needed for the test against luck.
-        let mut allowance = lab.left() * 2 / 5;
-
-        for round in 0.. {
-            let mut open = self.still_open(round);
-            open.truncate(allowance);
-            allowance -= open.len();
-            if open.is_empty() {
-                break;
-            }
-
-            let changes =
-                Vec::from_iter(open.iter().map(|index| self.tested[*index].suspect.changes[round].clone()));
-            let runs = Vec::from_iter(changes.iter().map(|change| (World::Own, self.base.and(&change.edit))));
-            for ((index, change), outcome) in open.into_iter().zip(changes).zip(lab.run(&runs)?) {
-                let effect = self.harm.effect(baseline, outcome.as_deref());
-                let best = &mut self.tested[index].screening;
-                if best.as_ref().is_none_or(|best| effect > best.effect) {
-                    *best = Some(Screening { change, effect, outcome });
-                }
-            }
-        }
-        Ok(())
+    fn test_all(&mut self, lab: &mut Lab<'_>, standing: Standing) -> Result<(), CutShort> {
+        self.screen(lab, &|it| it.standing == standing)?;
+        self.confirm_each(lab, standing)
     }
 
     /// Tests the suspects that a sweep finds, until one is proved.
@@ -197,7 +184,7 @@ impl<'a> Investigation<'a> {
         baseline: &RunRecord,
         groups: Vec<Vec<Suspect>>,
     ) -> Result<(), CutShort> {
-        self.confirm_each(lab, Standing::Read)?;
+        self.test_all(lab, Standing::Read)?;
 
         let mut sweep = Sweep::new(lab.scenario, groups, lab.left() / 3);
         while !self.blames_setting()
@@ -207,7 +194,13 @@ impl<'a> Investigation<'a> {
             keep_usable(lab.scenario, &mut found);
             for suspect in found {
                 let screening = self.mildest_cure(lab, baseline, &suspect)?;
-                self.tested.push(Tested { suspect, is_late: false, screening, was_doubted: false });
+                self.tested.push(Tested {
+                    suspect,
+                    is_late: false,
+                    was_screened: true,
+                    screening,
+                    was_doubted: false,
+                });
             }
             self.confirm_each(lab, Standing::Read)?;
         }
@@ -229,21 +222,7 @@ impl<'a> Investigation<'a> {
         Ok(None)
     }
 
-    /// Lists the suspects that have a change for this round of screening, and need it.
-    fn still_open(&self, round: usize) -> Vec<usize> {
-        let mut events = 0;
-        let open = (0..self.tested.len()).filter(|index| {
-            let Tested { suspect, screening, .. } = &self.tested[*index];
-            let is_open = self.is_in_play(*index)
-                && round < suspect.changes.len()
-                && screening.as_ref().is_none_or(|best| best.effect < Effect::Gone);
-            events += usize::from(is_open && suspect.kind.is_event());
-            is_open && (!suspect.kind.is_event() || events <= EVENTS_MAX)
-        });
-        open.collect()
-    }
-
-    fn is_in_play(&self, index: usize) -> bool {
+    pub(super) fn is_in_play(&self, index: usize) -> bool {
         let Tested { suspect, is_late, .. } = &self.tested[index];
         suspect.standing != Standing::Remedy && (!is_late || self.base == RunEdit::default())
     }
@@ -252,7 +231,7 @@ impl<'a> Investigation<'a> {
     fn confirm_each(&mut self, lab: &mut Lab<'_>, standing: Standing) -> Result<(), CutShort> {
         for wanted in [Effect::Gone, Effect::Shrinks] {
             for index in 0..self.tested.len() {
-                let Tested { suspect, screening: Some(screening), is_late, was_doubted: false } =
+                let Tested { suspect, screening: Some(screening), is_late, was_doubted: false, .. } =
                     &self.tested[index]
                 else {
                     continue;
@@ -327,13 +306,16 @@ impl<'a> Investigation<'a> {
             suspects.iter().all(|it| it.standing <= Standing::Read)
         };
 
-        let changed = self.base.and(&finding.change.edit);
-        let by_seeds =
-            if self.has_other_seeds { self.test(lab, Family::Seeds, &changed)? } else { Answer::TooRare };
+        let change = &finding.change.edit;
+        let by_seeds = match self.test_lightly(lab, change)? {
+            Some(confirmation) => Answer::Passed(confirmation),
+            None if self.has_other_seeds => self.test(lab, Family::Seeds, change)?,
+            None => Answer::TooRare,
+        };
         let answer = match by_seeds {
             // In other seeds an event hits other replicas, and other events do its harm. A setting has no such excuse.
-            Answer::Failed if is_event && is_linked => self.test(lab, Family::Retimings, &changed)?,
-            Answer::TooRare if is_plausible => self.test(lab, Family::Retimings, &changed)?,
+            Answer::Failed if is_event && is_linked => self.test(lab, Family::Retimings, change)?,
+            Answer::TooRare if is_plausible => self.test(lab, Family::Retimings, change)?,
             answer => answer,
         };
         if let Answer::Passed(confirmation) = answer {
@@ -345,13 +327,23 @@ impl<'a> Investigation<'a> {
         Ok(())
     }
 
-    fn test(&mut self, lab: &mut Lab<'_>, family: Family, changed: &RunEdit) -> Result<Answer, CutShort> {
+    fn test(&mut self, lab: &mut Lab<'_>, family: Family, change: &RunEdit) -> Result<Answer, CutShort> {
         let known = if family == Family::Seeds { &mut self.seeds } else { &mut self.retimings };
         let sample = match known {
             Some(sample) => sample,
-            None => known.insert(Sample::draw(lab, self.harm, &self.base, family)?),
+            None => known.insert(Sample::begin(lab, self.harm, self.base.clone(), family)?),
         };
-        sample.test(lab, self.harm, changed)
+        sample.test(lab, self.harm, change)
+    }
+
+    /// Returns the confirmation of a change that passes at once in light runs.
+    fn test_lightly(&self, lab: &mut Lab<'_>, change: &RunEdit) -> Result<Option<Confirmation>, CutShort> {
+        let Some((light, harm)) = self.light.as_ref().zip(self.harm.in_light_runs()) else { return Ok(None) };
+        let sample = Sample::begin(lab, &harm, light.lightening.edit.and(&self.base), Family::Seeds)?;
+        Ok(match sample.test_first(lab, &harm, change)? {
+            Some(Answer::Passed(passed)) => Some(Confirmation { is_light: true, ..passed }),
+            _ => None,
+        })
     }
 
     /// Takes away all suspects that did not matter alone. If the harm then goes, it puts back each one that is

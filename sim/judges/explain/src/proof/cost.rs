@@ -40,16 +40,17 @@ const FIGURES: [Figure; 8] = [
     },
 ];
 
-/// Compares the runs with and without a change, and returns a clause for each figure that grew by a
-/// quarter or more.
-pub(super) fn costs(before: &[&RunRecord], after: &[&RunRecord]) -> Vec<String> {
+/// Some runs without a change, and the same with it.
+pub(super) type Comparison<'r> = (&'r [&'r RunRecord], &'r [&'r RunRecord]);
+
+/// Returns a clause for each figure that grew by a quarter or more, from the first comparison in which it did.
+pub(super) fn costs(comparisons: &[Comparison<'_>]) -> Vec<String> {
     let mut costs = Vec::new();
     for figure in &FIGURES {
-        let was = figure.value_in(before);
-        let is = figure.value_in(after);
-        if figure.has_grown(was, is) {
-            costs.push(figure.in_words(was, is));
-        }
+        let mut values =
+            comparisons.iter().map(|(before, after)| (figure.value_in(before), figure.value_in(after)));
+        let grown = values.find(|(was, is)| figure.has_grown(*was, *is));
+        costs.extend(grown.map(|(was, is)| figure.in_words(was, is)));
     }
     costs.truncate(COSTS_MAX);
     costs
@@ -98,7 +99,7 @@ mod tests {
             run.latency_ns.produce.p50 = p50_ms * MILLISECOND;
             run
         };
-        costs(&before_ms.map(run).each_ref(), &after_ms.map(run).each_ref())
+        costs(&[(&before_ms.map(run).each_ref(), &after_ms.map(run).each_ref())])
     }
 
     #[test]

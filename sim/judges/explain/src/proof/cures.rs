@@ -1,7 +1,8 @@
 //! Finds the changes that prevent a harm in the whole run and in every seed that is tried.
 //!
-//! A cure removes the first harm in the run's own seed and the 19 after it; a large run gets as few as 8
-//! seeds. If no bound fails, halving a wait is enough. A change that does less work is no cure. If a seed
+//! A cure removes the first harm in the run's own seed and in those after it. Five are enough if all of them have the
+//! harm and the change works in each. Otherwise luck plays a part, and there are 19; a large run gets as few as 7.
+//! If no bound fails, halving a wait is enough. A change that does less work is no cure. If a seed
 //! still has the harm, the safeguards that it needs are added.
 //!
 //! The cost is what got worse in the worst seed, or for a typical write in the median one. A cure that trades
@@ -16,12 +17,13 @@ use super::causes::Investigation;
 use super::cost::costs;
 use super::harm::{Effect, Harm, new_violations};
 use super::lab::{Lab, Outcome, World};
-use super::luck::{BATCH, Family, chance};
+use super::light::Lightening;
+use super::luck::{BATCH, Family, Sample, chance};
 use super::suspect::{Change, Standing};
 use super::work::shirks;
 
 const CURES_MAX: usize = 3;
-/// The number of runs in which a cure is tried, if the limit allows, and the least that is worth reporting.
+/// The number of runs in which a cure is tried if luck plays a part and the limit allows, and the least that is worth reporting.
 const RUNS: usize = 20;
 const RUNS_MIN: usize = 8;
 /// The highest chance with which a change that undoes no proved cause may pass by luck. It is laxer than that for
@@ -43,40 +45,60 @@ struct Candidate {
     rank: u8,
 }
 
-/// The search for cures. Whatever it has found stays valid if it is cut short.
-pub(super) struct Search<'a> {
-    investigation: &'a Investigation<'a>,
-    harm: Harm<'a>,
-    family: Family,
-    /// The worlds with their unchanged runs. The run's own comes first.
-    worlds: Vec<(World, Rc<RunRecord>)>,
-    pub(super) cures: Vec<Cure>,
+/// A world with its unchanged run.
+type Unchanged = (World, Rc<RunRecord>);
+
+/// The other worlds in which changes are tried.
+#[derive(Clone)]
+struct OtherWorlds {
+    runs: Vec<Unchanged>,
+    /// Set if the runs are light ones.
+    light: Option<Lightening>,
+    /// True while these are only the first few, which all have the harm.
+    are_few: bool,
 }
 
-impl<'a> Search<'a> {
-    pub(super) fn new(investigation: &'a Investigation<'a>, has_other_seeds: bool) -> Search<'a> {
-        let family = if has_other_seeds { Family::Seeds } else { Family::Retimings };
-        Search {
-            investigation,
-            harm: investigation.harm.at_any_time(),
-            family,
-            worlds: Vec::new(),
-            cures: Vec::new(),
+/// Adds cures to `cures`. Those that it has found stay valid if it is cut short.
+pub(super) fn find(
+    investigation: &mut Investigation<'_>,
+    lab: &mut Lab<'_>,
+    has_other_seeds: bool,
+    cures: &mut Vec<Cure>,
+) -> Result<(), CutShort> {
+    let original = lab.run_one(World::Own, &RunEdit::default())?.ok_or(CutShort::NotRepeatable)?;
+    let family = if has_other_seeds { Family::Seeds } else { Family::Retimings };
+    let harm = investigation.harm.at_any_time();
+    Search { investigation, harm, family, original, others: None, cures }.run(lab)
+}
+
+struct Search<'s, 'a> {
+    investigation: &'s mut Investigation<'a>,
+    harm: Harm<'a>,
+    family: Family,
+    /// The unchanged run in its own world.
+    original: Rc<RunRecord>,
+    others: Option<OtherWorlds>,
+    cures: &'s mut Vec<Cure>,
+}
+
+impl Search<'_, '_> {
+    fn run(&mut self, lab: &mut Lab<'_>) -> Result<(), CutShort> {
+        let mut candidates = self.of_causes();
+        candidates.retain(|it| !it.is_last_resort);
+        candidates.extend(self.of_remedies(lab)?);
+        let (mut others, best): (Vec<_>, Vec<_>) =
+            candidates.into_iter().partition(|it| it.change.trades_safety);
+        self.try_each(lab, best)?;
+
+        if self.cures.is_empty() {
+            self.investigation.screen_rest(lab)?;
+            others.extend(self.of_causes().into_iter().filter(|it| it.is_last_resort));
         }
+        self.try_each(lab, others)
     }
 
-    pub(super) fn run(&mut self, lab: &mut Lab<'_>) -> Result<(), CutShort> {
-        let original = lab.run_one(World::Own, &RunEdit::default())?.ok_or(CutShort::NotRepeatable)?;
-        self.worlds = vec![(World::Own, original)];
-
-        let mut candidates = self.of_causes();
-        candidates.extend(self.of_remedies(lab)?);
+    fn try_each(&mut self, lab: &mut Lab<'_>, mut candidates: Vec<Candidate>) -> Result<(), CutShort> {
         candidates.stable_sort_by_key(|it| (it.change.trades_safety, it.rank));
-        if candidates.is_empty() {
-            return Ok(());
-        }
-
-        self.add_worlds(lab)?;
         for candidate in candidates {
             let is_known = self.cures.iter().any(|cure| touches_all_of(&candidate.change.edit, &cure.edit));
             let is_needless = candidate.is_last_resort && !self.cures.is_empty();
@@ -147,7 +169,7 @@ impl<'a> Search<'a> {
             let outcomes =
                 lab.run(&Vec::from_iter(next.iter().map(|(it, _)| (World::Own, it.edit.clone()))))?;
             for ((change, rest), outcome) in next.into_iter().zip(outcomes) {
-                match self.works(change, &self.worlds[0].1, &outcome) {
+                match self.works(change, &self.original, &outcome) {
                     true => candidates.push(Candidate {
                         change: change.clone(),
                         bolder: rest.cloned().collect(),
@@ -162,17 +184,41 @@ impl<'a> Search<'a> {
         Ok(candidates)
     }
 
-    fn add_worlds(&mut self, lab: &mut Lab<'_>) -> Result<(), CutShort> {
+    /// Returns the other worlds, which are drawn for the first candidate.
+    fn others(&mut self, lab: &mut Lab<'_>) -> Result<OtherWorlds, CutShort> {
+        let others = match self.others.take() {
+            Some(others) => others,
+            None => {
+                self.first_worlds(lab, self.investigation.light.as_ref().map(|it| it.lightening.clone()))?
+            }
+        };
+        Ok(self.others.insert(others).clone())
+    }
+
+    /// Returns the first few worlds if they all have the harm, and otherwise many.
+    fn first_worlds(&self, lab: &mut Lab<'_>, light: Option<Lightening>) -> Result<OtherWorlds, CutShort> {
+        let edit = light.as_ref().map(|light| light.edit.clone()).unwrap_or_default();
+        let lightly = self.harm.in_light_runs().filter(|_| light.is_some());
+        let sample = Sample::begin(lab, lightly.as_ref().unwrap_or(&self.harm), edit, self.family)?;
+        match sample.is_uniform() {
+            true => Ok(OtherWorlds { runs: sample.runs, light, are_few: true }),
+            false => self.many_worlds(lab),
+        }
+    }
+
+    fn many_worlds(&self, lab: &mut Lab<'_>) -> Result<OtherWorlds, CutShort> {
         let count = (lab.left() / (CURES_MAX + 1)).clamp(RUNS_MIN, RUNS);
         let worlds = Vec::from_iter((1..count as u32).map(|number| self.family.world(number)));
         let outcomes = lab.run_in(&worlds, &RunEdit::default())?;
-        self.worlds.extend(worlds.into_iter().zip(outcomes).filter_map(|(world, run)| Some((world, run?))));
-        Ok(())
+        let runs = worlds.into_iter().zip(outcomes).filter_map(|(world, run)| Some((world, run?)));
+        Ok(OtherWorlds { runs: runs.collect(), light: None, are_few: false })
     }
 
     fn try_candidate(&mut self, lab: &mut Lab<'_>, candidate: Candidate) -> Result<(), CutShort> {
-        let witnesses = self.worlds[1..].iter().filter(|(_, run)| self.harm.shows_in(run)).count();
-        if !candidate.is_proved && chance(self.worlds.len() - 1, witnesses, 0) > CHANCE_MAX {
+        let others = self.others(lab)?;
+        let witnesses =
+            others.runs.iter().filter(|(_, run)| others.are_few || self.harm.shows_in(run)).count();
+        if !candidate.is_proved && chance(others.runs.len(), witnesses, 0) > CHANCE_MAX {
             return Ok(());
         }
 
@@ -182,7 +228,7 @@ impl<'a> Search<'a> {
         let missed = |run: &RunRecord| {
             run.reservations.iter().filter(|it| it.kind == ReservationKind::FaultMissed).count()
         };
-        if !candidate.is_proved && changed.is_some_and(|run| missed(&run) > missed(&self.worlds[0].1)) {
+        if !candidate.is_proved && changed.is_some_and(|run| missed(&run) > missed(&self.original)) {
             return Ok(());
         }
 
@@ -190,7 +236,7 @@ impl<'a> Search<'a> {
             if self.try_everywhere(lab, &change)?.is_ok() {
                 break;
             }
-            if self.works(&bolder, &self.worlds[0].1, &lab.run_one(World::Own, &bolder.edit)?) {
+            if self.works(&bolder, &self.original, &lab.run_one(World::Own, &bolder.edit)?) {
                 change = bolder;
             }
         }
@@ -198,14 +244,15 @@ impl<'a> Search<'a> {
         for _ in 0..=EXTENSIONS_MAX {
             let failing = match self.try_everywhere(lab, &change)? {
                 Ok(runs) => {
+                    let others = self.others(lab)?;
                     self.cures.retain(|larger| !larger.edit.includes(&change.edit));
-                    self.cures.push(self.describe(change, &runs));
+                    self.cures.push(self.describe(change, &others, &runs));
                     break;
                 }
                 Err(failing) => failing,
             };
 
-            let extended = self.extend(lab, &change, failing)?;
+            let extended = self.extend(lab, &change, &failing)?;
             match extended.filter(|it| self.cures.iter().all(|cure| !it.edit.includes(&cure.edit))) {
                 Some(extended) => change = extended,
                 None => break,
@@ -214,19 +261,44 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Returns the changed runs, or else the index of the first world in which the change does not work.
+    /// Returns the changed runs, the own world's first, or else the first world in which the change does not work.
     fn try_everywhere(
-        &self,
+        &mut self,
         lab: &mut Lab<'_>,
         change: &Change,
-    ) -> Result<Result<Vec<Rc<RunRecord>>, usize>, CutShort> {
+    ) -> Result<Result<Vec<Rc<RunRecord>>, Unchanged>, CutShort> {
+        let own = lab.run_one(World::Own, &change.edit)?;
+        if !self.works(change, &self.original, &own) {
+            return Ok(Err((World::Own, self.original.clone())));
+        }
+
+        let mut others = self.others(lab)?;
+        let mut result = self.try_in(lab, &others, change)?;
+        // A failure in light runs may come from their being light. One at full size shows that the seed matters, and
+        // then a few seeds show too little, also for later changes.
+        while result.is_err() && others.are_few {
+            others =
+                if others.light.is_some() { self.first_worlds(lab, None)? } else { self.many_worlds(lab)? };
+            result = self.try_in(lab, &others, change)?;
+        }
+        self.others = Some(others);
+        Ok(result.map(|runs| own.into_iter().chain(runs).collect()))
+    }
+
+    fn try_in(
+        &self,
+        lab: &mut Lab<'_>,
+        worlds: &OtherWorlds,
+        change: &Change,
+    ) -> Result<Result<Vec<Rc<RunRecord>>, Unchanged>, CutShort> {
+        let edit =
+            worlds.light.as_ref().map_or_else(|| change.edit.clone(), |light| light.edit.and(&change.edit));
         let mut runs = Vec::new();
-        for batch in [&self.worlds[..1]].into_iter().chain(self.worlds[1..].chunks(BATCH)) {
-            let outcomes =
-                lab.run_in(&Vec::from_iter(batch.iter().map(|(world, _)| *world)), &change.edit)?;
-            for ((_, before), outcome) in batch.iter().zip(outcomes) {
+        for batch in worlds.runs.chunks(BATCH) {
+            let outcomes = lab.run_in(&Vec::from_iter(batch.iter().map(|(world, _)| *world)), &edit)?;
+            for (unchanged @ (_, before), outcome) in batch.iter().zip(outcomes) {
                 if !self.works(change, before, &outcome) {
-                    return Ok(Err(runs.len()));
+                    return Ok(Err(unchanged.clone()));
                 }
                 runs.extend(outcome);
             }
@@ -235,8 +307,12 @@ impl<'a> Search<'a> {
     }
 
     /// Adds the fewest safeguards with which the change also works in one more world.
-    fn extend(&self, lab: &mut Lab<'_>, change: &Change, world: usize) -> Result<Option<Change>, CutShort> {
-        let (world, before) = &self.worlds[world];
+    fn extend(
+        &self,
+        lab: &mut Lab<'_>,
+        change: &Change,
+        (world, before): &Unchanged,
+    ) -> Result<Option<Change>, CutShort> {
         let suspects =
             self.investigation.tested.iter().map(|it| &it.suspect).filter(|it| super::is_safeguard(it));
         let safeguards = suspects.map(|it| &it.changes[0]);
@@ -265,7 +341,7 @@ impl<'a> Search<'a> {
     fn works(&self, change: &Change, before: &RunRecord, after: &Outcome) -> bool {
         let Some(after) = after else { return false };
         let may_remain = self.harm.is_wait() && !self.harm.is_verdict();
-        let size_max = if may_remain { self.harm.size(&self.worlds[0].1) / 2 } else { 0 };
+        let size_max = if may_remain { self.harm.size(&self.original) / 2 } else { 0 };
 
         // Lost records are the known price of a trade, and are reported as its cost.
         let is_price = change.trades_safety
@@ -276,8 +352,8 @@ impl<'a> Search<'a> {
         self.harm.size(after) <= size_max && !self.harm.keeps_red(after) && (is_price || is_sound)
     }
 
-    fn describe(&self, change: Change, runs: &[Rc<RunRecord>]) -> Cure {
-        let original = &self.worlds[0].1;
+    fn describe(&self, change: Change, others: &OtherWorlds, runs: &[Rc<RunRecord>]) -> Cure {
+        let original = &*self.original;
         let worst = runs.iter().map(|run| self.harm.size(run)).max().unwrap_or(0);
         let result = match self.harm.amount(worst).zip(self.harm.amount(self.harm.size(original))) {
             Some((now, then)) if worst > 0 => format!("the wait is at most {now}, not {then},"),
@@ -285,8 +361,11 @@ impl<'a> Search<'a> {
         };
         let worlds = if self.family == Family::Seeds { "seeds" } else { "runs with other timing" };
 
-        let before = Vec::from_iter(self.worlds.iter().map(|(_, run)| &**run));
-        let mut costs = costs(&before, &Vec::from_iter(runs.iter().map(|run| &**run)));
+        let before = Vec::from_iter([original].into_iter().chain(others.runs.iter().map(|(_, run)| &**run)));
+        let after = Vec::from_iter(runs.iter().map(|run| &**run));
+        // Light runs would outvote the only one that has the full load.
+        let alike = if others.light.is_some() { 1 } else { runs.len() };
+        let mut costs = costs(&[(&before[..alike], &after[..alike]), (&before[alike..], &after[alike..])]);
         costs.extend(change.prices.iter().map(|price| (*price).to_owned()));
         costs.extend(dodges_fault(original, &runs[0]).then(|| "an aimed fault then never fires".to_owned()));
         costs.dedup();
@@ -299,13 +378,13 @@ impl<'a> Search<'a> {
         let warning = if change.trades_safety { "Trades safety for availability. " } else { "" };
         let count = runs.len();
         let harmed = before.iter().filter(|run| self.harm.shows_in(run)).count();
-        let rarity = if harmed < count {
-            format!(" (without the change, {harmed} of them went wrong)")
-        } else {
-            String::new()
+        let remark = match &others.light {
+            Some(light) => format!(" ({} of them {})", count - 1, light.phrase),
+            None if harmed < count => format!(" (without the change, {harmed} of them went wrong)"),
+            None => String::new(),
         };
         let what = format!(
-            "{warning}{}, {result} in {count} of {count} {worlds}{rarity}; {cost}.{}",
+            "{warning}{}, {result} in {count} of {count} {worlds}{remark}; {cost}.{}",
             change.in_words(),
             still_red(&runs[0])
         );

@@ -24,6 +24,8 @@ pub(super) struct Harm<'a> {
     partitions: Vec<String>,
     /// False if a wait counts at any time, as it must for a cure.
     is_local: bool,
+    /// True if a broken bound counts by however little.
+    is_any_breach: bool,
 }
 
 /// The effect of a change on a harm.
@@ -50,13 +52,31 @@ impl<'a> Harm<'a> {
             _ => Vec::new(),
         };
 
-        let harm = Harm { trouble, properties: &chain.explains, original, partitions, is_local: true };
+        let harm = Harm {
+            trouble,
+            properties: &chain.explains,
+            original,
+            partitions,
+            is_local: true,
+            is_any_breach: false,
+        };
         (harm.size(original) > 0).then_some(harm)
     }
 
     /// Returns the same harm, wherever in a run it comes.
     pub(super) fn at_any_time(&self) -> Harm<'a> {
         Harm { trouble: self.trouble.clone(), partitions: self.partitions.clone(), is_local: false, ..*self }
+    }
+
+    /// Returns the same harm as it shows in runs with fewer records. A mere count or a lag cannot be compared there.
+    pub(super) fn in_light_runs(&self) -> Option<Harm<'a>> {
+        let is_comparable = (self.is_verdict() || self.is_wait()) && self.lag(self.original).is_none();
+        is_comparable.then(|| Harm {
+            trouble: self.trouble.clone(),
+            partitions: self.partitions.clone(),
+            is_any_breach: true,
+            ..*self
+        })
     }
 
     /// Returns true if the harm is a wait, and false if it is something that happened to records.
@@ -114,6 +134,11 @@ impl<'a> Harm<'a> {
     /// Returns true if the harm fails a run, or would unless the scenario expected it.
     pub(super) fn is_verdict(&self) -> bool {
         matches!(self.trouble, Trouble::Violation { .. } | Trouble::Unmet { .. } | Trouble::Lag { .. })
+    }
+
+    /// Returns true if the harm stays however long the run goes on.
+    pub(super) fn is_done_at_once(&self) -> bool {
+        self.is_wait() || self.is_loss()
     }
 
     /// Returns the length of the wait in ns, or the number of records, or 1 for a harm that has no size.
@@ -188,7 +213,8 @@ impl<'a> Harm<'a> {
     pub(super) fn shows_in(&self, run: &RunRecord) -> bool {
         let share = if self.is_wait() { 2 } else { TRACE_SHARE };
         let size = self.size(run);
-        let counts_at_any_size = self.is_verdict() && !self.is_wait() || self.lag(run).is_some();
+        let counts_at_any_size =
+            self.is_verdict() && (self.is_any_breach || !self.is_wait()) || self.lag(run).is_some();
         size > 0 && (size.saturating_mul(share) > self.size(self.original) || counts_at_any_size)
     }
 

@@ -21,14 +21,6 @@ pub struct Repetition {
     pub edit: RunEdit,
 }
 
-impl Repetition {
-    /// Returns true if it changes more than faults and luck.
-    pub fn changes_setup(&self) -> bool {
-        !self.edit.mend.is_empty()
-            || self.edit.set.iter().any(|setting| setting.split('=').next() != Some(RETIMED_SETTING))
-    }
-}
-
 /// Interface between a proof and whatever carries out runs.
 pub trait Repeater {
     /// Makes the runs, in any order or all at once. A run that comes to no verdict has no record. Returns `None`

@@ -3,8 +3,9 @@
 //! Any change shifts all later timing, so a harm that needs a rare moment can vanish for no good reason. A change
 //! therefore counts only if it also works in other worlds, in enough of which the harm shows without it.
 //!
-//! The change is made in 8 to 48 other seeds. It passes if the harm becomes at least four times as rare, and
-//! a change without effect would pass at most 1 time in 200 (Fisher's exact test).
+//! The change is made in 5 to 48 other seeds. It passes if the harm becomes at least four times as rare, and
+//! a change without effect would pass about 1 time in 200 at most (Fisher's exact test). Five seeds decide that if
+//! all have the harm and none has it with the change. Otherwise the sample grows.
 //!
 //! If too few seeds have the harm, retimed runs take their place: the same seed with up to 3 ms more jitter.
 //! They differ less, so a fault must then also be one that the recording links to the harm, unless the run
@@ -13,6 +14,7 @@
 //! A fault of Kafka that first struck within 10 s before the harm needs no other runs, because nothing
 //! differs until then.
 
+use std::ops::Range;
 use std::rc::Rc;
 
 use trial_records::{CutShort, RunEdit, RunRecord};
@@ -22,11 +24,13 @@ use super::lab::{Lab, World};
 
 /// The number of runs that are made at once. It does not depend on the machine, so neither does any answer.
 pub(super) const BATCH: usize = 8;
+/// The fewest worlds that can decide the test.
+pub(super) const FIRST_WORLDS: usize = 5;
 /// The number of worlds with the harm at which a sample is large enough.
 const WITNESSES: usize = 8;
 /// Enough for a harm that needs one broker of three, as when a fault must hit the coordinator.
-const SEEDS_MAX: u32 = 48;
-const RETIMINGS_MAX: u32 = 16;
+const SEEDS_MAX: usize = 48;
+const RETIMINGS_MAX: usize = 16;
 /// The highest chance with which a change that does nothing may pass.
 const CHANCE_MAX: f64 = 0.005;
 
@@ -40,9 +44,14 @@ pub(super) enum Family {
 /// Unchanged runs in other worlds.
 pub(super) struct Sample {
     family: Family,
-    runs: Vec<(World, Rc<RunRecord>)>,
+    /// The change that all its runs have.
+    base: RunEdit,
+    pub(super) runs: Vec<(World, Rc<RunRecord>)>,
     /// The number of those that have the harm.
     witnesses: usize,
+    /// True if the first worlds all have it.
+    is_uniform: bool,
+    is_grown: bool,
 }
 
 /// The result of a change that passed the test.
@@ -56,6 +65,8 @@ pub(super) struct Confirmation {
     pub(super) after: usize,
     /// The number in which the change only shrinks a harm that still fails the run.
     pub(super) smaller: usize,
+    /// True if the runs were [light](super::light) ones.
+    pub(super) is_light: bool,
 }
 
 /// The answer of a sample on one change.
@@ -76,73 +87,125 @@ impl Family {
 }
 
 impl Sample {
-    /// Runs `base` in more and more worlds, until enough of them have the harm or that looks hopeless.
-    pub(super) fn draw(
+    /// Runs `base` in the first worlds.
+    pub(super) fn begin(
         lab: &mut Lab<'_>,
         harm: &Harm<'_>,
-        base: &RunEdit,
+        base: RunEdit,
         family: Family,
     ) -> Result<Sample, CutShort> {
-        let most = if family == Family::Seeds { SEEDS_MAX } else { RETIMINGS_MAX };
-        let worlds = Vec::from_iter((1..=most).map(|number| family.world(number)));
-        let mut sample = Sample { family, runs: Vec::new(), witnesses: 0 };
-
-        for batch in worlds.chunks(BATCH) {
-            for (world, outcome) in batch.iter().zip(lab.run_in(batch, base)?) {
-                let Some(run) = outcome else { continue };
-                sample.witnesses += usize::from(harm.shows_in(&run));
-                sample.runs.push((*world, run));
-            }
-
-            // A fault and a setting each cost as many runs as the sample has. Two witnesses may be missing by chance.
-            let can_grow = lab.left() >= 2 * (sample.runs.len() + BATCH) + BATCH;
-            let is_hopeless = (sample.witnesses + 2) * worlds.len() <= WITNESSES * sample.runs.len();
-            if sample.witnesses >= WITNESSES || is_hopeless || !can_grow {
-                break;
-            }
-        }
+        let mut sample =
+            Sample { family, base, runs: Vec::new(), witnesses: 0, is_uniform: false, is_grown: false };
+        sample.draw(lab, harm, 0..FIRST_WORLDS)?;
+        sample.is_uniform = sample.witnesses == FIRST_WORLDS;
         Ok(sample)
     }
 
-    /// Makes the changed run in each world. Worlds without the harm count too, because a change that only rolls
-    /// the dice again brings the harm to some of them.
+    /// Returns true if the harm needs no luck, as far as the first worlds show.
+    pub(super) fn is_uniform(&self) -> bool {
+        self.is_uniform
+    }
+
+    /// Tests a change on top of the sample's own.
     pub(super) fn test(
-        &self,
+        &mut self,
         lab: &mut Lab<'_>,
         harm: &Harm<'_>,
-        changed: &RunEdit,
+        change: &RunEdit,
     ) -> Result<Answer, CutShort> {
-        let worlds = self.runs.len();
-        if !is_beyond_luck(worlds, self.witnesses, 0) {
+        if let Some(answer) = self.test_first(lab, harm, change)? {
+            return Ok(answer);
+        }
+
+        self.grow(lab, harm)?;
+        if !is_beyond_luck(self.runs.len(), self.witnesses, 0) {
             return Ok(Answer::TooRare);
         }
 
-        let mut after = 0;
-        let mut smaller = 0;
+        let mut result = self.confirmation(self.runs.len(), self.witnesses);
         for batch in self.runs.chunks(BATCH) {
-            let outcomes = lab.run_in(&Vec::from_iter(batch.iter().map(|(world, _)| *world)), changed)?;
-            for ((_, before), outcome) in batch.iter().zip(outcomes) {
-                let has_harm = match harm.shows_in(before) {
-                    true => harm.effect(before, outcome.as_deref()) < Effect::Shrinks,
-                    false => outcome.as_ref().is_none_or(|run| harm.shows_in(run)),
-                };
-                after += usize::from(has_harm);
-                smaller += usize::from(
-                    !has_harm && harm.is_verdict() && outcome.is_some_and(|run| harm.size(&run) > 0),
-                );
-            }
-
-            if !is_beyond_luck(worlds, self.witnesses, after) {
+            result.count(lab, harm, batch, &self.base.and(change))?;
+            if !is_beyond_luck(result.worlds, result.before, result.after) {
                 return Ok(Answer::Failed);
             }
         }
-        Ok(Answer::Passed(Confirmation {
-            family: self.family,
-            worlds,
-            before: self.witnesses,
-            after,
-            smaller,
-        }))
+        Ok(Answer::Passed(result))
+    }
+
+    /// Like [`Sample::test`], but returns `None` if the first worlds do not decide it.
+    pub(super) fn test_first(
+        &self,
+        lab: &mut Lab<'_>,
+        harm: &Harm<'_>,
+        change: &RunEdit,
+    ) -> Result<Option<Answer>, CutShort> {
+        if !self.is_uniform {
+            return Ok(None);
+        }
+
+        let mut result = self.confirmation(FIRST_WORLDS, FIRST_WORLDS);
+        result.count(lab, harm, &self.runs[..FIRST_WORLDS], &self.base.and(change))?;
+        Ok(match result.after {
+            0 => Some(Answer::Passed(result)),
+            after if is_beyond_luck(BATCH, BATCH, after) => None,
+            _ => Some(Answer::Failed),
+        })
+    }
+
+    /// Adds worlds until enough of them have the harm, or that looks hopeless.
+    fn grow(&mut self, lab: &mut Lab<'_>, harm: &Harm<'_>) -> Result<(), CutShort> {
+        let most = if self.family == Family::Seeds { SEEDS_MAX } else { RETIMINGS_MAX };
+        let mut drawn = FIRST_WORLDS;
+        while !self.is_grown {
+            let end = (drawn + 1).next_multiple_of(BATCH);
+            self.draw(lab, harm, drawn..end)?;
+            drawn = end;
+
+            // A fault and a setting each cost as many runs as the sample has. Two witnesses may be missing by chance.
+            let can_grow = drawn < most && lab.left() >= 2 * (self.runs.len() + BATCH) + BATCH;
+            let is_hopeless = (self.witnesses + 2) * most <= WITNESSES * self.runs.len();
+            self.is_grown = self.witnesses >= WITNESSES || is_hopeless || !can_grow;
+        }
+        Ok(())
+    }
+
+    /// Adds the worlds at these places of the family, counted from 0.
+    fn draw(&mut self, lab: &mut Lab<'_>, harm: &Harm<'_>, places: Range<usize>) -> Result<(), CutShort> {
+        let worlds = Vec::from_iter(places.map(|place| self.family.world(place as u32 + 1)));
+        for (world, outcome) in worlds.iter().zip(lab.run_in(&worlds, &self.base)?) {
+            let Some(run) = outcome else { continue };
+            self.witnesses += usize::from(harm.shows_in(&run));
+            self.runs.push((*world, run));
+        }
+        Ok(())
+    }
+
+    fn confirmation(&self, worlds: usize, before: usize) -> Confirmation {
+        Confirmation { family: self.family, worlds, before, after: 0, smaller: 0, is_light: false }
+    }
+}
+
+impl Confirmation {
+    /// Makes the changed run in each world, and counts it. Worlds without the harm count too, because a change
+    /// that only rolls the dice again brings the harm to some of them.
+    fn count(
+        &mut self,
+        lab: &mut Lab<'_>,
+        harm: &Harm<'_>,
+        unchanged: &[(World, Rc<RunRecord>)],
+        changed: &RunEdit,
+    ) -> Result<(), CutShort> {
+        let outcomes = lab.run_in(&Vec::from_iter(unchanged.iter().map(|(world, _)| *world)), changed)?;
+        for ((_, before), outcome) in unchanged.iter().zip(outcomes) {
+            let has_harm = match harm.shows_in(before) {
+                true => harm.effect(before, outcome.as_deref()) < Effect::Shrinks,
+                false => outcome.as_ref().is_none_or(|run| harm.shows_in(run)),
+            };
+            let remains = harm.is_verdict() && outcome.is_some_and(|run| harm.size(&run) > 0);
+            self.after += usize::from(has_harm);
+            self.smaller += usize::from(!has_harm && remains);
+        }
+        Ok(())
     }
 }
 
@@ -169,6 +232,8 @@ mod tests {
         assert!((chance(4, 4, 0) - 1.0 / 70.0).abs() < 1e-12);
         assert!((chance(8, 7, 1) - 65.0 / 12_870.0).abs() < 1e-12);
 
+        assert!(is_beyond_luck(FIRST_WORLDS, FIRST_WORLDS, 0));
+        assert!(!is_beyond_luck(FIRST_WORLDS - 1, FIRST_WORLDS - 1, 0));
         assert!(is_beyond_luck(8, 6, 0) && is_beyond_luck(8, 8, 2) && is_beyond_luck(32, 8, 0));
         assert!(!is_beyond_luck(8, 5, 0) && !is_beyond_luck(8, 8, 3) && !is_beyond_luck(32, 8, 1));
     }

@@ -2,13 +2,13 @@
 //!
 //! Chains, the notes of nodes and each part's table of settings only propose suspects.
 //! `causes` tests them, `luck` guards against a harm that
-//! vanishes by chance, and `cures` tries changes in the whole run. A [`Repeater`] makes the runs.
+//! vanishes by chance, and `cures` tries changes in the whole run. `light` makes most of those runs cheap, and a
+//! [`Repeater`] makes them.
 //!
 //! Architecture invariant: no decision depends on how many runs are made at once, so an answer is the same on
 //! every machine.
 //!
-//! Only a repeated run makes a cause: the harm must go, or at least halve. Runs branch only at faults,
-//! because a changed setting has no moment at which it starts to apply.
+//! Only a repeated run makes a cause: the harm must go, or at least halve.
 //!
 //! A proof gets at most 400 runs, and no more than add up to 60 million events.
 
@@ -21,6 +21,7 @@ mod events;
 mod harm;
 mod lab;
 mod lag;
+mod light;
 mod luck;
 mod overload;
 mod placement;
@@ -28,6 +29,7 @@ mod queries;
 mod remedies;
 mod rollout;
 mod safety;
+mod screening;
 mod services;
 mod settings;
 mod suspect;
@@ -126,10 +128,10 @@ impl ChainProver<'_> {
 
         if seeks_cures && matches!(self.cut_short, None | Some(CutShort::Limit)) {
             self.lab.limit = self.scope.reruns_max;
-            let mut search = cures::Search::new(&investigation, self.scope.has_other_seeds);
-            let ended = search.run(&mut self.lab).err();
-            why.cures =
-                (ended.or(self.cut_short).is_none() || !search.cures.is_empty()).then_some(search.cures);
+            let mut cures = Vec::new();
+            let ended =
+                cures::find(&mut investigation, &mut self.lab, self.scope.has_other_seeds, &mut cures).err();
+            why.cures = (ended.or(self.cut_short).is_none() || !cures.is_empty()).then_some(cures);
             self.cut_short = ended.or(self.cut_short);
         }
     }

@@ -1,15 +1,18 @@
 //! Proofs in made-up worlds, whose true causes are known.
 
+use std::cell::RefCell;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use trial_node::DecisionEffect;
 use trial_records::{
-    Blame, CauseRole, DecidedSetting, FaultSpan, FaultWeight, Proof, RunEdit, Timeline, Trouble,
+    Blame, CauseRole, DecidedSetting, Expectation, FaultSpan, FaultWeight, Proof, RunEdit, Subject, Timeline,
+    Trouble,
 };
 
 use super::*;
 
 const SECOND: u64 = 1_000_000_000;
+const NOTHING_LOST: &str = "no record is lost";
 const SCENARIO: &str = r#"
 duration = "40s"
 cluster = { nodes = 3 }
@@ -22,6 +25,8 @@ fault = [{ at = "10s", kill = "broker-1" }, { at = "20s", kill = "broker-2" }, {
 struct MadeUp<'a> {
     trouble: Trouble,
     harmed: &'a dyn Fn(&Repetition) -> u64,
+    /// The records per second of its load.
+    rate: u32,
     made: usize,
     /// The number of runs after which the user presses Ctrl-C.
     patience: usize,
@@ -31,8 +36,22 @@ impl MadeUp<'_> {
     fn record(&self, run: &Repetition) -> RunRecord {
         let harmed = (self.harmed)(run);
         let (lost_records, failed_records) =
-            if self.trouble == Trouble::Lost { (harmed, 0) } else { (0, harmed) };
-        RunRecord { seed: run.seed, lost_records, failed_records, ..RunRecord::default() }
+            if self.trouble == Trouble::Failed { (0, harmed) } else { (harmed, 0) };
+        let bound = Expectation {
+            what: NOTHING_LOST.to_owned(),
+            met: harmed == 0,
+            found: String::new(),
+            subject: Subject::Lost,
+        };
+
+        RunRecord {
+            seed: run.seed,
+            lost_records,
+            failed_records,
+            events: if is_light(run) { 100 } else { 1_000 },
+            expectations: Vec::from_iter(matches!(self.trouble, Trouble::Unmet { .. }).then_some(bound)),
+            ..RunRecord::default()
+        }
     }
 
     /// Proves a chain whose harm began at 25 s, and that suspects `setting` and faults 1 and 2.
@@ -73,12 +92,8 @@ impl MadeUp<'_> {
         });
 
         let scope = ProofScope { reruns_max, chains: 1, seeks_cures: true, has_other_seeds: true };
-        prove(
-            &mut record,
-            &trial_scenarios::Services::default().read("s.toml", SCENARIO).unwrap(),
-            scope,
-            self,
-        );
+        let text = SCENARIO.replace("10/s", &format!("{}/s", self.rate));
+        prove(&mut record, &trial_scenarios::Services::default().read("s.toml", &text).unwrap(), scope, self);
         record.why.unwrap()
     }
 }
@@ -91,7 +106,7 @@ impl Repeater for MadeUp<'_> {
 }
 
 fn losing(harmed: &dyn Fn(&Repetition) -> u64) -> MadeUp<'_> {
-    MadeUp { trouble: Trouble::Lost, harmed, made: 0, patience: usize::MAX }
+    MadeUp { trouble: Trouble::Lost, harmed, rate: 10, made: 0, patience: usize::MAX }
 }
 
 fn explain_loss(is_lost: impl Fn(&Repetition) -> bool) -> Explanation {
@@ -104,6 +119,10 @@ fn has(run: &Repetition, fault: usize) -> bool {
 
 fn sets(run: &Repetition, setting: &str) -> bool {
     run.edit.set.iter().any(|it| it == setting)
+}
+
+fn is_light(run: &Repetition) -> bool {
+    run.edit.set.iter().any(|it| it.starts_with("workload.1.rate="))
 }
 
 fn proof(why: &Explanation) -> &Proof {
@@ -133,7 +152,7 @@ fn only_what_the_harm_needs_is_a_cause() {
     );
     assert_eq!(
         why.cures.unwrap()[0].what,
-        "With acks=all, no record is lost in 20 of 20 seeds; no drawback was measured."
+        "With acks=all, no record is lost in 6 of 6 seeds; no drawback was measured."
     );
 }
 
@@ -239,11 +258,75 @@ fn a_timeout_that_ran_out_hides_no_cause_and_comes_last() {
 #[test]
 fn a_cure_must_work_in_every_seed() {
     let needs_more =
-        explain_loss(|run| !sets(run, "acks=all") || (run.seed == 17 && !sets(run, "min.insync.replicas=2")));
+        explain_loss(|run| !sets(run, "acks=all") || (run.seed == 4 && !sets(run, "min.insync.replicas=2")));
     assert_eq!(cures(&needs_more), ["acks=all min.insync.replicas=2"]);
+    assert_eq!(needs_more.cures.unwrap()[0].runs, 20, "one seed was different, so others may be too");
 
-    let hopeless = explain_loss(|run| !sets(run, "acks=all") || run.seed == 17);
+    let hopeless = explain_loss(|run| !sets(run, "acks=all") || run.seed == 4);
     assert_eq!((causes(&hopeless), cures(&hopeless)), (vec![("acks=1", CauseRole::Needed)], vec![]));
+}
+
+#[test]
+fn a_harm_that_some_seed_lacks_gets_all_seeds() {
+    let why = explain_loss(|run| run.seed != 3 && (!sets(run, "acks=all") || run.seed == 17));
+    assert_eq!((causes(&why), cures(&why)), (vec![("acks=1", CauseRole::Needed)], vec![]));
+}
+
+#[test]
+fn a_clear_case_takes_five_other_seeds_and_leaves_unlikely_suspects_untried() {
+    let runs = RefCell::new(Vec::new());
+    let why = explain_loss(|run| {
+        runs.borrow_mut().push(run.clone());
+        !sets(run, "acks=all")
+    });
+
+    assert!(proof(&why).causes[0].evidence.contains("in 5 of 5 other seeds before this change, and in none"));
+    assert_eq!(runs.borrow().iter().map(|run| run.seed).max(), Some(6));
+    assert!(!runs.borrow().iter().any(|run| sets(run, "linger.ms=unset")));
+}
+
+#[test]
+fn an_unlikely_suspect_is_tried_as_a_cure_if_no_other_works() {
+    let why = explain_loss(|run| !sets(run, "linger.ms=unset") && (!sets(run, "acks=all") || run.seed == 4));
+    assert_eq!(
+        (causes(&why), cures(&why)),
+        (vec![("acks=1", CauseRole::Needed)], vec!["linger.ms=unset".to_owned()])
+    );
+}
+
+/// Proves a broken `lost_max` under a load of 1,000 records a second. Returns the runs at that load too.
+fn explain_heavy_loss(is_lost: impl Fn(&Repetition) -> bool) -> (Explanation, Vec<Repetition>) {
+    let runs = RefCell::new(Vec::new());
+    let harmed = |run: &Repetition| {
+        runs.borrow_mut().extend((!is_light(run)).then(|| run.clone()));
+        u64::from(is_lost(run))
+    };
+    let trouble = Trouble::Unmet { what: NOTHING_LOST.to_owned() };
+    let why = MadeUp { trouble, rate: 1_000, ..losing(&harmed) }.prove("acks=1", Vec::new(), 400);
+    (why, runs.into_inner())
+}
+
+#[test]
+fn other_seeds_get_a_light_load_and_the_own_seed_the_full_one() {
+    let (why, full) = explain_heavy_loss(|run| has(run, 2) && !sets(run, "acks=all"));
+
+    assert_eq!(causes(&why), [("2", CauseRole::Needed), ("acks=1", CauseRole::Needed)]);
+    assert!(proof(&why).causes[1].evidence.contains("5 of 5 other seeds (with 1/50 of the load)"));
+    assert!(why.cures.unwrap()[0].what.contains("in 6 of 6 seeds (5 of them with 1/50 of the load)"));
+    assert!(full.iter().all(|run| run.seed == 1) && full.iter().any(|run| sets(run, "acks=all")));
+}
+
+#[test]
+fn a_light_load_neither_makes_nor_hides_a_cause() {
+    let (only_lightly, _) = explain_heavy_loss(|run| !(sets(run, "acks=all") && is_light(run)));
+    assert_eq!((causes(&only_lightly), cures(&only_lightly)), (vec![], vec![]));
+
+    let (only_in_full, _) = explain_heavy_loss(|run| !sets(run, "acks=all") || is_light(run));
+    assert_eq!(causes(&only_in_full), [("acks=1", CauseRole::Needed)]);
+    assert!(only_in_full.cures.unwrap()[0].what.contains("in 6 of 6 seeds;"));
+
+    let (needs_load, _) = explain_heavy_loss(|run| !sets(run, "acks=all") && !is_light(run));
+    assert!(proof(&needs_load).causes[0].evidence.contains("in 5 of 5 other seeds before"));
 }
 
 #[test]
@@ -272,13 +355,13 @@ fn a_safeguard_is_no_cause_and_giving_it_up_comes_last() {
 #[test]
 fn a_proof_that_is_cut_short_keeps_what_it_has() {
     let harmed = |run: &Repetition| u64::from(has(run, 2) && !sets(run, "acks=all"));
-    let mut interrupted = MadeUp { patience: 25, ..losing(&harmed) };
+    let mut interrupted = MadeUp { patience: 17, ..losing(&harmed) };
     let why = interrupted.prove("acks=1", Vec::new(), 400);
     assert_eq!(causes(&why), [("2", CauseRole::Needed)]);
     assert!(proof(&why).guesses[0].contains("acks=1"));
     assert_eq!((why.effort.unwrap().cut_short, why.cures), (Some(CutShort::Interrupted), None));
 
-    for limit in [0, 1, 5, 20, 40] {
+    for limit in [0, 1, 5, 20, 26] {
         let mut world = losing(&harmed);
         let effort = world.prove("acks=1", Vec::new(), limit).effort.unwrap();
         assert!(world.made <= limit as usize, "{} of {limit}", world.made);

@@ -176,7 +176,7 @@ impl Investigation<'_> {
 
         let others = match finding.confirmation {
             None => "Until that fault strikes, the two runs are the same.".to_owned(),
-            Some(Confirmation { family, worlds, before, after, smaller }) => {
+            Some(Confirmation { family, worlds, before, after, smaller, is_light }) => {
                 let family = if family == Family::Seeds { "other seeds" } else { "runs with other timing" };
                 let after = after + smaller;
                 let rest = if smaller > 0 {
@@ -186,8 +186,10 @@ impl Investigation<'_> {
                 };
                 let after = if after == 0 { "none".to_owned() } else { after.to_string() };
                 let presence = self.harm.presence();
+                let light = self.light.as_ref().filter(|_| is_light);
+                let load = light.map(|it| format!(" ({})", it.lightening.phrase)).unwrap_or_default();
                 format!(
-                    "{presence} in {before} of {worlds} {family} before this change, and in {after} after it.{rest}"
+                    "{presence} in {before} of {worlds} {family}{load} before this change, and in {after} after it.{rest}"
                 )
             }
         };
