@@ -94,6 +94,7 @@ impl PreparedRun {
             all_rows,
             detail,
             events_max: None,
+            gives_up_after_loss: false,
             cluster: 0,
             outside: None,
             real: None,

@@ -2,7 +2,6 @@
 //!
 //! - [`Run`] runs a scenario with one seed and produces a [`trial_records::RunRecord`]. External clients can
 //!   take part, and further clusters can share its world.
-//! - [`Beginnings`] keeps copies of runs, from which others with the same beginning go on.
 //! - [`RealRun`] puts real processes in the place of its servers, after a [`Rehearsal`].
 //! - [`DataDir`] keeps a served cluster's data between sessions.
 //!
@@ -50,7 +49,7 @@ pub use member::{Member, MemberConfig};
 pub use observe::{ClusterWatch, RunObserver};
 pub use real::{Gates, RealRun, Rehearsal};
 pub use record::json_line;
-pub use run::{AnyRun, Beginnings, Finished, Forks, Run, RunError, RunOptions, unfinished_at, with_values};
+pub use run::{AnyRun, Finished, Run, RunError, RunOptions, unfinished_at, with_values};
 pub use spec::RunSpec;
 pub use trial_explain::Detail;
 pub use trial_world::Wire;

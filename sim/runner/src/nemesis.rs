@@ -14,16 +14,15 @@ const STARTUP_MAX: Span = Span::from_secs(30);
 const STRAGGLER_DOWN: Span = Span::from_millis(1);
 
 /// A nemesis at work.
-#[derive(Clone)]
 pub(crate) struct Drawing {
     nemesis: Nemesis,
     /// The times from which it draws anew, with their seeds.
-    pub(crate) branches: VecDeque<(Time, u32)>,
+    branches: VecDeque<(Time, u32)>,
 }
 
 impl Drawing {
     /// The time of its next decision, or `None` once it has drawn its last fault.
-    pub(crate) fn due(&self) -> Option<Time> {
+    fn due(&self) -> Option<Time> {
         let due = self.nemesis.poll_timeout()?;
         Some(self.branches.front().map_or(due, |(at, _)| due.min(*at)))
     }
@@ -39,7 +38,7 @@ impl AnyRun {
     }
 
     /// Lists the times from which the scenario has its nemesis draw anew, with their seeds.
-    pub(crate) fn redraws(&self) -> impl Iterator<Item = (Time, u32)> {
+    fn redraws(&self) -> impl Iterator<Item = (Time, u32)> {
         let branches = self.scenario.nemesis.iter().flat_map(|entry| &entry.branches);
         branches.map(|branch| (Time::ZERO + branch.at, branch.seed))
     }
@@ -68,11 +67,7 @@ impl AnyRun {
 
     /// Runs up to the next fault or decision of the nemesis, and acts on it. Returns false if there is none
     /// until `until`.
-    pub(crate) fn draw_next(
-        &mut self,
-        until: Time,
-        progress: &mut dyn FnMut(Time),
-    ) -> Result<bool, RunError> {
+    fn draw_next(&mut self, until: Time, progress: &mut dyn FnMut(Time)) -> Result<bool, RunError> {
         let Some(mut drawing) = self.drawing.take() else { return Ok(false) };
         let has_acted = self.act_next(&mut drawing, until, progress)?;
         self.drawing = Some(drawing);

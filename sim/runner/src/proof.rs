@@ -1,9 +1,7 @@
 //! The parts of a proof that do not depend on who repeats the runs: worker processes, or a web page.
 
-use trial_explain::Repetition;
 use trial_records::{RunEdit, RunRecord};
 
-use crate::Forks;
 use crate::spec::{Changes, RunSpec};
 
 /// The chains that are proved unless the user asks for more.
@@ -43,15 +41,4 @@ pub fn edited(spec: &RunSpec, edit: &RunEdit) -> RunSpec {
     without_faults.extend(&edit.without_faults);
     mend.extend(edit.mend.iter().cloned());
     spec
-}
-
-/// Foresees the points of a repetition from which later ones will go on. A wrong guess only costs time.
-pub fn forks(run: &Repetition) -> Forks {
-    // An unchanged run is repeated without each suspected fault. A changed one comes back only as a cure, with the
-    // late faults that the search for causes leaves out.
-    match (run.changes_setup(), run.edit.without_faults.is_empty()) {
-        (false, _) => Forks::EachIfFirst,
-        (true, false) => Forks::Last,
-        (true, true) => Forks::None,
-    }
 }

@@ -3,7 +3,6 @@
 mod absent_clients;
 mod aimed;
 mod audit;
-mod branch;
 mod destruction;
 mod effects;
 mod faults;
@@ -39,7 +38,6 @@ use crate::nemesis::Drawing;
 use crate::observe::RunObserver;
 use crate::real::RealRun;
 
-pub use branch::{Beginnings, Forks};
 pub use recovery::unfinished_at;
 pub use setup::with_values;
 pub(crate) use supervisor::Supervision;
@@ -59,6 +57,9 @@ pub struct RunOptions {
     pub events: Option<(u64, u64)>,
     /// The number of events after which the run is given up.
     pub events_max: Option<u64>,
+    /// True to shorten `settle` once a cause that the scenario allows has lost committed records. Such a cluster
+    /// often never recovers, and the loss would excuse that.
+    pub gives_up_after_loss: bool,
     /// Enables metrics and alerts.
     pub monitoring: Option<Monitoring>,
     /// Keeps the client history if true.
@@ -83,6 +84,8 @@ pub struct Finished {
     pub record: RunRecord,
     /// The protocol states that the run reached. Empty unless requested.
     pub reached: Reached,
+    /// The `settle` with which the scenario gives this run, if [`RunOptions::gives_up_after_loss`] has shortened it.
+    pub shortened_settle: Option<Span>,
     /// The metrics, with [`RunOptions::monitoring`].
     pub samples: Option<Samples>,
     /// The requested events, one per line.
@@ -176,7 +179,6 @@ pub enum RunError {
 const PROGRESS_STEP: Span = Span::from_secs(1);
 
 /// A scenario run in progress. Most of its methods are those of [`AnyRun`], to which it dereferences.
-#[derive(Clone)]
 pub struct Run<E: ?Sized = World<Member>> {
     /// The scenario, which describes the first cluster and the network. The judges have their own copy, so edit
     /// a scenario before a run is made of it.
@@ -218,6 +220,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     pub moments: VecDeque<Moment>,
     begun: bool,
     events_max: Option<u64>,
+    gives_up_after_loss: bool,
+    shortened_settle: Option<Span>,
     /// The faults that are not yet healed.
     pub active: Vec<Active>,
     /// Traffic from external clients.
@@ -312,37 +316,22 @@ impl<E: Engine<Member> + 'static> Run<E> {
     ///
     /// # Errors
     /// [`RunError`] if the run cannot complete. Neither a violation nor reaching the memory budget is an error.
-    pub(crate) fn run_to_end(self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
-        self.run_to_end_pausing(progress, &mut |_| ())
-    }
-
-    /// Like [`Run::run_to_end`]. `pause` sees the run between any two moves while faults are to come. A clone
-    /// from there can itself be run to its end.
-    fn run_to_end_pausing(
-        mut self,
-        progress: &mut dyn FnMut(Time),
-        pause: &mut dyn FnMut(&Self),
-    ) -> Result<Finished, RunError> {
+    pub(crate) fn run_to_end(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
         self.watch.stops_at_budget = true;
         self.watch.clusters.iter_mut().for_each(|cluster| cluster.outside.end());
-        match self.pass_faults(progress, pause).and_then(|()| self.drain_and_check(progress)) {
+        match self.pass_faults(progress).and_then(|()| self.drain_and_check(progress)) {
             Ok(monitor) => self.finished(monitor),
             Err(RunError::OutOfMemory(_)) => self.finished(None),
             Err(error) => Err(error),
         }
     }
+}
 
+impl AnyRun {
     /// Runs the load until the last fault has healed.
-    fn pass_faults(
-        &mut self,
-        progress: &mut dyn FnMut(Time),
-        pause: &mut dyn FnMut(&Self),
-    ) -> Result<(), RunError> {
+    fn pass_faults(&mut self, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
         self.check_memory()?;
         self.begin();
-        while self.draw_next(Time::MAX, progress)? {
-            pause(self);
-        }
         self.run_nemesis(Time::MAX, progress)?;
         while let Some(moment) = self.moments.front().copied() {
             if self.is_before(moment.at) {
@@ -351,13 +340,10 @@ impl<E: Engine<Member> + 'static> Run<E> {
                 self.moments.pop_front();
                 self.pass(moment, progress)?;
             }
-            pause(self);
         }
         Ok(())
     }
-}
 
-impl AnyRun {
     /// The earliest simulated time at which the run can end.
     pub fn planned(&self) -> Time {
         let load_ends = self.watch.clusters.iter().map(|cluster| Time::ZERO + cluster.scenario.duration);
@@ -422,7 +408,17 @@ impl AnyRun {
             alerts::judge(monitor, &self.scenario.expect, &mut record)?;
         }
         let samples = monitor.map(|monitor| monitor.samples);
-        Ok(Finished { record, samples, reached, recorded, recording, history, read_uncommitted })
+        let shortened_settle = self.shortened_settle;
+        Ok(Finished {
+            record,
+            samples,
+            reached,
+            shortened_settle,
+            recorded,
+            recording,
+            history,
+            read_uncommitted,
+        })
     }
 
     /// Starts every host. Later calls do nothing.

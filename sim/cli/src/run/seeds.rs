@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use tempfile::NamedTempFile;
 use trial_campaign::command::absolute;
-use trial_campaign::{Breakdown, Completed, Job, Pool};
+use trial_campaign::{Breakdown, Completed, Extent, Job, Pool};
 use trial_reports::{CauseRecord, Reservation, Verdict};
 use trial_runner::spec::{Changes, EngineKind, ScenarioSource};
 use trial_runner::{PreparedRun, RunSpec};
@@ -121,7 +121,7 @@ fn job(spec: &RunSpec, prepared: &PreparedRun) -> Result<(Job, Option<NamedTempF
         ..spec.clone()
     };
     let corpus_copy = copy.as_ref().map(|file| file.path().to_owned());
-    Ok((Job { corpus_copy, detailed: true, ..Job::new(spec) }, copy))
+    Ok((Job { corpus_copy, extent: Extent::Whole, ..Job::new(spec) }, copy))
 }
 
 fn print(Completed { record, output }: &Completed, json: bool) {

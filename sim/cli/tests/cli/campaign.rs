@@ -109,6 +109,47 @@ fn a_killed_campaign_ends_like_an_undisturbed_one_on_other_cores() {
 }
 
 #[test]
+fn a_campaign_gives_up_on_recovery_after_an_allowed_loss_and_its_plan_says_so() {
+    let runs = |flags: &str, code| {
+        let folder = folder("campaign-gives-up");
+        trial(&folder, &format!("campaign random-faults --no-shrink --no-reruns --report out {flags}"), code);
+        let journal = fs::read_to_string(folder.join("out/runs.ndjson")).unwrap();
+        (folder, Vec::from_iter(journal.lines().map(|line| serde_json::from_str::<Value>(line).unwrap())))
+    };
+    let gave_up = |run: &&Value| !run["plan"]["settle"].is_null();
+
+    let (folder, allowed) = runs("--seeds 13", 0);
+    assert!(allowed.iter().filter(gave_up).all(|run| run["facts"]["tolerated"] != Value::Array(Vec::new())));
+    let plan_of = |run: &Value| format!("out/plans/seed-{}.toml", run["seed"]);
+    let run = allowed.iter().filter(gave_up).find(|run| folder.join(plan_of(run)).exists()).unwrap();
+    let again = json(&folder, &format!("run {} --seed {}", plan_of(run), run["seed"]), 0);
+    assert_eq!(again["trace_hash"], run["facts"]["trace_hash"]);
+    assert!(again["simulated_ns"].as_u64() < Some(200_000_000_000));
+}
+
+#[test]
+fn a_red_run_of_a_campaign_gets_all_its_time_to_recover() {
+    let reader = r#"workload = [{ kind = "consume", topic = "orders", start = "6s" }, {"#;
+    let folder = folder("campaign-red-waits");
+    let faults = r#"nemesis = { kinds = ["power_off"], lasts_max = "1s", vary = [] }"#;
+    fs::write(
+        folder.join("lone.toml"),
+        LONE.replace("workload = [{", reader).replace("\"6s\"\n", "\"8s\"\n") + faults,
+    )
+    .unwrap();
+    let shortened = |flags: &str, code| {
+        trial(
+            &folder,
+            &format!("campaign lone.toml --seeds 6 --no-shrink --no-reruns --fresh --report out {flags}"),
+            code,
+        );
+        fs::read_to_string(folder.join("out/runs.ndjson")).unwrap().contains("\"settle\":")
+    };
+
+    assert!(shortened("--allow power-loss", 0) && !shortened("", 1));
+}
+
+#[test]
 fn a_branch_keeps_the_earlier_faults_and_changes_the_later_ones() {
     let faults = |branches: &str| {
         let more = format!(

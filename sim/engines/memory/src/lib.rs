@@ -5,7 +5,6 @@
 //!
 //! - [`admit`] refuses a load before it starts.
 //! - [`is_spent`] and [`spent`] tell a run to stop while there is still room for its report.
-//! - [`has_spare`] says whether there is room for a cache.
 //! - [`share`] and [`parallel_max`] divide the budget among child processes and threads, and [`for_each_index`] runs
 //!   those threads.
 //!
@@ -26,6 +25,6 @@ mod watch;
 pub use budget::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
 pub use threads::for_each_index;
 pub use watch::{
-    WatchError, admit, budget, has_spare, is_spent, limit_page, limits_address_space, parallel_max, poll,
-    push, share, spent, watch,
+    WatchError, admit, budget, is_spent, limit_page, limits_address_space, parallel_max, poll, push, share,
+    spent, watch,
 };

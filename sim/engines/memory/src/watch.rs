@@ -22,9 +22,6 @@ const ADDRESS_RESERVE_MIN: u64 = 64 << 20;
 const GROWTH_BYTES_PER_US: u64 = 4_000;
 /// The fewest items by which [`push`] grows a list.
 const GROWTH_MIN: usize = 1_024;
-/// The part of a limit, and the most bytes, up to which memory is [spare](has_spare).
-const SPARE_PART: u64 = 4;
-const SPARE_BYTES_MAX: u64 = 1 << 30;
 const SLEEP_MIN: Duration = Duration::from_millis(1);
 const SLEEP_MAX: Duration = Duration::from_millis(250);
 
@@ -238,14 +235,6 @@ fn claim(bytes: u64) -> bool {
     }
 
     !is_spent()
-}
-
-/// Returns true while the process is so far from its limits that it can keep things merely to save time.
-pub fn has_spare() -> bool {
-    let Some(watch) = WATCH.get() else { return true };
-    let usage = watch.usage();
-    let is_far = |limit: &Limit| usage.resident < limit.resident_max(usage) / SPARE_PART;
-    usage.resident < SPARE_BYTES_MAX && watch.limits.iter().all(is_far)
 }
 
 /// Returns the number of runs that fit at once if each needs `bytes`, but at least 1.

@@ -67,7 +67,6 @@ mod testing;
 mod transaction;
 mod violation;
 
-use dyn_clone::DynClone;
 use trial_node::trace::ShareChange;
 use trial_node::{
     ClientEvent, ConnId, Disk, KafkaFault, NodeId, Now, Offset, ProducerEpoch, ProducerId, Request, Span,
@@ -97,7 +96,7 @@ use transaction::TransactionChecks;
 use violation::Findings;
 
 /// A property of the clients' history.
-trait ClientProperty: DynClone {
+trait ClientProperty {
     /// The event kinds to receive. Filtering pays off because most properties need only a few.
     fn concerns(&self) -> EventKinds {
         EventKinds::ALL
@@ -109,7 +108,7 @@ trait ClientProperty: DynClone {
 }
 
 /// A property of partition replicas.
-trait ClusterProperty: DynClone {
+trait ClusterProperty {
     /// The kinds of change to receive. Most changes are just appends or high watermark updates.
     fn concerns(&self) -> ReplicaChanges {
         ReplicaChanges::ALL
@@ -119,7 +118,7 @@ trait ClusterProperty: DynClone {
 }
 
 /// A property of the metadata quorum.
-trait QuorumProperty: DynClone {
+trait QuorumProperty {
     /// Checks a change to one node's quorum state.
     fn changed(
         &mut self,
@@ -129,10 +128,6 @@ trait QuorumProperty: DynClone {
         out: &mut Findings,
     );
 }
-
-dyn_clone::clone_trait_object!(ClientProperty);
-dyn_clone::clone_trait_object!(ClusterProperty);
-dyn_clone::clone_trait_object!(QuorumProperty);
 
 macro_rules! properties {
     ($($list:ident, $object:ident: [$($kind:ty => $info:expr),* $(,)?])*) => {
@@ -234,7 +229,6 @@ fn places(concerned: impl Iterator<Item = bool>) -> Vec<u8> {
 }
 
 /// The checkers of one run.
-#[derive(Clone)]
 pub struct Checkers {
     history: History,
     client: Vec<(Property, EventKinds, Box<dyn ClientProperty>)>,

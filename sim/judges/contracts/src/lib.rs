@@ -27,7 +27,6 @@ mod partitions;
 mod tally;
 mod transactions;
 
-use dyn_clone::DynClone;
 use trial_broker::Broker;
 use trial_disk::SimDisk;
 use trial_node::{Effect, Input, NodeId, Now, Property, Time};
@@ -64,7 +63,7 @@ pub struct Step<'a> {
 type Breaches = Vec<String>;
 
 /// The rules of one area, for all nodes of a cluster.
-trait Contract: Send + DynClone {
+trait Contract: Send {
     /// Sees an input just before the broker does. [`Contract::after`] follows for the same broker.
     fn before(&mut self, moment: Moment, broker: &Broker, input: &Input);
 
@@ -75,10 +74,7 @@ trait Contract: Send + DynClone {
     fn down(&mut self, node: NodeId, lost_power: bool);
 }
 
-dyn_clone::clone_trait_object!(Contract);
-
 /// The contracts of one cluster.
-#[derive(Clone)]
 pub struct Contracts {
     areas: Vec<(Property, Box<dyn Contract>)>,
     /// That of the input which is being handled.

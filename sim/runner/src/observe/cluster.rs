@@ -32,7 +32,6 @@ use crate::run::Supervision;
 const TRACE_LINES: usize = 12;
 
 /// The judges of one cluster. Each cluster has its own, because node ids and topic names repeat between clusters.
-#[derive(Clone)]
 pub struct ClusterWatch {
     pub(crate) id: ClusterId,
     /// The scenario that describes the cluster, its load and its expectations.

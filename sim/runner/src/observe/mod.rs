@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 
 use trial_explain::Recorder;
 use trial_net::pushback::Pushback;
-use trial_node::{DiskError, HaltReason, Input, Opaque, Signal, Time};
+use trial_node::{DiskError, HaltReason, Input, Signal, Time};
 use trial_sorted::SortedMap;
 use trial_wire::ApiKey;
 use trial_world::{
@@ -23,12 +23,11 @@ use crate::member::Member;
 use crate::{AppOrder, ProcessAction};
 
 /// The observer of a run.
-#[derive(Clone)]
 pub struct RunObserver {
     /// All hosts.
     pub hosts: HostTable,
     /// The judges of each cluster, by its id. There is at least one.
-    pub(crate) clusters: Opaque<Vec<ClusterWatch>>,
+    pub(crate) clusters: Vec<ClusterWatch>,
     across: Option<Box<Across>>,
     /// Hosts that halted or failed to start, with the time and reason.
     pub(crate) halted: SortedMap<HostId, (Time, String)>,
@@ -53,7 +52,7 @@ impl RunObserver {
         RunObserver {
             hosts,
             across: Across::new(&clusters),
-            clusters: Opaque::new(clusters),
+            clusters,
             halted: SortedMap::new(),
             untold: None,
             app_orders: Vec::new(),

@@ -22,7 +22,7 @@ use crate::member::Member;
 use crate::observe::RunObserver;
 use crate::run::{AnyRun, RunError};
 
-/// The real servers of a run. Such a run cannot be branched, since its clones would share them.
+/// The real servers of a run.
 #[derive(Clone, Debug)]
 pub struct RealRun {
     /// The processes.

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use trial_checkers::ClusterState;
+use trial_checkers::{ClusterState, Violation};
 use trial_node::view::BrokerView;
-use trial_node::{NodeId, Offset, Pending, Span, Symptom, Time, TopicPartition};
+use trial_node::{NodeId, Offset, Pending, Property, Span, Symptom, Time, TopicPartition};
 use trial_service::LogEnds;
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::ApiKey;
@@ -12,6 +12,7 @@ use trial_workloads::{ClientView, ProducerView};
 use trial_world::{HostId, Role};
 
 use super::{AnyRun, RunError};
+use crate::causes;
 use crate::member::Member;
 use crate::view::ClusterView;
 
@@ -19,7 +20,10 @@ use crate::view::ClusterView;
 const DRAIN_STEP: Span = Span::from_millis(250);
 /// Time allowed for every broker to apply a committed metadata record: two quorum fetches of up to 500 ms
 /// each.
-pub(super) const METADATA_PROPAGATION: Span = Span::from_secs(1);
+const METADATA_PROPAGATION: Span = Span::from_secs(1);
+
+/// The time for recovery in a run that gives up after an allowed loss. It outlasts elections and catching up.
+const SETTLE_AFTER_LOSS: Span = Span::from_secs(30);
 
 /// The time for which a real cluster must look recovered, since a survey is a little behind.
 const REAL_QUIET: Span = Span::from_secs(1);
@@ -88,7 +92,7 @@ impl AnyRun {
                     self.world.now().since(busy_at) >= if is_drained { REAL_QUIET } else { REAL_UNREAD_MAX }
                 }
             };
-            if is_over || self.world.now() >= deadline {
+            if is_over || self.world.now() >= deadline || self.give_up(self.world.now().since(end)) {
                 for (id, pending) in self.watch.cluster_ids().zip(&mut pending).filter(|_| !is_drained) {
                     pending.splice(..0, self.running_in_crash_loop(id, end));
                 }
@@ -96,6 +100,28 @@ impl AnyRun {
             }
             self.advance((self.world.now() + self.drain_step()).min(deadline), progress)?;
         }
+    }
+
+    /// Makes `waited` the scenario's `settle`, also for the audit, if the run may give up. Returns true if so.
+    fn give_up(&mut self, waited: Span) -> bool {
+        // The run must be the one that a file with this `settle` gives, and a roll has used the longer one already.
+        let [cluster] = &mut self.watch.clusters[..] else { return false };
+        let may_shorten =
+            self.gives_up_after_loss && cluster.scenario.settle.is_none() && self.rolls.is_empty();
+        if !may_shorten || waited < SETTLE_AFTER_LOSS {
+            return false;
+        }
+
+        // A red run waits in full, because all its findings are reported.
+        let violations = cluster.checkers.violations();
+        let is_allowed =
+            |it: &Violation| it.cause.is_some_and(|cause| causes::is_allowed(&cluster.scenario, cause));
+        let has_loss = violations.iter().any(|it| it.property == Property::LeaderCompleteness);
+        if has_loss && violations.iter().all(is_allowed) {
+            cluster.scenario.settle = Some(waited);
+            self.shortened_settle = Some(waited);
+        }
+        self.shortened_settle.is_some()
     }
 
     /// Returns the time between two checks for recovery. Each visits every partition, so a very large cluster

@@ -41,6 +41,7 @@ impl<E: Engine<Member>> Run<E> {
         Ok(Run {
             chosen: ClusterId(options.cluster as u32),
             events_max: options.events_max,
+            gives_up_after_loss: options.gives_up_after_loss,
             ..Run::of(options.seed, plan, world, watch)
         })
     }
@@ -79,6 +80,8 @@ impl<E: Engine<Member>> Run<E> {
             moments: plan.schedule().into(),
             begun: false,
             events_max: None,
+            gives_up_after_loss: false,
+            shortened_settle: None,
             outside: Vec::new(),
             outside_conns: Default::default(),
             regions: Default::default(),

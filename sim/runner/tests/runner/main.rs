@@ -1,7 +1,6 @@
 //! Tests of the runner's seams, without the binary.
 
 mod aimed;
-mod branch;
 mod caller;
 mod clusters;
 mod connect_api;
@@ -10,6 +9,7 @@ mod decisions;
 mod disks;
 mod failover;
 mod fault_effects;
+mod growth;
 mod http;
 mod ksql;
 mod loads;

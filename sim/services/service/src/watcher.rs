@@ -1,6 +1,5 @@
 //! The judge that a service brings to each run.
 
-use dyn_clone::DynClone;
 use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
 use trial_records::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
@@ -14,7 +13,7 @@ use crate::ServiceNode;
 /// so clones must share nothing that changes.
 ///
 /// The methods stand in the order in which a run calls them. Only [`Watcher::findings`] is required.
-pub trait Watcher: Send + DynClone {
+pub trait Watcher: Send {
     /// Sees one of the service's nodes after each of its steps.
     fn node_stepped(&mut self, _at: Time, _node: &ServiceNode) {}
 
@@ -83,8 +82,6 @@ pub trait Watcher: Send + DynClone {
     /// Judges the scenario's expectations, and reports. A run that is cut short comes here without `violations`.
     fn findings(&mut self, run: &dyn RunView) -> Findings;
 }
-
-dyn_clone::clone_trait_object!(Watcher);
 
 /// The choices of a run that concern its watchers.
 #[derive(Clone, Copy, Debug, Default)]

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use serde::Deserialize;
-use trial_reports::Verdict;
+use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Build, SpecError};
-use trial_runner::{Beginnings, Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError, json_line};
+use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError, json_line};
 use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionFile, SessionHeader, SessionOpenError,
     SessionOutcome, replay_excerpt,
@@ -16,14 +16,13 @@ use trial_server::session::{
 use trial_server::{ServedCluster, ServedRun};
 
 use crate::Abort;
-use crate::job::{Breakdown, Job, JobOutput, TopicShape};
+use crate::job::{Breakdown, Extent, Job, JobOutput, TopicShape};
 
 /// Runs a job. `progress` is called whenever simulated time advances. `unexplained` gets a red run before it is
 /// repeated for its causes.
 pub(crate) fn execute(
     job: &Job,
     build: &Build,
-    mut beginnings: Option<&mut Beginnings>,
     progress: &mut dyn FnMut(),
     unexplained: &dyn Fn(JobOutput),
 ) -> Result<JobOutput, JobError> {
@@ -31,14 +30,17 @@ pub(crate) fn execute(
     let prepared = prepare(job)?;
     let repeat = job.explain.then(|| prepared.clone());
 
-    let (Finished { mut record, reached, .. }, topics) =
-        run(job, prepared, build, beginnings.as_deref_mut(), progress)?;
+    let (Finished { mut record, reached, shortened_settle, .. }, topics) =
+        judge(job, prepared, build, progress)?;
     build.stamp(&mut record, began.elapsed());
-    if !job.detailed {
-        (record.series, record.unavailability, record.timeline.events, record.timeline.lanes) =
-            Default::default();
-    }
-    let mut output = JobOutput { json: json_line(&record), typed: record.typed_facts(), reached, topics };
+    cut_down(&mut record, job.extent);
+    let mut output = JobOutput {
+        json: json_line(&record),
+        typed: record.typed_facts(),
+        reached,
+        shortened_settle,
+        topics,
+    };
 
     if let Some(mut repeat) = repeat.filter(|_| record.verdict != Verdict::Pass) {
         unexplained(output.clone());
@@ -46,11 +48,40 @@ pub(crate) fn execute(
         // No chain of causes needs the alerts, and evaluating them is slow.
         repeat.options.monitoring = None;
 
-        let (again, _) = run(job, repeat, build, beginnings, progress)?;
+        let (again, _) = run(job, repeat, build, progress)?;
         record.why = again.record.why.filter(|_| again.record.trace_hash == record.trace_hash);
         output.json = json_line(&record);
     }
     Ok(output)
+}
+
+/// Makes the run that counts. If one that gave up is red, it may only have lacked the time to recover.
+fn judge(
+    job: &Job,
+    prepared: PreparedRun,
+    build: &Build,
+    progress: &mut dyn FnMut(),
+) -> Result<(Finished, Vec<TopicShape>), JobError> {
+    if job.gives_up_after_loss {
+        let mut hasty = prepared.clone();
+        hasty.options.gives_up_after_loss = true;
+        let (finished, topics) = run(job, hasty, build, progress)?;
+        if finished.shortened_settle.is_none() || finished.record.verdict == Verdict::Pass {
+            return Ok((finished, topics));
+        }
+    }
+    run(job, prepared, build, progress)
+}
+
+fn cut_down(record: &mut RunRecord, extent: Extent) {
+    match extent {
+        Extent::Verdict => {
+            (record.series, record.unavailability, record.timeline.events, record.timeline.lanes) =
+                Default::default();
+        }
+        Extent::Figures => record.timeline = Default::default(),
+        Extent::Whole => {}
+    }
 }
 
 /// The reason why a worker could not carry out a job.
@@ -104,14 +135,10 @@ fn run(
     job: &Job,
     prepared: PreparedRun,
     build: &Build,
-    beginnings: Option<&mut Beginnings>,
     progress: &mut dyn FnMut(),
 ) -> Result<(Finished, Vec<TopicShape>), JobError> {
     let (finished, topics) = match (&job.spec.session, &job.excerpt.record_to) {
-        (None, _) => match beginnings.filter(|_| job.family.is_some()) {
-            Some(beginnings) => (beginnings.run(prepared, job.forks, progress)?, Vec::new()),
-            None => (prepared.run(&mut |_, _| progress())?, Vec::new()),
-        },
+        (None, _) => (prepared.run(&mut |_, _| progress())?, Vec::new()),
         (Some(session), None) => replay(job, SessionFile::open(session)?, prepared, progress)?,
         (Some(session), Some(file)) => {
             (record(job, SessionFile::open(session)?, prepared, build, file, progress)?, Vec::new())

@@ -1,13 +1,13 @@
 //! The messages between a pool and its workers.
 
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use trial_impact::coverage::Reached;
+use trial_node::Span;
 use trial_reports::{RunRecord, TypedFacts};
-use trial_runner::{Forks, RunSpec};
+use trial_runner::RunSpec;
 use trial_server::session::InputRef;
 
 /// The exit code of a worker that ran out of memory and could not reply (`EX_TEMPFAIL`).
@@ -28,13 +28,10 @@ pub struct Job {
     pub explain: bool,
     /// True for every row of the services' results.
     pub all_rows: bool,
-    /// True for the whole record, as `trial run` prints it. Otherwise only the verdict matters.
-    pub detailed: bool,
-    /// Set if other jobs may begin as this one does. The worker then branches its runs, and the pool tries to give
-    /// the same worker all jobs with one number. A wrong number only costs time.
-    pub family: Option<u64>,
-    /// The points from which later jobs of its family may go on.
-    pub forks: Forks,
+    /// The part of the record that is wanted.
+    pub extent: Extent,
+    /// True if a pass may come from a run that [gave up](trial_runner::RunOptions::gives_up_after_loss).
+    pub gives_up_after_loss: bool,
     /// The number of events after which the run is given up.
     pub events_max: Option<u64>,
 }
@@ -49,18 +46,22 @@ impl Job {
             coverage: false,
             explain: false,
             all_rows: false,
-            detailed: false,
-            family: None,
-            forks: Forks::Each,
+            extent: Extent::Verdict,
+            gives_up_after_loss: false,
             events_max: None,
         }
     }
+}
 
-    /// Returns the job in the family of all whose `setup` is equal.
-    #[must_use]
-    pub(crate) fn in_family(self, setup: impl Hash) -> Job {
-        Job { family: Some(BuildHasherDefault::<DefaultHasher>::new().hash_one(setup)), ..self }
-    }
+/// The part of a record that a worker sends. Writing and reading all of it can take as long as a short run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Extent {
+    /// The findings and the faults.
+    Verdict,
+    /// All figures, but no timeline.
+    Figures,
+    /// The whole record, as `trial run` prints it.
+    Whole,
 }
 
 /// A part of a recorded session.
@@ -90,6 +91,8 @@ pub struct JobOutput {
     pub typed: TypedFacts,
     /// The protocol states reached, if the job asked for them.
     pub reached: Reached,
+    /// The `settle` with which the run was made, if it gave up.
+    pub shortened_settle: Option<Span>,
     /// The topics of a session.
     pub topics: Vec<TopicShape>,
 }

@@ -10,15 +10,6 @@
 //! later one. The number of workers therefore changes nothing but the time.
 //!
 //! A campaign reads the real clock only to stop on time, detect hangs and pace its output.
-//!
-//! Workers **branch** the runs of shrinking, of proofs and of kept plans (`Beginnings` in the runner). They
-//! keep a clone of the whole run, judges included, from just before the faults at which later runs are likely
-//! to part (`Forks`). A later run with the same seed and settings goes on from the last clone that its faults
-//! share, and must give the record that it would give from the start. So a judge may hold nothing that a
-//! clone would share and change. Clones are kept only while the process uses less than a quarter of its
-//! memory budget, and less than 1 GiB. `TRIAL_NO_BRANCHING=1` turns them off. `scripts/measure/branching`
-//! measures the gain. It is small, because most runs of a proof change a setting or the seed, and shrinking
-//! soon moves the failure to the start.
 
 #![allow(clippy::disallowed_types, reason = "the pool measures wall time; no run sees it")]
 
@@ -39,6 +30,6 @@ pub use error::CampaignError;
 pub use failure::{Abort, RunFailure};
 pub use files::JunitFile;
 pub use finding::Finding;
-pub use job::{Breakdown, Completed, Excerpt, Job, JobOutput, JobResult, OUT_OF_MEMORY, TopicShape};
+pub use job::{Breakdown, Completed, Excerpt, Extent, Job, JobOutput, JobResult, OUT_OF_MEMORY, TopicShape};
 pub use pool::Pool;
 pub use worker::work;

@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
-use trial_runner::Beginnings;
 use trial_sorted::SortedMap;
 
 use crate::CampaignError;
@@ -45,8 +44,6 @@ struct Worker {
     silence: Option<Duration>,
     /// True until it has answered a job, whose memory it may still hold.
     is_fresh: bool,
-    /// The [families](Job::family) of its latest jobs, whose beginnings it may still have.
-    families: VecDeque<u64>,
 }
 
 struct Task {
@@ -161,40 +158,22 @@ impl Pool {
     }
 
     fn dispatch(&mut self) -> io::Result<()> {
-        while let Some(oldest) = self.tasks.iter().position(Task::is_waiting) {
-            let idle = self.workers.iter().filter(|(_, worker)| worker.silence.is_none());
-            let Some(id) = idle.min_by_key(|(_, it)| !it.knows(&self.tasks[oldest].job)).map(|(id, _)| *id)
-            else {
-                if self.workers.len() >= self.size {
-                    break;
-                }
+        while let Some(index) = self.tasks.iter().position(Task::is_waiting) {
+            if let Some((id, worker)) = self.workers.iter_mut().find(|(_, worker)| worker.silence.is_none()) {
+                worker.begin(&self.tasks[index].job)?;
+                self.tasks[index].worker = Some(*id);
+            } else if self.workers.len() < self.size {
                 self.start_worker()?;
-                continue;
-            };
-
-            let index = self.task_for(id).unwrap_or(oldest);
-            self.workers.get_mut(&id).expect("it was just found").begin(&self.tasks[index].job)?;
-            self.tasks[index].worker = Some(id);
+            } else {
+                break;
+            }
         }
         Ok(())
     }
 
-    /// Finds the oldest waiting task that no other worker is better prepared for.
-    fn task_for(&self, id: WorkerId) -> Option<usize> {
-        let is_known = |job| self.workers.values().any(|worker| worker.knows(job));
-        self.tasks
-            .iter()
-            .position(|it| it.is_waiting() && (self.workers[&id].knows(&it.job) || !is_known(&it.job)))
-    }
-
     fn start_worker(&mut self) -> io::Result<()> {
         trial_memory::share(&mut self.command, self.size);
-        let mut worker = Worker {
-            process: self.command.spawn()?,
-            silence: None,
-            is_fresh: true,
-            families: VecDeque::new(),
-        };
+        let mut worker = Worker { process: self.command.spawn()?, silence: None, is_fresh: true };
         let output = BufReader::new(worker.process.stdout.take().expect("it is piped"));
         self.started += 1;
         let id = self.started;
@@ -304,21 +283,11 @@ impl Task {
 }
 
 impl Worker {
-    fn knows(&self, job: &Job) -> bool {
-        job.family.is_some_and(|family| self.families.contains(&family))
-    }
-
     fn begin(&mut self, job: &Job) -> io::Result<()> {
         let line = serde_json::to_string(job)?;
         // If the worker has died, its reader reports that.
         writeln!(self.process.stdin.as_mut().expect("it is piped"), "{line}").ok();
         self.silence = Some(Duration::ZERO);
-
-        if let Some(family) = job.family {
-            self.families.retain(|other| *other != family);
-            self.families.push_front(family);
-            self.families.truncate(Beginnings::SETUPS_MAX);
-        }
         Ok(())
     }
 
@@ -371,7 +340,13 @@ mod tests {
 
     fn output_with_seed_7() -> JobOutput {
         let json = serde_json::to_string(&RunRecord { seed: 7, ..RunRecord::default() }).unwrap();
-        JobOutput { json, typed: Default::default(), reached: Default::default(), topics: Vec::new() }
+        JobOutput {
+            json,
+            typed: Default::default(),
+            reached: Default::default(),
+            shortened_settle: None,
+            topics: Vec::new(),
+        }
     }
 
     #[test]
@@ -391,23 +366,6 @@ mod tests {
         }
         for (_, expected) in jobs {
             assert_eq!(pool.answer().unwrap().unwrap_err(), expected);
-        }
-    }
-
-    #[test]
-    fn a_job_goes_to_the_worker_that_had_its_family() {
-        let mut command = Command::new("sh");
-        // Each worker gives its process id as the seed.
-        let script = r#"while read -r job; do printf '%s\n' "$0" | sed "s/:7,/:$$,/"; done"#;
-        command.args(["-c", script, &serde_json::to_string(&Reply::Done(output_with_seed_7())).unwrap()]);
-        let mut pool = Pool::new(command, NonZeroUsize::new(2).unwrap(), Duration::from_secs(600));
-        pool.submit(job("").in_family("a"));
-        pool.submit(job("").in_family("b"));
-        let workers = [(); 2].map(|()| pool.answer().unwrap().unwrap().record.seed);
-        assert_ne!(workers[0], workers[1]);
-
-        for (family, worker) in [("b", workers[1]), ("a", workers[0])] {
-            assert_eq!(pool.run(job("").in_family(family)).unwrap().unwrap().record.seed, worker);
         }
     }
 

@@ -5,11 +5,11 @@ use std::sync::atomic::AtomicBool;
 use trial_explain::{ProofScope, Repeater, Repetition};
 use trial_reports::RunRecord;
 use trial_runner::RunSpec;
+use trial_runner::proof::events_per_rerun;
 pub(crate) use trial_runner::proof::{RERUNS_MIN, affordable_reruns, edited};
-use trial_runner::proof::{events_per_rerun, forks};
 use trial_scenarios::Scenario;
 
-use crate::{CampaignError, Job, Pool};
+use crate::{CampaignError, Extent, Job, Pool};
 
 /// The means for proving causes.
 pub struct Prover<'a> {
@@ -37,7 +37,7 @@ impl Prover<'_> {
         let scenario = scenario.pinned(record.drawn_scenario.as_deref());
         let spec = job.spec.stored(&job.spec.source.file_name(), &scenario);
         let events_max = Some(events_per_rerun(record));
-        let template = Job { spec, events_max, explain: false, detailed: true, ..job.clone() };
+        let template = Job { spec, events_max, explain: false, extent: Extent::Figures, ..job.clone() };
 
         let mut workers = Workers { prover: self, template, made: 0, failure: None };
         trial_explain::prove(record, &scenario, scope, &mut workers);
@@ -48,7 +48,6 @@ impl Prover<'_> {
 struct Workers<'a, 'p> {
     prover: &'a mut Prover<'p>,
     template: Job,
-
     made: u32,
     failure: Option<CampaignError>,
 }
@@ -56,10 +55,9 @@ struct Workers<'a, 'p> {
 impl Repeater for Workers<'_, '_> {
     fn repeat(&mut self, runs: &[Repetition]) -> Option<Vec<Option<RunRecord>>> {
         let Prover { pool, stop, progress } = &mut *self.prover;
-        for run @ Repetition { seed, edit } in runs {
+        for Repetition { seed, edit } in runs {
             let spec = RunSpec { seed: *seed, ..edited(&self.template.spec, edit) };
-            let job = Job { spec, ..self.template.clone() }.in_family((seed, &edit.set, &edit.mend));
-            pool.submit(Job { forks: forks(run), ..job });
+            pool.submit(Job { spec, ..self.template.clone() });
         }
 
         let mut records = Vec::new();

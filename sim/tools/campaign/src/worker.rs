@@ -3,9 +3,8 @@
 use std::io::{self, Write};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
-use std::{env, panic, process, thread};
+use std::{panic, process, thread};
 
-use trial_runner::Beginnings;
 use trial_runner::spec::Build;
 
 use crate::execute::execute;
@@ -13,8 +12,6 @@ use crate::job::{Breakdown, Reply};
 
 /// The shortest time between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
-/// The variable that makes every run start from its beginning, to measure what branching saves.
-const NO_BRANCHING: &str = "TRIAL_NO_BRANCHING";
 
 /// Executes jobs as `build`. The process exits as soon as its pool is gone, even in the middle of a run.
 ///
@@ -35,7 +32,6 @@ pub fn work(build: &Build) -> io::Result<()> {
         process::exit(0)
     })?;
 
-    let mut beginnings = env::var_os(NO_BRANCHING).is_none().then(Beginnings::default);
     for line in lines {
         let mut reported = Instant::now();
         let mut progress = || {
@@ -46,13 +42,7 @@ pub fn work(build: &Build) -> io::Result<()> {
         };
         let unexplained = |output| send(&Reply::Unexplained(output));
 
-        send(&match execute(
-            &serde_json::from_str(&line)?,
-            build,
-            beginnings.as_mut(),
-            &mut progress,
-            &unexplained,
-        ) {
+        send(&match execute(&serde_json::from_str(&line)?, build, &mut progress, &unexplained) {
             Ok(output) => Reply::Done(output),
             Err(error) => Reply::Broke(error.into()),
         });

@@ -492,6 +492,7 @@ impl GuestRun<'_> {
         }
 
         Ok(Finished {
+            shortened_settle: None,
             record,
             samples: None,
             reached: Vec::new(),

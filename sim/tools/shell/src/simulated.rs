@@ -146,13 +146,12 @@ impl Simulated {
         &mut self.run
     }
 
-    /// Returns a copy of the run in which the session has closed its connections.
-    pub fn run_without_session(&self) -> Run {
-        let mut run = self.run.clone();
+    /// Closes the session's connections, and returns the run.
+    pub fn into_run(mut self) -> Run {
         for open in &self.connections {
-            run.close(open.in_run);
+            self.run.close(open.in_run);
         }
-        run
+        self.run
     }
 
     fn handle(&mut self, party: Party, input: Input) -> Result<(), PromptError> {

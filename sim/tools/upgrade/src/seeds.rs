@@ -6,7 +6,7 @@
 use std::ops::RangeInclusive;
 
 use toml::Table;
-use trial_campaign::{Job, Pool};
+use trial_campaign::{Extent, Job, Pool};
 use trial_node::KafkaVersion;
 use trial_reports::Verdict;
 use trial_runner::RunSpec;
@@ -82,7 +82,7 @@ impl SeedRunner {
                 && let Some(seed) = upcoming.next()
             {
                 let spec = spec_of(self, seed)?;
-                self.pool.submit(Job { detailed: true, ..Job::new(spec) });
+                self.pool.submit(Job { extent: Extent::Whole, ..Job::new(spec) });
             }
 
             let record = match self.pool.answer()? {

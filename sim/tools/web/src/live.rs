@@ -103,8 +103,9 @@ impl LiveCluster {
     ///
     /// # Errors
     /// If the run cannot complete.
-    pub fn finish(mut self) -> Result<String, Refusal> {
-        let mut run = self.backend().run_without_session();
+    pub fn finish(self) -> Result<String, Refusal> {
+        let backend: Box<dyn Any> = self.session.into_backend();
+        let mut run = backend.downcast::<Simulated>().expect("the session is a simulated one").into_run();
         run.call_off_by_hand().map_err(Refusal::new)?;
 
         let planned = run.planned();

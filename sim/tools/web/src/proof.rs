@@ -2,8 +2,8 @@
 
 use trial_explain::{ProofScope, Repeater, Repetition};
 use trial_reports::RunRecord;
-use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited, events_per_rerun, forks};
-use trial_runner::{Beginnings, Capture, Preloaded, PreparedRun, RunSpec};
+use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited, events_per_rerun};
+use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::Scenario;
 
 use crate::run::check_memory;
@@ -15,31 +15,24 @@ pub(crate) fn prove(spec: &RunSpec, pinned: &Scenario, record: &mut RunRecord) -
     let scope = ProofScope { reruns_max, chains: CHAINS_OF_RUN, seeks_cures: true, has_other_seeds: true };
 
     let template = spec.stored(&spec.source.file_name(), pinned);
-    let mut repeater = InTurn {
-        template,
-        beginnings: Beginnings::default(),
-        made: 0,
-        reruns_max,
-        events_max: events_per_rerun(record),
-    };
+    let mut repeater = InTurn { template, made: 0, reruns_max, events_max: events_per_rerun(record) };
     trial_explain::prove(record, pinned, scope, &mut repeater);
     check_memory()
 }
 
 struct InTurn {
     template: RunSpec,
-    beginnings: Beginnings,
     made: u32,
     reruns_max: u32,
     events_max: u64,
 }
 
 impl InTurn {
-    fn run(&mut self, run @ Repetition { seed, edit }: &Repetition) -> Option<RunRecord> {
+    fn run(&self, Repetition { seed, edit }: &Repetition) -> Option<RunRecord> {
         let spec = RunSpec { seed: *seed, ..edited(&self.template, edit) };
         let mut prepared = PreparedRun::new(&spec, Preloaded::default(), Capture::default()).ok()?;
         prepared.options.events_max = Some(self.events_max);
-        Some(self.beginnings.run(prepared, forks(run), &mut trial_memory::poll).ok()?.record)
+        Some(prepared.run(&mut |_, _| trial_memory::poll()).ok()?.record)
     }
 }
 

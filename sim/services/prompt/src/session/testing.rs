@@ -50,6 +50,11 @@ impl SqlSession {
         &mut *self.link.backend
     }
 
+    /// Gives up the session without closing it, and returns its cluster.
+    pub fn into_backend(self) -> Box<dyn Backend> {
+        self.link.backend
+    }
+
     /// Sets the time of a test's next statements, which is also the default for `ROWTIME`.
     pub fn set_test_clock(&mut self, epoch_ms: i64) {
         self.test.iter_mut().for_each(|test| test.clock_ms = epoch_ms);

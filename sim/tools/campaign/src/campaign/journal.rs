@@ -58,13 +58,14 @@ pub(super) struct Facts {
 }
 
 impl Entry {
-    pub(super) fn new(scenario: &str, seed: u64, plan: SeedPlan, answer: JobResult) -> Entry {
+    pub(super) fn new(scenario: &str, seed: u64, mut plan: SeedPlan, answer: JobResult) -> Entry {
         let name = format!("seed {seed}");
         let failure = RunFailure::of(&answer).into_iter().next();
         let settings = failure.as_ref().map(|(failure, _)| failure.settings(&answer)).unwrap_or_default();
 
         let (junit, facts) = match answer {
             Ok(mut run) => {
+                plan.settle = run.output.shortened_settle;
                 let results = super::results::of_run(&run.record);
                 // One example per property keeps the JUnit file of a thousand failures readable.
                 let mut seen = SortedSet::new();

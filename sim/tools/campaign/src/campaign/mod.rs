@@ -11,6 +11,10 @@
 //! missed expectation, a crash, or a hang. Power losses, unclean elections and expectations are split further
 //! by the settings that the recording points to.
 //!
+//! A cluster that has lost committed records often never recovers, and waiting for that would take most of a
+//! campaign's time. If the scenario allows the loss and the run is green otherwise, it gets a `settle` of 30 s,
+//! which its plan then has too.
+//!
 //! A plan that is the first to reach something is kept. After 32 runs, every third seed varies a kept plan:
 //! it repeats that run up to the moment of the discovery and draws other faults from there
 //! (`nemesis.branches`). `--unguided` turns this off. Each shard varies only its own plans. With
@@ -164,8 +168,9 @@ impl Campaign {
                 && let Some((seed, plan)) = self.next_plan(submitted.len(), last_seed)
             {
                 let spec = RunSpec { alerts: self.setup.alerts.clone(), ..self.planner.spec(&plan) };
-                let job = Job { coverage: true, explain: true, ..Job::new(spec) };
-                pool.submit(if plan.branches.is_empty() { job } else { job.in_family(plan.seed) });
+                // An alert may need minutes to fire.
+                let gives_up_after_loss = spec.alerts.rules.is_empty();
+                pool.submit(Job { coverage: true, explain: true, gives_up_after_loss, ..Job::new(spec) });
                 submitted.push_back((seed, plan));
             }
 

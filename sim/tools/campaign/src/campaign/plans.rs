@@ -30,6 +30,9 @@ pub(super) struct SeedPlan {
     pub(super) seed: u64,
     pub(super) variant: Variant,
     pub(super) branches: Vec<Branch>,
+    /// The time for recovery, once the run has turned out to need no more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) settle: Option<Span>,
 }
 
 /// A plan that was the first to reach something.
@@ -84,7 +87,8 @@ impl Planner {
         (self.learned >= horizon).then(|| {
             match &self.kept[..self.kept.partition_point(|k| k.position < horizon)] {
                 [] => {
-                    SeedPlan { seed, variant: *rng.pick(&self.scenario.all_variants()), branches: Vec::new() }
+                    let variant = *rng.pick(&self.scenario.all_variants());
+                    SeedPlan { seed, variant, branches: Vec::new(), settle: None }
                 }
                 kept => self.vary(rng.pick(kept), rng),
             }
@@ -99,7 +103,7 @@ impl Planner {
             at if (warmup..latest).contains(&at) => at,
             _ => Span(rng.between(warmup.0, latest.0)),
         };
-        let mut plan = kept.plan.clone();
+        let mut plan = SeedPlan { settle: None, ..kept.plan.clone() };
         plan.branches.retain(|branch| branch.at < at);
         plan.branches.push(Branch { at, seed: rng.next_u64() as u32 });
         plan
@@ -116,6 +120,9 @@ impl Planner {
         pin_variant(&mut file, plan.variant);
         if let Some(rehearsal) = Rehearsal::of(&self.scenario) {
             rehearsal.delay(&mut file, plan.seed);
+        }
+        if let Some(settle) = plan.settle {
+            file.insert("settle".to_owned(), format_span(settle).into());
         }
         if !plan.branches.is_empty() {
             let table = |Branch { at, seed }: &Branch| {

@@ -129,8 +129,7 @@ impl Case {
 
     pub(super) fn job(&self) -> Job {
         let excerpt = Excerpt { inputs: self.inputs().to_vec(), record_to: None };
-        let setup = (self.file.to_string(), self.duration, self.seed);
-        Job { excerpt, explain: true, ..Job::new(self.spec()) }.in_family(setup)
+        Job { excerpt, explain: true, ..Job::new(self.spec()) }
     }
 
     pub(super) fn fingerprint(&self) -> u64 {

@@ -223,7 +223,6 @@ impl<'a> Search<'a> {
 
     fn first_failing(&mut self, edits: &[Edit], casts: usize) -> Result<Option<Hit>, CampaignError> {
         let base = self.best.clone();
-        let base_family = base.job().family;
         let mut candidates = edits.iter().enumerate().flat_map(|(index, edit)| {
             let mut case = base.clone();
             edit(&mut case);
@@ -242,14 +241,8 @@ impl<'a> Search<'a> {
             {
                 let fingerprint = case.fingerprint();
                 if !self.tried.contains(&fingerprint) && seen.insert(fingerprint) {
-                    // Most candidates are dropped. Only those that differ in their faults alone share a beginning.
-                    let job = case.job();
-                    let family = job.family.filter(|family| Some(*family) == base_family);
-                    self.pool.submit(Job {
-                        explain: self.goal.failure().depends_on_settings(),
-                        family,
-                        ..job
-                    });
+                    self.pool
+                        .submit(Job { explain: self.goal.failure().depends_on_settings(), ..case.job() });
                     submitted.push_back((index, case, fingerprint));
                 }
             }
@@ -290,12 +283,7 @@ impl<'a> Search<'a> {
 
     fn is_undone(&mut self, case: &Case, undo: &Undo) -> Result<bool, CampaignError> {
         let Some(edit) = &undo.for_case(case) else { return Ok(false) };
-        let answer = self.pool.run(Job {
-            spec: edited(&case.spec(), edit),
-            explain: false,
-            family: None,
-            ..case.job()
-        })?;
+        let answer = self.pool.run(Job { spec: edited(&case.spec(), edit), explain: false, ..case.job() })?;
         Ok(answer.is_ok() && !self.goal.is_shown(&answer))
     }
 
