@@ -27,7 +27,8 @@
 //!    The slowest runs are repeated with two more seeds, and the highest p99 plus the range of the three must
 //!    be within the goal. So must a run of up to 30 s in which stalls come by themselves; if that is too
 //!    slow, it goes on for up to four times as long. Returning replicas must catch up. If broker threads are
-//!    saturated, Trial adds threads.
+//!    saturated, Trial adds threads. A run that is far from the goal and from every limit, and whose latencies
+//!    lie close together, is measured for a quarter of the time.
 //! 4. **Headroom.** The load rises until the goal fails, to within 12 %.
 //! 5. **Limits.** The failing run is repeated with one suspect raised at a time, the busiest first. If that
 //!    is rented hardware, faster volumes, larger machines and more brokers are run, and the advice names the
