@@ -78,6 +78,8 @@ pub(super) struct Investigation<'a> {
     pub(super) base: RunEdit,
     pub(super) baseline: Outcome,
     pub(super) light: Option<LightRun>,
+    /// True while a light run can dismiss a suspect.
+    pub(super) screens_lightly: bool,
     began_ns: Option<u64>,
     has_other_seeds: bool,
     seeds: Option<Sample>,
@@ -107,6 +109,7 @@ impl<'a> Investigation<'a> {
             base,
             baseline: None,
             light: None,
+            screens_lightly: false,
             began_ns,
             has_other_seeds,
             seeds: None,
@@ -118,14 +121,13 @@ impl<'a> Investigation<'a> {
         let baseline = self.find_baseline(lab)?;
         if self.has_other_seeds {
             self.light = LightRun::find(lab, self.harm, (&self.base, &baseline))?;
+            self.screens_lightly = self.light.is_some();
         }
 
-        // A safeguard can be a cure, or hide a cause, whatever its standing.
-        self.screen(lab, &|it| {
-            it.standing <= Standing::Noted || it.kind.is_event() || super::is_safeguard(it)
-        })?;
-        for standing in [Standing::Linked, Standing::Noted] {
-            self.confirm_each(lab, standing)?;
+        self.test_likely(lab)?;
+        if !self.blames_setting() {
+            self.distrust_light_runs();
+            self.test_likely(lab)?;
         }
         self.find_enough(lab, &baseline, Among::Events)?;
 
@@ -148,8 +150,9 @@ impl<'a> Investigation<'a> {
         Ok(())
     }
 
-    /// Screens the suspects that the search for causes has not needed.
+    /// Screens at full size all suspects that the search for causes has not.
     pub(super) fn screen_rest(&mut self, lab: &mut Lab<'_>) -> Result<(), CutShort> {
+        self.distrust_light_runs();
         self.screen(lab, &|_| true)
     }
 
@@ -170,6 +173,15 @@ impl<'a> Investigation<'a> {
             return Ok(run);
         }
         Err(CutShort::NotRepeatable)
+    }
+
+    fn test_likely(&mut self, lab: &mut Lab<'_>) -> Result<(), CutShort> {
+        // A safeguard can be a cure, or hide a cause, whatever its standing.
+        self.screen(lab, &|it| {
+            it.standing <= Standing::Noted || it.kind.is_event() || super::is_safeguard(it)
+        })?;
+        self.confirm_each(lab, Standing::Linked)?;
+        self.confirm_each(lab, Standing::Noted)
     }
 
     fn test_all(&mut self, lab: &mut Lab<'_>, standing: Standing) -> Result<(), CutShort> {
@@ -338,7 +350,8 @@ impl<'a> Investigation<'a> {
 
     /// Returns the confirmation of a change that passes at once in light runs.
     fn test_lightly(&self, lab: &mut Lab<'_>, change: &RunEdit) -> Result<Option<Confirmation>, CutShort> {
-        let Some((light, harm)) = self.light.as_ref().zip(self.harm.in_light_runs()) else { return Ok(None) };
+        let light = self.light.as_ref().filter(|light| !light.lightening.collides_with(change));
+        let Some((light, harm)) = light.zip(self.harm.in_light_runs()) else { return Ok(None) };
         let sample = Sample::begin(lab, &harm, light.lightening.edit.and(&self.base), Family::Seeds)?;
         Ok(match sample.test_first(lab, &harm, change)? {
             Some(Answer::Passed(passed)) => Some(Confirmation { is_light: true, ..passed }),

@@ -23,8 +23,9 @@ use super::suspect::{Change, Standing};
 use super::work::shirks;
 
 const CURES_MAX: usize = 3;
-/// The number of runs in which a cure is tried if luck plays a part and the limit allows, and the least that is worth reporting.
+/// The number of runs in which a cure is tried if luck plays a part and the limit allows.
 const RUNS: usize = 20;
+/// The fewest that are worth reporting then.
 const RUNS_MIN: usize = 8;
 /// The highest chance with which a change that undoes no proved cause may pass by luck. It is laxer than that for
 /// causes, because a cure claims only what its runs showed.
@@ -58,6 +59,14 @@ struct OtherWorlds {
     are_few: bool,
 }
 
+/// The result of trying a change in several worlds.
+enum Trial {
+    /// It works in all of them, with these runs.
+    Works(Vec<Rc<RunRecord>>),
+    /// The first world in which it does not.
+    FailsIn(Unchanged),
+}
+
 /// Adds cures to `cures`. Those that it has found stay valid if it is cut short.
 pub(super) fn find(
     investigation: &mut Investigation<'_>,
@@ -85,16 +94,18 @@ impl Search<'_, '_> {
     fn run(&mut self, lab: &mut Lab<'_>) -> Result<(), CutShort> {
         let mut candidates = self.of_causes();
         candidates.retain(|it| !it.is_last_resort);
+        let known = Vec::from_iter(candidates.iter().map(|it| it.change.clone()));
         candidates.extend(self.of_remedies(lab)?);
-        let (mut others, best): (Vec<_>, Vec<_>) =
+        let (mut later, best): (Vec<_>, Vec<_>) =
             candidates.into_iter().partition(|it| it.change.trades_safety);
         self.try_each(lab, best)?;
 
         if self.cures.is_empty() {
             self.investigation.screen_rest(lab)?;
-            others.extend(self.of_causes().into_iter().filter(|it| it.is_last_resort));
+            let is_new = |it: &Candidate| known.iter().all(|change| *change != it.change);
+            later.extend(self.of_causes().into_iter().filter(is_new));
         }
-        self.try_each(lab, others)
+        self.try_each(lab, later)
     }
 
     fn try_each(&mut self, lab: &mut Lab<'_>, mut candidates: Vec<Candidate>) -> Result<(), CutShort> {
@@ -215,10 +226,7 @@ impl Search<'_, '_> {
     }
 
     fn try_candidate(&mut self, lab: &mut Lab<'_>, candidate: Candidate) -> Result<(), CutShort> {
-        let others = self.others(lab)?;
-        let witnesses =
-            others.runs.iter().filter(|(_, run)| others.are_few || self.harm.shows_in(run)).count();
-        if !candidate.is_proved && chance(others.runs.len(), witnesses, 0) > CHANCE_MAX {
+        if !candidate.is_proved && self.may_be_luck(lab)? {
             return Ok(());
         }
 
@@ -233,7 +241,7 @@ impl Search<'_, '_> {
         }
 
         for bolder in candidate.bolder {
-            if self.try_everywhere(lab, &change)?.is_ok() {
+            if let Trial::Works(_) = self.try_everywhere(lab, &change)? {
                 break;
             }
             if self.works(&bolder, &self.original, &lab.run_one(World::Own, &bolder.edit)?) {
@@ -243,13 +251,15 @@ impl Search<'_, '_> {
 
         for _ in 0..=EXTENSIONS_MAX {
             let failing = match self.try_everywhere(lab, &change)? {
-                Ok(runs) => {
+                // The worlds may be other ones by now.
+                Trial::Works(_) if !candidate.is_proved && self.may_be_luck(lab)? => break,
+                Trial::Works(runs) => {
                     let others = self.others(lab)?;
                     self.cures.retain(|larger| !larger.edit.includes(&change.edit));
                     self.cures.push(self.describe(change, &others, &runs));
                     break;
                 }
-                Err(failing) => failing,
+                Trial::FailsIn(failing) => failing,
             };
 
             let extended = self.extend(lab, &change, &failing)?;
@@ -261,36 +271,42 @@ impl Search<'_, '_> {
         Ok(())
     }
 
-    /// Returns the changed runs, the own world's first, or else the first world in which the change does not work.
-    fn try_everywhere(
-        &mut self,
-        lab: &mut Lab<'_>,
-        change: &Change,
-    ) -> Result<Result<Vec<Rc<RunRecord>>, Unchanged>, CutShort> {
+    /// Returns true if so few of the other worlds have the harm that any change might seem to work in them.
+    fn may_be_luck(&mut self, lab: &mut Lab<'_>) -> Result<bool, CutShort> {
+        let OtherWorlds { runs, are_few, .. } = self.others(lab)?;
+        let witnesses = runs.iter().filter(|(_, run)| self.harm.shows_in(run)).count();
+        Ok(!are_few && chance(runs.len(), witnesses, 0) > CHANCE_MAX)
+    }
+
+    /// Tries a change in the run's own world, whose run comes first, and then in the others.
+    fn try_everywhere(&mut self, lab: &mut Lab<'_>, change: &Change) -> Result<Trial, CutShort> {
         let own = lab.run_one(World::Own, &change.edit)?;
         if !self.works(change, &self.original, &own) {
-            return Ok(Err((World::Own, self.original.clone())));
+            return Ok(Trial::FailsIn((World::Own, self.original.clone())));
         }
 
         let mut others = self.others(lab)?;
-        let mut result = self.try_in(lab, &others, change)?;
+        if others.light.as_ref().is_some_and(|light| light.collides_with(&change.edit)) {
+            others = self.first_worlds(lab, None)?;
+        }
+
         // A failure in light runs may come from their being light. One at full size shows that the seed matters, and
         // then a few seeds show too little, also for later changes.
-        while result.is_err() && others.are_few {
+        let mut trial = self.try_in(lab, &others, change)?;
+        while matches!(trial, Trial::FailsIn(_)) && others.are_few {
             others =
                 if others.light.is_some() { self.first_worlds(lab, None)? } else { self.many_worlds(lab)? };
-            result = self.try_in(lab, &others, change)?;
+            trial = self.try_in(lab, &others, change)?;
         }
         self.others = Some(others);
-        Ok(result.map(|runs| own.into_iter().chain(runs).collect()))
+
+        if let Trial::Works(runs) = &mut trial {
+            runs.splice(..0, own);
+        }
+        Ok(trial)
     }
 
-    fn try_in(
-        &self,
-        lab: &mut Lab<'_>,
-        worlds: &OtherWorlds,
-        change: &Change,
-    ) -> Result<Result<Vec<Rc<RunRecord>>, Unchanged>, CutShort> {
+    fn try_in(&self, lab: &mut Lab<'_>, worlds: &OtherWorlds, change: &Change) -> Result<Trial, CutShort> {
         let edit =
             worlds.light.as_ref().map_or_else(|| change.edit.clone(), |light| light.edit.and(&change.edit));
         let mut runs = Vec::new();
@@ -298,12 +314,12 @@ impl Search<'_, '_> {
             let outcomes = lab.run_in(&Vec::from_iter(batch.iter().map(|(world, _)| *world)), &edit)?;
             for (unchanged @ (_, before), outcome) in batch.iter().zip(outcomes) {
                 if !self.works(change, before, &outcome) {
-                    return Ok(Err(unchanged.clone()));
+                    return Ok(Trial::FailsIn(unchanged.clone()));
                 }
                 runs.extend(outcome);
             }
         }
-        Ok(Ok(runs))
+        Ok(Trial::Works(runs))
     }
 
     /// Adds the fewest safeguards with which the change also works in one more world.

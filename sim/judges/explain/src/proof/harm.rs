@@ -24,8 +24,8 @@ pub(super) struct Harm<'a> {
     partitions: Vec<String>,
     /// False if a wait counts at any time, as it must for a cure.
     is_local: bool,
-    /// True if a broken bound counts by however little.
-    is_any_breach: bool,
+    /// True if it is measured in [light](super::light) runs.
+    is_light: bool,
 }
 
 /// The effect of a change on a harm.
@@ -58,7 +58,7 @@ impl<'a> Harm<'a> {
             original,
             partitions,
             is_local: true,
-            is_any_breach: false,
+            is_light: false,
         };
         (harm.size(original) > 0).then_some(harm)
     }
@@ -74,7 +74,7 @@ impl<'a> Harm<'a> {
         is_comparable.then(|| Harm {
             trouble: self.trouble.clone(),
             partitions: self.partitions.clone(),
-            is_any_breach: true,
+            is_light: true,
             ..*self
         })
     }
@@ -136,9 +136,12 @@ impl<'a> Harm<'a> {
         matches!(self.trouble, Trouble::Violation { .. } | Trouble::Unmet { .. } | Trouble::Lag { .. })
     }
 
-    /// Returns true if the harm stays however long the run goes on.
-    pub(super) fn is_done_at_once(&self) -> bool {
-        self.is_wait() || self.is_loss()
+    /// Returns true if the time for recovery neither makes the harm nor sets its size: a loss, or a wait that ended.
+    pub(super) fn is_over_before_recovery(&self) -> bool {
+        let RunRecord { outages, unavailability, .. } = self.original;
+        let mut ends = outages.iter().map(|it| it.to_ns).chain(unavailability.iter().map(|it| it.to_ns));
+        let has_ended = self.subject() != Some(&Subject::Leaderless) && ends.all(|end| end.is_some());
+        self.is_loss() || (self.is_wait() && has_ended)
     }
 
     /// Returns the length of the wait in ns, or the number of records, or 1 for a harm that has no size.
@@ -211,10 +214,15 @@ impl<'a> Harm<'a> {
 
     /// Returns true if a run's harm is like the original's, and not just a trace of it.
     pub(super) fn shows_in(&self, run: &RunRecord) -> bool {
+        // After a short wait, records may be unread that are not lost.
+        if self.is_light && self.is_loss() && lost(run) == 0 {
+            return false;
+        }
+
         let share = if self.is_wait() { 2 } else { TRACE_SHARE };
         let size = self.size(run);
         let counts_at_any_size =
-            self.is_verdict() && (self.is_any_breach || !self.is_wait()) || self.lag(run).is_some();
+            self.is_verdict() && (self.is_light || !self.is_wait()) || self.lag(run).is_some();
         size > 0 && (size.saturating_mul(share) > self.size(self.original) || counts_at_any_size)
     }
 

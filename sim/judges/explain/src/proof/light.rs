@@ -2,7 +2,7 @@
 //!
 //! A run costs what its records cost, and most harms need only a few. One that never recovers also idles for minutes.
 //! So the runs with other seeds are light ones. Each cause and cure is still tried at full size, in the run's own
-//! seed, and a change that fails in light runs is tested again at full size.
+//! seed, and a change that passed there but fails in light runs is tested again in other seeds at full size.
 
 use std::rc::Rc;
 
@@ -32,7 +32,14 @@ pub(super) struct Lightening {
     pub(super) edit: RunEdit,
     /// A phrase such as `with 1/20 of the load`.
     pub(super) phrase: String,
-    pub(super) shortens_settle: bool,
+}
+
+impl Lightening {
+    /// Returns true if `change` sets a key that this sets too, and so would mean something else in a light run.
+    pub(super) fn collides_with(&self, change: &RunEdit) -> bool {
+        let is_set = |key| self.edit.set.iter().any(|it| it.split('=').next() == key);
+        change.set.iter().any(|it| is_set(it.split('=').next()))
+    }
 }
 
 /// A lightening with which the harm shows in the run's own seed and in the first other ones.
@@ -50,7 +57,7 @@ impl LightRun {
         (base, full): (&RunEdit, &RunRecord),
     ) -> Result<Option<LightRun>, CutShort> {
         let Some(harm) = harm.in_light_runs() else { return Ok(None) };
-        for lightening in lightenings(lab.scenario, full) {
+        for lightening in lightenings(lab.scenario, &harm, full) {
             let edit = lightening.edit.and(base);
             let Some(baseline) = lab.run_one(World::Own, &edit)? else { break };
             if baseline.events * 2 > full.events {
@@ -66,21 +73,22 @@ impl LightRun {
 }
 
 /// Lists the lightest load, one about five times as heavy, and the full load if only the wait can be saved.
-fn lightenings(scenario: &Scenario, full: &RunRecord) -> Vec<Lightening> {
+fn lightenings(scenario: &Scenario, harm: &Harm<'_>, full: &RunRecord) -> Vec<Lightening> {
     let rates = rates(scenario);
     let total: u64 = rates.iter().map(|(_, rate)| rate).sum();
     let divisors = DIVISORS.into_iter().filter(|divisor| total / divisor >= TOTAL_RATE_MIN);
     let divisors = divisors.step_by(2).take(2).map(Some);
 
-    let shortens_settle = full.simulated_ns > (scenario.planned_end() + SHORT_SETTLE.times(2)).0;
+    let waits_long = full.simulated_ns > (scenario.planned_end() + SHORT_SETTLE.times(2)).0;
+    let shortens_settle = waits_long && harm.is_over_before_recovery();
     let lighten = |divisor: Option<u64>| {
         let mut edit = divisor.map(|divisor| divided(&rates, divisor)).unwrap_or_default();
         let mut parts = Vec::from_iter(divisor.map(|divisor| format!("1/{divisor} of the load")));
         if shortens_settle {
             edit = edit.and(&RunEdit::setting("settle", format_span(SHORT_SETTLE)));
-            parts.push(format!("{} s to recover", SHORT_SETTLE.as_millis() / 1_000));
+            parts.push(format!("a wait of at most {} s for recovery", SHORT_SETTLE.as_millis() / 1_000));
         }
-        Lightening { edit, phrase: format!("with {}", list(parts)), shortens_settle }
+        Lightening { edit, phrase: format!("with {}", list(parts)) }
     };
     divisors.chain(shortens_settle.then_some(None)).map(lighten).collect()
 }

@@ -1,7 +1,8 @@
 //! Takes each suspect away in the run's own world, to find the few that are worth a test against luck.
 //!
-//! Most suspects change nothing. The report names events and linked suspects even then, so each of those gets a run
-//! at full size. The others are tried in a [light](super::light) run first, if there is one.
+//! Most suspects change nothing. The report names events and linked suspects even then, so those are tried at full
+//! size. The others are tried in a [light](super::light) run first, if there is one. But a setting may act only on
+//! many records, so if nothing else explains or cures the harm, they are all tried again at full size.
 //!
 //! Making several changes in one run would save little: together they mostly shift the harm, and then each needs its
 //! own run after all.
@@ -11,6 +12,7 @@ use trial_records::{CutShort, RunEdit, RunRecord};
 use super::causes::{Investigation, Tested};
 use super::harm::Effect;
 use super::lab::{Lab, Outcome, World};
+use super::light::LightRun;
 use super::suspect::{Change, Standing, Suspect};
 
 /// The most events that are tested one by one.
@@ -21,13 +23,6 @@ pub(super) struct Screening {
     pub(super) change: Change,
     pub(super) effect: Effect,
     pub(super) outcome: Outcome,
-}
-
-/// A form of the run, and its result without a further change.
-#[derive(Clone, Copy)]
-struct Stage<'r> {
-    edit: &'r RunEdit,
-    baseline: &'r RunRecord,
 }
 
 impl Investigation<'_> {
@@ -44,12 +39,11 @@ impl Investigation<'_> {
         let due = Vec::from_iter(due);
         due.iter().for_each(|index| self.tested[*index].was_screened = true);
 
-        // Most of the repetitions are needed for the test against luck.
-        let mut allowance = lab.left() * 2 / 5;
+        // Most of the repetitions that are left are needed for the test against luck.
+        let reserve = lab.left() - lab.left() * 2 / 5;
         for round in 0.. {
             let mut open = self.still_open(&due, round);
-            open.truncate(allowance);
-            allowance -= open.len();
+            open.truncate(lab.left().saturating_sub(reserve));
             if open.is_empty() {
                 break;
             }
@@ -62,6 +56,16 @@ impl Investigation<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Makes the suspects due again that light runs may have dismissed, and screens at full size from now on.
+    pub(super) fn distrust_light_runs(&mut self) {
+        if !std::mem::take(&mut self.screens_lightly) {
+            return;
+        }
+        for tested in self.tested.iter_mut().filter(|it| !is_reported(&it.suspect) && !it.was_doubted) {
+            tested.was_screened = false;
+        }
     }
 
     /// Lists those of the suspects that have a change for this round, and need it.
@@ -85,45 +89,43 @@ impl Investigation<'_> {
         round: usize,
     ) -> Result<Vec<(usize, Screening)>, CutShort> {
         let Some(baseline) = &self.baseline else { return Ok(Vec::new()) };
-        let full = Stage { edit: &self.base, baseline };
-
-        // A change may help only after the short wait of a light run, unless the harm is done before.
-        let light =
-            self.light.as_ref().filter(|it| !it.lightening.shortens_settle || self.harm.is_done_at_once());
-        let light_edit = light.map(|light| light.lightening.edit.and(&self.base));
-        let light =
-            light.zip(light_edit.as_ref()).map(|(light, edit)| Stage { edit, baseline: &light.baseline });
-
         let changes = suspects.into_iter().map(|index| (index, &self.tested[index].suspect.changes[round]));
-        let (mut named, mut others): (Vec<_>, Vec<_>) = changes.partition(|(index, _)| {
-            let suspect = &self.tested[*index].suspect;
-            suspect.kind.is_event() || suspect.standing == Standing::Linked
-        });
+        let mut changes = Vec::from_iter(changes);
 
         let mut screenings = Vec::new();
-        if let Some(light) = light {
-            screenings = self.try_changes(lab, &others, light)?;
+        if let Some(LightRun { lightening, baseline }) = self.light.as_ref().filter(|_| self.screens_lightly)
+        {
+            let mut unreported = changes.clone();
+            unreported.retain(|(index, change)| {
+                !is_reported(&self.tested[*index].suspect) && !lightening.collides_with(&change.edit)
+            });
+            screenings = self.try_changes(lab, &unreported, &lightening.edit.and(&self.base), baseline)?;
             screenings.retain(|(_, screening)| screening.effect == Effect::Stays);
+            changes.retain(|(index, _)| screenings.iter().all(|(dismissed, _)| dismissed != index));
         }
 
-        others.retain(|(index, _)| screenings.iter().all(|(ruled_out, _)| ruled_out != index));
-        named.append(&mut others);
-        screenings.extend(self.try_changes(lab, &named, full)?);
+        screenings.extend(self.try_changes(lab, &changes, &self.base, baseline)?);
         Ok(screenings)
     }
 
+    /// Makes each change on top of `base`, which alone gives `baseline`.
     fn try_changes(
         &self,
         lab: &mut Lab<'_>,
         changes: &[(usize, &Change)],
-        stage: Stage<'_>,
+        base: &RunEdit,
+        baseline: &RunRecord,
     ) -> Result<Vec<(usize, Screening)>, CutShort> {
-        let runs =
-            Vec::from_iter(changes.iter().map(|(_, change)| (World::Own, stage.edit.and(&change.edit))));
+        let runs = Vec::from_iter(changes.iter().map(|(_, change)| (World::Own, base.and(&change.edit))));
         let screenings = changes.iter().zip(lab.run(&runs)?).map(|((index, change), outcome)| {
-            let effect = self.harm.effect(stage.baseline, outcome.as_deref());
+            let effect = self.harm.effect(baseline, outcome.as_deref());
             (*index, Screening { change: (*change).clone(), effect, outcome })
         });
         Ok(screenings.collect())
     }
+}
+
+/// Returns true if the report says so when the suspect changes nothing.
+fn is_reported(suspect: &Suspect) -> bool {
+    suspect.kind.is_event() || suspect.standing == Standing::Linked
 }

@@ -311,7 +311,7 @@ fn other_seeds_get_a_light_load_and_the_own_seed_the_full_one() {
     let (why, full) = explain_heavy_loss(|run| has(run, 2) && !sets(run, "acks=all"));
 
     assert_eq!(causes(&why), [("2", CauseRole::Needed), ("acks=1", CauseRole::Needed)]);
-    assert!(proof(&why).causes[1].evidence.contains("5 of 5 other seeds (with 1/50 of the load)"));
+    assert!(proof(&why).causes[1].evidence.ends_with("all those runs were made with 1/50 of the load."));
     assert!(why.cures.unwrap()[0].what.contains("in 6 of 6 seeds (5 of them with 1/50 of the load)"));
     assert!(full.iter().all(|run| run.seed == 1) && full.iter().any(|run| sets(run, "acks=all")));
 }
@@ -326,7 +326,22 @@ fn a_light_load_neither_makes_nor_hides_a_cause() {
     assert!(only_in_full.cures.unwrap()[0].what.contains("in 6 of 6 seeds;"));
 
     let (needs_load, _) = explain_heavy_loss(|run| !sets(run, "acks=all") && !is_light(run));
-    assert!(proof(&needs_load).causes[0].evidence.contains("in 5 of 5 other seeds before"));
+    assert!(proof(&needs_load).causes[0].evidence.ends_with("and in none after it."));
+}
+
+#[test]
+fn a_setting_that_acts_only_on_many_records_is_found() {
+    let (why, _) = explain_heavy_loss(|run| is_light(run) || !sets(run, "min.insync.replicas=2"));
+    assert_eq!(cures(&why), ["min.insync.replicas=2"]);
+
+    let (why, _) = explain_heavy_loss(|run| is_light(run) || !sets(run, "linger.ms=unset"));
+    assert_eq!(causes(&why), [("linger.ms=20", CauseRole::Needed)]);
+}
+
+#[test]
+fn light_runs_do_not_vouch_for_a_harm_that_is_rare_at_full_size() {
+    let (why, _) = explain_heavy_loss(|run| is_light(run) || (run.seed == 1 && run.edit.set.is_empty()));
+    assert_eq!(cures(&why), [""; 0]);
 }
 
 #[test]

@@ -187,9 +187,11 @@ impl Investigation<'_> {
                 let after = if after == 0 { "none".to_owned() } else { after.to_string() };
                 let presence = self.harm.presence();
                 let light = self.light.as_ref().filter(|_| is_light);
-                let load = light.map(|it| format!(" ({})", it.lightening.phrase)).unwrap_or_default();
+                let load = light
+                    .map(|it| format!(" To save time, all those runs were made {}.", it.lightening.phrase))
+                    .unwrap_or_default();
                 format!(
-                    "{presence} in {before} of {worlds} {family}{load} before this change, and in {after} after it.{rest}"
+                    "{presence} in {before} of {worlds} {family} before this change, and in {after} after it.{rest}{load}"
                 )
             }
         };
