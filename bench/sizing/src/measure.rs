@@ -30,7 +30,7 @@ const CALM_USE_MAX: u64 = 300;
 /// Its p99 is at most this many times its median, so that a few hundred batches give it within a few percent.
 const CALM_TAIL_MAX: f64 = 2.2;
 const CALM_BATCHES_MIN: u64 = 200;
-/// Its p99 fits this many times into the goal.
+/// Its p99 and its use of CPU fit this many times into the goal.
 const CALM_MARGIN: u64 = 3;
 /// The number of times that a long run which is too slow goes on for as long again.
 const EXTENSIONS_MAX: u32 = 3;
@@ -71,7 +71,8 @@ impl Rig<'_> {
         Ok(ExperimentResult { run, suspects, stalled_by, stalls_ns })
     }
 
-    /// Returns true if a warm-up is so far from any limit that a longer measurement could not change the verdict.
+    /// Returns true if a warm-up is so far from the goal and every limit that a short measurement will do.
+    /// Stalls are measured as for any other cluster.
     pub fn is_calm_in(&self, early: &BenchRun) -> bool {
         let question = &self.lab.question;
         let run = self.judge(early, &Latencies::of(early));
@@ -81,6 +82,7 @@ impl Rig<'_> {
         early.loads.iter().all(|load| load.batches >= CALM_BATCHES_MIN)
             && p99 as f64 <= p50 as f64 * CALM_TAIL_MAX
             && question.p99_max(&run).is_none_or(|goal| judged * CALM_MARGIN <= goal.0)
+            && cpu_share(&run) * CALM_MARGIN as f64 <= question.goal.cpu_max
             && limits::ranked(early).iter().all(|used| used.permille <= CALM_USE_MAX)
     }
 

@@ -178,7 +178,10 @@ fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
         profile: Some(fleet.name),
         bands: Some(bands),
     };
-    let notes = [Some(band_note), zone_note(&answer)].into_iter().flatten().collect();
+    let sizes_note = (miniature && !bench.miniature).then(|| {
+        "Values were simulated as sizes only, as with --miniature; --no-reuse moves their bytes.".to_owned()
+    });
+    let notes = [Some(band_note), sizes_note, zone_note(&answer)].into_iter().flatten().collect();
     let mut record = record(bench, plan, target, answer, notes);
     record.notes.splice(..0, failed_check);
     record.settings.extend(settings::of_machines(&table, zones));

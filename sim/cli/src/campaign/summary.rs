@@ -79,6 +79,10 @@ fn print_totals(summary: &CampaignSummary) {
         let runs = counted(summary.passed_with_loss, "run");
         say!("  allowed       {runs} lost acknowledged records; set [expect] lost_max = 0 to fail on that");
     }
+    if summary.passed_with_short_wait > 0 {
+        let runs = counted(summary.passed_with_short_wait, "run");
+        say!("  cut short     {runs} waited only 30 s for recovery after an allowed loss");
+    }
     if let Some(AllowedHarm { runs, example, repeat }) = &summary.allowed {
         say!("  allowed       in {}, such as: {example}", counted(*runs, "run"));
         say!("                {repeat}");

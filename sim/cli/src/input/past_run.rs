@@ -166,7 +166,7 @@ impl PastRun {
 /// Writes a recording for later commands, and makes room for it.
 fn save(path: &Path, recording: &Recording, record: &RunRecord) -> Result<Archive<File>> {
     let write = |file| Archive::create(file, recording, record);
-    let save = || {
+    let keep = || {
         fs::create_dir_all(RECORDINGS)?;
         for old in newest_first(RECORDINGS, "").iter().skip(RECORDINGS_MAX - 1) {
             // Another process may have removed it already.
@@ -177,7 +177,7 @@ fn save(path: &Path, recording: &Recording, record: &RunRecord) -> Result<Archiv
         temporary.persist(path)?;
         Ok(archive)
     };
-    save().or_else(|error: io::Error| {
+    keep().or_else(|error: io::Error| {
         complain!("note: {RECORDINGS}: {error}; the next look will repeat the run again");
         tempfile::tempfile().and_then(write).context("cannot write the recording")
     })

@@ -110,21 +110,17 @@ fn a_killed_campaign_ends_like_an_undisturbed_one_on_other_cores() {
 
 #[test]
 fn a_campaign_gives_up_on_recovery_after_an_allowed_loss_and_its_plan_says_so() {
-    let runs = |flags: &str, code| {
-        let folder = folder("campaign-gives-up");
-        trial(&folder, &format!("campaign random-faults --no-shrink --no-reruns --report out {flags}"), code);
-        let journal = fs::read_to_string(folder.join("out/runs.ndjson")).unwrap();
-        (folder, Vec::from_iter(journal.lines().map(|line| serde_json::from_str::<Value>(line).unwrap())))
-    };
-    let gave_up = |run: &&Value| !run["plan"]["settle"].is_null();
+    let folder = folder("campaign-gives-up");
+    let printed = trial(&folder, "campaign random-faults --seeds 13-13 --no-reruns --report out", 0);
+    assert!(printed.contains("1 run waited only 30 s for recovery"), "{printed}");
 
-    let (folder, allowed) = runs("--seeds 13", 0);
-    assert!(allowed.iter().filter(gave_up).all(|run| run["facts"]["tolerated"] != Value::Array(Vec::new())));
-    let plan_of = |run: &Value| format!("out/plans/seed-{}.toml", run["seed"]);
-    let run = allowed.iter().filter(gave_up).find(|run| folder.join(plan_of(run)).exists()).unwrap();
-    let again = json(&folder, &format!("run {} --seed {}", plan_of(run), run["seed"]), 0);
+    let journal = fs::read_to_string(folder.join("out/runs.ndjson")).unwrap();
+    let run: Value = serde_json::from_str(&journal).unwrap();
+    let again = json(&folder, "run out/plans/seed-13.toml --seed 13", 0);
     assert_eq!(again["trace_hash"], run["facts"]["trace_hash"]);
-    assert!(again["simulated_ns"].as_u64() < Some(200_000_000_000));
+    assert!(
+        again["lost_records"].as_u64() > Some(0) && again["simulated_ns"].as_u64() < Some(100_000_000_000)
+    );
 }
 
 #[test]

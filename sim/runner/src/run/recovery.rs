@@ -92,7 +92,14 @@ impl AnyRun {
                     self.world.now().since(busy_at) >= if is_drained { REAL_QUIET } else { REAL_UNREAD_MAX }
                 }
             };
-            if is_over || self.world.now() >= deadline || self.give_up(self.world.now().since(end)) {
+            let waited = self.world.now().since(end);
+            if !is_over && waited >= SETTLE_AFTER_LOSS && self.may_give_up() {
+                // The audit goes by the scenario's `settle` too.
+                self.watch.first_mut().scenario.settle = Some(waited);
+                self.shortened_settle = Some(waited);
+                deadline = self.world.now();
+            }
+            if is_over || self.world.now() >= deadline {
                 for (id, pending) in self.watch.cluster_ids().zip(&mut pending).filter(|_| !is_drained) {
                     pending.splice(..0, self.running_in_crash_loop(id, end));
                 }
@@ -102,13 +109,11 @@ impl AnyRun {
         }
     }
 
-    /// Makes `waited` the scenario's `settle`, also for the audit, if the run may give up. Returns true if so.
-    fn give_up(&mut self, waited: Span) -> bool {
-        // The run must be the one that a file with this `settle` gives, and a roll has used the longer one already.
-        let [cluster] = &mut self.watch.clusters[..] else { return false };
-        let may_shorten =
-            self.gives_up_after_loss && cluster.scenario.settle.is_none() && self.rolls.is_empty();
-        if !may_shorten || waited < SETTLE_AFTER_LOSS {
+    /// Returns true if [`RunOptions::gives_up_after_loss`](super::RunOptions::gives_up_after_loss) applies.
+    fn may_give_up(&self) -> bool {
+        // The run must be the one that a file with the shorter `settle` gives, and a roll has used the longer one.
+        let [cluster] = &self.watch.clusters[..] else { return false };
+        if !self.gives_up_after_loss || cluster.scenario.settle.is_some() || !self.rolls.is_empty() {
             return false;
         }
 
@@ -116,12 +121,8 @@ impl AnyRun {
         let violations = cluster.checkers.violations();
         let is_allowed =
             |it: &Violation| it.cause.is_some_and(|cause| causes::is_allowed(&cluster.scenario, cause));
-        let has_loss = violations.iter().any(|it| it.property == Property::LeaderCompleteness);
-        if has_loss && violations.iter().all(is_allowed) {
-            cluster.scenario.settle = Some(waited);
-            self.shortened_settle = Some(waited);
-        }
-        self.shortened_settle.is_some()
+        violations.iter().any(|it| it.property == Property::LeaderCompleteness)
+            && violations.iter().all(is_allowed)
     }
 
     /// Returns the time between two checks for recovery. Each visits every partition, so a very large cluster

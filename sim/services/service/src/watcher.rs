@@ -9,8 +9,7 @@ use trial_workloads::ClientNode;
 
 use crate::ServiceNode;
 
-/// Follows a service through one run. Like every observer, it changes nothing. A run that branches clones it,
-/// so clones must share nothing that changes.
+/// Follows a service through one run. Like every observer, it changes nothing.
 ///
 /// The methods stand in the order in which a run calls them. Only [`Watcher::findings`] is required.
 pub trait Watcher: Send {

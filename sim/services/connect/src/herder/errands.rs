@@ -61,7 +61,8 @@ impl Errands {
         self.undeclared.retain(|declared| declared.name != name);
     }
 
-    /// Stops waiting for answers and backoffs after a rebalance. Many attempts with the same leader go on.
+    /// Stops waiting for answers and backoffs after a rebalance. If the leader is the same and many errands are open,
+    /// it still waits for the answers.
     pub fn start_over(&mut self, leader: &str) {
         if self.leader == leader && self.open.len() > REPEATED_MAX {
             self.open.retain(|_, attempts| attempts.ticket.is_some());

@@ -331,10 +331,11 @@ impl Campaign {
     }
 
     fn save_plan(&self, seed: u64, plan: &SeedPlan) -> Result<(), CampaignError> {
-        put(
-            &self.plan_file(seed, plan),
-            &format!("# Run with --seed {}\n{}", plan.seed, self.planner.text(plan)),
-        )
+        let mut head = format!("# Run with --seed {}\n", plan.seed);
+        if plan.settle.is_some() {
+            head += "# The campaign set `settle` after an allowed loss. Remove it to see if the run recovers later.\n";
+        }
+        put(&self.plan_file(seed, plan), &(head + &self.planner.text(plan)))
     }
 
     /// Adds an error to the JUnit files of a campaign that has ended, but whose pass the caller does not accept.

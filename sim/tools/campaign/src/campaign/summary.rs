@@ -38,6 +38,8 @@ pub struct CampaignSummary {
     pub plans_kept: u64,
     /// The runs that lost acknowledged records and passed, because a setting or the scenario allows it.
     pub passed_with_loss: u64,
+    /// The runs that waited only briefly for recovery after an allowed loss.
+    pub passed_with_short_wait: u64,
     /// The runs that passed with harm that a setting allows, such as records that expired unread.
     pub allowed: Option<AllowedHarm>,
     /// The number of runs that passed with reservations.
@@ -172,6 +174,7 @@ impl CampaignSummary {
 
         let Some((failure, evidence)) = &entry.failure else {
             self.passed_with_loss += u64::from(entry.facts.lost_records > 0);
+            self.passed_with_short_wait += u64::from(entry.plan.settle.is_some());
             self.passed_with_reservations += u64::from(!entry.facts.reservations.is_empty());
             let is_new = |it: &&Reservation| self.reservations.iter().all(|known| known.kind != it.kind);
             let new = Vec::from_iter(entry.facts.reservations.iter().filter(is_new).cloned());
