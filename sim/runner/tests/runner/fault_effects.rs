@@ -86,10 +86,13 @@ fn steps(run: &mut Run) -> Vec<(Time, String)> {
 /// Holds the mark of each kind of fault against a run without it, and names the disk faults that have acted.
 fn try_all_faults(file: &str, host: &str) -> String {
     let scenario = with_fault(file, &format!("kill = '{host}'")).unwrap();
-    let mut warm = Run::new(scenario, RunOptions::default()).unwrap();
-    warm.moments.clear();
-    warm.run_until(Time::ZERO + Span::from_millis(6_999)).unwrap();
-    let undisturbed = steps(&mut warm.clone());
+    let warm = || {
+        let mut run = Run::new(scenario.clone(), RunOptions::default()).unwrap();
+        run.moments.clear();
+        run.run_until(Time::ZERO + Span::from_millis(6_999)).unwrap();
+        run
+    };
+    let undisturbed = steps(&mut warm());
 
     let mut of_disk = Vec::new();
     // Faults of addresses need a new or an idle connection, and have tests of their own.
@@ -110,7 +113,7 @@ fn try_all_faults(file: &str, host: &str) -> String {
             scenario => scenario.unwrap().plan(),
         };
 
-        let mut run = warm.clone();
+        let mut run = warm();
         run.moments = plan.schedule().into();
         run.plan = plan;
         let has_acted = steps(&mut run) != undisturbed;
