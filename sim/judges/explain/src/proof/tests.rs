@@ -341,7 +341,8 @@ fn a_setting_that_acts_only_on_many_records_is_found() {
 #[test]
 fn light_runs_do_not_vouch_for_a_harm_that_is_rare_at_full_size() {
     // The safeguard that the chain leads to is trusted even for a rare harm, so here it must not help.
-    let is_unlucky = |run: &Repetition| run.seed == 1 && run.edit.set.iter().all(|it| it == "acks=all");
+    let is_unlucky =
+        |run: &Repetition| run.seed == 1 && run.edit.set.iter().all(|it| it.starts_with("acks="));
     let (why, _) = explain_heavy_loss(|run| is_light(run) || is_unlucky(run));
     assert_eq!(cures(&why), [""; 0]);
 }
