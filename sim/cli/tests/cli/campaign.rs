@@ -111,7 +111,8 @@ fn a_killed_campaign_ends_like_an_undisturbed_one_on_other_cores() {
 #[test]
 fn a_campaign_gives_up_on_recovery_after_an_allowed_loss_and_its_plan_says_so() {
     let folder = folder("campaign-gives-up");
-    let printed = trial(&folder, "campaign random-faults --seeds 13-13 --no-reruns --report out", 0);
+    let printed =
+        trial(&folder, "campaign random-faults --seeds 13-13 --no-shrink --no-reruns --report out", 0);
     assert!(printed.contains("1 run waited only 30 s for recovery"), "{printed}");
 
     let journal = fs::read_to_string(folder.join("out/runs.ndjson")).unwrap();

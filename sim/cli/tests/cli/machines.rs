@@ -236,7 +236,8 @@ fn a_search_that_moves_no_real_bytes_finds_the_rate_of_one_that_does() {
     let (sizes, bytes) = (search(""), search("--broker-config num.io.threads=8"));
     assert_eq!(sizes.produce, search("--miniature").produce);
     assert_ne!(sizes.produce, bytes.produce, "a config of the brokers may concern real bytes");
-    assert_near(sizes.acked_bytes, bytes.acked_bytes, 5);
+    // Each search stops within 5 % of the limit.
+    assert_near(sizes.acked_bytes, bytes.acked_bytes, 10);
 }
 
 #[test]
