@@ -53,7 +53,7 @@ pub use scenario::Scenario;
 pub use sealed::{NeedsFile, without_files};
 pub use services::{DeployedService, HttpService, Services};
 pub use tables::admin::{self, AdminEntry};
-pub use tables::app::{AppComparison, AppEntry, AppInput, AppPromise, app_host};
+pub use tables::app::{AppEntry, AppInput, app_host};
 pub use tables::cluster::{Cluster, Recovery, Supervisor};
 pub use tables::expect::{CheckerSelection, Expect, ExpectedPipeline};
 pub use tables::fault::{NO_SLOW_DISK, too_often};

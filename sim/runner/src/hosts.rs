@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use trial_broker::{BrokerConfig, ProcessRoles};
-use trial_checkers::{DeclaredLoad, DeclaredReader, Promise};
+use trial_checkers::{DeclaredLoad, DeclaredReader};
 use trial_client::consumer::ResetPolicy;
 use trial_node::{Endpoint, RunMark, Time};
 use trial_scenarios::Scenario;
@@ -15,8 +15,8 @@ use trial_service::Process;
 use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{
-    ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, Semantics, SetupWorkload, Share,
-    ValueSize, WorkloadConfig,
+    ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, SetupWorkload, Share, ValueSize,
+    WorkloadConfig,
 };
 use trial_world::{ClusterId, HostRow, HostSpec, MachineProfile, Role, ServerRole};
 
@@ -273,11 +273,7 @@ pub fn load(scenario: &Scenario) -> DeclaredLoad {
                 group: pipeline.group.to_owned(),
                 from: topic_name(pipeline.from),
                 to: topic_name(pipeline.to),
-                promise: match pipeline.semantics {
-                    Semantics::ExactlyOnce => Promise::ExactlyOnce,
-                    Semantics::AtLeastOnce => Promise::AtLeastOnce,
-                    Semantics::AtMostOnce => Promise::AtMostOnce,
-                },
+                promise: pipeline.semantics,
             });
         }
         if let Some(role) = workload.consumer() {

@@ -1,8 +1,8 @@
 //! Finds the wrong values and the contradictions in the description of an application.
 
-use trial_node::Span;
+use trial_node::{Comparison, Promise, Span};
 
-use super::{AppComparison, AppEntry, AppInput, AppPromise};
+use super::{AppEntry, AppInput};
 use crate::check::{Basis, Mistake};
 use crate::is_topic_name;
 
@@ -224,9 +224,9 @@ impl AppEntry {
 
         let promise = self.promise.unwrap_or_default();
         let comparison = self.compare.unwrap_or_default();
-        if promise != AppPromise::ExactlyOnce {
+        if promise != Promise::ExactlyOnce {
             let given = promise.name();
-            if comparison == AppComparison::Table {
+            if comparison == Comparison::Table {
                 add(
                     "compare",
                     format!("table needs the promise exactly-once, since {given} allows other totals"),
@@ -236,7 +236,7 @@ impl AppEntry {
                 add("resend", format!("needs the promise exactly-once, not {given}; remove one of them"));
             }
         }
-        if self.ordered && matches!(comparison, AppComparison::Outputs | AppComparison::Table) {
+        if self.ordered && matches!(comparison, Comparison::Outputs | Comparison::Table) {
             let other = format!("{} {}", spell("compare"), comparison.name());
             add("ordered", format!("follows ids, which {other} ignores; remove one of them"));
         }

@@ -10,7 +10,7 @@ use serde::de::value::SeqAccessDeserializer;
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use toml::{Spanned, Table};
-use trial_node::Span;
+use trial_node::{Comparison, Promise, Span};
 use trial_sorted::SortedMap;
 use trial_text::quantity;
 
@@ -51,7 +51,7 @@ pub struct AppEntry {
     #[serde(rename = "out", default)]
     pub output_topics: Vec<String>,
     /// Its promise: `exactly-once` (the default), `at-least-once` or `at-most-once`.
-    pub promise: Option<AppPromise>,
+    pub promise: Option<Promise>,
     /// The number of partitions of those of its topics that have no `[[topic]]`. Defaults to 3.
     pub partitions: Option<u32>,
     /// A file with the input, relative to the scenario's file.
@@ -75,7 +75,7 @@ pub struct AppEntry {
     pub id_header: Option<String>,
     /// The part of its outputs that must equal a run without faults: `values` (the default), `ids`, `outputs`
     /// or `table`.
-    pub compare: Option<AppComparison>,
+    pub compare: Option<Comparison>,
     /// Also demands that the records of each key stay in order.
     #[serde(default)]
     pub ordered: bool,
@@ -153,57 +153,6 @@ impl AppInput {
     /// Describes a topic with generated records.
     pub fn named(topic: &str) -> AppInput {
         AppInput { topic: topic.to_owned(), ..AppInput::default() }
-    }
-}
-
-/// The promise of an application.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum AppPromise {
-    /// Nothing is lost or written twice.
-    #[default]
-    ExactlyOnce,
-    /// Nothing is lost.
-    AtLeastOnce,
-    /// Nothing is written twice.
-    AtMostOnce,
-}
-
-/// The part of an application's outputs that must equal a run without faults.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum AppComparison {
-    /// The number of outputs for each input id, and their values.
-    #[default]
-    Values,
-    /// Only the number of outputs for each input id.
-    Ids,
-    /// All outputs, by key and value, in any order.
-    Outputs,
-    /// The last value of each output key.
-    Table,
-}
-
-impl AppPromise {
-    /// The name in files and flags.
-    pub fn name(self) -> &'static str {
-        match self {
-            AppPromise::ExactlyOnce => "exactly-once",
-            AppPromise::AtLeastOnce => "at-least-once",
-            AppPromise::AtMostOnce => "at-most-once",
-        }
-    }
-}
-
-impl AppComparison {
-    /// The name in files and flags.
-    pub fn name(self) -> &'static str {
-        match self {
-            AppComparison::Values => "values",
-            AppComparison::Ids => "ids",
-            AppComparison::Outputs => "outputs",
-            AppComparison::Table => "table",
-        }
     }
 }
 

@@ -6,9 +6,9 @@ use std::path::PathBuf;
 
 use clap::builder::{RangedU64ValueParser, TypedValueParser};
 use clap::{Args, value_parser};
-use trial_node::Span;
+use trial_node::{Comparison, Promise, Span};
 use trial_registry::RegistryVersion;
-use trial_scenarios::{AppComparison, AppEntry, AppPromise};
+use trial_scenarios::AppEntry;
 use trial_text::quantity::parse_span;
 
 use crate::flags::{self, Choice, Range, SessionFlags};
@@ -60,7 +60,7 @@ pub struct TestArgs {
     pub output_topics: Vec<String>,
     /// The promise to hold it to. [default: exactly-once]
     #[arg(long, value_parser = promise())]
-    pub promise: Option<AppPromise>,
+    pub promise: Option<Promise>,
     /// The number of processes. [default: 1]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=i64::from(AppEntry::INSTANCES_MAX)))]
     pub instances: Option<u32>,
@@ -116,7 +116,7 @@ pub struct TestArgs {
     pub id_header: Option<String>,
     /// The part of the outputs that must equal a run without faults. [default: values]
     #[arg(long, value_parser = comparison())]
-    pub compare: Option<AppComparison>,
+    pub compare: Option<Comparison>,
     /// Also demand that the records of each key stay in order.
     #[arg(long)]
     pub ordered: bool,
@@ -217,22 +217,22 @@ impl TestArgs {
     }
 }
 
-fn promise() -> impl TypedValueParser<Value = AppPromise> {
-    let choice = |value: AppPromise, help| Choice { value, name: value.name(), help };
+fn promise() -> impl TypedValueParser<Value = Promise> {
+    let choice = |value: Promise, help| Choice { value, name: value.name(), help };
     flags::one_of(vec![
-        choice(AppPromise::ExactlyOnce, "Nothing is lost or written twice"),
-        choice(AppPromise::AtLeastOnce, "Nothing is lost"),
-        choice(AppPromise::AtMostOnce, "Nothing is written twice"),
+        choice(Promise::ExactlyOnce, "Nothing is lost or written twice"),
+        choice(Promise::AtLeastOnce, "Nothing is lost"),
+        choice(Promise::AtMostOnce, "Nothing is written twice"),
     ])
 }
 
-fn comparison() -> impl TypedValueParser<Value = AppComparison> {
-    let choice = |value: AppComparison, help| Choice { value, name: value.name(), help };
+fn comparison() -> impl TypedValueParser<Value = Comparison> {
+    let choice = |value: Comparison, help| Choice { value, name: value.name(), help };
     flags::one_of(vec![
-        choice(AppComparison::Values, "The number of outputs for each input id, and their values"),
-        choice(AppComparison::Ids, "Only the number of outputs for each input id"),
-        choice(AppComparison::Outputs, "All outputs, by key and value; needs no ids"),
-        choice(AppComparison::Table, "The last value of each output key, for aggregates"),
+        choice(Comparison::Values, "The number of outputs for each input id, and their values"),
+        choice(Comparison::Ids, "Only the number of outputs for each input id"),
+        choice(Comparison::Outputs, "All outputs, by key and value; needs no ids"),
+        choice(Comparison::Table, "The last value of each output key, for aggregates"),
     ])
 }
 

@@ -81,7 +81,7 @@ pub use cause::Cause;
 pub use contracts::needs_probe;
 pub use exchange::Occasion;
 pub use liveness::{ClusterState, GroupSize, pending};
-pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts, Promise};
+pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts};
 pub use lost::LostRange;
 pub use misplaced::Misplaced;
 pub use real::{Retention, StoredReplica, is_judged_on_real_brokers};

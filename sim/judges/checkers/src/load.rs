@@ -1,6 +1,6 @@
 //! Workload settings that the checkers cannot derive from client events.
 
-use trial_node::NodeId;
+use trial_node::{NodeId, Promise};
 use trial_sorted::SortedSet;
 use trial_wire::TopicName;
 
@@ -50,17 +50,6 @@ pub struct DeclaredPipeline {
     pub to: TopicName,
     /// The delivery guarantee.
     pub promise: Promise,
-}
-
-/// A pipeline's delivery guarantee for each input record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Promise {
-    /// Written once.
-    ExactlyOnce,
-    /// Written one or more times.
-    AtLeastOnce,
-    /// Written once or not at all.
-    AtMostOnce,
 }
 
 /// A pipeline's record counts at the end of a run.

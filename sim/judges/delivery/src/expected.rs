@@ -1,25 +1,12 @@
 //! Learns from runs without faults what an application should write, and compares other runs with that.
 
 use bytes::Bytes;
+use trial_node::Comparison;
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::contents::{ById, Contents};
 use crate::entry::excerpt;
 use crate::{Delivered, Entry, Harm, HarmKind};
-
-/// The way in which two runs are compared.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Comparison {
-    /// The number of outputs for each input id, and those of their fields that runs without faults agree on.
-    #[default]
-    Values,
-    /// Only the number of outputs for each input id.
-    Ids,
-    /// All outputs, by key and value, in any order.
-    Outputs,
-    /// The last value of each output key.
-    Table,
-}
 
 /// The results that a run must have.
 #[derive(Clone, Debug)]

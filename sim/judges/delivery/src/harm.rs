@@ -1,6 +1,6 @@
 //! The ways in which records can be harmed.
 
-use trial_checkers::Promise;
+use trial_node::Promise;
 
 use crate::{Entry, Place};
 

@@ -16,7 +16,7 @@ mod tests;
 
 pub use accepted::{Offer, Spread};
 pub use entry::{Delivered, Entry, IdSource, Place, shown};
-pub use expected::{Comparison, Expected, Shape, Unlearnable};
+pub use expected::{Expected, Shape, Unlearnable};
 pub use harm::{Harm, HarmKind};
 pub use order::judge_order;
-pub use trial_checkers::Promise;
+pub use trial_node::{Comparison, Promise};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::config::{Value, properties};
-use trial_node::{Endpoint, Span, Time};
+use trial_node::{Endpoint, Promise, Span, Time};
 use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 
@@ -17,7 +17,7 @@ use super::consume::ConsumeEntry;
 use super::disabled::DisabledWorkload;
 use super::lists::ListsEntry;
 use super::namespace::Namespace;
-use super::pipeline::{PipelineEntry, Semantics};
+use super::pipeline::PipelineEntry;
 use super::probe::ProbeEntry;
 use super::processing::ProcessingTime;
 use super::produce::ProduceEntry;
@@ -314,7 +314,7 @@ pub struct Pipeline<'a> {
     /// The output topic.
     pub to: &'a str,
     /// The delivery guarantee.
-    pub semantics: Semantics,
+    pub semantics: Promise,
 }
 
 /// The scenario-level settings needed to configure one client.

@@ -52,12 +52,12 @@ pub use namespace::Namespace;
 pub use node::{ClientNode, conn_of};
 pub use operator::{OperateWorkload, Operation, ScheduledCall};
 pub use pace::{Pace, PaceStep, Timetable};
-pub use pipeline::{PipelineEntry, PipelineWorkload, Semantics};
+pub use pipeline::{PipelineEntry, PipelineWorkload};
 pub use probe::ProbeEntry;
 pub use processing::{ProcessingTime, ProcessingTimeChange};
 pub use produce::{ProduceEntry, ProduceWorkload};
 pub use records::{RecordGenerator, StructuredRecords};
-pub use schedule::RateChange;
+pub use schedule::{RateChange, rate_or_pause};
 pub use schemas::{
     AwaitedSchema, KeyAndValue, ReaderSchemas, RecordPlace, SchemaChange, SchemaEvent, SchemaFile, SchemaLog,
     Unreadable, UserSchema, WriterSchemas, serializer_failure,

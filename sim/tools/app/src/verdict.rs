@@ -31,11 +31,8 @@ pub(crate) struct Coverage<'a> {
 
 /// `coverage` is `None` if the sweep was stopped during the runs without faults.
 pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Coverage<'_>>) -> TestRecord {
-    let mut record = TestRecord {
-        schema: SCHEMA,
-        promise: promise_name(plan.promise).to_owned(),
-        ..TestRecord::default()
-    };
+    let mut record =
+        TestRecord { schema: SCHEMA, promise: plan.promise.name().to_owned(), ..TestRecord::default() };
     let struck = tries.iter().filter(|it| it.outcome == TryOutcome::Held && it.fault_ns.is_some()).count();
     let missed = Vec::from_iter(tries.iter().filter(|it| it.outcome == TryOutcome::Missed));
     let is_stopped = coverage.as_ref().is_none_or(|coverage| !coverage.is_whole);
@@ -86,14 +83,6 @@ pub(crate) fn describe(oddity: Oddity) -> &'static str {
         Oddity::Floods => {
             "the application floods its output, which slows the test; Trial keeps only the last lines"
         }
-    }
-}
-
-fn promise_name(promise: Promise) -> &'static str {
-    match promise {
-        Promise::ExactlyOnce => "exactly-once",
-        Promise::AtLeastOnce => "at-least-once",
-        Promise::AtMostOnce => "at-most-once",
     }
 }
 

@@ -4,7 +4,8 @@
 //! only hold in runs that spare the producers. The other runs attack them, and go without the bounds.
 
 use toml::{Table, Value};
-use trial_workloads::{Semantics, Workload};
+use trial_node::Promise;
+use trial_workloads::Workload;
 
 use crate::Scenario;
 use crate::write::{section, tables, tables_mut};
@@ -16,7 +17,7 @@ pub(super) fn that_outlast_faults(scenario: &Scenario, expect: &Table) -> Table 
     let workloads =
         || scenario.each_cluster().flat_map(|it| &it.workloads).map(|workload| workload.get_ref());
     let is_sound = |workload: &Workload| match workload {
-        Workload::Pipeline(pipeline) => pipeline.semantics != Semantics::AtMostOnce,
+        Workload::Pipeline(pipeline) => pipeline.semantics != Promise::AtMostOnce,
         // These skip the transactions that fall due while one is stuck.
         other => !other.transacts(),
     };

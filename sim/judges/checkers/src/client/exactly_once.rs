@@ -1,13 +1,13 @@
 //! Checks that each consume-transform-produce pipeline meets its delivery guarantee.
 
-use trial_node::{Content, Offset, Time};
+use trial_node::{Content, Offset, Promise, Time};
 use trial_sorted::{Sort, SortedMap};
 
 use crate::client::readers::Jump;
 use crate::client::transactions::{State, Transaction};
 use crate::client::{EventKinds, History};
 use crate::forgotten::ForgottenBatches;
-use crate::load::{DeclaredPipeline, PipelineCounts, Promise};
+use crate::load::{DeclaredPipeline, PipelineCounts};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
 

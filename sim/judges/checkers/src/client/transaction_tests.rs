@@ -2,14 +2,14 @@
 
 use trial_node::view::CoordinatorEntry;
 use trial_node::{
-    ClientEvent, Content, GroupEvent, Offset, PolledRecord, Property, RecordId, Time, TopicPartition,
-    TransactionEvent, TransactionId, TransactionOutcome,
+    ClientEvent, Content, GroupEvent, Offset, PolledRecord, Promise, Property, RecordId, Time,
+    TopicPartition, TransactionEvent, TransactionId, TransactionOutcome,
 };
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::TopicName;
 
 use crate::testing::{evidence, only};
-use crate::{Checkers, DeclaredLoad, DeclaredPipeline, Promise};
+use crate::{Checkers, DeclaredLoad, DeclaredPipeline};
 
 const AUDITOR: u32 = 90;
 

@@ -10,7 +10,7 @@ use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_client::properties::invalid;
 use trial_node::config::Value;
-use trial_node::{Content, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
+use trial_node::{Content, Io, Now, Offset, OpenError, Promise, Span, Time, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_text::quantity;
 use trial_wire::{RecordRef, StrBytes, TopicName};
@@ -47,7 +47,7 @@ pub struct PipelineEntry {
     pub clients: ClientSet,
     /// The delivery guarantee. Defaults to `exactly-once`.
     #[serde(default)]
-    pub semantics: Semantics,
+    pub semantics: Promise,
     /// The length of a transaction, or the time between offset commits. Defaults to 100 ms.
     #[serde(default = "hundred_millis", with = "quantity::span")]
     pub commit_interval: Span,
@@ -78,7 +78,7 @@ impl Kind for PipelineEntry {
     }
 
     fn producer(&self) -> Option<ProducerRole<'_>> {
-        let transactional_id = (self.semantics == Semantics::ExactlyOnce).then_some(self.group.as_str());
+        let transactional_id = (self.semantics == Promise::ExactlyOnce).then_some(self.group.as_str());
         Some(ProducerRole { config: &self.producer, transactional_id })
     }
 
@@ -87,7 +87,7 @@ impl Kind for PipelineEntry {
     }
 
     fn consumer(&self) -> Option<ConsumerRole<'_>> {
-        let read_committed = self.semantics == Semantics::ExactlyOnce;
+        let read_committed = self.semantics == Promise::ExactlyOnce;
         Some(ConsumerRole { config: &self.consumer, group: Some(&self.group), read_committed })
     }
 
@@ -122,7 +122,7 @@ impl Kind for PipelineEntry {
     fn move_to(&mut self, namespace: &Namespace) {
         namespace.move_topic(&mut self.from);
         namespace.move_topic(&mut self.to);
-        if self.semantics == Semantics::ExactlyOnce {
+        if self.semantics == Promise::ExactlyOnce {
             namespace.move_transactional_id(&mut self.producer, &self.group);
         }
         self.group = namespace.id(&self.group);
@@ -158,7 +158,7 @@ pub struct PipelineWorkload {
     /// `group.id`.
     pub group: StrBytes,
     /// The delivery guarantee.
-    pub semantics: Semantics,
+    pub semantics: Promise,
     /// The length of a transaction, or the time between offset commits. At least 1 ms.
     pub commit_interval: Span,
     /// The clients that this process hosts, numbered as producers.
@@ -176,30 +176,6 @@ pub struct PipelineWorkload {
     pub producer: SortedMap<String, String>,
 }
 
-/// A pipeline's delivery guarantee.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Semantics {
-    /// Output and offsets are committed in one transaction (KIP-98, KIP-447).
-    #[default]
-    ExactlyOnce,
-    /// Offsets are committed after the output is acknowledged, so records may be duplicated.
-    AtLeastOnce,
-    /// Offsets are committed before the output is sent, so records may be lost.
-    AtMostOnce,
-}
-
-impl Semantics {
-    /// Returns the name used in scenario files.
-    pub fn name(self) -> &'static str {
-        match self {
-            Semantics::ExactlyOnce => "exactly-once",
-            Semantics::AtLeastOnce => "at-least-once",
-            Semantics::AtMostOnce => "at-most-once",
-        }
-    }
-}
-
 impl WorkloadConfig for PipelineWorkload {
     fn check(&self) -> Result<(), OpenError> {
         self.consumer_config(0)?;
@@ -207,11 +183,7 @@ impl WorkloadConfig for PipelineWorkload {
     }
 
     fn clients(&self) -> HostedClients {
-        HostedClients {
-            share: self.share,
-            first_producer: Some(self.share.first_number),
-            first_consumer: Some(self.first_consumer),
-        }
+        HostedClients { first_consumer: Some(self.first_consumer), ..HostedClients::producers(self.share) }
     }
 
     fn open(
@@ -222,15 +194,18 @@ impl WorkloadConfig for PipelineWorkload {
         io: &mut Io<'_>,
     ) -> Result<Box<dyn App>, OpenError> {
         Ok(match self.semantics {
-            Semantics::ExactlyOnce => Box::new(ExactlyOnce::new(process, self, client, io)?),
-            Semantics::AtLeastOnce | Semantics::AtMostOnce => {
-                Box::new(Plain::new(process, self, client, io)?)
-            }
+            Promise::ExactlyOnce => Box::new(ExactlyOnce::new(process, self, client, io)?),
+            Promise::AtLeastOnce | Promise::AtMostOnce => Box::new(Plain::new(process, self, client, io)?),
         })
     }
 }
 
 impl PipelineWorkload {
+    fn source(&self, process: &ClientConfig, index: u32) -> Result<Source, OpenError> {
+        let config = self.consumer_config(index)?;
+        Source::new(process, config, self.poll_loop.clone(), self.first_consumer + index, &self.from)
+    }
+
     pub(super) fn consumer_config(&self, index: u32) -> Result<ConsumerConfig, OpenError> {
         self.share.check()?;
         if self.commit_interval < Span::from_millis(1) {
@@ -240,14 +215,14 @@ impl PipelineWorkload {
         config.insert("group.id".to_owned(), self.group.to_string());
         config.insert("enable.auto.commit".to_owned(), "false".to_owned());
         number(&mut config, "group.instance.id", index);
-        if self.semantics == Semantics::ExactlyOnce {
+        if self.semantics == Promise::ExactlyOnce {
             config.entry("isolation.level".to_owned()).or_insert("read_committed".to_owned());
         }
         consumer_config(config)
     }
 
     pub(super) fn producer_config(&self, index: u32) -> Result<ProducerConfig, OpenError> {
-        if self.semantics == Semantics::ExactlyOnce {
+        if self.semantics == Promise::ExactlyOnce {
             return transactional(&self.producer, &self.group, index);
         }
         if self.producer.contains_key("transactional.id") {

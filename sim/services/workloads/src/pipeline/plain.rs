@@ -2,18 +2,17 @@
 //! output is acknowledged; at-most-once commits them before it is sent.
 
 use trial_client::consumer::CommitId;
-use trial_node::{ConnId, Content, Input, Io, Now, Offset, OpenError, Time, TopicPartition};
+use trial_node::{ConnId, Content, Input, Io, Now, Offset, OpenError, Promise, Time, TopicPartition};
 
 use trial_wire::RecordRef;
 
 use super::super::app::App;
 use super::super::config::ClientConfig;
 use super::super::counter::DurableCounter;
-use super::super::node::conn_of;
 use super::super::source::{Signal, Source};
 use super::super::view::{ClientView, ProducerView};
 use super::super::writer::{OutputRecord, Writer};
-use super::{MAX_OUTSTANDING, PipelineWorkload, Semantics, UncommittedOffsets, copy};
+use super::{MAX_OUTSTANDING, PipelineWorkload, UncommittedOffsets, copy};
 
 #[derive(Clone)]
 pub(super) struct Plain {
@@ -72,16 +71,9 @@ impl Plain {
         (index, number): (u32, u32),
         io: &mut Io<'_>,
     ) -> Result<Plain, OpenError> {
-        let consumer = plan.first_consumer + index;
         Ok(Plain {
-            at_most_once: plan.semantics == Semantics::AtMostOnce,
-            source: Source::new(
-                process,
-                plan.consumer_config(index)?,
-                plan.poll_loop.clone(),
-                consumer,
-                &plan.from,
-            )?,
+            at_most_once: plan.semantics == Promise::AtMostOnce,
+            source: plan.source(process, index)?,
             writer: Writer::new(process, plan.producer_config(index)?, number, &plan.to)?,
             plan: plan.clone(),
             records: DurableCounter::open(format!("records-{number}"), io)?,
@@ -111,12 +103,7 @@ impl App for Plain {
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
-        match input {
-            Some(input) if conn_of(&input).is_some_and(|conn| self.writer.owns(conn)) => {
-                self.writer.handle(now, input, io);
-            }
-            input => self.source.step(now, input, io),
-        }
+        self.source.step_with(&mut self.writer, now, input, io);
         self.advance(now, io);
         self.read(now, io);
         self.writer.poll(now, io);

@@ -1,11 +1,11 @@
 //! Tests pipelines under each delivery guarantee.
 
-use trial_node::{Content, GroupEvent, TransactionEvent, TransactionOutcome};
+use trial_node::{Content, GroupEvent, Promise, TransactionEvent, TransactionOutcome};
 use trial_wire::ErrorCode;
 
 use super::*;
 
-fn pipeline(semantics: Semantics) -> Arc<dyn WorkloadConfig> {
+fn pipeline(semantics: Promise) -> Arc<dyn WorkloadConfig> {
     Arc::new(PipelineWorkload {
         poll_loop: Default::default(),
         from: topic_name("orders"),
@@ -21,7 +21,7 @@ fn pipeline(semantics: Semantics) -> Arc<dyn WorkloadConfig> {
 }
 
 /// Sets up 2,000 records over two seconds, and a pipeline that owns all partitions.
-fn bench_of(semantics: Semantics, transaction_version: i16) -> Bench<ClientNode> {
+fn bench_of(semantics: Promise, transaction_version: i16) -> Bench<ClientNode> {
     let mut cluster = Cluster { transaction_version, ..serving() };
     cluster.create(topic_name("copies"), 4);
     cluster.group.epoch = 1;
@@ -74,7 +74,7 @@ fn outcomes(history: &[ClientEvent]) -> Vec<TransactionOutcome> {
 #[test]
 fn exactly_once_commits_output_and_offsets_together() {
     for version in [1, 2] {
-        let mut bench = bench_of(Semantics::ExactlyOnce, version);
+        let mut bench = bench_of(Promise::ExactlyOnce, version);
         bench.run_until(seconds(2));
         assert!(!bench.machine.is_done());
         bench.run_until(seconds(4));
@@ -95,7 +95,7 @@ fn exactly_once_commits_output_and_offsets_together() {
 
 #[test]
 fn fenced_pipeline_leaves_and_another_instance_goes_on() {
-    let mut bench = bench_of(Semantics::ExactlyOnce, 2);
+    let mut bench = bench_of(Promise::ExactlyOnce, 2);
     bench.run_until(seconds(2));
     let id = StrBytes::from_static_str("g-0");
     bench.world.cluster.transactional_ids.get_mut(&id).unwrap().1 += 1;
@@ -112,7 +112,7 @@ fn fenced_pipeline_leaves_and_another_instance_goes_on() {
 
 #[test]
 fn in_doubt_commit_resumes_from_committed_offsets() {
-    let mut bench = bench_of(Semantics::ExactlyOnce, 2);
+    let mut bench = bench_of(Promise::ExactlyOnce, 2);
     bench.run_until(seconds(2));
     // The first error is ambiguous; the second says that nothing was committed.
     bench.world.cluster.commits_refused =
@@ -128,7 +128,7 @@ fn in_doubt_commit_resumes_from_committed_offsets() {
 
 #[test]
 fn removed_member_aborts_and_rereads() {
-    let mut bench = bench_of(Semantics::ExactlyOnce, 2);
+    let mut bench = bench_of(Promise::ExactlyOnce, 2);
     bench.run_until(seconds(2));
     bench.world.cluster.group.throw_out = true;
     bench.run_until(seconds(5));
@@ -141,7 +141,7 @@ fn removed_member_aborts_and_rereads() {
 
 #[test]
 fn revoked_partitions_are_committed_first() {
-    for semantics in [Semantics::ExactlyOnce, Semantics::AtLeastOnce, Semantics::AtMostOnce] {
+    for semantics in [Promise::ExactlyOnce, Promise::AtLeastOnce, Promise::AtMostOnce] {
         let mut bench = bench_of(semantics, 2);
         bench.run_until(seconds(2) + Span::from_millis(30));
         bench.history();
@@ -173,7 +173,7 @@ fn revoked_partitions_are_committed_first() {
 
 #[test]
 fn non_transactional_pipelines_commit_before_or_after_writing() {
-    for semantics in [Semantics::AtLeastOnce, Semantics::AtMostOnce] {
+    for semantics in [Promise::AtLeastOnce, Promise::AtMostOnce] {
         let mut bench = bench_of(semantics, 2);
         bench.run_until(seconds(4));
         assert!(bench.machine.is_done());
@@ -191,7 +191,7 @@ fn non_transactional_pipelines_commit_before_or_after_writing() {
                 ClientEvent::SendInvoked { id, .. } if id.producer == 20 => sent += 1,
                 ClientEvent::SendAcked { producer: 20, sequences, .. } => acked += sequences.len(),
                 ClientEvent::Group(GroupEvent::CommitInvoked { .. }) => {
-                    if semantics == Semantics::AtLeastOnce {
+                    if semantics == Promise::AtLeastOnce {
                         assert_eq!((sent, acked), (polled, polled), "all that was read is written");
                     } else {
                         assert_eq!(sent, committed, "nothing is written that is not committed");
@@ -207,7 +207,7 @@ fn non_transactional_pipelines_commit_before_or_after_writing() {
 
 #[test]
 fn restarted_pipeline_does_not_reuse_numbers() {
-    let mut bench = bench_of(Semantics::ExactlyOnce, 2);
+    let mut bench = bench_of(Promise::ExactlyOnce, 2);
     bench.run_until(seconds(2) + Span::from_millis(30));
     let numbers = |history: &[ClientEvent]| -> Vec<u64> {
         let number = |event: &ClientEvent| match event {
@@ -218,10 +218,8 @@ fn restarted_pipeline_does_not_reuse_numbers() {
     };
     let before = bench.history();
     let last = *numbers(&before).last().unwrap();
-    let config = process(
-        &bench.world.cluster,
-        vec![produce(Share::whole(0, 1), &[]), pipeline(Semantics::ExactlyOnce)],
-    );
+    let config =
+        process(&bench.world.cluster, vec![produce(Share::whole(0, 1), &[]), pipeline(Promise::ExactlyOnce)]);
     let mut world = World::new(bench.world.cluster);
     world.disk = bench.world.disk;
     world.now = bench.world.now;

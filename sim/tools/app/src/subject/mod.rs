@@ -11,9 +11,9 @@ use trial_node::Span;
 use trial_runner::spec::Build;
 use trial_scenarios::ports::PortPlan;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario};
+use trial_scenarios::{AppEntry, Scenario};
 
-use crate::{App, Comparison, IdSource, Keeper, Obstacle, Promise, Selection, Sink, TestPlan, Timing};
+use crate::{App, IdSource, Keeper, Obstacle, Selection, Sink, TestPlan, Timing};
 
 /// The default of [`Timing::start_timeout`], which has room for a migration or a slow config server.
 const START_TIMEOUT: Span = Span::from_secs(120);
@@ -108,9 +108,9 @@ impl Subject {
             topics: app.topics().cloned().collect(),
             sink: sink(app),
             timing,
-            promise: promise(app.promise.unwrap_or_default()),
+            promise: app.promise.unwrap_or_default(),
             id: id_source(app),
-            comparison: comparison(app.compare.unwrap_or_default()),
+            comparison: app.compare.unwrap_or_default(),
             ordered: app.ordered,
             resend: app.resend,
             scenario: self.scenario.clone(),
@@ -210,22 +210,5 @@ fn id_source(app: &AppEntry) -> IdSource {
         Some(header) => IdSource::Header(header.clone()),
         None if app.id_key => IdSource::Key,
         None => IdSource::Field(app.id.clone().unwrap_or_else(|| "id".to_owned())),
-    }
-}
-
-fn promise(promise: AppPromise) -> Promise {
-    match promise {
-        AppPromise::ExactlyOnce => Promise::ExactlyOnce,
-        AppPromise::AtLeastOnce => Promise::AtLeastOnce,
-        AppPromise::AtMostOnce => Promise::AtMostOnce,
-    }
-}
-
-fn comparison(comparison: AppComparison) -> Comparison {
-    match comparison {
-        AppComparison::Values => Comparison::Values,
-        AppComparison::Ids => Comparison::Ids,
-        AppComparison::Outputs => Comparison::Outputs,
-        AppComparison::Table => Comparison::Table,
     }
 }
