@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;
 use trial_text::format::{bytes, listed, moment};
 
-use crate::{Presentation, RunRecord};
+use crate::RunRecord;
 
 /// One of several clusters.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -68,9 +68,8 @@ impl RunRecord {
         own.map(|it| it.count).sum()
     }
 
-    /// Lists the presentations of the services of all clusters, each with the record of its cluster.
-    pub fn all_presentations(&self) -> impl Iterator<Item = (&dyn Presentation, &RunRecord)> {
-        let records = [self].into_iter().chain(self.clusters.iter().map(|cluster| &cluster.record));
-        records.flat_map(|record| record.services.presentations().map(move |service| (service, record)))
+    /// Lists this record and that of each cluster.
+    pub fn with_clusters(&self) -> impl Iterator<Item = &RunRecord> {
+        [self].into_iter().chain(self.clusters.iter().map(|cluster| &cluster.record))
     }
 }

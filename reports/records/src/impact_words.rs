@@ -220,7 +220,10 @@ impl RunRecord {
 
     /// Counts the records that went wrong in services, by their fate. It leaves out zeros.
     pub fn service_record_counts(&self) -> SortedMap<&'static str, u64> {
-        let own = self.all_presentations().flat_map(|(service, _)| service.record_counts());
+        let own = self
+            .with_clusters()
+            .flat_map(|it| it.services.presentations())
+            .flat_map(|service| service.record_counts());
         let mishandled = self.mishandled.iter().filter_map(|it| match it.how {
             Mishandling::Late => Some((it.count, "dropped as late")),
             Mishandling::Failed => Some((it.count, "not processed")),

@@ -40,7 +40,7 @@ pub use real::{Outcome, REAL_ENGINE, RealRecord};
 pub use record::*;
 pub use reservation::{Reservation, ReservationKind};
 pub use servers::{ProducerIds, Restarts};
-pub use services::{Presentation, ResultRow, ResultSet, ServiceRecord, ServiceRecords};
+pub use services::{Placement, Presentation, ResultRow, ResultSet, ServiceRecord, ServiceRecords};
 pub use share_groups::ShareGroupRecord;
 pub use spreadsheet::spreadsheet_text;
 pub use trouble::*;

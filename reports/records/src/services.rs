@@ -11,14 +11,6 @@ use crate::layout::{Section, Summary};
 
 /// Shows a service's figures to people.
 pub trait Presentation: fmt::Debug + Send + Sync {
-    /// Adds the lines that answer a scenario's main question. They stand right below the verdict.
-    fn lead(&self, _summary: &mut Summary) {}
-
-    /// Like [`Presentation::sections`], for the top of the page.
-    fn lead_sections(&self) -> Vec<Section> {
-        Vec::new()
-    }
-
     /// Adds lines to the summary that a run prints.
     fn summarize(&self, summary: &mut Summary);
 
@@ -38,6 +30,15 @@ pub trait Presentation: fmt::Debug + Send + Sync {
     }
 }
 
+/// The place of a service's figures in the summary and on the page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Placement {
+    /// Right below the verdict, because they answer the scenario's main question.
+    Lead,
+    /// Among the other figures of its cluster.
+    WithCluster,
+}
+
 /// The figures of one service. This crate knows no service, so it keeps them as JSON.
 #[derive(Clone, Debug)]
 pub struct ServiceRecord {
@@ -46,7 +47,7 @@ pub struct ServiceRecord {
     /// Travels in [`crate::TypedFacts`].
     pub(crate) work: Vec<Work>,
     /// Lost in the JSON form. Reports are written by the process that made the run.
-    presentation: Option<Arc<dyn Presentation>>,
+    presentation: Option<(Placement, Arc<dyn Presentation>)>,
 }
 
 impl ServiceRecord {
@@ -60,8 +61,14 @@ impl ServiceRecord {
             key: key.to_owned(),
             json: json.expect("figures are plain data"),
             work: figures.work(),
-            presentation: Some(Arc::new(figures)),
+            presentation: Some((Placement::WithCluster, Arc::new(figures))),
         }
+    }
+
+    /// Shows the figures elsewhere than with their cluster.
+    #[must_use]
+    pub fn placed(self, placement: Placement) -> ServiceRecord {
+        ServiceRecord { presentation: self.presentation.map(|(_, figures)| (placement, figures)), ..self }
     }
 
     /// Returns the figures, unless they are of another type.
@@ -110,7 +117,13 @@ impl ServiceRecords {
 
     /// Lists the presentations, which a record that was read from JSON lacks.
     pub fn presentations(&self) -> impl Iterator<Item = &dyn Presentation> {
-        self.0.iter().filter_map(|record| record.presentation.as_deref())
+        self.0.iter().filter_map(|record| record.presentation.as_ref()).map(|(_, figures)| &**figures)
+    }
+
+    /// Lists the presentations that belong in one place.
+    pub fn placed(&self, placement: Placement) -> impl Iterator<Item = &dyn Presentation> {
+        let all = self.0.iter().filter_map(|record| record.presentation.as_ref());
+        all.filter(move |(own, _)| *own == placement).map(|(_, figures)| &**figures)
     }
 }
 

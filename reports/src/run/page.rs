@@ -9,7 +9,7 @@ use crate::layout::{
     Block, Column, PAGE_END, Section, Table, Text, ToHtml, blocks_to_html, page_start, scrolling, shortened,
 };
 use crate::{
-    ClusterRecord, OffsetCommits, OutsideTraffic, OutsideTransactions, PipelineRecord, RunRecord,
+    ClusterRecord, OffsetCommits, OutsideTraffic, OutsideTransactions, PipelineRecord, Placement, RunRecord,
     Transactions,
 };
 
@@ -23,8 +23,10 @@ const CHECKPOINTS_MAX: usize = 500;
 pub fn to_html(record: &RunRecord) -> String {
     let time = TimeAxis::new(record.simulated_ns);
     let mut sections = Vec::new();
-    for (service, own) in record.all_presentations() {
-        sections.extend(with_charts(service.lead_sections(), own, time));
+    for own in record.with_clusters() {
+        for service in own.services.placed(Placement::Lead) {
+            sections.extend(with_charts(service.sections(), own, time));
+        }
     }
     sections.extend([
         over_time(record, time),
@@ -76,7 +78,7 @@ fn work(record: &RunRecord, time: TimeAxis) -> Vec<Section> {
         load(record, time),
         why::slider(record),
     ];
-    for service in record.services.presentations() {
+    for service in record.services.placed(Placement::WithCluster) {
         sections.extend(with_charts(service.sections(), record, time));
     }
     sections

@@ -10,7 +10,7 @@ use crate::layout::Summary;
 use crate::words::shell_word;
 use crate::{
     Alerts, Chain, Distribution, Fencing, GuestRecord, OffsetCommits, OutsideTraffic, OutsideTransactions,
-    RunRecord, Transactions, Verdict,
+    Placement, RunRecord, Transactions, Verdict,
 };
 
 /// The most entries of one kind that the summary lists. The report has more.
@@ -47,8 +47,8 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     if record.verdict == Verdict::Pass {
         reservations(&mut out, record);
     }
-    for (service, _) in record.all_presentations() {
-        service.lead(&mut out);
+    for service in record.with_clusters().flat_map(|it| it.services.placed(Placement::Lead)) {
+        service.summarize(&mut out);
     }
     chains(&mut out, record);
     if !record.about.trim().is_empty() {
@@ -257,7 +257,7 @@ fn traffic(out: &mut Summary, record: &RunRecord) {
         }
     }
 
-    for service in record.services.presentations() {
+    for service in record.services.placed(Placement::WithCluster) {
         service.summarize(out);
     }
     if let Some(traffic) = &record.outside {

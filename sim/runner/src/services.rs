@@ -1,7 +1,9 @@
 //! Shows a run to the watchers of its services.
 
-use trial_node::{Offset, Pending, Time, TopicPartition};
-use trial_service::{CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, Watcher};
+use trial_node::{Disk, DiskError, Offset, Pending, Time, TopicPartition};
+use trial_service::{
+    CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, WatchedStep, Watcher,
+};
 use trial_sorted::SortedMap;
 use trial_workloads::ClientNode;
 use trial_world::{ClusterId, Role};
@@ -100,6 +102,23 @@ impl AnyRun {
             }
         }
     }
+}
+
+/// Shows a watcher the step of a node in any cluster.
+pub(crate) fn show_step(
+    watcher: &mut dyn Watcher,
+    step: &WatchedStep<'_>,
+    (role, node): (Role, &Member),
+    disk: &mut dyn Disk,
+) -> Result<(), DiskError> {
+    match (node, role) {
+        (Member::Broker(broker), _) => watcher.broker_stepped(step, &**broker, disk)?,
+        (Member::Client(client), Role::Workload(_)) => watcher.client_stepped(step, Some(client)),
+        // The audit reads everything once more, which is not what an application saw.
+        (_, Role::Auditor) => {}
+        _ => watcher.client_stepped(step, None),
+    }
+    Ok(())
 }
 
 impl RunView for ServiceView<'_> {

@@ -1,12 +1,14 @@
 //! Shows a step to the judges of other clusters than its host's.
 
 use trial_disk::SimDisk;
-use trial_node::{ConnId, DiskError, Effect, Message, Time};
+use trial_node::{ConnId, DiskError, Effect, Message};
+use trial_service::WatchedStep;
 use trial_sorted::SortedMap;
 use trial_world::{ClusterId, HostId, HostTable, Role, StepFacts, StepInput};
 
 use super::ClusterWatch;
 use crate::member::Member;
+use crate::services::show_step;
 
 /// The watchers that follow all clusters, and the connections between clusters.
 #[derive(Clone)]
@@ -20,7 +22,7 @@ pub(super) struct Across {
 }
 
 impl Across {
-    /// Returns `None` if there is nothing to pass on.
+    /// Returns `None` if there is only one cluster.
     pub(super) fn new(clusters: &[ClusterWatch]) -> Option<Box<Across>> {
         let mut followers = Vec::new();
         for (cluster, watch) in clusters.iter().enumerate() {
@@ -29,15 +31,8 @@ impl Across {
         }
 
         let names = clusters.iter().map(|watch| watch.scenario.cluster.name.clone().unwrap_or_default());
-        let is_needed = clusters.len() > 1 || !followers.is_empty();
-        is_needed.then(|| Box::new(Across { names: names.collect(), followers, foreign: SortedMap::new() }))
-    }
-
-    /// Tells the followers the time of a broker's step, before any of them sees it.
-    pub(super) fn time_passed(&self, clusters: &mut [ClusterWatch], at: Time) {
-        for (cluster, service) in &self.followers {
-            clusters[*cluster].services[*service].time_passed(at);
-        }
+        (clusters.len() > 1)
+            .then(|| Box::new(Across { names: names.collect(), followers, foreign: SortedMap::new() }))
     }
 
     /// Sees a step after the judges of its own cluster have.
@@ -50,26 +45,14 @@ impl Across {
     ) -> Result<(), DiskError> {
         let row = &table[step.host];
         let own = row.cluster.0 as usize;
-        if matches!(row.role, Role::Service(_)) && clusters.len() > 1 {
+        if matches!(row.role, Role::Service(_)) {
             self.route_requests(table, clusters, step);
         }
 
-        for (cluster, service) in &self.followers {
-            let watcher = &mut clusters[*cluster].services[*service];
-            match node {
-                Member::Broker(broker) if *cluster != own => {
-                    watcher.other_broker_stepped(&self.names[own], &**broker, disk)?
-                }
-                Member::Broker(_) => {}
-                _ if row.role == Role::Auditor => {}
-                _ => {
-                    for effect in step.effects {
-                        if let Effect::History(event) = effect {
-                            watcher.client_event(&self.names[own], step.at, &row.name, event);
-                        }
-                    }
-                }
-            }
+        let other_cluster = Some(self.names[own].as_str());
+        let step = WatchedStep { at: step.at, host: &row.name, other_cluster, effects: step.effects };
+        for (cluster, service) in self.followers.iter().filter(|(cluster, _)| *cluster != own) {
+            show_step(&mut *clusters[*cluster].services[*service], &step, (row.role, node), disk)?;
         }
         Ok(())
     }

@@ -14,7 +14,7 @@ use trial_node::{
     ClientEvent, DiskError, Effect, Input, KafkaFault, Message, NodeId, Pending, Time, TraceEvent,
 };
 use trial_scenarios::Scenario;
-use trial_service::{WatchOptions, Watcher};
+use trial_service::{WatchOptions, WatchedStep, Watcher};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ApiKey, RequestKind};
 use trial_workloads::Workload;
@@ -27,6 +27,7 @@ use crate::member::Member;
 use crate::producer_ids::ProducerIdSamples;
 use crate::real::RealWatch;
 use crate::run::Supervision;
+use crate::services::show_step;
 
 /// The number of trace lines kept with each violation.
 const TRACE_LINES: usize = 12;
@@ -234,10 +235,12 @@ impl ClusterWatch {
         match (node, row.role) {
             (Member::Broker(broker), _) => self.broker_stepped(step, broker, disk)?,
             (Member::Service(node), Role::Service(index)) => self.services[index].node_stepped(step.at, node),
-            (Member::Client(node), Role::Workload(_)) => {
-                self.services.iter_mut().for_each(|service| service.client_stepped(step.at, &row.name, node))
-            }
             _ => {}
+        }
+        for watcher in &mut self.services {
+            let step =
+                WatchedStep { at: step.at, host: &row.name, other_cluster: None, effects: step.effects };
+            show_step(&mut **watcher, &step, (row.role, node), disk)?;
         }
         if let Some(coverage) = &mut self.coverage {
             coverage.step(step, node.broker().map(|broker| broker as _));
@@ -341,7 +344,7 @@ impl ClusterWatch {
                 self.checkers.service_violated(step.at, property, vec![evidence]);
             }
         }
-        self.services.iter_mut().try_for_each(|service| service.broker_stepped(broker, disk))
+        Ok(())
     }
 
     pub(crate) fn trace(&mut self, row: &HostRow, at: Time, host: HostId, event: &TraceEvent) {

@@ -109,9 +109,6 @@ impl RunObserver {
 impl Observer<Member> for RunObserver {
     fn step(&mut self, step: Step<'_, Member>) -> ControlFlow<()> {
         let facts = step.facts();
-        if let (Some(across), Member::Broker(_)) = (&self.across, step.node) {
-            across.time_passed(&mut self.clusters, facts.at);
-        }
         let cluster = &mut self.clusters[self.hosts[step.host].cluster.0 as usize];
         let mut seen = cluster.step(&self.hosts, &facts, step.node, step.disk);
         if let (Some(across), Ok(())) = (&mut self.across, &seen) {

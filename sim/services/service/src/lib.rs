@@ -38,8 +38,8 @@ pub use process::{Process, ServiceConfig, ServiceNode};
 pub use scenario::{Problem, ScenarioView};
 pub use suspect::{Lookup, Remedy, ServiceSuspect, SettingTable};
 pub use watcher::{
-    CauseScope, Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, Watcher,
-    out_of_service,
+    CauseScope, Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, WatchedStep,
+    Watcher, out_of_service,
 };
 
 /// Something that scenarios can run beside their cluster.

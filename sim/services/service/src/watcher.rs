@@ -1,7 +1,7 @@
 //! The judge that a service brings to each run.
 
 use trial_node::view::BrokerView;
-use trial_node::{ClientEvent, Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
+use trial_node::{Disk, DiskError, Effect, Offset, Pending, Property, Time, TopicPartition};
 use trial_records::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
 use trial_sorted::SortedMap;
 use trial_text::format::listed;
@@ -13,44 +13,29 @@ use crate::ServiceNode;
 ///
 /// The methods stand in the order in which a run calls them. Only [`Watcher::findings`] is required.
 pub trait Watcher: Send {
+    /// Returns true to see the clients and brokers of other clusters too, and to go on judging once its own is lost.
+    fn follows_all_clusters(&self) -> bool {
+        false
+    }
+
     /// Sees one of the service's nodes after each of its steps.
     fn node_stepped(&mut self, _at: Time, _node: &ServiceNode) {}
 
-    /// Sees the process of a workload's client after each of its steps.
-    fn client_stepped(&mut self, _at: Time, _host: &str, _node: &ClientNode) {}
+    /// Sees each step of a node that is no broker, except the audit's. `workload` is that node, if it runs a workload.
+    fn client_stepped(&mut self, _step: &WatchedStep<'_>, _workload: Option<&ClientNode>) {}
 
     /// Sees a broker after each of its steps.
     ///
     /// # Errors
     /// If its logs cannot be read, which ends the run.
-    fn broker_stepped(&mut self, _broker: &dyn BrokerView, _disk: &mut dyn Disk) -> Result<(), DiskError> {
-        Ok(())
-    }
-
-    /// Returns true to have [`Watcher::other_broker_stepped`] and [`Watcher::client_event`] called. It is asked once.
-    fn follows_all_clusters(&self) -> bool {
-        false
-    }
-
-    /// Hears the time of each broker's step before it sees that step, if it follows all clusters.
-    fn time_passed(&mut self, _at: Time) {}
-
-    /// Like [`Watcher::broker_stepped`], for a broker of another cluster.
-    ///
-    /// # Errors
-    /// If its logs cannot be read, which ends the run.
-    fn other_broker_stepped(
+    fn broker_stepped(
         &mut self,
-        _cluster: &str,
+        _step: &WatchedStep<'_>,
         _broker: &dyn BrokerView,
         _disk: &mut dyn Disk,
     ) -> Result<(), DiskError> {
         Ok(())
     }
-
-    /// Sees each entry in the history of the clients of every cluster, its own included, but not the audit's.
-    /// A cluster without a name has an empty one.
-    fn client_event(&mut self, _cluster: &str, _at: Time, _host: &str, _event: &ClientEvent) {}
 
     /// Takes samples for charts. It is called at least once per simulated second.
     fn sample(&mut self, _run: &dyn RunView) {}
@@ -80,6 +65,19 @@ pub trait Watcher: Send {
 
     /// Judges the scenario's expectations, and reports. A run that is cut short comes here without `violations`.
     fn findings(&mut self, run: &dyn RunView) -> Findings;
+}
+
+/// A step of a client or a broker.
+#[derive(Clone, Copy)]
+pub struct WatchedStep<'a> {
+    /// The simulated time.
+    pub at: Time,
+    /// The name of its host.
+    pub host: &'a str,
+    /// The name of the host's cluster, unless that is the watcher's own.
+    pub other_cluster: Option<&'a str>,
+    /// Its effects, which include a client's entries in the history.
+    pub effects: &'a [Effect],
 }
 
 /// The choices of a run that concern its watchers.

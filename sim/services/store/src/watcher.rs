@@ -12,7 +12,9 @@ use trial_node::{
     TopicPartition,
 };
 use trial_records::ServiceRecord;
-use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_service::{
+    CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
+};
 use trial_sorted::SortedMap;
 use trial_wire::{Batches, Uuid};
 
@@ -224,20 +226,26 @@ impl Watcher for StoreWatcher {
         }
     }
 
-    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+    fn broker_stepped(
+        &mut self,
+        step: &WatchedStep<'_>,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
+        if step.other_cluster.is_some() {
+            return Ok(());
+        }
+
+        self.judge.now = step.at;
         for tp in broker.changed_replicas() {
             self.judge.replica_changed(broker, disk, *tp);
         }
         Ok(())
     }
 
-    /// Only then does it hear the time of a broker's step.
+    /// The violations that it found along the way must count even if its cluster is lost later.
     fn follows_all_clusters(&self) -> bool {
         true
-    }
-
-    fn time_passed(&mut self, at: Time) {
-        self.judge.now = at;
     }
 
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
 use trial_records::{Account, ReservationKind, ServiceRecord};
-use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
 
 pub use self::expect::ExpectedRows;
 use self::harm::Harm;
@@ -73,8 +73,6 @@ pub(crate) struct TableWatcher {
     deployment: Arc<TableDeployment>,
     databases: Vec<SeenDatabase>,
     logs: Logs,
-    /// The latest time that it has heard of.
-    now: Time,
     is_drained: bool,
     accounts: Vec<Account>,
 }
@@ -85,7 +83,6 @@ impl TableWatcher {
         TableWatcher {
             databases: (0..catalog.databases.len()).map(|index| SeenDatabase::new(catalog, index)).collect(),
             logs: Logs::default(),
-            now: Time::ZERO,
             is_drained: false,
             accounts: Vec::new(),
             deployment,
@@ -103,19 +100,19 @@ impl TableWatcher {
 
 impl Watcher for TableWatcher {
     fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
-        self.now = at;
         if let Some(server) = node.downcast::<Server>() {
             self.databases[server.config.database].follow(at, server);
         }
     }
 
-    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
-        self.logs.read(self.now, &self.deployment.pipeline, broker, disk);
+    fn broker_stepped(
+        &mut self,
+        step: &WatchedStep<'_>,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
+        self.logs.read(step.at, &self.deployment.pipeline, broker, disk);
         Ok(())
-    }
-
-    fn sample(&mut self, run: &dyn RunView) {
-        self.now = run.now();
     }
 
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {

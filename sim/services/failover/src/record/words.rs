@@ -188,7 +188,7 @@ impl Presentation for FailoverRecord {
         repeats.collect()
     }
 
-    fn lead(&self, summary: &mut Summary) {
+    fn summarize(&self, summary: &mut Summary) {
         for step in &self.0 {
             summary.line("FAILOVER", step.headline());
             list(summary, "  topic", &step.topics, |it| it.lost.severity(), |it| step.of_topic(it));
@@ -197,9 +197,7 @@ impl Presentation for FailoverRecord {
         }
     }
 
-    fn summarize(&self, _: &mut Summary) {}
-
-    fn lead_sections(&self) -> Vec<Section> {
+    fn sections(&self) -> Vec<Section> {
         let mut blocks = Vec::new();
         for step in &self.0 {
             blocks.push(Block::heading(format!("Failover {}", step.headline())));

@@ -13,11 +13,14 @@ mod topics;
 use std::sync::Arc;
 
 use trial_node::view::BrokerView;
-use trial_node::{ClientEvent, Disk, DiskError, Property, Span, Time};
-use trial_records::{Account, ClientPeriod, Expectation, Mishandled, ServiceRecord, Subject, SuspectSetting};
-use trial_service::{CauseScope, Findings, RunView, Service, ServiceViolation, Watcher};
+use trial_node::{Disk, DiskError, Effect, Property, Span, Time};
+use trial_records::{
+    Account, ClientPeriod, Expectation, Mishandled, Placement, ServiceRecord, Subject, SuspectSetting,
+};
+use trial_service::{CauseScope, Findings, RunView, Service, ServiceViolation, WatchedStep, Watcher};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
+use trial_workloads::ClientNode;
 
 use self::inquest::Inquest;
 use self::ledger::Ledger;
@@ -37,8 +40,6 @@ pub(crate) struct FailoverWatcher {
     ledger: Ledger,
     /// The topics whose logs it reads, for each cluster.
     followed: Vec<SortedSet<String>>,
-    /// The time of the broker's step that it is about to see.
-    now: Time,
     /// True if a group had offsets in its new cluster just before a step, by step and group.
     had_offsets: SortedMap<(usize, String), bool>,
     /// The results at the time of the checks.
@@ -60,15 +61,15 @@ impl FailoverWatcher {
         FailoverWatcher {
             ledger: Ledger::new(plan.steps.iter().flat_map(|step| step.groups.keys().cloned())),
             followed,
-            now: Time::ZERO,
             had_offsets: SortedMap::new(),
             results: None,
             deployment,
         }
     }
 
-    fn cluster(&self, name: &str) -> usize {
-        self.deployment.plan.topology.find(name).unwrap_or(0)
+    /// The watcher itself belongs to the first cluster.
+    fn cluster_of(&self, step: &WatchedStep<'_>) -> usize {
+        step.other_cluster.and_then(|name| self.deployment.plan.topology.find(name)).unwrap_or(0)
     }
 
     /// Calls `look` with the view of a cluster.
@@ -173,30 +174,26 @@ impl Watcher for FailoverWatcher {
         true
     }
 
-    fn time_passed(&mut self, at: Time) {
-        self.now = at;
-    }
-
-    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
-        self.other_broker_stepped("", broker, disk)
-    }
-
-    fn other_broker_stepped(
+    fn broker_stepped(
         &mut self,
-        cluster: &str,
+        step: &WatchedStep<'_>,
         broker: &dyn BrokerView,
         disk: &mut dyn Disk,
     ) -> Result<(), DiskError> {
         if !broker.changed_replicas().is_empty() {
-            let cluster = self.cluster(cluster);
+            let cluster = self.cluster_of(step);
             let followed = &self.followed[cluster];
-            self.ledger.read_logs((cluster, self.now), broker, disk, |topic| followed.contains(topic));
+            self.ledger.read_logs((cluster, step.at), broker, disk, |topic| followed.contains(topic));
         }
         Ok(())
     }
 
-    fn client_event(&mut self, cluster: &str, at: Time, host: &str, event: &ClientEvent) {
-        self.ledger.client_event(self.cluster(cluster), at, host, event);
+    fn client_stepped(&mut self, step: &WatchedStep<'_>, _: Option<&ClientNode>) {
+        for effect in step.effects {
+            if let Effect::History(event) = effect {
+                self.ledger.client_event(self.cluster_of(step), step.at, step.host, event);
+            }
+        }
     }
 
     fn sample(&mut self, run: &dyn RunView) {
@@ -259,7 +256,7 @@ impl Watcher for FailoverWatcher {
             expectations,
             remarks: remarks.chain(unjudged).collect::<SortedSet<_>>().into_iter().collect(),
             accounts,
-            record: Some(ServiceRecord::new(Failovers::MANIFEST.plural, record)),
+            record: Some(ServiceRecord::new(Failovers::MANIFEST.plural, record).placed(Placement::Lead)),
             ..Findings::default()
         }
     }

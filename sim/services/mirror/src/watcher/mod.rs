@@ -16,7 +16,9 @@ use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, Pending, Symptom, Time, TopicPartition};
 use trial_records::ReservationKind::{KnownDifference, NotJudged};
 use trial_records::{Account, Reservation, ServiceRecord};
-use trial_service::{Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_service::{
+    Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
+};
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
@@ -28,7 +30,6 @@ use crate::{Flow, MirrorDeployment, MirrorRecords, Mirrors, Side};
 #[derive(Clone)]
 pub(crate) struct MirrorWatcher {
     deployment: Arc<MirrorDeployment>,
-    now: Time,
     flows: Vec<(FlowWatch, WorkersWatch)>,
     accounts: Vec<Account>,
 }
@@ -40,7 +41,6 @@ impl MirrorWatcher {
         MirrorWatcher {
             flows: deployment.flows().iter().map(watches).collect(),
             deployment,
-            now: Time::ZERO,
             accounts: Vec::new(),
         }
     }
@@ -179,31 +179,25 @@ impl Watcher for MirrorWatcher {
         !self.flows.is_empty()
     }
 
-    fn time_passed(&mut self, at: Time) {
-        self.now = at;
-    }
-
     fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
         for (_, workers) in &mut self.flows {
             workers.node_stepped(at, node);
         }
     }
 
-    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
-        for (watch, _) in &mut self.flows {
-            watch.broker_stepped(self.now, Side::Target, broker, disk);
-        }
-        Ok(())
-    }
-
-    fn other_broker_stepped(
+    fn broker_stepped(
         &mut self,
-        cluster: &str,
+        step: &WatchedStep<'_>,
         broker: &dyn BrokerView,
         disk: &mut dyn Disk,
     ) -> Result<(), DiskError> {
-        for (watch, _) in self.flows.iter_mut().filter(|(watch, _)| watch.flow.from == cluster) {
-            watch.broker_stepped(self.now, Side::Source, broker, disk);
+        for (watch, _) in &mut self.flows {
+            let side = match step.other_cluster {
+                None => Side::Target,
+                Some(cluster) if watch.flow.from == cluster => Side::Source,
+                Some(_) => continue,
+            };
+            watch.broker_stepped(step.at, side, broker, disk);
         }
         Ok(())
     }

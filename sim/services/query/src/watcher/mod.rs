@@ -17,7 +17,7 @@ use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
 use trial_records::ServiceRecord;
 use trial_service::{
     CauseScope, Findings, GroupProgress, RunView, RunningProcess, Service, ServiceNode, ServiceViolation,
-    WatchOptions, Watcher,
+    WatchOptions, WatchedStep, Watcher,
 };
 
 use crate::audit::{Audit, Ending};
@@ -51,7 +51,12 @@ impl Watcher for QueryWatcher {
         }
     }
 
-    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+    fn broker_stepped(
+        &mut self,
+        _: &WatchedStep<'_>,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
         self.audit.broker_stepped(broker, disk)
     }
 

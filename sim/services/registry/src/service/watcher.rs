@@ -5,7 +5,7 @@ use std::sync::Arc;
 use trial_formats::SchemaId;
 use trial_node::{Pending, Span, Symptom, Time, TopicPartition};
 use trial_records::{Account, ServiceRecord};
-use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
 use trial_workloads::{AwaitedSchema, ClientNode};
 
 use super::logs::ClientLogs;
@@ -85,8 +85,10 @@ impl Watcher for RegistryWatcher {
         }
     }
 
-    fn client_stepped(&mut self, at: Time, host: &str, node: &ClientNode) {
-        node.schema_log().into_iter().for_each(|log| self.logs.follow(at, host, log));
+    fn client_stepped(&mut self, step: &WatchedStep<'_>, workload: Option<&ClientNode>) {
+        if let Some(log) = workload.and_then(ClientNode::schema_log) {
+            self.logs.follow(step.at, step.host, log);
+        }
     }
 
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {

@@ -6,7 +6,7 @@ use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
 use trial_records::{Account, ChainStep, ClientPeriod, ServiceRecord, SuspectSetting};
 use trial_service::{
-    CauseScope, Deployment, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher,
+    CauseScope, Deployment, Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
 };
 use trial_sorted::Sort;
 use trial_text::format::counted;
@@ -149,7 +149,12 @@ impl Watcher for RestWatcher {
         }
     }
 
-    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+    fn broker_stepped(
+        &mut self,
+        _: &WatchedStep<'_>,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
         if let Some(ledger) = &mut self.ledger {
             ledger.read_log(broker, disk);
         }
