@@ -171,14 +171,6 @@ impl RunEdit {
             && other.without_faults.iter().all(|it| self.without_faults.contains(it))
             && other.mend.iter().all(|it| self.mend.contains(it))
     }
-
-    /// Returns the flags with their values. They are not quoted for a shell.
-    pub fn arguments(&self) -> Vec<String> {
-        let set = self.set.iter().map(|it| ("--set", it.clone()));
-        let without = self.without_faults.iter().map(|it| ("--without-fault", it.to_string()));
-        let mend = self.mend.iter().map(|it| ("--mend", it.clone()));
-        set.chain(without).chain(mend).flat_map(|(flag, value)| [flag.to_owned(), value]).collect()
-    }
 }
 
 impl SuspectKind {

@@ -2,7 +2,8 @@
 
 use trial_records::{RunEdit, RunRecord};
 
-use crate::spec::{Changes, RunSpec};
+use crate::spec::RunSpec;
+use crate::spec::options::{MEND, RunOption, SET, WITHOUT_FAULT};
 
 /// The chains that are proved unless the user asks for more.
 pub const CHAINS_OF_RUN: usize = 2;
@@ -32,13 +33,17 @@ pub fn events_per_rerun(record: &RunRecord) -> u64 {
 /// If the edit has a malformed setting, which no proof proposes.
 pub fn edited(spec: &RunSpec, edit: &RunEdit) -> RunSpec {
     let mut spec = spec.clone();
-    let Changes { set, without_faults, mend, .. } = &mut spec.changes;
-    set.extend(
-        edit.set
-            .iter()
-            .map(|text| text.parse::<trial_scenarios::Setting>().expect("a proof writes KEY=VALUE")),
-    );
-    without_faults.extend(&edit.without_faults);
-    mend.extend(edit.mend.iter().cloned());
+    for (option, value) in options_of(edit) {
+        (option.set)(&mut spec, &value).expect("a proof writes valid values");
+    }
     spec
+}
+
+/// Lists the options that make a change, each with one value.
+pub fn options_of(edit: &RunEdit) -> Vec<(&'static RunOption, String)> {
+    let RunEdit { set, without_faults, mend } = edit;
+    let set = set.iter().map(|setting| (&SET, setting.clone()));
+    let without_faults = without_faults.iter().map(|number| (&WITHOUT_FAULT, number.to_string()));
+    let mend = mend.iter().map(|name| (&MEND, name.clone()));
+    set.chain(without_faults).chain(mend).collect()
 }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_reports::Explanation;
+use trial_runner::proof::options_of;
 
 use crate::command::shell_words;
 
@@ -21,7 +22,9 @@ impl Finding {
     /// Words the first chain of `why`. `repeat` is the command of its run.
     pub(crate) fn new(mut why: Explanation, repeat: &str) -> Finding {
         for cure in why.cures.iter_mut().flatten() {
-            let flags = Vec::from_iter(cure.edit.arguments().into_iter().map(Into::into));
+            let options = options_of(&cure.edit).into_iter();
+            let flags =
+                Vec::from_iter(options.flat_map(|(option, value)| [option.flag.into(), value.into()]));
             cure.command = Some(format!("{repeat}{}", shell_words(&flags)));
         }
 
