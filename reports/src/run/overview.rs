@@ -2,7 +2,6 @@
 
 use super::{findings, why};
 use crate::layout::{self, Block, Section, Tile, esc};
-use crate::words::shell_word;
 use crate::{RunRecord, Verdict};
 use trial_text::format::{bytes, count, counted, moment, span};
 
@@ -207,36 +206,13 @@ pub(crate) fn command(record: &RunRecord) -> String {
         return "<pre class=\"command\">trial replay SESSION</pre>\n<p>SESSION is the recording that <code>trial serve --record</code> wrote.</p>\n"
             .to_owned();
     }
-    if let Some(repeat) = &record.repeat {
-        let command = |text: &str| format!("<pre class=\"command\">{}</pre>\n", esc(text));
-        let confirm = record
-            .confirm
-            .as_ref()
-            .map(|it| format!("<p>To try it on real Apache Kafka:</p>\n{}", command(it)));
-        return command(repeat) + &confirm.unwrap_or_default();
-    }
 
-    let scenario =
-        shell_word(if record.drawn_scenario.is_some() { "scenario.toml" } else { &record.scenario });
-    // `transaction.version=1` is chosen with `--transaction-version 1`.
-    let chosen: String = record
-        .variant
-        .split(", ")
-        .filter_map(|choice| choice.split_once('='))
-        .map(|(key, value)| format!(" --{} {value}", key.replace('.', "-")))
-        .chain(record.mended.iter().map(|name| format!(" --mend {name}")))
-        .collect();
-    let engine = match (record.engine.as_str(), &record.guest) {
-        ("world", _) => String::new(),
-        (_, Some(guest)) => format!(" --bootstrap {}", guest.bootstrap),
-        (other, None) => format!(" --engine {other}"),
+    // A record does not hold the scenario's path or the run's options, so no command can be made from it.
+    let Some(repeat) = &record.repeat else {
+        return "<p>The command of this run was not recorded.</p>\n".to_owned();
     };
-
-    format!(
-        "<pre class=\"command\">trial run {} --seed {}{}{}</pre>\n",
-        esc(&scenario),
-        record.seed,
-        esc(&chosen),
-        esc(&engine)
-    )
+    let command = |text: &str| format!("<pre class=\"command\">{}</pre>\n", esc(text));
+    let confirm =
+        record.confirm.as_ref().map(|it| format!("<p>To try it on real Apache Kafka:</p>\n{}", command(it)));
+    command(repeat) + &confirm.unwrap_or_default()
 }

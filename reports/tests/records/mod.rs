@@ -126,6 +126,7 @@ pub fn leader_crash() -> RunRecord {
 pub fn unclean() -> RunRecord {
     let mut record = leader_crash();
     record.scenario = "unclean-election".into();
+    record.repeat = Some("trial run unclean-election --seed 7".into());
     record.about = "Every in-sync replica of orders-0 is gone, and an outsider takes over.".into();
     record.verdict = Verdict::Fail;
     record.violations = [true, false]
@@ -252,6 +253,9 @@ pub fn small() -> RunRecord {
     record.scenario = "small & <b>bold</b>".into();
     record.about = "\"Quoted\" <script>alert(1)</script>".into();
     record.variant = "group.protocol=consumer, transaction.version=1".into();
+    record.repeat = Some(
+        "trial run 'small & <b>bold</b>' --seed 7 --group-protocol consumer --transaction-version 1".into(),
+    );
     record.transactions = Transactions { committed: 30, aborted: 2, unknown: 1 };
     record.pipelines = vec![PipelineRecord {
         group: "billing <i>".into(),

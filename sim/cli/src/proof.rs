@@ -95,6 +95,14 @@ impl Proving<'_> {
         Ok(())
     }
 
+    /// Returns the command that repeats the run, unless that needs a copy of the scenario which cannot be saved.
+    pub fn repeat_command(&self) -> Result<Option<String>> {
+        let scenario = self.stored.scenario()?;
+        // Without a change, a nemesis draws the same faults again.
+        let spec = self.editable(&scenario, false);
+        Ok(spec.map(|spec| repeat::command(&spec, &scenario.mask(), self.folder)))
+    }
+
     fn add_commands(&self, scenario: &Scenario, record: &mut RunRecord) {
         let pinned = scenario.pinned(record.drawn_scenario.as_deref());
         let cures = record.why.iter_mut().flat_map(|why| why.cures.iter_mut().flatten());

@@ -108,8 +108,10 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
 
     // The report is written twice, so that it outlives a proof that is killed.
     let folder = args.report.as_deref();
+    let proving = Proving { stored: &run.spec, named: &run.named, folder, limit: args.proof };
     if let Some(folder) = folder {
         report::prepare(folder)?;
+        record.repeat = proving.repeat_command()?;
         let links = record.why.iter().flat_map(|why| &why.chains).flat_map(|chain| &chain.steps);
         let frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));
         match record.clusters.get_mut(run.cluster) {
@@ -119,7 +121,7 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
         report::attach(Some(&run.spec), Some(folder))?;
         report::write(&record, folder)?;
     }
-    Proving { stored: &run.spec, named: &run.named, folder, limit: args.proof }.answer(&mut record)?;
+    proving.answer(&mut record)?;
 
     let why = record.why.clone().unwrap_or_default();
     if args.json {

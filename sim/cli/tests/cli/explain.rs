@@ -287,3 +287,23 @@ fn a_refused_retry_is_not_blamed_for_a_duplicate() {
     let why = Case::new("refused-retry", faults).json(&format!("why s.toml --no-reruns {weak}"));
     assert_eq!(why["chains"][0]["settings"], json!(["enable.idempotence=false"]), "{why}");
 }
+
+#[test]
+fn the_report_of_why_has_a_command_that_gives_the_same_run() {
+    let case = Case::new("repeat", LONE_LEADER);
+    let runs = [
+        ("of-file", "s.toml --seed 3 --kafka 4.0 --set linger.ms=50 --without-fault 3"),
+        ("of-report", "of-file --without-fault 1"),
+    ];
+
+    for (report, run) in runs {
+        case.says(&format!("why {run} --no-reruns --report {report}"), 0, &[]);
+        let read = |file| fs::read_to_string(case.0.join(report).join(file)).unwrap();
+        let record: Value = serde_json::from_str(&read("record.json")).unwrap();
+        let page = read("report.html");
+        let (_, footer) = page.rsplit_once("<pre class=\"command\">trial ").unwrap();
+        let (command, _) = footer.split_once("</pre>").unwrap();
+
+        assert_eq!(case.json(command)["trace_hash"], record["trace_hash"], "{command}");
+    }
+}
