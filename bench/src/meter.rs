@@ -7,12 +7,12 @@ mod tests;
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
 
-use trial_node::{Effect, HaltReason, Intended, Measure, Span, Time, TopicPartition};
+use trial_node::{Effect, HaltReason, Input, Intended, Measure, Span, Time, TopicPartition};
 use trial_remote::{Pushback, Throttles};
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
 use trial_runner::Member;
 use trial_sorted::SortedMap;
-use trial_wire::TopicName;
+use trial_wire::{ErrorCode, ResponseKind, TopicName};
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
 use crate::miniature::{Miniature, OmittedBytes};
@@ -59,6 +59,8 @@ pub struct Meter {
     client_errors: VecDeque<String>,
     /// The first client that halted, with the reason.
     halted: Option<(HostId, String)>,
+    /// True once a coordinator has failed to write a group's assignment.
+    pub(crate) has_unstored_group: bool,
     /// The refusals and throttles of this stage. Set only for a real cluster, since a simulated one has neither.
     pub(crate) pushback: Option<Pushback>,
 }
@@ -151,6 +153,7 @@ impl Meter {
             measuring: false,
             client_errors: VecDeque::new(),
             halted: None,
+            has_unstored_group: false,
             pushback: None,
         }
     }
@@ -487,6 +490,17 @@ fn record(histogram: &mut Histogram, at: Time, intended: &[Intended], finest_par
     }
 }
 
+/// Recognizes a coordinator's answer when a group's records are too large. Kafka has no error of its own for that.
+fn is_unstored_group(input: &Input) -> bool {
+    let Input::Response { response, .. } = input else { return false };
+    let code = match &*response.body {
+        ResponseKind::SyncGroup(it) => it.error_code,
+        ResponseKind::ConsumerGroupHeartbeat(it) => it.error_code,
+        _ => return false,
+    };
+    code == ErrorCode::UnknownServerError.code()
+}
+
 impl Observer<Member> for Meter {
     fn step(&mut self, step: Step<'_, Member>) -> ControlFlow<()> {
         for effect in step.effects {
@@ -506,6 +520,7 @@ impl Observer<Member> for Meter {
     }
 
     fn deliver(&mut self, delivery: Delivery<'_, Member>) {
+        self.has_unstored_group |= is_unstored_group(delivery.input);
         if let Some(pushback) = &mut self.pushback {
             pushback.note(delivery.input);
         }

@@ -64,6 +64,11 @@ pub enum SessionError {
     /// The cluster does not allow what the clients do.
     #[error(transparent)]
     Refused(#[from] trial_remote::Refusal),
+    /// A group's first assignment was refused, and each rebalance would end the same way.
+    #[error(
+        "a consumer group cannot form: its coordinator answers UNKNOWN_SERVER_ERROR, as Kafka does when a group's assignment exceeds message.max.bytes; use fewer topics or consumers, or raise message.max.bytes on the brokers"
+    )]
+    GroupNotStored,
     /// No record was acknowledged during warm-up.
     #[error(
         "nothing was acknowledged within {waited}{last_error}; check write permissions, min.insync.replicas and the brokers' disks"
@@ -491,6 +496,9 @@ impl<E: Engine<Member>> BenchSession<E> {
         if let Some(refusal) = self.meter.pushback.as_ref().and_then(|pushback| pushback.refusal) {
             return Err(refusal.into());
         }
+        if self.meter.has_unstored_group && self.join == Join::Assigning {
+            return Err(SessionError::GroupNotStored);
+        }
         if let Some((host, why)) = self.meter.halted() {
             return Err(SessionError::Halted {
                 client: self.engine.name(*host).to_owned(),
@@ -570,7 +578,8 @@ impl<E: Engine<Member>> StageRunner for BenchSession<E> {
     }
 
     fn await_assignment(&mut self, progress: &dyn ProgressListener) -> Result<(), SessionError> {
-        self.wait_until(Self::is_assigned, JOIN_MAX, progress)
+        self.wait_until(|it| it.meter.has_unstored_group || it.is_assigned(), JOIN_MAX, progress)?;
+        self.check_clients(progress)
     }
 
     fn rest(&mut self, length: Span, progress: &dyn ProgressListener) -> Result<(), SessionError> {

@@ -301,3 +301,15 @@ fn calibrate_loads_a_cluster_with_other_users_only_if_told_to() {
         trial(&folder, "bench --machines calibrated.csv --machine calibrated --rate 10/s --warmup 1s");
     assert!(text(&simulated.stdout).contains("3 x calibrated"), "{}", text(&simulated.stderr));
 }
+
+#[test]
+fn a_group_that_is_too_large_to_store_is_not_taken_for_an_overload() {
+    let load = "--topics 30 --partitions 1 --rate 300/s --size 100B --duration 1s";
+    let flags = |limit: u32| format!("{load} --broker-config message.max.bytes={limit}");
+
+    let output = trial(Path::new("."), &format!("bench --json {}", flags(5_000)));
+    assert_eq!(output.status.code(), Some(2));
+    assert!(text(&output.stderr).contains("raise message.max.bytes"), "{}", text(&output.stderr));
+
+    assert_ne!(run(&flags(100_000)).state, RunState::Overloaded);
+}
