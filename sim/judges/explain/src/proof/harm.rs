@@ -154,7 +154,11 @@ impl<'a> Harm<'a> {
                 // That a service lags does not show that the cluster is still stuck. A cure must end both.
                 let first = self.original.violations.iter().find(is_ours).and_then(symptom);
                 let lag_counts = !self.is_local || first.is_none_or(is_of_service);
-                let mut found = run.violations.iter().filter(is_ours);
+                // A consumer that loses its partitions is no longer behind in them, but it has not recovered.
+                let is_still_unread =
+                    |it: &ViolationRecord| first == Some(Symptom::ConsumerBehind) && it.is_about_recovery();
+
+                let mut found = run.violations.iter().filter(|it| is_ours(it) || is_still_unread(it));
                 let is_violated = found.any(|it| lag_counts || symptom(it) != Some(Symptom::ServiceBehind));
                 let records = if self.is_loss() { run.lost_records } else { 0 };
                 records.max(is_violated.into())

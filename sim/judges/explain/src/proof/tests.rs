@@ -3,10 +3,10 @@
 use std::cell::RefCell;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use trial_node::DecisionEffect;
+use trial_node::{DecisionEffect, Pending, Property, Symptom};
 use trial_records::{
     Blame, CauseRole, DecidedSetting, Expectation, FaultSpan, FaultWeight, Proof, RunEdit, Subject, Timeline,
-    Trouble,
+    Trouble, ViolationFacts, ViolationRecord,
 };
 
 use super::*;
@@ -387,23 +387,36 @@ fn a_proof_that_is_cut_short_keeps_what_it_has() {
     }
 }
 
+fn violating(property: Property, symptom: Option<Symptom>) -> RunRecord {
+    let violation = ViolationRecord {
+        property: property.to_string(),
+        at_ns: 0,
+        evidence: Vec::new(),
+        trace: Vec::new(),
+        expected: false,
+        cause: None,
+        facts: ViolationFacts::new(property, symptom.map(|it| Pending::new(it, "it is stuck"))),
+    };
+    RunRecord { violations: vec![violation], ..RunRecord::default() }
+}
+
+fn stuck(symptom: Symptom) -> RunRecord {
+    violating(Property::Liveness, Some(symptom))
+}
+
+#[test]
+fn a_consumer_has_not_caught_up_while_records_stay_unread() {
+    let [behind, leaderless] = [Symptom::ConsumerBehind, Symptom::NoQuorumLeader].map(stuck);
+    let unread = violating(Property::UnseenAfterHeal, None);
+    let chain =
+        Chain { trouble: Some(Trouble::Violation { property: "liveness".to_owned() }), ..Chain::default() };
+
+    assert!(harm::Harm::of(&chain, &behind).unwrap().shows_in(&unread));
+    assert!(!harm::Harm::of(&chain, &leaderless).unwrap().shows_in(&unread));
+}
+
 #[test]
 fn a_service_that_lags_is_not_the_harm_of_a_cluster_without_a_leader() {
-    use trial_node::{Pending, Property, Symptom};
-    use trial_records::{ViolationFacts, ViolationRecord};
-
-    let stuck = |symptom| {
-        let violation = ViolationRecord {
-            property: "liveness".to_owned(),
-            at_ns: 0,
-            evidence: Vec::new(),
-            trace: Vec::new(),
-            expected: false,
-            cause: None,
-            facts: ViolationFacts::new(Property::Liveness, Some(Pending::new(symptom, "it is stuck"))),
-        };
-        RunRecord { violations: vec![violation], ..RunRecord::default() }
-    };
     let [leaderless, lagging] = [Symptom::NoQuorumLeader, Symptom::ServiceBehind].map(stuck);
     let chain =
         Chain { trouble: Some(Trouble::Violation { property: "liveness".to_owned() }), ..Chain::default() };
