@@ -1,9 +1,9 @@
 //! Holds the order of the rooms, from the crates' manifests. Tests may import anything.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use toml::Table;
-use trial_sorted::SortedMap;
+use toml::{Table, Value};
+use trial_sorted::SortedSet;
 
 /// The rooms from the bottom. A crate belongs to the longest folder that its path starts with, and imports only from
 /// its own room and from those below.
@@ -33,13 +33,20 @@ const ROOMS: [&[&str]; 13] = [
 
 #[test]
 fn crates_import_only_downward() {
-    let paths = crate_paths();
+    let workspace = manifest("");
+    let shared = workspace["workspace"]["dependencies"].as_table().unwrap();
+    let mut seen = SortedSet::from_iter(shared.values().filter_map(|it| folder_of(it, "")));
+    let mut unchecked = Vec::from_iter(seen.iter().cloned());
+
     let mut wrong = Vec::new();
-    for path in paths.values() {
-        for name in imports(path) {
-            let imported = &paths[&name];
-            if level(imported) > level(path) || (is_service(path) && is_hidden_from_services(imported)) {
+    while let Some(path) = unchecked.pop() {
+        for imported in imports(&path, shared) {
+            if level(&imported) > level(&path) || (is_service(&path) && is_hidden_from_services(&imported)) {
                 wrong.push(format!("{path} imports {imported}"));
+            }
+            // A crate with one user need not be among the workspace's dependencies.
+            if seen.insert(imported.clone()) {
+                unchecked.push(imported);
             }
         }
     }
@@ -63,23 +70,27 @@ fn level(path: &str) -> usize {
     Path::new(path).ancestors().find_map(room).unwrap_or_else(|| panic!("{path} is in no room"))
 }
 
-/// Returns the path of each of our crates that another can import, by name.
-fn crate_paths() -> SortedMap<String, String> {
-    let workspace = manifest("");
-    let all = workspace["workspace"]["dependencies"].as_table().unwrap();
-    all.iter().filter_map(|(name, it)| Some((name.clone(), it.get("path")?.as_str()?.to_owned()))).collect()
+/// Returns the folder of a dependency that the manifest in `from` gives by its path.
+fn folder_of(dependency: &Value, from: &str) -> Option<String> {
+    let folder = root().join(from).join(dependency.get("path")?.as_str()?).canonicalize().unwrap();
+    Some(folder.strip_prefix(root()).unwrap().display().to_string())
 }
 
-/// Names those of our crates that a crate imports on any platform.
-fn imports(path: &str) -> Vec<String> {
+/// Lists the folders of those of our crates that a crate imports on any platform.
+fn imports(path: &str, shared: &Table) -> Vec<String> {
     let manifest = manifest(path);
     let targets = manifest.get("target").and_then(|it| it.as_table()).into_iter().flat_map(Table::values);
     let lists = targets.map(|target| target.get("dependencies")).chain([manifest.get("dependencies")]);
-    let names = lists.filter_map(|list| list?.as_table()).flat_map(Table::keys);
-    names.filter(|name| name.starts_with("trial-")).cloned().collect()
+    let dependencies = lists.filter_map(|list| list?.as_table()).flatten();
+    dependencies
+        .filter_map(|(name, it)| folder_of(it, path).or_else(|| folder_of(shared.get(name)?, "")))
+        .collect()
 }
 
 fn manifest(folder: &str) -> Table {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(folder).join("Cargo.toml");
-    std::fs::read_to_string(file).unwrap().parse().unwrap()
+    std::fs::read_to_string(root().join(folder).join("Cargo.toml")).unwrap().parse().unwrap()
+}
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
 }
