@@ -129,7 +129,8 @@ impl Ports {
             );
         }
 
-        say!("{}: {}", scenario.name, scenario.about);
+        let separator = if scenario.about.is_empty() { "" } else { ": " };
+        say!("{}{separator}{}", scenario.name, scenario.about);
         if let Some(control) = self.control {
             say!("Open http://{control} in a browser to watch the cluster and break it.");
         }
