@@ -79,6 +79,34 @@ impl<'a> Fields<'a> {
         if count < 0x7f { self.put_u8(count as u8 + 1) } else { self.put_long_count(count) }
     }
 
+    /// Appends the length of an array or record set.
+    pub(crate) fn put_len(&mut self, flexible: bool, len: Option<usize>) {
+        match len {
+            None if flexible => self.put_u8(0),
+            None => self.put_i32(-1),
+            Some(len) if flexible => self.put_count(len),
+            Some(len) => self.put_i32(len as i32),
+        }
+    }
+
+    /// Appends a nullable string.
+    pub(crate) fn put_text(&mut self, flexible: bool, text: Option<&str>) {
+        match text {
+            None if flexible => self.put_u8(0),
+            None => self.put_i16(-1),
+            Some(text) if flexible => self.put_count(text.len()),
+            Some(text) => self.put_i16(text.len() as i16),
+        }
+        self.put_slice(text.unwrap_or_default().as_bytes());
+    }
+
+    /// Ends a structure.
+    pub(crate) fn put_no_tagged_fields(&mut self, flexible: bool) {
+        if flexible {
+            self.put_u8(0);
+        }
+    }
+
     #[inline(never)]
     fn put_long_count(&mut self, count: usize) {
         let mut rest = count + 1;

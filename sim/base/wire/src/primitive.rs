@@ -3,6 +3,10 @@
 
 use uuid::Uuid;
 
+/// The maximum STRING length in bytes. Flexible requests have no such limit, so handlers must reject longer
+/// strings before writing a record.
+pub const STRING_LENGTH_MAX: usize = i16::MAX as usize;
+
 /// An error while reading a primitive value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
@@ -313,6 +317,52 @@ impl<'a> Reader<'a> {
         self.utf8(bytes).map(Some)
     }
 
+    /// Reads a STRING.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub fn string(&mut self) -> Result<&'a str, ReadError> {
+        let position = self.position;
+        self.nullable_string()?.ok_or(ReadError::Length { position, length: -1 })
+    }
+
+    /// Reads NULLABLE_BYTES: their length is an INT32, null is −1.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub fn nullable_bytes(&mut self) -> Result<Option<&'a [u8]>, ReadError> {
+        let position = self.position;
+        match self.i32()? {
+            -1 => Ok(None),
+            length @ 0.. => self.bytes(length as usize).map(Some),
+            length => Err(ReadError::Length { position, length: length.into() }),
+        }
+    }
+
+    /// Reads the element count of an ARRAY. Every element takes at least one byte, so the remaining input bounds it.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub fn array_len(&mut self) -> Result<usize, ReadError> {
+        let position = self.position;
+        let length = self.i32()?;
+        match usize::try_from(length) {
+            Ok(length) if length <= self.remaining() => Ok(length),
+            _ => Err(ReadError::Length { position, length: length.into() }),
+        }
+    }
+
+    /// Reads a COMPACT_ARRAY.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub fn compact_array<T>(
+        &mut self,
+        mut element: impl FnMut(&mut Self) -> Result<T, ReadError>,
+    ) -> Result<Vec<T>, ReadError> {
+        (0..self.compact_array_len()?).map(|_| element(self)).collect()
+    }
+
     /// Reads the element count of a nullable COMPACT_ARRAY. Every element takes at least one byte, so a count
     /// above the remaining input is rejected. That makes the result safe to use as a capacity.
     ///
@@ -414,6 +464,29 @@ pub fn put_uuid(out: &mut Vec<u8>, value: Uuid) {
     out.extend_from_slice(value.as_bytes());
 }
 
+/// Appends a STRING of at most [`STRING_LENGTH_MAX`] bytes.
+pub fn put_string(out: &mut Vec<u8>, value: &str) {
+    put_nullable_string(out, Some(value));
+}
+
+/// Appends a NULLABLE_STRING.
+pub fn put_nullable_string(out: &mut Vec<u8>, value: Option<&str>) {
+    let length = value.map_or(-1, |value| i16::try_from(value.len()).expect("string length was validated"));
+    out.extend_from_slice(&length.to_be_bytes());
+    out.extend_from_slice(value.unwrap_or_default().as_bytes());
+}
+
+/// Appends BYTES.
+pub fn put_bytes(out: &mut Vec<u8>, value: &[u8]) {
+    put_array_len(out, value.len());
+    out.extend_from_slice(value);
+}
+
+/// Appends an ARRAY length.
+pub fn put_array_len(out: &mut Vec<u8>, len: usize) {
+    out.extend_from_slice(&i32::try_from(len).expect("length fits in an i32").to_be_bytes());
+}
+
 /// Appends COMPACT_NULLABLE_BYTES, or COMPACT_BYTES if it is not null.
 pub fn put_compact_bytes(out: &mut Vec<u8>, value: Option<&[u8]>) {
     match value {
@@ -433,6 +506,19 @@ pub fn put_compact_string(out: &mut Vec<u8>, value: Option<&str>) {
 /// Appends the element count of a COMPACT_ARRAY. For null, use `put_uvarint(out, 0)`.
 pub fn put_compact_array_len(out: &mut Vec<u8>, len: usize) {
     put_uvarint(out, u32::try_from(len + 1).expect("the length fits in a u32"));
+}
+
+/// Appends a COMPACT_ARRAY.
+pub fn put_compact_array<T>(
+    out: &mut Vec<u8>,
+    elements: impl IntoIterator<Item = T, IntoIter: ExactSizeIterator>,
+    put: impl Fn(&mut Vec<u8>, T),
+) {
+    let elements = elements.into_iter();
+    put_compact_array_len(out, elements.len());
+    for element in elements {
+        put(out, element);
+    }
 }
 
 /// Appends bytes with a VARINT length prefix, as used for record keys and values. Null has length −1.

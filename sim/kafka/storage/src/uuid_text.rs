@@ -1,34 +1,19 @@
 //! Converts UUIDs to and from Kafka's text format: 22 characters of URL-safe base64 without padding.
 
+use base64::Engine;
+use base64::alphabet::URL_SAFE;
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use trial_wire::Uuid;
 
-const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-const LEN: usize = 22;
+/// Like Java's decoder, it ignores the four spare bits of the last character.
+const BASE64: GeneralPurpose = GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
 pub(crate) fn encode(id: Uuid) -> String {
-    // 128 bits and 4 bits of padding are 22 digits of 6 bits.
-    let value = id.as_u128();
-    (0..LEN)
-        .map(|i| {
-            let digit = match i {
-                21 => (value << 4) as usize & 63,
-                i => (value >> (122 - 6 * i)) as usize & 63,
-            };
-            char::from(ALPHABET[digit])
-        })
-        .collect()
+    BASE64.encode(id.as_bytes())
 }
 
 pub(crate) fn decode(text: &str) -> Option<Uuid> {
-    if text.len() != LEN {
-        return None;
-    }
-    let mut value = 0u128;
-    for (i, byte) in text.bytes().enumerate() {
-        let digit = ALPHABET.iter().position(|known| *known == byte)? as u128;
-        value = if i == 21 { value << 2 | digit >> 4 } else { value << 6 | digit };
-    }
-    Some(Uuid::from_u128(value))
+    Uuid::from_slice(&BASE64.decode(text).ok()?).ok()
 }
 
 #[cfg(test)]

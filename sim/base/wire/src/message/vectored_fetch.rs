@@ -62,32 +62,29 @@ fn put_response(
     out: &mut Fields<'_>,
     apart: &mut Vec<(usize, Bytes)>,
 ) {
+    let flexible = version >= FLEXIBLE;
     out.put_i32(response.throttle_time_ms);
     if version >= SESSION {
         out.put_i16(response.error_code);
         out.put_i32(response.session_id);
     }
 
-    put_array(out, version, Some(response.responses.len()));
+    out.put_len(flexible, Some(response.responses.len()));
     for topic in &response.responses {
         if version >= TOPIC_ID {
             out.put(*topic.topic_id.as_bytes());
-        } else if version >= FLEXIBLE {
-            out.put_count(topic.topic.len());
-            out.put_slice(topic.topic.as_bytes());
         } else {
-            out.put_i16(topic.topic.len() as i16);
-            out.put_slice(topic.topic.as_bytes());
+            out.put_text(flexible, Some(&topic.topic));
         }
 
-        put_array(out, version, Some(topic.partitions.len()));
+        out.put_len(flexible, Some(topic.partitions.len()));
         for partition in &topic.partitions {
             put_partition(partition, version, out, apart);
         }
-        put_no_tagged_fields(out, version);
+        out.put_no_tagged_fields(flexible);
     }
 
-    put_no_tagged_fields(out, version);
+    out.put_no_tagged_fields(flexible);
 }
 
 fn put_partition(
@@ -96,6 +93,7 @@ fn put_partition(
     out: &mut Fields<'_>,
     apart: &mut Vec<(usize, Bytes)>,
 ) {
+    let flexible = version >= FLEXIBLE;
     out.put_i32(partition.partition_index);
     out.put_i16(partition.error_code);
     out.put_i64(partition.high_watermark);
@@ -103,34 +101,18 @@ fn put_partition(
     if version >= LOG_START_OFFSET {
         out.put_i64(partition.log_start_offset);
     }
-    put_array(out, version, partition.aborted_transactions.as_ref().map(Vec::len));
+    out.put_len(flexible, partition.aborted_transactions.as_ref().map(Vec::len));
     if version >= PREFERRED {
         out.put_i32(partition.preferred_read_replica.0);
     }
     let records = partition.records.as_ref();
-    put_array(out, version, records.map(Bytes::len));
+    out.put_len(flexible, records.map(Bytes::len));
     match records {
         Some(records) if records.len() >= ZERO_COPY_MIN => apart.push((out.position(), records.clone())),
         Some(records) => out.put_slice(records),
         None => {}
     }
-    put_no_tagged_fields(out, version);
-}
-
-/// Appends the length of an array or record set.
-fn put_array(out: &mut Fields<'_>, version: i16, len: Option<usize>) {
-    match len {
-        None if version >= FLEXIBLE => out.put_u8(0),
-        None => out.put_i32(-1),
-        Some(len) if version >= FLEXIBLE => out.put_count(len),
-        Some(len) => out.put_i32(len as i32),
-    }
-}
-
-fn put_no_tagged_fields(out: &mut Fields<'_>, version: i16) {
-    if version >= FLEXIBLE {
-        out.put_u8(0);
-    }
+    out.put_no_tagged_fields(flexible);
 }
 
 #[cfg(test)]

@@ -54,21 +54,22 @@ fn put_request(
     out: &mut Fields<'_>,
     apart: &mut Vec<(usize, Bytes)>,
 ) {
-    put_text(out, version, request.transactional_id.as_ref().map(|id| id.as_str()));
+    let flexible = version >= FLEXIBLE;
+    out.put_text(flexible, request.transactional_id.as_ref().map(|id| id.as_str()));
     out.put_i16(request.acks);
     out.put_i32(request.timeout_ms);
 
-    put_len(out, version, Some(request.topic_data.len()));
+    out.put_len(flexible, Some(request.topic_data.len()));
     for TopicProduceData { name, topic_id, partition_data, .. } in &request.topic_data {
         match version {
             TOPIC_ID.. => out.put(*topic_id.as_bytes()),
-            _ => put_text(out, version, Some(name)),
+            _ => out.put_text(flexible, Some(name)),
         }
 
-        put_len(out, version, Some(partition_data.len()));
+        out.put_len(flexible, Some(partition_data.len()));
         for PartitionProduceData { index, records, .. } in partition_data {
             out.put_i32(*index);
-            put_len(out, version, records.as_ref().map(Bytes::len));
+            out.put_len(flexible, records.as_ref().map(Bytes::len));
             match records {
                 Some(records) if records.len() >= ZERO_COPY_MIN => {
                     apart.push((out.position(), records.clone()))
@@ -76,38 +77,12 @@ fn put_request(
                 Some(records) => out.put_slice(records),
                 None => {}
             }
-            put_no_tagged_fields(out, version);
+            out.put_no_tagged_fields(flexible);
         }
-        put_no_tagged_fields(out, version);
+        out.put_no_tagged_fields(flexible);
     }
 
-    put_no_tagged_fields(out, version);
-}
-
-/// Appends the length of an array or record set.
-fn put_len(out: &mut Fields<'_>, version: i16, len: Option<usize>) {
-    match len {
-        None if version >= FLEXIBLE => out.put_u8(0),
-        None => out.put_i32(-1),
-        Some(len) if version >= FLEXIBLE => out.put_count(len),
-        Some(len) => out.put_i32(len as i32),
-    }
-}
-
-fn put_text(out: &mut Fields<'_>, version: i16, text: Option<&str>) {
-    match text {
-        None if version >= FLEXIBLE => out.put_u8(0),
-        None => out.put_i16(-1),
-        Some(text) if version >= FLEXIBLE => out.put_count(text.len()),
-        Some(text) => out.put_i16(text.len() as i16),
-    }
-    out.put_slice(text.unwrap_or_default().as_bytes());
-}
-
-fn put_no_tagged_fields(out: &mut Fields<'_>, version: i16) {
-    if version >= FLEXIBLE {
-        out.put_u8(0);
-    }
+    out.put_no_tagged_fields(flexible);
 }
 
 #[cfg(test)]

@@ -3,9 +3,7 @@
 //! The coordinator needs to read and write these in groups that mix classic and KIP-848 members.
 
 use bytes::Bytes;
-use trial_wire::primitive::{ReadError, Reader};
-
-use super::record::text::{array_len, put_array_len, put_string, string};
+use trial_wire::primitive::{ReadError, Reader, put_array_len, put_string};
 
 /// The latest known version. Later versions only add fields at the end, so they are read as this one.
 const VERSION: i16 = 3;
@@ -36,10 +34,10 @@ impl<'a> Subscription<'a> {
         let mut reader = Reader::new(bytes);
         let version = version(&mut reader)?;
         let mut subscription = Subscription::default();
-        for _ in 0..array_len(&mut reader)? {
-            subscription.topics.push(string(&mut reader)?);
+        for _ in 0..reader.array_len()? {
+            subscription.topics.push(reader.string()?);
         }
-        skip_user_data(&mut reader)?;
+        let _user_data = reader.nullable_bytes()?;
         if version >= 1 {
             subscription.owned = partitions(&mut reader)?;
         }
@@ -92,23 +90,11 @@ fn version(reader: &mut Reader<'_>) -> Result<i16, ReadError> {
     }
 }
 
-fn skip_user_data(reader: &mut Reader<'_>) -> Result<(), ReadError> {
-    let position = reader.position();
-    match reader.i32()? {
-        -1 => Ok(()),
-        length => {
-            let length =
-                usize::try_from(length).map_err(|_| ReadError::Length { position, length: length.into() })?;
-            reader.bytes(length).map(|_| ())
-        }
-    }
-}
-
 fn partitions<'a>(reader: &mut Reader<'a>) -> Result<Vec<TopicPartitions<'a>>, ReadError> {
-    let count = array_len(reader)?;
+    let count = reader.array_len()?;
     let topic = |_| {
-        let topic = string(reader)?;
-        let count = array_len(reader)?;
+        let topic = reader.string()?;
+        let count = reader.array_len()?;
         let partitions = (0..count).map(|_| reader.i32()).collect::<Result<_, _>>()?;
         Ok(TopicPartitions { topic, partitions })
     };

@@ -3,7 +3,7 @@
 use bytes::{BufMut, Bytes};
 use trial_node::TopicIdPartition;
 use trial_wire::primitive::{
-    ReadError, Reader, put_compact_array_len, put_tagged_fields, put_uuid, put_uvarint,
+    ReadError, Reader, put_compact_array_len, put_string, put_tagged_fields, put_uuid, put_uvarint,
 };
 
 use super::{SharePartitionKey, StateBatch};
@@ -92,8 +92,7 @@ impl ShareRecord {
 
         let mut out = Vec::with_capacity(24 + key.group.len());
         out.put_i16(kind);
-        out.put_i16(i16::try_from(key.group.len()).expect("the length of the group id was validated"));
-        out.put_slice(key.group.as_bytes());
+        put_string(&mut out, &key.group);
         put_uuid(&mut out, key.tp.topic_id);
         out.put_i32(key.tp.partition);
         CoordinatorRecord { key: Bytes::from(out), value }

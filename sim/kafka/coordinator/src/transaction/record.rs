@@ -8,7 +8,8 @@ use trial_node::view::TransactionState;
 use trial_node::{ProducerEpoch, ProducerId, TopicPartition};
 use trial_sorted::SortedSet;
 use trial_wire::primitive::{
-    ReadError, Reader, put_compact_array_len, put_compact_string, put_tagged_fields, put_uvarint,
+    ReadError, Reader, put_array_len, put_compact_array_len, put_compact_string, put_string,
+    put_tagged_fields, put_uvarint,
 };
 use trial_wire::{StrBytes, TopicName};
 
@@ -62,7 +63,7 @@ pub fn decode_key(key: &[u8]) -> Result<Option<&str>, TransactionRecordError> {
     if reader.i16()? != 0 {
         return Ok(None);
     }
-    let id = string(&mut reader)?;
+    let id = reader.string()?;
     reader.finish()?;
     Ok(Some(id))
 }
@@ -155,11 +156,6 @@ fn encode_value(value: &TransactionLogValue, flexible: bool) -> Bytes {
     out.into()
 }
 
-fn string<'a>(reader: &mut Reader<'a>) -> Result<&'a str, ReadError> {
-    let position = reader.position();
-    reader.nullable_string()?.ok_or(ReadError::Length { position, length: -1 })
-}
-
 fn topic_name(name: &str) -> TopicName {
     TopicName(StrBytes::from_string(name.to_owned()))
 }
@@ -168,7 +164,7 @@ fn partitions(reader: &mut Reader<'_>) -> Result<SortedSet<TopicPartition>, Read
     let mut partitions = SortedSet::new();
     // A null array has length -1 and reads as empty.
     for _ in 0..reader.i32()? {
-        let topic = topic_name(string(reader)?);
+        let topic = topic_name(reader.string()?);
         for _ in 0..reader.i32()? {
             partitions.insert(TopicPartition { topic: topic.clone(), partition: reader.i32()? });
         }
@@ -188,17 +184,11 @@ fn compact_partitions(reader: &mut Reader<'_>) -> Result<SortedSet<TopicPartitio
     Ok(partitions)
 }
 
-fn put_string(out: &mut Vec<u8>, value: &str) {
-    let length = i16::try_from(value.len()).expect("ids and names are shorter than 32 KiB");
-    out.extend(length.to_be_bytes());
-    out.extend_from_slice(value.as_bytes());
-}
-
 fn put_len(out: &mut Vec<u8>, len: usize, flexible: bool) {
     if flexible {
         put_compact_array_len(out, len);
     } else {
-        out.extend(i32::try_from(len).expect("length fits in an i32").to_be_bytes());
+        put_array_len(out, len);
     }
 }
 

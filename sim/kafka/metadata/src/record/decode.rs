@@ -157,20 +157,12 @@ fn read_nullable_string(reader: &mut Reader<'_>) -> Result<Option<StrBytes>, Rea
     Ok(reader.compact_nullable_string()?.map(|text| StrBytes::from(text.to_owned())))
 }
 
-fn read_array<'a, T>(
-    reader: &mut Reader<'a>,
-    mut element: impl FnMut(&mut Reader<'a>) -> Result<T, ReadError>,
-) -> Result<Vec<T>, ReadError> {
-    let len = reader.compact_array_len()?;
-    (0..len).map(|_| element(reader)).collect()
-}
-
 fn read_nodes(reader: &mut Reader<'_>) -> Result<Vec<NodeId>, ReadError> {
-    read_array(reader, |reader| reader.i32().map(NodeId))
+    reader.compact_array(|reader| reader.i32().map(NodeId))
 }
 
 fn read_uuids(reader: &mut Reader<'_>) -> Result<Vec<Uuid>, ReadError> {
-    read_array(reader, Reader::uuid)
+    reader.compact_array(Reader::uuid)
 }
 
 /// Reads a tagged field's value, which must use all of the field's bytes.
@@ -191,7 +183,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
     let incarnation_id = reader.uuid()?;
     let broker_epoch = reader.i64()?;
 
-    let end_points = read_array(reader, |reader| {
+    let end_points = reader.compact_array(|reader| {
         let end_point = BrokerEndpoint {
             name: read_string(reader)?,
             host: read_string(reader)?,
@@ -202,7 +194,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
         Ok(end_point)
     })?;
 
-    let features = read_array(reader, |reader| {
+    let features = reader.compact_array(|reader| {
         let feature = BrokerFeature {
             name: read_string(reader)?,
             min_supported_version: reader.i16()?,

@@ -5,7 +5,9 @@
 
 use trial_node::{NodeId, TopicIdPartition};
 use trial_wire::Uuid;
-use trial_wire::primitive::{put_compact_array_len, put_compact_string, put_uuid, put_uvarint};
+use trial_wire::primitive::{
+    put_compact_array, put_compact_array_len, put_compact_string, put_uuid, put_uvarint,
+};
 
 use super::key::*;
 use super::{
@@ -123,17 +125,11 @@ fn put_broker_and_epoch(out: &mut Vec<u8>, key: u32, broker_id: NodeId, broker_e
 }
 
 fn put_nodes(out: &mut Vec<u8>, nodes: &[NodeId]) {
-    put_compact_array_len(out, nodes.len());
-    for node in nodes {
-        out.extend_from_slice(&node.0.to_be_bytes());
-    }
+    put_compact_array(out, nodes, |out, node| out.extend_from_slice(&node.0.to_be_bytes()));
 }
 
 fn put_uuids(out: &mut Vec<u8>, ids: &[Uuid]) {
-    put_compact_array_len(out, ids.len());
-    for id in ids {
-        put_uuid(out, *id);
-    }
+    put_compact_array(out, ids.iter().copied(), put_uuid);
 }
 
 /// Tagged fields, which must be added in the order of their tags.

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use trial_node::TopicPartition;
-use trial_wire::primitive::{ReadError, Reader};
+use trial_wire::primitive::{ReadError, Reader, put_array_len, put_bytes, put_string};
 use trial_wire::{StrBytes, TopicName};
 
 /// The version we write. Later versions only append fields, so we decode them as this one.
@@ -24,7 +24,7 @@ pub(super) struct Subscription {
 impl Subscription {
     pub fn encode(&self) -> Bytes {
         let mut out = VERSION.to_be_bytes().to_vec();
-        put_len(&mut out, self.topics.len());
+        put_array_len(&mut out, self.topics.len());
         for topic in &self.topics {
             put_string(&mut out, topic);
         }
@@ -44,10 +44,10 @@ impl Subscription {
         let mut reader = Reader::new(bytes);
         let version = reader.i16()?;
         let mut subscription = Subscription { generation: -1, ..Subscription::default() };
-        for _ in 0..len(&mut reader)? {
-            subscription.topics.push(string(&mut reader)?);
+        for _ in 0..reader.array_len()? {
+            subscription.topics.push(topic_name(&mut reader)?);
         }
-        subscription.user_data = nullable_bytes(&mut reader)?;
+        subscription.user_data = reader.nullable_bytes()?.map(Bytes::copy_from_slice);
         if version >= 1 {
             subscription.owned = partitions(&mut reader)?;
         }
@@ -73,7 +73,7 @@ pub(super) fn assignment_user_data(bytes: &Bytes) -> Option<Bytes> {
     let mut reader = Reader::new(bytes);
     reader.i16().ok()?;
     partitions(&mut reader).ok()?;
-    nullable_bytes(&mut reader).ok()?
+    reader.nullable_bytes().ok()?.map(Bytes::copy_from_slice)
 }
 
 /// Decodes the partitions that a classic group has assigned to a member.
@@ -110,72 +110,35 @@ pub(super) fn decode_sticky_user_data(bytes: &Bytes) -> Result<(Vec<TopicPartiti
     Ok((partitions, generation))
 }
 
-fn put_len(out: &mut Vec<u8>, len: usize) {
-    out.extend_from_slice(&i32::try_from(len).expect("the length fits in an i32").to_be_bytes());
-}
-
 fn put_nullable_bytes(out: &mut Vec<u8>, bytes: Option<&[u8]>) {
     match bytes {
         None => out.extend_from_slice(&(-1i32).to_be_bytes()),
-        Some(bytes) => {
-            put_len(out, bytes.len());
-            out.extend_from_slice(bytes);
-        }
+        Some(bytes) => put_bytes(out, bytes),
     }
-}
-
-fn put_string(out: &mut Vec<u8>, text: &str) {
-    let len = i16::try_from(text.len()).expect("topic names have at most 249 characters");
-    out.extend_from_slice(&len.to_be_bytes());
-    out.extend_from_slice(text.as_bytes());
 }
 
 /// Writes partitions grouped by topic, in the order given.
 fn put_partitions(out: &mut Vec<u8>, partitions: &[TopicPartition]) {
     let topics: Vec<&[TopicPartition]> = partitions.chunk_by(|a, b| a.topic == b.topic).collect();
-    put_len(out, topics.len());
+    put_array_len(out, topics.len());
     for topic in topics {
         put_string(out, &topic[0].topic);
-        put_len(out, topic.len());
+        put_array_len(out, topic.len());
         for tp in topic {
             out.extend_from_slice(&tp.partition.to_be_bytes());
         }
     }
 }
 
-/// Reads an array length and checks it against the remaining input, assuming at least one byte per element.
-fn len(reader: &mut Reader<'_>) -> Result<usize, ReadError> {
-    let position = reader.position();
-    let length = reader.i32()?;
-    match usize::try_from(length) {
-        Ok(length) if length <= reader.remaining() => Ok(length),
-        _ => Err(ReadError::Length { position, length: length.into() }),
-    }
-}
-
-fn string(reader: &mut Reader<'_>) -> Result<TopicName, ReadError> {
-    let position = reader.position();
-    let text = reader.nullable_string()?.ok_or(ReadError::Length { position, length: -1 })?;
-    Ok(TopicName(StrBytes::from_string(text.to_owned())))
-}
-
-fn nullable_bytes(reader: &mut Reader<'_>) -> Result<Option<Bytes>, ReadError> {
-    let position = reader.position();
-    match reader.i32()? {
-        -1 => Ok(None),
-        length => {
-            let length =
-                usize::try_from(length).map_err(|_| ReadError::Length { position, length: length.into() })?;
-            Ok(Some(Bytes::copy_from_slice(reader.bytes(length)?)))
-        }
-    }
+fn topic_name(reader: &mut Reader<'_>) -> Result<TopicName, ReadError> {
+    Ok(TopicName(StrBytes::from_string(reader.string()?.to_owned())))
 }
 
 fn partitions(reader: &mut Reader<'_>) -> Result<Vec<TopicPartition>, ReadError> {
     let mut all = Vec::new();
-    for _ in 0..len(reader)? {
-        let topic = string(reader)?;
-        for _ in 0..len(reader)? {
+    for _ in 0..reader.array_len()? {
+        let topic = topic_name(reader)?;
+        for _ in 0..reader.array_len()? {
             all.push(TopicPartition { topic: topic.clone(), partition: reader.i32()? });
         }
     }

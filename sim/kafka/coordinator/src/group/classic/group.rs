@@ -11,7 +11,7 @@ use super::member::{ClassicGroupMember, JoinParams, span_ms};
 use super::succession::Successions;
 use crate::CoordinatorRecord;
 use crate::group::context::{GroupContext, owned};
-use crate::group::record::{ClassicGroupMetadata, GenerationMember, GroupRecord, text};
+use crate::group::record::{ClassicGroupMetadata, GenerationMember, GroupRecord};
 use crate::group::timers;
 
 /// The protocol type of consumers. Other clients, such as Connect workers, do not assign partitions.
@@ -368,8 +368,8 @@ impl ClassicGroup {
             let metadata = member.metadata(self.protocol.as_deref()?);
             let mut reader = Reader::new(&metadata);
             reader.i16().ok()?;
-            for _ in 0..text::array_len(&mut reader).ok()? {
-                topics.insert(owned(text::string(&mut reader).ok()?));
+            for _ in 0..reader.array_len().ok()? {
+                topics.insert(owned(reader.string().ok()?));
             }
         }
         Some(topics)

@@ -1,6 +1,7 @@
 //! Handles JoinGroup requests.
 
 use trial_wire::messages::{JoinGroupRequest, JoinGroupResponse};
+use trial_wire::primitive::STRING_LENGTH_MAX;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::group::{ClassicGroup, ClassicGroupState};
@@ -9,7 +10,6 @@ use super::{Caller, DeferredJoin, Timer};
 use crate::CoordinatorRecord;
 use crate::group::context::{AfterAppend, GroupContext, owned};
 use crate::group::coordinator::{Group, Groups};
-use crate::group::record::text::STRING_LENGTH_MAX;
 use crate::group::refusal::append_error;
 use trial_node::{Decision, KafkaFault, Span};
 

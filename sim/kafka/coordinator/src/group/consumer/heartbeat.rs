@@ -3,6 +3,7 @@
 use trial_node::{KafkaFault, KafkaVersion, TopicIdPartition};
 use trial_wire::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+use trial_wire::primitive::STRING_LENGTH_MAX;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::ConsumerGroup;
@@ -19,7 +20,6 @@ use crate::CoordinatorRecord;
 use crate::group::GroupConfig;
 use crate::group::classic::Caller;
 use crate::group::context::{AfterAppend, GroupContext};
-use crate::group::record::text::STRING_LENGTH_MAX;
 
 /// First version in which the client generates its own member id (KIP-1082).
 const CLIENT_MAKES_MEMBER_ID: i16 = 1;

@@ -10,11 +10,11 @@ use trial_wire::messages::txn_offset_commit_response::{
 use trial_wire::messages::{
     OffsetCommitRequest, OffsetCommitResponse, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
+use trial_wire::primitive::STRING_LENGTH_MAX;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::super::context::{AfterAppend, GroupContext};
 use super::super::coordinator::{Group, Groups};
-use super::super::record::text::STRING_LENGTH_MAX;
 use super::super::record::{GroupRecord, OffsetCommit, OffsetCommitKey};
 use super::Offsets;
 use crate::{CoordinatorCallId, CoordinatorRecord};

@@ -1,8 +1,6 @@
 //! Codec for GroupMetadataValue, which stores one generation of a classic group.
 
-use trial_wire::primitive::{ReadError, Reader};
-
-use super::text::{array_len, bytes, put_array_len, put_bytes, put_nullable_string, put_string, string};
+use trial_wire::primitive::{ReadError, Reader, put_array_len, put_bytes, put_nullable_string, put_string};
 
 /// A generation of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,12 +43,12 @@ pub struct GenerationMember<'a> {
 impl<'a> ClassicGroupMetadata<'a> {
     pub(super) fn read(version: i16, reader: &mut Reader<'a>) -> Result<Self, ReadError> {
         let flexible = version >= 4;
-        let protocol_type = if flexible { reader.compact_string()? } else { string(reader)? };
+        let protocol_type = if flexible { reader.compact_string()? } else { reader.string()? };
         let generation = reader.i32()?;
         let protocol = nullable_string(flexible, reader)?;
         let leader = nullable_string(flexible, reader)?;
         let current_state_timestamp_ms = if version >= 2 { reader.i64()? } else { -1 };
-        let count = if flexible { reader.compact_array_len()? } else { array_len(reader)? };
+        let count = if flexible { reader.compact_array_len()? } else { reader.array_len()? };
         let mut members = Vec::new();
         for _ in 0..count {
             members.push(GenerationMember::read(version, reader)?);
@@ -86,10 +84,10 @@ impl<'a> ClassicGroupMetadata<'a> {
 impl<'a> GenerationMember<'a> {
     fn read(version: i16, reader: &mut Reader<'a>) -> Result<Self, ReadError> {
         let flexible = version >= 4;
-        let member_id = if flexible { reader.compact_string()? } else { string(reader)? };
+        let member_id = if flexible { reader.compact_string()? } else { reader.string()? };
         let group_instance_id = if version >= 3 { nullable_string(flexible, reader)? } else { None };
-        let client_id = if flexible { reader.compact_string()? } else { string(reader)? };
-        let client_host = if flexible { reader.compact_string()? } else { string(reader)? };
+        let client_id = if flexible { reader.compact_string()? } else { reader.string()? };
+        let client_host = if flexible { reader.compact_string()? } else { reader.string()? };
         let rebalance_timeout_ms = if version >= 1 { reader.i32()? } else { -1 };
         let session_timeout_ms = reader.i32()?;
         let subscription = if flexible { reader.compact_bytes()? } else { bytes(reader)? };
@@ -123,4 +121,9 @@ impl<'a> GenerationMember<'a> {
 
 fn nullable_string<'a>(flexible: bool, reader: &mut Reader<'a>) -> Result<Option<&'a str>, ReadError> {
     if flexible { reader.compact_nullable_string() } else { reader.nullable_string() }
+}
+
+fn bytes<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], ReadError> {
+    let length = reader.array_len()?;
+    reader.bytes(length)
 }

@@ -4,12 +4,11 @@ use trial_node::TopicIdPartition;
 use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 use trial_wire::primitive::{
-    ReadError, Reader, put_compact_array_len, put_compact_bytes, put_compact_string, put_tagged_fields,
-    put_uuid, put_uvarint,
+    ReadError, Reader, put_compact_array, put_compact_array_len, put_compact_bytes, put_compact_string,
+    put_string, put_tagged_fields, put_uuid, put_uvarint,
 };
 
 use super::streams::{TargetEpoch, put_target_epoch, target_epoch};
-use super::text::{put_string, string};
 use super::{GroupRecordError, read_value, record};
 use crate::CoordinatorRecord;
 
@@ -199,7 +198,7 @@ impl<'a> ConsumerGroupRecord<'a> {
             ConsumerGroupRecord::Metadata { group, epoch } => encode(3, &[group], epoch.as_ref(), put_i32),
             ConsumerGroupRecord::PartitionMetadata { group, topics } => {
                 encode(4, &[group], topics.as_deref(), |out, topics| {
-                    put_array(out, topics, put_topic_metadata)
+                    put_compact_array(out, topics, put_topic_metadata)
                 })
             }
             ConsumerGroupRecord::MemberMetadata { group, member, value } => {
@@ -210,7 +209,7 @@ impl<'a> ConsumerGroupRecord<'a> {
             }
             ConsumerGroupRecord::TargetAssignmentMember { group, member, partitions } => {
                 encode(7, &[group, member], partitions.as_deref(), |out, partitions| {
-                    put_array(out, partitions, put_partitions);
+                    put_compact_array(out, partitions, put_partitions);
                 })
             }
             ConsumerGroupRecord::CurrentMemberAssignment { group, member, value } => {
@@ -219,13 +218,15 @@ impl<'a> ConsumerGroupRecord<'a> {
                     put_i32(out, &value.previous_member_epoch);
                     out.extend_from_slice(&value.state.to_be_bytes());
                     for topics in [&value.assigned, &value.pending_revocation] {
-                        put_array(out, topics, |out, topic| put_held(out, topic, &value.assignment_epochs));
+                        put_compact_array(out, topics, |out, topic| {
+                            put_held(out, topic, &value.assignment_epochs)
+                        });
                     }
                 })
             }
             ConsumerGroupRecord::RegularExpression { group, regex, value } => {
                 encode(16, &[group, regex], value.as_ref(), |out, value| {
-                    put_array(out, &value.topics, put_str);
+                    put_compact_array(out, &value.topics, put_str);
                     out.extend_from_slice(&value.version.to_be_bytes());
                     out.extend_from_slice(&value.timestamp_ms.to_be_bytes());
                 })
@@ -238,17 +239,17 @@ impl<'a> ConsumerGroupRecord<'a> {
         key: &mut Reader<'a>,
         value: Option<&'a [u8]>,
     ) -> Result<Self, GroupRecordError> {
-        let group = string(key)?;
+        let group = key.string()?;
 
         Ok(match kind {
             3 => ConsumerGroupRecord::Metadata { group, epoch: decode(kind, value, Reader::i32)? },
             4 => ConsumerGroupRecord::PartitionMetadata {
                 group,
-                topics: decode(kind, value, |reader| array(reader, topic_metadata))?,
+                topics: decode(kind, value, |reader| reader.compact_array(topic_metadata))?,
             },
             5 => ConsumerGroupRecord::MemberMetadata {
                 group,
-                member: string(key)?,
+                member: key.string()?,
                 value: read_value(kind, value, 0..=0, |_, reader| member(reader))?,
             },
             6 => ConsumerGroupRecord::TargetAssignmentMetadata {
@@ -257,12 +258,12 @@ impl<'a> ConsumerGroupRecord<'a> {
             },
             7 => ConsumerGroupRecord::TargetAssignmentMember {
                 group,
-                member: string(key)?,
-                partitions: decode(kind, value, |reader| array(reader, partitions))?,
+                member: key.string()?,
+                partitions: decode(kind, value, |reader| reader.compact_array(partitions))?,
             },
             8 => ConsumerGroupRecord::CurrentMemberAssignment {
                 group,
-                member: string(key)?,
+                member: key.string()?,
                 value: decode(kind, value, |reader| {
                     let mut assignment_epochs = SortedMap::new();
                     Ok(CurrentMemberAssignment {
@@ -277,10 +278,10 @@ impl<'a> ConsumerGroupRecord<'a> {
             },
             16 => ConsumerGroupRecord::RegularExpression {
                 group,
-                regex: string(key)?,
+                regex: key.string()?,
                 value: decode(kind, value, |reader| {
                     Ok(RegularExpression {
-                        topics: array(reader, Reader::compact_string)?,
+                        topics: reader.compact_array(Reader::compact_string)?,
                         version: reader.i64()?,
                         timestamp_ms: reader.i64()?,
                     })
@@ -291,7 +292,7 @@ impl<'a> ConsumerGroupRecord<'a> {
     }
 }
 
-/// Encodes a record with no tagged fields, except for keys 5 and 6, where `put` writes them.
+/// Encodes a record with no tagged fields, except for keys 5, 6 and 12, where `put` writes them.
 pub(super) fn encode<T: ?Sized>(
     kind: i16,
     key: &[&str],
@@ -307,7 +308,7 @@ pub(super) fn encode<T: ?Sized>(
         |out: &mut Vec<u8>| {
             out.extend_from_slice(&0i16.to_be_bytes());
             put(out, value);
-            if !matches!(kind, 5 | 6) {
+            if !matches!(kind, 5 | 6 | 12) {
                 put_uvarint(out, 0);
             }
         }
@@ -328,21 +329,6 @@ pub(super) fn decode<'a, T>(
     })
 }
 
-pub(super) fn array<'a, T>(
-    reader: &mut Reader<'a>,
-    read: impl Fn(&mut Reader<'a>) -> Result<T, ReadError>,
-) -> Result<Vec<T>, ReadError> {
-    let count = reader.compact_array_len()?;
-    (0..count).map(|_| read(reader)).collect()
-}
-
-pub(super) fn put_array<T>(out: &mut Vec<u8>, elements: &[T], put: impl Fn(&mut Vec<u8>, &T)) {
-    put_compact_array_len(out, elements.len());
-    for element in elements {
-        put(out, element);
-    }
-}
-
 pub(super) fn put_i32(out: &mut Vec<u8>, value: &i32) {
     out.extend_from_slice(&value.to_be_bytes());
 }
@@ -357,7 +343,7 @@ fn topic_metadata<'a>(reader: &mut Reader<'a>) -> Result<TopicMetadata<'a>, Read
     // The racks of each partition, which Kafka 4 no longer writes.
     for _ in 0..reader.compact_array_len()? {
         reader.i32()?;
-        array(reader, Reader::compact_string)?;
+        reader.compact_array(Reader::compact_string)?;
         reader.skip_tagged_fields()?;
     }
     reader.skip_tagged_fields()?;
@@ -373,14 +359,15 @@ fn put_topic_metadata(out: &mut Vec<u8>, topic: &TopicMetadata<'_>) {
 }
 
 pub(super) fn partitions(reader: &mut Reader<'_>) -> Result<TopicPartitions, ReadError> {
-    let partitions = TopicPartitions { topic_id: reader.uuid()?, partitions: array(reader, Reader::i32)? };
+    let partitions =
+        TopicPartitions { topic_id: reader.uuid()?, partitions: reader.compact_array(Reader::i32)? };
     reader.skip_tagged_fields()?;
     Ok(partitions)
 }
 
 pub(super) fn put_partitions(out: &mut Vec<u8>, topic: &TopicPartitions) {
     put_uuid(out, topic.topic_id);
-    put_array(out, &topic.partitions, put_i32);
+    put_compact_array(out, &topic.partitions, put_i32);
     put_uvarint(out, 0);
 }
 
@@ -391,10 +378,11 @@ fn held(
 ) -> Result<Vec<TopicPartitions>, ReadError> {
     let mut topics = Vec::new();
     for _ in 0..reader.compact_array_len()? {
-        let topic = TopicPartitions { topic_id: reader.uuid()?, partitions: array(reader, Reader::i32)? };
+        let topic =
+            TopicPartitions { topic_id: reader.uuid()?, partitions: reader.compact_array(Reader::i32)? };
         reader.tagged_fields(|tag, mut field| {
             if tag == 0 {
-                epochs.extend(topic.each().zip(array(&mut field, Reader::i32)?));
+                epochs.extend(topic.each().zip(field.compact_array(Reader::i32)?));
             }
             Ok(())
         })?;
@@ -408,9 +396,9 @@ fn put_held(out: &mut Vec<u8>, topic: &TopicPartitions, epochs: &SortedMap<Topic
     let Some(epochs) = epochs.filter(|epochs| !epochs.is_empty()) else { return put_partitions(out, topic) };
 
     let mut field = Vec::new();
-    put_array(&mut field, &epochs, put_i32);
+    put_compact_array(&mut field, &epochs, put_i32);
     put_uuid(out, topic.topic_id);
-    put_array(out, &topic.partitions, put_i32);
+    put_compact_array(out, &topic.partitions, put_i32);
     put_tagged_fields(out, &[(0, &field)]);
 }
 
@@ -420,7 +408,7 @@ fn member<'a>(reader: &mut Reader<'a>) -> Result<ConsumerMemberMetadata<'a>, Rea
         rack_id: reader.compact_nullable_string()?,
         client_id: reader.compact_string()?,
         client_host: reader.compact_string()?,
-        subscribed_topic_names: array(reader, Reader::compact_string)?,
+        subscribed_topic_names: reader.compact_array(Reader::compact_string)?,
         subscribed_topic_regex: reader.compact_nullable_string()?,
         rebalance_timeout_ms: reader.i32()?,
         server_assignor: reader.compact_nullable_string()?,
@@ -442,7 +430,7 @@ fn classic_member<'a>(reader: &mut Reader<'a>) -> Result<Option<ClassicMemberMet
         return Ok(None);
     }
     let session_timeout_ms = reader.i32()?;
-    let protocols = array(reader, |reader| {
+    let protocols = reader.compact_array(|reader| {
         let protocol = (reader.compact_string()?, reader.compact_bytes()?);
         reader.skip_tagged_fields()?;
         Ok(protocol)
@@ -456,7 +444,7 @@ fn put_member(out: &mut Vec<u8>, member: &ConsumerMemberMetadata<'_>) {
     put_compact_string(out, member.rack_id);
     put_compact_string(out, Some(member.client_id));
     put_compact_string(out, Some(member.client_host));
-    put_array(out, &member.subscribed_topic_names, put_str);
+    put_compact_array(out, &member.subscribed_topic_names, put_str);
     put_compact_string(out, member.subscribed_topic_regex);
     put_i32(out, &member.rebalance_timeout_ms);
     put_compact_string(out, member.server_assignor);
@@ -465,7 +453,7 @@ fn put_member(out: &mut Vec<u8>, member: &ConsumerMemberMetadata<'_>) {
     };
     let mut field = vec![1];
     put_i32(&mut field, &classic.session_timeout_ms);
-    put_array(&mut field, &classic.protocols, |out, (name, metadata)| {
+    put_compact_array(&mut field, &classic.protocols, |out, (name, metadata)| {
         put_compact_string(out, Some(name));
         put_compact_bytes(out, Some(metadata));
         put_uvarint(out, 0);

@@ -10,10 +10,9 @@ mod share;
 mod streams;
 #[cfg(test)]
 mod tests;
-pub(super) mod text;
 
 use bytes::Bytes;
-use trial_wire::primitive::{ReadError, Reader};
+use trial_wire::primitive::{ReadError, Reader, put_string};
 
 pub use classic::{ClassicGroupMetadata, GenerationMember};
 pub use consumer::{
@@ -23,7 +22,7 @@ pub use consumer::{
 pub use offset::{OffsetCommit, OffsetCommitKey};
 pub use share::{
     NamedPartitions, ShareGroupEpoch, ShareGroupRecord, ShareMemberAssignment, ShareMemberMetadata,
-    SharePart, ShareStatePartitions, ShareTargetEpoch,
+    SharePart, ShareStatePartitions,
 };
 pub(super) use streams::by_subtopology;
 pub use streams::{
@@ -93,7 +92,7 @@ impl<'a> GroupRecord<'a> {
                 GroupRecord::Offset { key, value }
             }
             2 => {
-                let group = text::string(&mut key)?;
+                let group = key.string()?;
                 let value = read_value(kind, value, 0..=4, ClassicGroupMetadata::read)?;
                 GroupRecord::Group { group, value }
             }
@@ -114,7 +113,7 @@ impl<'a> GroupRecord<'a> {
             }
             GroupRecord::Group { group, value } => record(
                 2,
-                |out| text::put_string(out, group),
+                |out| put_string(out, group),
                 value.as_ref().map(|value| |out: &mut _| value.put(out)),
             ),
             GroupRecord::Consumer(part) => part.encode(),

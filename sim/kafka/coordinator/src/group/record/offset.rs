@@ -1,9 +1,7 @@
 //! Codec for committed offset records (OffsetCommitKey and OffsetCommitValue).
 
 use trial_node::{LeaderEpoch, Offset};
-use trial_wire::primitive::{ReadError, Reader};
-
-use super::text::{put_string, string};
+use trial_wire::primitive::{ReadError, Reader, put_string};
 
 /// The group and partition of a committed offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,7 +31,7 @@ pub struct OffsetCommit<'a> {
 
 impl<'a> OffsetCommitKey<'a> {
     pub(super) fn read(reader: &mut Reader<'a>) -> Result<Self, ReadError> {
-        Ok(OffsetCommitKey { group: string(reader)?, topic: string(reader)?, partition: reader.i32()? })
+        Ok(OffsetCommitKey { group: reader.string()?, topic: reader.string()?, partition: reader.i32()? })
     }
 
     pub(super) fn put(&self, out: &mut Vec<u8>) {
@@ -47,7 +45,7 @@ impl<'a> OffsetCommit<'a> {
     pub(super) fn read(version: i16, reader: &mut Reader<'a>) -> Result<Self, ReadError> {
         let offset = Offset(reader.i64()?);
         let leader_epoch = if version >= 3 { LeaderEpoch(reader.i32()?) } else { LeaderEpoch::NONE };
-        let metadata = if version >= 4 { reader.compact_string()? } else { string(reader)? };
+        let metadata = if version >= 4 { reader.compact_string()? } else { reader.string()? };
         let commit_timestamp_ms = reader.i64()?;
         let expire_timestamp_ms =
             if version == 1 { Some(reader.i64()?).filter(|&at| at != -1) } else { None };

@@ -3,12 +3,12 @@
 use bytes::BufMut;
 use trial_wire::Uuid;
 use trial_wire::primitive::{
-    ReadError, Reader, put_compact_string, put_tagged_fields, put_uuid, put_uvarint,
+    ReadError, Reader, put_compact_array, put_compact_string, put_uuid, put_uvarint,
 };
 
-use super::consumer::{array, decode, encode, partitions, put_array, put_i32, put_partitions, put_str};
-use super::text::{put_string, string};
-use super::{GroupRecordError, TopicPartitions, read_value, record};
+use super::consumer::{decode, encode, partitions, put_i32, put_partitions, put_str};
+use super::streams::{TargetEpoch, put_target_epoch, target_epoch};
+use super::{GroupRecordError, TopicPartitions, read_value};
 use crate::CoordinatorRecord;
 
 /// A record of a share group.
@@ -28,7 +28,7 @@ pub enum SharePart<'a> {
     /// ShareGroupMetadata (11). A tombstone deletes the group.
     Epoch(Option<ShareGroupEpoch>),
     /// ShareGroupTargetAssignmentMetadata (12).
-    TargetEpoch(Option<ShareTargetEpoch>),
+    TargetEpoch(Option<TargetEpoch>),
     /// ShareGroupTargetAssignmentMember (13), with the member's id.
     Target(&'a str, Option<Vec<TopicPartitions>>),
     /// ShareGroupCurrentMemberAssignment (14), with the member's id.
@@ -57,15 +57,6 @@ pub struct ShareGroupEpoch {
     pub epoch: i32,
     /// A hash of the subscribed topics as of that epoch (KIP-1101).
     pub metadata_hash: i64,
-}
-
-/// The origin of a target assignment.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ShareTargetEpoch {
-    /// The group epoch that it was computed for.
-    pub epoch: i32,
-    /// The time at which it was computed, in Unix milliseconds, or 0 (KIP-1263).
-    pub timestamp_ms: i64,
 }
 
 /// A member's current assignment.
@@ -126,19 +117,16 @@ impl<'a> ShareGroupRecord<'a> {
                 put_compact_string(out, value.rack_id);
                 put_str(out, &value.client_id);
                 put_str(out, &value.client_host);
-                put_array(out, &value.subscribed_topic_names, put_str);
+                put_compact_array(out, &value.subscribed_topic_names, put_str);
             }),
             SharePart::Epoch(value) => encode(11, &[group], value.as_ref(), |out, value| {
                 out.put_i32(value.epoch);
                 out.put_i64(value.metadata_hash);
             }),
-            SharePart::TargetEpoch(value) => {
-                let put_value = value.map(|value| move |out: &mut Vec<u8>| put_target_epoch(out, value));
-                record(12, |out| put_string(out, group), put_value)
-            }
+            SharePart::TargetEpoch(value) => encode(12, &[group], value.as_ref(), put_target_epoch),
             SharePart::Target(member, value) => {
                 encode(13, &[group, member], value.as_deref(), |out, value| {
-                    put_array(out, value, put_partitions);
+                    put_compact_array(out, value, put_partitions);
                 })
             }
             SharePart::Assignment(member, value) => {
@@ -147,7 +135,7 @@ impl<'a> ShareGroupRecord<'a> {
                     out.put_i32(value.previous_member_epoch);
                     // The state is always "stable", because nothing has to be revoked.
                     out.put_i8(0);
-                    put_array(out, &value.assigned, put_partitions);
+                    put_compact_array(out, &value.assigned, put_partitions);
                 })
             }
             SharePart::StatePartitions(value) => encode(15, &[group], value.as_ref(), put_state_partitions),
@@ -159,15 +147,18 @@ impl<'a> ShareGroupRecord<'a> {
         key: &mut Reader<'a>,
         value: Option<&'a [u8]>,
     ) -> Result<Self, GroupRecordError> {
-        let group = string(key)?;
+        let group = key.string()?;
         let part = match kind {
-            10 => SharePart::Member(string(key)?, decode(kind, value, member)?),
+            10 => SharePart::Member(key.string()?, decode(kind, value, member)?),
             11 => SharePart::Epoch(decode(kind, value, |reader| {
                 Ok(ShareGroupEpoch { epoch: reader.i32()?, metadata_hash: reader.i64()? })
             })?),
             12 => SharePart::TargetEpoch(read_value(kind, value, 0..=0, |_, reader| target_epoch(reader))?),
-            13 => SharePart::Target(string(key)?, decode(kind, value, |reader| array(reader, partitions))?),
-            14 => SharePart::Assignment(string(key)?, decode(kind, value, assignment)?),
+            13 => SharePart::Target(
+                key.string()?,
+                decode(kind, value, |reader| reader.compact_array(partitions))?,
+            ),
+            14 => SharePart::Assignment(key.string()?, decode(kind, value, assignment)?),
             15 => SharePart::StatePartitions(decode(kind, value, state_partitions)?),
             _ => unreachable!("caller checked the record type"),
         };
@@ -180,35 +171,19 @@ fn member<'a>(reader: &mut Reader<'a>) -> Result<ShareMemberMetadata<'a>, ReadEr
         rack_id: reader.compact_nullable_string()?,
         client_id: reader.compact_string()?,
         client_host: reader.compact_string()?,
-        subscribed_topic_names: array(reader, Reader::compact_string)?,
+        subscribed_topic_names: reader.compact_array(Reader::compact_string)?,
     })
-}
-
-fn target_epoch(reader: &mut Reader<'_>) -> Result<ShareTargetEpoch, ReadError> {
-    let mut target = ShareTargetEpoch { epoch: reader.i32()?, timestamp_ms: 0 };
-    reader.tagged_fields(|tag, mut field| {
-        if tag == 0 {
-            target.timestamp_ms = field.i64()?;
-        }
-        Ok(())
-    })?;
-    Ok(target)
-}
-
-fn put_target_epoch(out: &mut Vec<u8>, target: ShareTargetEpoch) {
-    out.put_i16(0);
-    out.put_i32(target.epoch);
-    match target.timestamp_ms {
-        0 => put_uvarint(out, 0),
-        timestamp_ms => put_tagged_fields(out, &[(0, &timestamp_ms.to_be_bytes())]),
-    }
 }
 
 fn assignment(reader: &mut Reader<'_>) -> Result<ShareMemberAssignment, ReadError> {
     let member_epoch = reader.i32()?;
     let previous_member_epoch = reader.i32()?;
     let _state = reader.i8()?;
-    Ok(ShareMemberAssignment { member_epoch, previous_member_epoch, assigned: array(reader, partitions)? })
+    Ok(ShareMemberAssignment {
+        member_epoch,
+        previous_member_epoch,
+        assigned: reader.compact_array(partitions)?,
+    })
 }
 
 fn state_partitions<'a>(reader: &mut Reader<'a>) -> Result<ShareStatePartitions<'a>, ReadError> {
@@ -216,15 +191,15 @@ fn state_partitions<'a>(reader: &mut Reader<'a>) -> Result<ShareStatePartitions<
         let topic = NamedPartitions {
             topic_id: reader.uuid()?,
             name: reader.compact_string()?,
-            partitions: array(reader, Reader::i32)?,
+            partitions: reader.compact_array(Reader::i32)?,
         };
         reader.skip_tagged_fields()?;
         Ok(topic)
     };
     Ok(ShareStatePartitions {
-        initializing: array(reader, named)?,
-        initialized: array(reader, named)?,
-        deleting: array(reader, |reader| {
+        initializing: reader.compact_array(named)?,
+        initialized: reader.compact_array(named)?,
+        deleting: reader.compact_array(|reader| {
             let topic = (reader.uuid()?, reader.compact_string()?);
             reader.skip_tagged_fields()?;
             Ok(topic)
@@ -234,14 +209,14 @@ fn state_partitions<'a>(reader: &mut Reader<'a>) -> Result<ShareStatePartitions<
 
 fn put_state_partitions(out: &mut Vec<u8>, value: &ShareStatePartitions<'_>) {
     for topics in [&value.initializing, &value.initialized] {
-        put_array(out, topics, |out, topic| {
+        put_compact_array(out, topics, |out, topic| {
             put_uuid(out, topic.topic_id);
             put_str(out, &topic.name);
-            put_array(out, &topic.partitions, put_i32);
+            put_compact_array(out, &topic.partitions, put_i32);
             put_uvarint(out, 0);
         });
     }
-    put_array(out, &value.deleting, |out, (topic_id, name)| {
+    put_compact_array(out, &value.deleting, |out, (topic_id, name)| {
         put_uuid(out, *topic_id);
         put_str(out, name);
         put_uvarint(out, 0);

@@ -4,11 +4,12 @@
 
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::primitive::{
-    ReadError, Reader, put_compact_array_len, put_compact_string, put_tagged_fields, put_uvarint,
+    ReadError, Reader, put_compact_array, put_compact_array_len, put_compact_string, put_string,
+    put_tagged_fields, put_uvarint,
 };
 use trial_wire::{StrBytes, TopicName};
 
-use super::text::{put_string, string};
+use super::consumer::put_i32;
 use super::{GroupRecordError, read_value, record};
 use crate::CoordinatorRecord;
 use crate::group::context::owned;
@@ -76,7 +77,7 @@ pub struct StreamsMemberMetadata {
 }
 
 /// The origin of a target assignment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TargetEpoch {
     /// The group epoch that it was computed for.
     pub epoch: i32,
@@ -218,13 +219,13 @@ impl<'a> StreamsGroupRecord<'a> {
         key: &mut Reader<'a>,
         value: Option<&'a [u8]>,
     ) -> Result<Self, GroupRecordError> {
-        let group = string(key)?;
+        let group = key.string()?;
         let part = match kind {
             17 => StreamsPart::Epoch(decode(kind, value, epoch)?),
-            19 => StreamsPart::Member(string(key)?, decode(kind, value, member)?),
+            19 => StreamsPart::Member(key.string()?, decode(kind, value, member)?),
             20 => StreamsPart::TargetEpoch(decode(kind, value, target_epoch)?),
-            21 => StreamsPart::Target(string(key)?, decode(kind, value, target)?),
-            22 => StreamsPart::Assignment(string(key)?, decode(kind, value, assignment)?),
+            21 => StreamsPart::Target(key.string()?, decode(kind, value, target)?),
+            22 => StreamsPart::Assignment(key.string()?, decode(kind, value, assignment)?),
             23 => StreamsPart::Topology(decode(kind, value, topology)?),
             _ => unreachable!("caller checked the record type"),
         };
@@ -288,7 +289,7 @@ fn put_epoch(out: &mut Vec<u8>, value: &StreamsGroupEpoch) {
     out.extend_from_slice(&value.metadata_hash.to_be_bytes());
 
     let mut configs = Vec::new();
-    put_list(&mut configs, &value.assignment_configs, put_pair);
+    put_compact_array(&mut configs, &value.assignment_configs, put_pair);
     let tags: [(u32, &[u8]); 2] = [(0, &value.validated_topology_epoch.to_be_bytes()), (1, &configs)];
     // A tagged field with its default value is left out.
     put_tagged_fields(out, &tags[usize::from(value.validated_topology_epoch == -1)..]);
@@ -326,7 +327,7 @@ fn put_member(out: &mut Vec<u8>, value: &StreamsMemberMetadata) {
             put_end(out);
         }
     }
-    put_list(out, &value.client_tags, put_pair);
+    put_compact_array(out, &value.client_tags, put_pair);
     put_end(out);
 }
 
@@ -397,9 +398,9 @@ fn put_held(out: &mut Vec<u8>, held: &HeldTasks) {
     put_compact_array_len(out, grouped.len());
     for (subtopology, partitions) in &grouped {
         put_text(out, subtopology);
-        put_list(out, partitions, put_i32);
+        put_compact_array(out, partitions, put_i32);
         let mut field = Vec::new();
-        put_list(&mut field, epochs.by_ref().take(partitions.len()), put_i32);
+        put_compact_array(&mut field, epochs.by_ref().take(partitions.len()), put_i32);
         put_tagged_fields(out, &[(0, &field)]);
     }
     put_tasks(out, &held.standby);
@@ -428,9 +429,9 @@ fn tasks(reader: &mut Reader<'_>, member_epoch: i32) -> Result<SortedMap<TaskId,
 }
 
 fn put_tasks(out: &mut Vec<u8>, tasks: &SortedSet<TaskId>) {
-    put_list(out, by_subtopology(tasks), |out, (subtopology, partitions)| {
+    put_compact_array(out, by_subtopology(tasks), |out, (subtopology, partitions)| {
         put_text(out, &subtopology);
-        put_list(out, &partitions, put_i32);
+        put_compact_array(out, &partitions, put_i32);
         put_end(out);
     });
 }
@@ -463,17 +464,17 @@ fn put_topology(out: &mut Vec<u8>, value: &Topology) {
     let put_index = |out: &mut Vec<u8>, index: &i16| out.extend_from_slice(&index.to_be_bytes());
 
     put_i32(out, &value.epoch);
-    put_list(out, &value.subtopologies, |out, (id, part)| {
+    put_compact_array(out, &value.subtopologies, |out, (id, part)| {
         put_text(out, id);
-        put_list(out, &part.sources, put_name);
+        put_compact_array(out, &part.sources, put_name);
         put_compact_array_len(out, 0);
-        put_list(out, &part.changelogs, put_internal_topic);
-        put_list(out, &part.repartition_sinks, put_name);
-        put_list(out, &part.repartition_sources, put_internal_topic);
-        put_list(out, &part.copartition_groups, |out, group| {
-            put_list(out, &group.sources, put_index);
+        put_compact_array(out, &part.changelogs, put_internal_topic);
+        put_compact_array(out, &part.repartition_sinks, put_name);
+        put_compact_array(out, &part.repartition_sources, put_internal_topic);
+        put_compact_array(out, &part.copartition_groups, |out, group| {
+            put_compact_array(out, &group.sources, put_index);
             put_compact_array_len(out, 0);
-            put_list(out, &group.repartition_sources, put_index);
+            put_compact_array(out, &group.repartition_sources, put_index);
             put_end(out);
         });
         put_end(out);
@@ -495,7 +496,7 @@ fn put_internal_topic(out: &mut Vec<u8>, topic: &InternalTopic) {
     put_text(out, &topic.name);
     put_i32(out, &topic.partitions);
     out.extend_from_slice(&topic.replication_factor.to_be_bytes());
-    put_list(out, &topic.configs, |out, (key, value)| put_pair(out, (key, value)));
+    put_compact_array(out, &topic.configs, |out, (key, value)| put_pair(out, (key, value)));
     put_end(out);
 }
 
@@ -517,18 +518,6 @@ fn list<'a, T, C: FromIterator<T>>(
     (0..reader.compact_nullable_array_len()?.unwrap_or(0)).map(|_| read(reader)).collect()
 }
 
-fn put_list<T>(
-    out: &mut Vec<u8>,
-    elements: impl IntoIterator<Item = T, IntoIter: ExactSizeIterator>,
-    put: impl Fn(&mut Vec<u8>, T),
-) {
-    let elements = elements.into_iter();
-    put_compact_array_len(out, elements.len());
-    for element in elements {
-        put(out, element);
-    }
-}
-
 /// Skips the tagged fields that end a structure.
 fn ended<T>(value: T, reader: &mut Reader<'_>) -> Result<T, ReadError> {
     reader.skip_tagged_fields().map(|()| value)
@@ -548,8 +537,4 @@ fn topic_name(reader: &mut Reader<'_>) -> Result<TopicName, ReadError> {
 
 fn put_text(out: &mut Vec<u8>, value: &str) {
     put_compact_string(out, Some(value));
-}
-
-fn put_i32(out: &mut Vec<u8>, value: &i32) {
-    out.extend_from_slice(&value.to_be_bytes());
 }

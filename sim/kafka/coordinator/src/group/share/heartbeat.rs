@@ -14,7 +14,7 @@ use crate::group::consumer::{JOIN_EPOCH, Partitions, by_topic};
 use crate::group::context::{AfterAppend, GroupContext, owned};
 use crate::group::coordinator::Groups;
 use crate::group::record::{
-    ShareGroupEpoch, ShareMemberAssignment, ShareMemberMetadata, SharePart, ShareTargetEpoch,
+    ShareGroupEpoch, ShareMemberAssignment, ShareMemberMetadata, SharePart, TargetEpoch,
 };
 use crate::group::topic_hash::metadata_hash;
 use crate::{ClusterMetadata, CoordinatorRecord};
@@ -224,7 +224,7 @@ impl ShareGroup {
         // Without a timestamp, nothing delays the next assignment.
         let timestamp_ms =
             if ctx.config.behavior.kafka() >= KafkaVersion::V4_3 { ctx.env.now.wall_ms } else { 0 };
-        records.push(self.record(SharePart::TargetEpoch(Some(ShareTargetEpoch { epoch, timestamp_ms }))));
+        records.push(self.record(SharePart::TargetEpoch(Some(TargetEpoch { epoch, timestamp_ms }))));
         targets
     }
 
@@ -272,8 +272,7 @@ impl ShareGroup {
         ];
         // The next member of an empty group need not wait for its assignment.
         if self.members.len() == 1 && ctx.config.behavior.kafka() >= KafkaVersion::V4_3 {
-            parts
-                .push(SharePart::TargetEpoch(Some(ShareTargetEpoch { epoch: epoch.epoch, timestamp_ms: 0 })));
+            parts.push(SharePart::TargetEpoch(Some(TargetEpoch { epoch: epoch.epoch, timestamp_ms: 0 })));
         }
         parts.into_iter().map(|part| self.record(part)).collect()
     }

@@ -26,7 +26,7 @@ use self::states::StatePartitions;
 use super::consumer::{Partitions, partitions};
 use super::context::{Outbox, owned};
 use super::coordinator::{Group, Groups};
-use super::record::{ShareGroupEpoch, ShareGroupRecord, SharePart, ShareTargetEpoch};
+use super::record::{ShareGroupEpoch, ShareGroupRecord, SharePart, TargetEpoch};
 use crate::CoordinatorRecord;
 
 pub(super) use admin::{alter_offsets, delete_groups, delete_offsets, describe};
@@ -42,7 +42,7 @@ pub(super) struct ShareGroup {
     /// The epoch is 0 before the first record; see [`ShareGroup::epochs`].
     epoch: ShareGroupEpoch,
     members: SortedMap<StrBytes, Member>,
-    target_epoch: ShareTargetEpoch,
+    target_epoch: TargetEpoch,
     targets: SortedMap<StrBytes, Partitions>,
     /// `None` until the group first needs a share coordinator.
     states: Option<StatePartitions>,

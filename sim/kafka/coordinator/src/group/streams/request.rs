@@ -4,12 +4,12 @@ use trial_node::KafkaVersion;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::StreamsGroupHeartbeatRequest as Request;
 use trial_wire::messages::streams_group_heartbeat_request as wire;
+use trial_wire::primitive::STRING_LENGTH_MAX;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::{JOIN_EPOCH, LEAVE_STATIC_EPOCH};
 use crate::group::classic::Caller;
 use crate::group::context::owned;
-use crate::group::record::text::STRING_LENGTH_MAX;
 use crate::group::record::{
     CopartitionGroup, InternalTopic, StreamsMemberMetadata, Subtopology, TaskId, Tasks, Topology,
 };
