@@ -8,6 +8,7 @@
 //! - [`codec`]: compression codecs.
 //! - [`primitive`]: the protocol's integers, strings and arrays, for use in other formats.
 //! - [`api`]: the supported APIs and versions.
+//! - [`refusal`]: error responses that brokers and injected faults share.
 //! - [`older`]: the shapes that older brokers need.
 //!
 //! Architecture invariant: only this crate imports `trial_messages`. Its tests compare every message and
@@ -26,6 +27,7 @@ pub mod list_offsets;
 pub mod message;
 pub mod older;
 pub mod primitive;
+pub mod refusal;
 
 pub use batch::{Batch, BatchBuilder, BatchError, Batches, Header, Record, RecordRef, Records};
 pub use codec::{CodecError, CodecLevel, Compression};

@@ -2,36 +2,23 @@
 
 use bytes::Bytes;
 use trial_wire::message::response_api;
-use trial_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-use trial_wire::messages::add_partitions_to_txn_response::{
-    AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopicResult,
-};
 use trial_wire::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use trial_wire::messages::find_coordinator_response::Coordinator;
-use trial_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use trial_wire::messages::metadata_response::MetadataResponseTopic;
-use trial_wire::messages::offset_commit_response::{
-    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
-};
 use trial_wire::messages::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
-use trial_wire::messages::produce_request::TopicProduceData;
-use trial_wire::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use trial_wire::messages::txn_offset_commit_response::{
-    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
-};
+use trial_wire::messages::produce_response::PartitionProduceResponse;
 use trial_wire::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ConsumerGroupHeartbeatResponse, EndTxnResponse,
     FetchRequest, FetchResponse, FindCoordinatorRequest, FindCoordinatorResponse, HeartbeatResponse,
-    InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListOffsetsResponse, OffsetCommitResponse,
-    OffsetFetchRequest, OffsetFetchResponse, ProduceResponse, ShareAcknowledgeRequest,
-    ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse, ShareGroupHeartbeatResponse,
-    StreamsGroupHeartbeatResponse, SyncGroupResponse, TxnOffsetCommitResponse, share_acknowledge_response,
-    share_fetch_response,
+    InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, OffsetFetchRequest, OffsetFetchResponse,
+    ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse,
+    ShareGroupHeartbeatResponse, StreamsGroupHeartbeatResponse, SyncGroupResponse,
+    share_acknowledge_response, share_fetch_response,
 };
-use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind};
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, refusal};
 
 use super::triggers::TopicFilter;
 
@@ -46,45 +33,15 @@ const SESSION_ERRORS: [ErrorCode; 3] = [
 /// list the real brokers, and for requests that `answer_error` does not accept.
 pub(super) fn refusal(request: &RequestKind, version: i16, error: ErrorCode) -> Option<ResponseKind> {
     let code = error.code();
-    // Answers each partition of each topic.
-    macro_rules! topics {
-        ($topics:expr, $topic:ident, $partition:ident $(, $with_id:ident)?) => {
-            Vec::from_iter($topics.iter().map(|topic| {
-                let indexes = topic.partitions.iter().map(|partition| partition.partition_index);
-                let partitions =
-                    indexes.map(|index| $partition::default().with_partition_index(index).with_error_code(code));
-                $topic::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
-                    $(.$with_id(topic.topic_id))?
-            }))
-        };
-    }
-
     Some(match request {
-        RequestKind::Produce(it) => {
-            ProduceResponse::default().with_responses(refused_topics(&it.topic_data, error)).into()
-        }
+        RequestKind::Produce(it) => refusal::produce(&it.topic_data, error).into(),
         RequestKind::Fetch(_) if SESSION_ERRORS.contains(&error) => {
             FetchResponse::default().with_error_code(code).into()
         }
         RequestKind::Fetch(it) => fetch(it, code).into(),
-        RequestKind::ListOffsets(it) => {
-            let topics = topics!(it.topics, ListOffsetsTopicResponse, ListOffsetsPartitionResponse);
-            ListOffsetsResponse::default().with_topics(topics).into()
-        }
-        RequestKind::OffsetCommit(it) => {
-            let topics =
-                topics!(it.topics, OffsetCommitResponseTopic, OffsetCommitResponsePartition, with_topic_id);
-            OffsetCommitResponse::default().with_topics(topics).into()
-        }
-        RequestKind::TxnOffsetCommit(it) => {
-            let topics = topics!(
-                it.topics,
-                TxnOffsetCommitResponseTopic,
-                TxnOffsetCommitResponsePartition,
-                with_topic_id
-            );
-            TxnOffsetCommitResponse::default().with_topics(topics).into()
-        }
+        RequestKind::ListOffsets(it) => refusal::list_offsets(&it.topics, error),
+        RequestKind::OffsetCommit(it) => refusal::offset_commit(&it.topics, error),
+        RequestKind::TxnOffsetCommit(it) => refusal::txn_offset_commit(&it.topics, error),
         RequestKind::ShareFetch(it) if is_of_share_partitions(error) && !it.topics.is_empty() => {
             share_fetch(it, error).into()
         }
@@ -97,27 +54,14 @@ pub(super) fn refusal(request: &RequestKind, version: i16, error: ErrorCode) -> 
             AddPartitionsToTxnResponse::default().with_error_code(code).into()
         }
         RequestKind::AddPartitionsToTxn(it) => {
-            let topics = it.v3_and_below_topics.iter().map(|topic| not_added(topic, code));
-            AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(topics.collect()).into()
+            let topics = refusal::add_partitions(&it.v3_and_below_topics, |_, _| error);
+            AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(topics).into()
         }
         RequestKind::JoinGroup(it) => {
             JoinGroupResponse::default().with_member_id(it.member_id.clone()).with_error_code(code).into()
         }
         other => return bare(trial_wire::message::request_api(other), code),
     })
-}
-
-/// Builds the part of a Produce response that refuses these topics.
-pub(super) fn refused_topics(topics: &[TopicProduceData], error: ErrorCode) -> Vec<TopicProduceResponse> {
-    let code = error.code();
-    let refuse = |topic: &TopicProduceData| {
-        let partitions = topic.partition_data.iter().map(|partition| not_produced(partition.index, code));
-        TopicProduceResponse::default()
-            .with_name(topic.name.clone())
-            .with_topic_id(topic.topic_id)
-            .with_partition_responses(partitions.collect())
-    };
-    topics.iter().map(refuse).collect()
 }
 
 /// Turns a broker's response into an error. In Produce and Metadata, only the topics that pass the filter fail.
@@ -205,17 +149,6 @@ fn bare(api: ApiKey, code: i16) -> Option<ResponseKind> {
 
 fn not_produced(index: i32, code: i16) -> PartitionProduceResponse {
     PartitionProduceResponse::default().with_index(index).with_base_offset(-1).with_error_code(code)
-}
-
-fn not_added(topic: &AddPartitionsToTxnTopic, code: i16) -> AddPartitionsToTxnTopicResult {
-    let partitions = topic.partitions.iter().map(|index| {
-        AddPartitionsToTxnPartitionResult::default()
-            .with_partition_index(*index)
-            .with_partition_error_code(code)
-    });
-    AddPartitionsToTxnTopicResult::default()
-        .with_name(topic.name.clone())
-        .with_results_by_partition(partitions.collect())
 }
 
 /// The response has no session, so the client starts a new one and does not skip an epoch of the old.

@@ -8,7 +8,7 @@ use trial_faults::{Point, RequestFault};
 use trial_node::{CloseReason, ConnId, Effect, Input, Message, Request, Response, Time};
 use trial_sorted::SortedMap;
 use trial_wire::messages::produce_response::TopicProduceResponse;
-use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind};
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, refusal};
 
 use super::triggers::{Call, Hit, TopicFilter, Verdict};
 use super::{answer, read};
@@ -259,7 +259,7 @@ impl Sim {
             && !produce.topic_data.iter().all(|it| topics.admits(&it.name, it.topic_id))
         {
             let refused = produce.topic_data.extract_if(.., |it| topics.admits(&it.name, it.topic_id));
-            let refused = answer::refused_topics(&Vec::from_iter(refused), error);
+            let refused = refusal::produce(&Vec::from_iter(refused), error).responses;
             exchange.amendment = Some(Amendment::Refused(refused));
             return true;
         }

@@ -4,35 +4,28 @@
 //! instead of adding it (KIP-890).
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
 use trial_wire::messages::add_partitions_to_txn_response::{
-    AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
+    AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
 use trial_wire::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName, refusal};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{Part, answers, by_partition, serve_parts};
 use crate::Broker;
 
 /// The first version that batches transactions.
 const BATCHED_VERSION: i16 = 4;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: AddPartitionsToTxnRequest,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: AddPartitionsToTxnRequest) {
     let kind = CoordinatorKind::Transaction;
     let mut parts = Vec::new();
-    if caller.token.api_version < BATCHED_VERSION {
-        let partition = broker.coordinator_partition(kind, &request.v3_and_below_transactional_id);
-        parts.push(match refused(broker, &request.v3_and_below_topics, true) {
+    if call.token.api_version < BATCHED_VERSION {
+        let partition = call.broker.coordinator_partition(kind, &request.v3_and_below_transactional_id);
+        parts.push(match refused(call.broker, &request.v3_and_below_topics, true) {
             Some(results) => Part::Done(
                 AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(results).into(),
             ),
@@ -41,20 +34,20 @@ pub(super) fn serve(
     } else {
         let mut fit = Vec::new();
         for transaction in request.transactions {
-            match refused(broker, &transaction.topics, false) {
+            match refused(call.broker, &transaction.topics, false) {
                 Some(results) => parts.push(Part::Done(batched(vec![result(&transaction, results)]))),
                 None => fit.push(transaction),
             }
         }
 
-        let fit = by_partition(broker, kind, fit, |transaction| transaction.transactional_id.as_str());
+        let fit = by_partition(call.broker, kind, fit, |transaction| transaction.transactional_id.as_str());
         parts.extend(fit.into_iter().map(|(partition, transactions)| {
             let part = AddPartitionsToTxnRequest::default().with_transactions(transactions);
             Part::Ask(partition, part.into(), refuse)
         }));
     }
 
-    serve_parts(broker, now, io, (caller, client_id), kind, parts, merge);
+    serve_parts(call, kind, parts, merge);
 }
 
 /// Returns error results if a partition does not exist or a client names an internal topic, which no ACL
@@ -78,25 +71,10 @@ fn refused(
         topic.partitions.iter().all(|partition| error(&topic.name, *partition).is_none())
     };
     (!topics.iter().all(is_fine)).then(|| {
-        results(topics, |name, partition| error(name, partition).unwrap_or(ErrorCode::OperationNotAttempted))
+        refusal::add_partitions(topics, |name, partition| {
+            error(name, partition).unwrap_or(ErrorCode::OperationNotAttempted)
+        })
     })
-}
-
-pub(super) fn results(
-    topics: &[AddPartitionsToTxnTopic],
-    error: impl Fn(&TopicName, i32) -> ErrorCode,
-) -> Vec<AddPartitionsToTxnTopicResult> {
-    let topics = topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|partition| {
-            AddPartitionsToTxnPartitionResult::default()
-                .with_partition_index(*partition)
-                .with_partition_error_code(error(&topic.name, *partition).code())
-        });
-        AddPartitionsToTxnTopicResult::default()
-            .with_name(topic.name.clone())
-            .with_results_by_partition(partitions.collect())
-    });
-    topics.collect()
 }
 
 fn result(
@@ -115,11 +93,15 @@ fn batched(results: Vec<AddPartitionsToTxnResult>) -> ResponseKind {
 pub(super) fn refuse(request: &RequestKind, version: i16, error: ErrorCode) -> ResponseKind {
     let RequestKind::AddPartitionsToTxn(request) = request else { unreachable!("wrong request type") };
     if version < BATCHED_VERSION {
-        let results = results(&request.v3_and_below_topics, |_, _| error);
+        let results = refusal::add_partitions(&request.v3_and_below_topics, |_, _| error);
         return AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(results).into();
     }
     let refused = request.transactions.iter();
-    batched(refused.map(|refused| result(refused, results(&refused.topics, |_, _| error))).collect())
+    batched(
+        refused
+            .map(|refused| result(refused, refusal::add_partitions(&refused.topics, |_, _| error)))
+            .collect(),
+    )
 }
 
 /// Concatenates the parts' transactions. Unbatched versions have a single part.

@@ -1,15 +1,14 @@
 //! ApiVersions (KIP-35): lists the APIs and versions this listener supports.
 
 use trial_metadata::supported_features;
-use trial_node::Io;
 use trial_sorted::Sort;
 use trial_wire::api::{APIS, Api, Listener, lookup};
 use trial_wire::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use trial_wire::{ApiKey, ErrorCode, KafkaVersion, ResponseKind, StrBytes};
 
-use super::{Caller, offered};
-use crate::{Broker, Token};
+use super::{Call, listener, offered};
+use crate::Token;
 
 /// The APIs of Kafka 3.9 that Trial lacks, with their latest versions.
 ///
@@ -25,28 +24,29 @@ const LACKING_IN_3_9: [(ApiKey, i16); 7] = [
     (ApiKey::RemoveRaftVoter, 0),
 ];
 
-pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &ApiVersionsRequest) {
-    let own = lookup(ApiKey::ApiVersions).and_then(|api| offered(broker, api));
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &ApiVersionsRequest) {
+    let own = lookup(ApiKey::ApiVersions).and_then(|api| offered(call.broker, api));
     let own = own.expect("every version of Kafka serves ApiVersions");
-    let version = caller.token.api_version;
+    let version = call.token.api_version;
     if !own.supports(version) {
         // Every client can parse version 0, and the response lists the versions it can retry with.
         let response = ApiVersionsResponse::default()
             .with_error_code(ErrorCode::UnsupportedVersion.code())
             .with_api_keys(vec![line(&own)]);
-        let token = Token { api_version: 0, ..caller.token };
-        return broker.connections.respond(io, token, ResponseKind::ApiVersions(response));
+        let token = Token { api_version: 0, ..call.token };
+        return call.broker.connections.respond(call.io, token, ResponseKind::ApiVersions(response));
     }
 
-    let response = if let Err(error) = check(broker, caller, request) {
+    let response = if let Err(error) = check(call, request) {
         ApiVersionsResponse::default().with_error_code(error.code())
     } else {
-        let served = APIS.iter().filter(|api| api.served_on(caller.listener()));
-        let mut response = ApiVersionsResponse::default()
-            .with_api_keys(served.filter_map(|api| offered(broker, api)).map(|api| line(&api)).collect());
+        let served = APIS.iter().filter(|api| api.served_on(listener(call.port)));
+        let mut response = ApiVersionsResponse::default().with_api_keys(
+            served.filter_map(|api| offered(call.broker, api)).map(|api| line(&api)).collect(),
+        );
         if version >= 3 {
-            let image = &broker.published.image;
-            let behavior = broker.effective.behavior;
+            let image = &call.broker.published.image;
+            let behavior = call.broker.effective.behavior;
             let mut supported = supported_features(behavior);
             if version < 4 && !behavior.is_legacy() {
                 // Clients that send this version cannot parse a minimum of 0 (KAFKA-17492).
@@ -68,9 +68,9 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
             response = response
                 .with_supported_features(supported.collect())
                 .with_finalized_features(finalized.collect())
-                .with_finalized_features_epoch(broker.published.next_offset.0 - 1);
-        } else if broker.effective.behavior.kafka() == KafkaVersion::V3_9
-            && caller.listener() == Listener::Broker
+                .with_finalized_features_epoch(call.broker.published.next_offset.0 - 1);
+        } else if call.broker.effective.behavior.kafka() == KafkaVersion::V3_9
+            && listener(call.port) == Listener::Broker
         {
             let lacking = LACKING_IN_3_9
                 .map(|(key, max)| ApiVersion::default().with_api_key(key as i16).with_max_version(max));
@@ -80,23 +80,23 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         response
     };
 
-    broker.connections.respond(io, caller.token, ResponseKind::ApiVersions(response));
+    call.respond(ResponseKind::ApiVersions(response));
 }
 
 /// Checks the client's software, and that it has reached the broker that it meant (KIP-1242).
-fn check(broker: &Broker, caller: Caller, request: &ApiVersionsRequest) -> Result<(), ErrorCode> {
+fn check(call: &Call<'_, '_>, request: &ApiVersionsRequest) -> Result<(), ErrorCode> {
     let names_software = valid(&request.client_software_name) && valid(&request.client_software_version);
-    if (caller.token.api_version >= 3 && !names_software)
+    if (call.token.api_version >= 3 && !names_software)
         || request.cluster_id.is_some() != (request.node_id != -1)
     {
         return Err(ErrorCode::InvalidRequest);
     }
 
     let is_meant = |cluster_id: &StrBytes| {
-        *cluster_id == broker.config.cluster_id && request.node_id == broker.config.node_id.0
+        *cluster_id == call.broker.config.cluster_id && request.node_id == call.broker.config.node_id.0
     };
     match &request.cluster_id {
-        Some(cluster_id) if caller.listener() == Listener::Broker && !is_meant(cluster_id) => {
+        Some(cluster_id) if listener(call.port) == Listener::Broker && !is_meant(cluster_id) => {
             Err(ErrorCode::RebootstrapRequired)
         }
         _ => Ok(()),

@@ -3,36 +3,28 @@
 use trial_coordinator::ClusterMetadata;
 use trial_metadata::feature::GROUP_VERSION_FEATURE;
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::consumer_group_describe_response::DescribedGroup;
 use trial_wire::messages::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{Part, answers, by_partition, serve_parts};
-use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: ConsumerGroupDescribeRequest,
-) {
-    if broker.published.feature_level(GROUP_VERSION_FEATURE) == 0 {
-        let version = caller.token.api_version;
+pub(super) fn serve(call: &mut Call<'_, '_>, request: ConsumerGroupDescribeRequest) {
+    if call.broker.published.feature_level(GROUP_VERSION_FEATURE) == 0 {
+        let version = call.token.api_version;
         let refusal = refuse(&request.into(), version, ErrorCode::UnsupportedVersion);
-        return broker.connections.respond(io, caller.token, refusal);
+        return call.respond(refusal);
     }
     let kind = CoordinatorKind::Group;
-    let parts = by_partition(broker, kind, request.group_ids, |group| group.as_str());
+    let parts = by_partition(call.broker, kind, request.group_ids, |group| group.as_str());
     let parts = parts.into_iter().map(|(partition, groups)| {
         let part = ConsumerGroupDescribeRequest::default()
             .with_group_ids(groups)
             .with_include_authorized_operations(request.include_authorized_operations);
         Part::Ask(partition, part.into(), refuse)
     });
-    serve_parts(broker, now, io, (caller, client_id), kind, parts.collect(), merge);
+    serve_parts(call, kind, parts.collect(), merge);
 }
 
 pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {

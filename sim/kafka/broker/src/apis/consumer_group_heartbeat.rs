@@ -4,26 +4,18 @@
 use trial_coordinator::ClusterMetadata;
 use trial_metadata::feature::GROUP_VERSION_FEATURE;
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
+use trial_wire::ErrorCode;
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
-use trial_wire::{ErrorCode, StrBytes};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{self, CoordinatorRequest};
-use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: ConsumerGroupHeartbeatRequest,
-) {
-    if broker.published.feature_level(GROUP_VERSION_FEATURE) == 0 {
-        let refusal = request.refuse(caller.token.api_version, ErrorCode::UnsupportedVersion);
-        return broker.connections.respond(io, caller.token, refusal.into());
+pub(super) fn serve(call: &mut Call<'_, '_>, request: ConsumerGroupHeartbeatRequest) {
+    if call.broker.published.feature_level(GROUP_VERSION_FEATURE) == 0 {
+        let refusal = request.refuse(call.token.api_version, ErrorCode::UnsupportedVersion);
+        return call.respond(refusal.into());
     }
-    coordinated::serve(broker, now, io, (caller, client_id), request);
+    coordinated::serve(call, request);
 }
 
 impl CoordinatorRequest for ConsumerGroupHeartbeatRequest {

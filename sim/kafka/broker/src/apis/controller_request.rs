@@ -1,11 +1,10 @@
 //! Shared handling for requests that only the active controller can serve.
 
 use trial_metadata::{ControllerResult, MetadataImage, QuorumController};
-use trial_node::{Io, Now, Offset, Rng};
+use trial_node::{Now, Offset, Rng};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
-use super::Caller;
-use crate::Broker;
+use super::Call;
 use crate::connections::CONTROLLER_PORT;
 use crate::mutations::MutationQuota;
 
@@ -54,36 +53,24 @@ pub(crate) trait ControllerRequest: Into<RequestKind> {
 
 /// Passes a request to the local controller if it arrived on the controller listener, and forwards it
 /// otherwise (KIP-590).
-pub(crate) fn serve<R: ControllerRequest>(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: R,
-) {
-    if caller.port != CONTROLLER_PORT {
+pub(super) fn serve<R: ControllerRequest>(call: &mut Call<'_, '_>, request: R) {
+    if call.port != CONTROLLER_PORT {
         let timed_out = request.refuse(ErrorCode::RequestTimedOut).into();
-        broker.forward(now, caller.token, request.into(), timed_out);
+        call.broker.forward(call.now, call.token, request.into(), timed_out);
     } else {
-        broker.decide(now, io, caller.token, &request);
+        call.broker.decide(call.now, call.io, call.token, &request);
     }
 }
 
 /// Like [`serve`], for ACL requests, which require an authorizer.
-pub(crate) fn serve_acls<R: ControllerRequest>(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: R,
-) {
-    if broker.security.authorizes() {
-        serve(broker, now, io, caller, request);
+pub(super) fn serve_acls<R: ControllerRequest>(call: &mut Call<'_, '_>, request: R) {
+    if call.broker.security.authorizes() {
+        serve(call, request);
     } else {
         let mut refusal = request.refuse(ErrorCode::SecurityDisabled).into();
         let why = || Some(StrBytes::from_static_str("No Authorizer is configured."));
         match &mut refusal {
-            _ if broker.effective.behavior.is_legacy() => {}
+            _ if call.broker.effective.behavior.is_legacy() => {}
             ResponseKind::CreateAcls(all) => {
                 for one in &mut all.results {
                     one.error_message = why();
@@ -96,6 +83,6 @@ pub(crate) fn serve_acls<R: ControllerRequest>(
             }
             _ => {}
         }
-        broker.connections.respond(io, caller.token, refusal);
+        call.respond(refusal);
     }
 }

@@ -5,10 +5,9 @@
 
 use trial_coordinator::CoordinatorCallId;
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use crate::Broker;
 use crate::coordinator::{Merge, PartialResponse};
 
@@ -26,24 +25,26 @@ pub(super) trait CoordinatorRequest: Into<RequestKind> {
 }
 
 /// Serves a request for one group or transactional id, if this broker is its coordinator.
-pub(super) fn serve<R: CoordinatorRequest>(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: R,
-) {
-    let token = caller.token;
-    let partition = broker.coordinator_partition(R::KIND, request.key());
-    if let Err(error) = broker.coordinators.check(R::KIND, partition) {
+pub(super) fn serve<R: CoordinatorRequest>(call: &mut Call<'_, '_>, request: R) {
+    let token = call.token;
+    let partition = call.broker.coordinator_partition(R::KIND, request.key());
+    if let Err(error) = call.broker.coordinators.check(R::KIND, partition) {
         let refusal = request.refuse(token.api_version, error);
-        return broker.connections.respond(io, token, refusal.into());
+        return call.respond(refusal.into());
     }
-    let call = CoordinatorCallId(broker.next_id());
-    broker.coordinators.calls.whole(call, token);
-    let call = (call, token.api_version, client_id);
-    let access = broker.access(token.conn);
-    broker.call_coordinator(now, io, R::KIND, partition, call, access.as_ref(), request.into());
+    let call_id = CoordinatorCallId(call.broker.next_id());
+    call.broker.coordinators.calls.whole(call_id, token);
+    let header = (call_id, token.api_version, call.client_id);
+    let access = call.broker.access(token.conn);
+    call.broker.call_coordinator(
+        call.now,
+        call.io,
+        R::KIND,
+        partition,
+        header,
+        access.as_ref(),
+        request.into(),
+    );
 }
 
 /// Builds the error response for a request of the given version.
@@ -58,37 +59,29 @@ pub(super) enum Part {
 }
 
 /// Serves a split request. `merge` receives the responses in the order of `parts`.
-pub(super) fn serve_parts(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    kind: CoordinatorKind,
-    parts: Vec<Part>,
-    merge: Merge,
-) {
-    let token = caller.token;
+pub(super) fn serve_parts(call: &mut Call<'_, '_>, kind: CoordinatorKind, parts: Vec<Part>, merge: Merge) {
+    let token = call.token;
     let mut partial = PartialResponse::new(token, merge);
     let mut calls = Vec::new();
     for part in parts {
         match part {
             Part::Done(answer) => partial.done(answer),
-            Part::Ask(partition, body, refuse) => match broker.coordinators.check(kind, partition) {
+            Part::Ask(partition, body, refuse) => match call.broker.coordinators.check(kind, partition) {
                 Err(error) => partial.done(refuse(&body, token.api_version, error)),
                 Ok(()) => {
-                    calls.push((partition, CoordinatorCallId(broker.next_id()), partial.pending(), body))
+                    calls.push((partition, CoordinatorCallId(call.broker.next_id()), partial.pending(), body))
                 }
             },
         }
     }
 
-    let id = broker.next_id();
-    broker.gather(io, id, partial);
+    let id = call.broker.next_id();
+    call.broker.gather(call.io, id, partial);
 
-    for (partition, call, at, body) in calls {
-        broker.coordinators.calls.part(call, id, at);
-        let call = (call, token.api_version, client_id);
-        broker.call_coordinator(now, io, kind, partition, call, None, body);
+    for (partition, call_id, at, body) in calls {
+        call.broker.coordinators.calls.part(call_id, id, at);
+        let header = (call_id, token.api_version, call.client_id);
+        call.broker.call_coordinator(call.now, call.io, kind, partition, header, None, body);
     }
 }
 
@@ -112,17 +105,14 @@ pub(super) fn by_partition<T>(
 
 /// Sends the same request to every local coordinator of `kind`.
 pub(super) fn serve_all<R: Clone + Into<RequestKind>>(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: (Caller, &StrBytes),
+    call: &mut Call<'_, '_>,
     kind: CoordinatorKind,
     request: &R,
     (refuse, merge): (Refuse, Merge),
 ) {
-    let parts = broker.coordinators.partitions(kind).into_iter();
+    let parts = call.broker.coordinators.partitions(kind).into_iter();
     let parts = parts.map(|partition| Part::Ask(partition, request.clone().into(), refuse)).collect();
-    serve_parts(broker, now, io, caller, kind, parts, merge);
+    serve_parts(call, kind, parts, merge);
 }
 
 /// Unwraps responses that must all be of the given variant.

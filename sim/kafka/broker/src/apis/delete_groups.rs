@@ -1,22 +1,14 @@
 //! DeleteGroups (KIP-229): deletes empty groups and their offsets.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::delete_groups_response::DeletableGroupResult;
 use trial_wire::messages::{DeleteGroupsRequest, DeleteGroupsResponse};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{Part, answers, by_partition, serve_parts};
-use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: (Caller, &StrBytes),
-    mut request: DeleteGroupsRequest,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, mut request: DeleteGroupsRequest) {
     let kind = CoordinatorKind::Group;
     // Drop duplicate names.
     let mut names = Vec::with_capacity(request.groups_names.len());
@@ -25,11 +17,11 @@ pub(super) fn serve(
             names.push(name);
         }
     }
-    let parts = by_partition(broker, kind, names, |group| group.as_str()).into_iter();
+    let parts = by_partition(call.broker, kind, names, |group| group.as_str()).into_iter();
     let parts = parts.map(|(partition, groups)| {
         Part::Ask(partition, DeleteGroupsRequest::default().with_groups_names(groups).into(), refuse)
     });
-    serve_parts(broker, now, io, caller, kind, parts.collect(), merge);
+    serve_parts(call, kind, parts.collect(), merge);
 }
 
 pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {

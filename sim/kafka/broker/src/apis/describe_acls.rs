@@ -1,17 +1,15 @@
 //! DescribeAcls (KIP-140): lists the ACLs that match a filter.
 
 use trial_metadata::MetadataImage;
-use trial_node::Io;
 use trial_security::acl::AclFilter;
 use trial_sorted::SortedMap;
 use trial_wire::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
 use trial_wire::messages::{DescribeAclsRequest, DescribeAclsResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
-use super::Caller;
-use crate::Broker;
+use super::Call;
 
-pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &DescribeAclsRequest) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &DescribeAclsRequest) {
     let refuse = |error: ErrorCode, what: &'static str| {
         DescribeAclsResponse::default()
             .with_error_code(error.code())
@@ -23,15 +21,15 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         (request.operation, request.permission_type),
     );
     let response = match filter {
-        _ if !broker.security.authorizes() => {
+        _ if !call.broker.security.authorizes() => {
             refuse(ErrorCode::SecurityDisabled, "No Authorizer is configured on the broker")
         }
         None => refuse(ErrorCode::InvalidRequest, "The filter has parts that are unknown."),
         Some(filter) => {
-            DescribeAclsResponse::default().with_resources(matching(&broker.published.image, &filter))
+            DescribeAclsResponse::default().with_resources(matching(&call.broker.published.image, &filter))
         }
     };
-    broker.connections.respond(io, caller.token, ResponseKind::DescribeAcls(response));
+    call.respond(ResponseKind::DescribeAcls(response));
 }
 
 /// Returns the matching ACLs, grouped by resource.

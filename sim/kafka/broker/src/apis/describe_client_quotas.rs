@@ -1,14 +1,12 @@
 //! DescribeClientQuotas (KIP-546): lists the quotas of entities that match a filter.
 
 use trial_metadata::{QuotaEntity, QuotaName};
-use trial_node::Io;
 use trial_sorted::SortedMap;
 use trial_wire::messages::describe_client_quotas_response::{EntityData, EntryData, ValueData};
 use trial_wire::messages::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
-use super::Caller;
-use crate::Broker;
+use super::Call;
 
 const MATCH_EXACT: i8 = 0;
 const MATCH_DEFAULT: i8 = 1;
@@ -17,15 +15,10 @@ const MATCH_SPECIFIED: i8 = 2;
 /// A filter on one entity component; `None` matches any name.
 type NameFilter = Option<QuotaName>;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: &DescribeClientQuotasRequest,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &DescribeClientQuotasRequest) {
     let response = match filter(request) {
         Ok(wanted) => {
-            let quotas = broker.published.image.quotas().iter();
+            let quotas = call.broker.published.image.quotas().iter();
             let matching = quotas.filter(|(entity, _)| matches(entity, &wanted, request.strict));
             let entries = matching.map(|(entity, quotas)| {
                 let values = quotas.iter().map(|(key, value)| {
@@ -40,7 +33,7 @@ pub(super) fn serve(
             .with_error_message(Some(StrBytes::from(message)))
             .with_entries(None),
     };
-    broker.connections.respond(io, caller.token, ResponseKind::DescribeClientQuotas(response));
+    call.respond(ResponseKind::DescribeClientQuotas(response));
 }
 
 /// Validates the request's filters and indexes them by entity type.

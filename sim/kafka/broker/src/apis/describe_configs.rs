@@ -2,7 +2,6 @@
 
 use trial_metadata::ConfigResource;
 use trial_metadata::config::{self, ConfigEntry};
-use trial_node::Io;
 use trial_sorted::SortedMap;
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 use trial_wire::messages::describe_configs_response::{
@@ -11,7 +10,7 @@ use trial_wire::messages::describe_configs_response::{
 use trial_wire::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
-use super::Caller;
+use super::Call;
 use crate::connections::{BROKER_PORT, CONTROLLER_PORT};
 use crate::published::LISTENER;
 use crate::{Broker, ProcessRoles};
@@ -19,13 +18,13 @@ use crate::{Broker, ProcessRoles};
 /// The `ConfigResource.Type` code for broker loggers. This broker has no loggers.
 pub(super) const BROKER_LOGGER: i8 = 8;
 
-pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &DescribeConfigsRequest) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &DescribeConfigsRequest) {
     let results = request.resources.iter().map(|resource| {
-        let result = match describe(broker, resource) {
+        let result = match describe(call.broker, resource) {
             Ok(entries) => {
                 let wanted = entries.into_iter().filter(|entry| wants(resource, &entry.name));
                 let configs =
-                    wanted.map(|entry| shown(entry, request, broker.effective.behavior.is_legacy()));
+                    wanted.map(|entry| shown(entry, request, call.broker.effective.behavior.is_legacy()));
                 DescribeConfigsResult::default().with_configs(configs.collect())
             }
             Err((error, message)) => DescribeConfigsResult::default()
@@ -35,7 +34,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         result.with_resource_type(resource.resource_type).with_resource_name(resource.resource_name.clone())
     });
     let response = DescribeConfigsResponse::default().with_results(results.collect());
-    broker.connections.respond(io, caller.token, ResponseKind::DescribeConfigs(response));
+    call.respond(ResponseKind::DescribeConfigs(response));
 }
 
 fn describe(

@@ -1,31 +1,23 @@
 //! DescribeGroups: returns the state and members of classic groups.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::describe_groups_response::DescribedGroup;
 use trial_wire::messages::{DescribeGroupsRequest, DescribeGroupsResponse};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{Part, answers, by_partition, serve_parts};
-use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: (Caller, &StrBytes),
-    request: DescribeGroupsRequest,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: DescribeGroupsRequest) {
     let kind = CoordinatorKind::Group;
-    let parts = by_partition(broker, kind, request.groups, |group| group.as_str());
+    let parts = by_partition(call.broker, kind, request.groups, |group| group.as_str());
     let parts = parts.into_iter().map(|(partition, groups)| {
         let part = DescribeGroupsRequest::default()
             .with_groups(groups)
             .with_include_authorized_operations(request.include_authorized_operations);
         Part::Ask(partition, part.into(), refuse)
     });
-    serve_parts(broker, now, io, caller, kind, parts.collect(), merge);
+    serve_parts(call, kind, parts.collect(), merge);
 }
 
 pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {

@@ -3,7 +3,6 @@
 //! A node cannot query its volume size, so total and usable bytes (KIP-827) are always unknown. Kafka does
 //! the same when the size is unavailable.
 
-use trial_node::Io;
 use trial_sorted::SortedMap;
 use trial_wire::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
@@ -11,13 +10,12 @@ use trial_wire::messages::describe_log_dirs_response::{
 use trial_wire::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes, TopicName};
 
-use super::Caller;
-use crate::Broker;
+use super::Call;
 
 /// `UNKNOWN_VOLUME_BYTES` in Kafka's source.
 const UNKNOWN: i64 = -1;
 
-pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &DescribeLogDirsRequest) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &DescribeLogDirsRequest) {
     let wanted = |name: &TopicName, partition: i32| match &request.topics {
         None => true,
         Some(topics) => {
@@ -25,7 +23,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         }
     };
 
-    let results = broker.replicas.directories().map(|directory| {
+    let results = call.broker.replicas.directories().map(|directory| {
         let result = DescribeLogDirsResult::default()
             .with_log_dir(StrBytes::from(format!("/{}", directory.path)))
             .with_total_bytes(UNKNOWN)
@@ -36,7 +34,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
 
         let mut topics: SortedMap<&TopicName, Vec<DescribeLogDirsPartition>> = SortedMap::new();
         for (id, log) in directory.logs {
-            let Some(topic) = broker.published.image.topic(id.topic_id) else { continue };
+            let Some(topic) = call.broker.published.image.topic(id.topic_id) else { continue };
             if !wanted(&topic.name, id.partition) {
                 continue;
             }
@@ -56,5 +54,5 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     });
 
     let response = DescribeLogDirsResponse::default().with_results(results.collect());
-    broker.connections.respond(io, caller.token, ResponseKind::DescribeLogDirs(response));
+    call.respond(ResponseKind::DescribeLogDirs(response));
 }

@@ -1,30 +1,22 @@
 //! DescribeQuorum (KIP-595, KIP-836): the quorum leader reports each voter's replication progress.
 
-use trial_node::{Io, Now};
 use trial_wire::messages::describe_quorum_response::{PartitionData, TopicData};
 use trial_wire::messages::{DescribeQuorumRequest, DescribeQuorumResponse};
 use trial_wire::{ErrorCode, RequestKind};
 
-use super::Caller;
-use crate::Broker;
+use super::Call;
 use crate::connections::CONTROLLER_PORT;
 use crate::conventions::sentence;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: DescribeQuorumRequest,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: DescribeQuorumRequest) {
     if !names_metadata_log(&request) {
-        broker.connections.respond(io, caller.token, unknown_partitions(request).into());
-    } else if caller.port != CONTROLLER_PORT {
+        call.respond(unknown_partitions(request).into());
+    } else if call.port != CONTROLLER_PORT {
         let timed_out =
             DescribeQuorumResponse::default().with_error_code(ErrorCode::RequestTimedOut.code()).into();
-        broker.forward(now, caller.token, request.into(), timed_out);
+        call.broker.forward(call.now, call.token, request.into(), timed_out);
     } else {
-        broker.raft_request(now, io, caller.token, &RequestKind::DescribeQuorum(request));
+        call.broker.raft_request(call.now, call.io, call.token, &RequestKind::DescribeQuorum(request));
     }
 }
 

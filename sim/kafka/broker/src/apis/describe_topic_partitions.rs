@@ -1,7 +1,7 @@
 //! DescribeTopicPartitions (KIP-966): returns partition leaders and replicas, one page at a time.
 
 use trial_metadata::{PartitionRegistration, TopicImage};
-use trial_node::{Io, NodeId};
+use trial_node::NodeId;
 use trial_security::acl::AclOperation;
 use trial_sorted::SortedSet;
 use trial_wire::messages::describe_topic_partitions_response::{
@@ -10,23 +10,17 @@ use trial_wire::messages::describe_topic_partitions_response::{
 use trial_wire::messages::{BrokerId, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 
-use super::Caller;
+use super::Call;
 use super::metadata::{is_offline, topic_name_is_valid};
-use crate::Broker;
 use crate::published::PublishedMetadata;
 use crate::security::Access;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: &DescribeTopicPartitionsRequest,
-) {
-    let limit = broker.effective.max_request_partition_size_limit.min(request.response_partition_limit);
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &DescribeTopicPartitionsRequest) {
+    let limit = call.broker.effective.max_request_partition_size_limit.min(request.response_partition_limit);
     let limit = usize::try_from(limit).unwrap_or(0).max(1);
-    let access = broker.access(caller.token.conn);
-    let response = describe(&broker.published, request, limit, access.as_ref());
-    broker.connections.respond(io, caller.token, ResponseKind::DescribeTopicPartitions(response));
+    let access = call.broker.access(call.token.conn);
+    let response = describe(&call.broker.published, request, limit, access.as_ref());
+    call.respond(ResponseKind::DescribeTopicPartitions(response));
 }
 
 /// Returns up to `limit` partitions and the next cursor. A request for all topics covers only those that

@@ -2,7 +2,6 @@
 //! secrets.
 
 use trial_metadata::MetadataImage;
-use trial_node::Io;
 use trial_sorted::SortedMap;
 use trial_wire::messages::describe_user_scram_credentials_response::{
     CredentialInfo, DescribeUserScramCredentialsResult,
@@ -10,16 +9,10 @@ use trial_wire::messages::describe_user_scram_credentials_response::{
 use trial_wire::messages::{DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
-use super::Caller;
-use crate::Broker;
+use super::Call;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: &DescribeUserScramCredentialsRequest,
-) {
-    let image = &broker.published.image;
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &DescribeUserScramCredentialsRequest) {
+    let image = &call.broker.published.image;
     // Count each user to detect duplicates.
     let mut users: SortedMap<&StrBytes, usize> = SortedMap::new();
     for user in request.users.iter().flatten() {
@@ -30,7 +23,7 @@ pub(super) fn serve(
     }
     let results = users.into_iter().map(|(user, times)| describe(image, user, times > 1));
     let response = DescribeUserScramCredentialsResponse::default().with_results(results.collect());
-    broker.connections.respond(io, caller.token, ResponseKind::DescribeUserScramCredentials(response));
+    call.respond(ResponseKind::DescribeUserScramCredentials(response));
 }
 
 fn describe(image: &MetadataImage, user: &StrBytes, twice: bool) -> DescribeUserScramCredentialsResult {

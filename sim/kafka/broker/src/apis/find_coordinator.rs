@@ -3,12 +3,12 @@
 
 use trial_coordinator::share::SharePartitionKey;
 use trial_node::view::CoordinatorKind;
-use trial_node::{Behavior, Decision, Endpoint, Io, KafkaVersion, NodeId, Now};
+use trial_node::{Behavior, Decision, Endpoint, KafkaVersion, NodeId, Now};
 use trial_wire::messages::find_coordinator_response::Coordinator;
 use trial_wire::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
 use trial_wire::{ErrorCode, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use crate::Broker;
 use crate::conventions::sentence;
 use crate::coordinator::topics;
@@ -21,18 +21,12 @@ const SHARE_KEY: i8 = 2;
 /// The first version that accepts the keys of share partitions.
 const SHARE_VERSION: i16 = 6;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: &FindCoordinatorRequest,
-) {
-    let version = caller.token.api_version;
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &FindCoordinatorRequest) {
+    let version = call.token.api_version;
     let kind = match request.key_type {
         0 => Ok(CoordinatorKind::Group),
         1 => Ok(CoordinatorKind::Transaction),
-        other if names_share_partitions(broker.effective.behavior, version, other) => {
+        other if names_share_partitions(call.broker.effective.behavior, version, other) => {
             Ok(CoordinatorKind::Share)
         }
         _ => Err(ErrorCode::InvalidRequest),
@@ -44,7 +38,7 @@ pub(super) fn serve(
             if !KEY_TYPES.contains(&request.key_type) {
                 found.error_message = sentence(ErrorCode::InvalidRequest.code());
             }
-            match kind.and_then(|kind| find(broker, now, kind, key)) {
+            match kind.and_then(|kind| find(call.broker, call.now, kind, key)) {
                 Ok((node, endpoint)) => found
                     .with_node_id(BrokerId(node.0))
                     .with_host(endpoint.host)
@@ -54,7 +48,7 @@ pub(super) fn serve(
         });
         FindCoordinatorResponse::default().with_coordinators(found.collect())
     } else {
-        match kind.and_then(|kind| find(broker, now, kind, &request.key)) {
+        match kind.and_then(|kind| find(call.broker, call.now, kind, &request.key)) {
             Ok((node, endpoint)) => FindCoordinatorResponse::default()
                 .with_node_id(BrokerId(node.0))
                 .with_host(endpoint.host)
@@ -66,8 +60,8 @@ pub(super) fn serve(
         }
     };
 
-    io.decided(kind.ok().and_then(|kind| broker.too_few_brokers(now, kind)));
-    broker.connections.respond(io, caller.token, ResponseKind::FindCoordinator(response));
+    call.io.decided(kind.ok().and_then(|kind| call.broker.too_few_brokers(call.now, kind)));
+    call.respond(ResponseKind::FindCoordinator(response));
 }
 
 /// Returns true if the keys of a request are those of share partitions, and this broker has share coordinators.

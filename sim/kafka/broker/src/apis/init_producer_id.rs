@@ -1,40 +1,34 @@
 //! InitProducerId (KIP-98, KIP-360): assigns a producer id, and bumps the epoch of a transactional producer.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{ConnId, Io, KafkaFault, Now};
+use trial_node::{ConnId, KafkaFault, Now};
+use trial_wire::ErrorCode;
 use trial_wire::messages::{InitProducerIdRequest, InitProducerIdResponse};
-use trial_wire::{ErrorCode, StrBytes};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{self, CoordinatorRequest};
 use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: InitProducerIdRequest,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: InitProducerIdRequest) {
     if (*request.producer_id == -1) != (request.producer_epoch == -1) {
-        let refusal = request.refuse(caller.token.api_version, ErrorCode::InvalidRequest);
-        broker.connections.respond(io, caller.token, refusal.into());
+        let refusal = request.refuse(call.token.api_version, ErrorCode::InvalidRequest);
+        call.respond(refusal.into());
     } else if request.transactional_id.is_none() {
-        broker.replicas.handle_init_producer_id(caller.token);
+        call.broker.replicas.handle_init_producer_id(call.token);
     } else {
-        if is_overtaken(broker, now, caller.token.conn, &request) {
-            if !broker.effective.behavior.has(KafkaFault::LateInit) {
+        if is_overtaken(call.broker, call.now, call.token.conn, &request) {
+            if !call.broker.effective.behavior.has(KafkaFault::LateInit) {
                 // A producer that is alive connects again and retries.
-                broker.quotas.closed(caller.token.conn);
-                return broker.connections.close(io, caller.token.conn);
+                call.broker.quotas.closed(call.token.conn);
+                return call.broker.connections.close(call.io, call.token.conn);
             }
             let what = format!(
                 "an InitProducerId for {} arrived after that of a producer that had connected later",
                 request.key()
             );
-            io.trace(KafkaFault::LateInit.met(None, what));
+            call.io.trace(KafkaFault::LateInit.met(None, what));
         }
-        coordinated::serve(broker, now, io, (caller, client_id), request);
+        coordinated::serve(call, request);
     }
 }
 

@@ -2,13 +2,12 @@
 //! subscriptions (KIP-714).
 
 use trial_metadata::ConfigResource;
-use trial_node::Io;
 use trial_sorted::SortedSet;
 use trial_wire::messages::list_config_resources_response::ConfigResource as Listed;
 use trial_wire::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
-use super::Caller;
+use super::Call;
 use super::describe_configs::BROKER_LOGGER;
 use crate::Broker;
 
@@ -21,14 +20,9 @@ const ALL: [i8; 5] = [
     ConfigResource::GROUP,
 ];
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: &ListConfigResourcesRequest,
-) {
-    let response = list(broker, caller.token.api_version, request);
-    broker.connections.respond(io, caller.token, ResponseKind::ListConfigResources(response));
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &ListConfigResourcesRequest) {
+    let response = list(call.broker, call.token.api_version, request);
+    call.respond(ResponseKind::ListConfigResources(response));
 }
 
 fn list(broker: &Broker, version: i16, request: &ListConfigResourcesRequest) -> ListConfigResourcesResponse {

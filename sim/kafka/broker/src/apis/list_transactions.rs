@@ -1,22 +1,14 @@
 //! ListTransactions (KIP-664, KIP-994): lists the transactional ids this broker coordinates.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::{ListTransactionsRequest, ListTransactionsResponse};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{answers, serve_all};
-use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: (Caller, &StrBytes),
-    request: &ListTransactionsRequest,
-) {
-    serve_all(broker, now, io, caller, CoordinatorKind::Transaction, request, (refuse, merge));
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &ListTransactionsRequest) {
+    serve_all(call, CoordinatorKind::Transaction, request, (refuse, merge));
 }
 
 fn refuse(_: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {

@@ -1,7 +1,7 @@
 //! Metadata: returns the live brokers and each partition's leader and replicas.
 
 use trial_metadata::{PartitionRegistration, TopicImage};
-use trial_node::{Decision, Io, NodeId, Now};
+use trial_node::{Decision, NodeId};
 use trial_sorted::SortedSet;
 use trial_wire::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
@@ -9,30 +9,24 @@ use trial_wire::messages::metadata_response::{
 use trial_wire::messages::{BrokerId, MetadataRequest, MetadataResponse};
 use trial_wire::{ErrorCode, ResponseKind, TopicName, Uuid};
 
-use super::Caller;
+use super::Call;
 use crate::Broker;
 use crate::published::{LISTENER, PublishedMetadata};
 
 /// The first version that serves topics by id. The two before it only have the field.
 const TOPIC_ID_VERSION: i16 = 12;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: Caller,
-    request: MetadataRequest,
-) {
-    let version = caller.token.api_version;
+pub(super) fn serve(call: &mut Call<'_, '_>, request: MetadataRequest) {
+    let version = call.token.api_version;
     if let Some(refusal) = refuse_early_ids(version, &request) {
-        return broker.connections.respond(io, caller.token, refusal.into());
+        return call.respond(refusal.into());
     }
 
-    let (mut topics, missing) = topics(broker, version, &request);
-    let may_create = broker.effective.auto_create_topics_enable && request.allow_auto_topic_creation;
+    let (mut topics, missing) = topics(call.broker, version, &request);
+    let may_create = call.broker.effective.auto_create_topics_enable && request.allow_auto_topic_creation;
     if request.allow_auto_topic_creation && !missing.is_empty() {
         let note = if may_create { Decision::allowed } else { Decision::refused };
-        io.decided([note("auto.create.topics.enable", may_create, now.mono)]);
+        call.io.decided([note("auto.create.topics.enable", may_create, call.now.mono)]);
     }
     for name in missing {
         let error = match (topic_name_is_valid(&name), may_create) {
@@ -46,11 +40,11 @@ pub(super) fn serve(
                 .with_is_internal(trial_coordinator::is_internal(name.as_str())),
         );
         if may_create && error == ErrorCode::UnknownTopicOrPartition {
-            broker.auto_create_topic(now, name);
+            call.broker.auto_create_topic(call.now, name);
         }
     }
 
-    let brokers = broker.published.alive_brokers().map(|(registered, endpoint)| {
+    let brokers = call.broker.published.alive_brokers().map(|(registered, endpoint)| {
         MetadataResponseBroker::default()
             .with_node_id(BrokerId(registered.broker_id.0))
             .with_host(endpoint.host.clone())
@@ -60,9 +54,9 @@ pub(super) fn serve(
     let response = MetadataResponse::default()
         .with_brokers(brokers.collect())
         .with_topics(topics)
-        .with_cluster_id(Some(broker.config.cluster_id.clone()))
-        .with_controller_id(BrokerId(broker.some_live_broker(io).0));
-    broker.connections.respond(io, caller.token, ResponseKind::Metadata(response));
+        .with_cluster_id(Some(call.broker.config.cluster_id.clone()))
+        .with_controller_id(BrokerId(call.broker.some_live_broker(call.io).0));
+    call.respond(ResponseKind::Metadata(response));
 }
 
 /// Rejects a request that names a topic by id in a version that does not serve ids.

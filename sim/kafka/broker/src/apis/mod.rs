@@ -70,27 +70,39 @@ mod write_txn_markers;
 use trial_node::{Io, Now};
 use trial_wire::api::{Api, Listener, lookup};
 use trial_wire::message::request_api;
-use trial_wire::{ApiKey, RequestKind};
+use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};
 
 use crate::connections::{CONTROLLER_PORT, InboundRequest};
+use crate::replica::{ReplicaContext, ReplicaManager};
 use crate::security::trusts;
 use crate::{Broker, Token};
 
 pub(crate) use controller_request::{ControllerContext, ControllerRequest};
 pub(crate) use not_controller::is_not_controller;
 
-/// The origin of a request.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Caller {
-    pub token: Token,
+/// A request's origin, and the broker and step that serve it.
+struct Call<'a, 'io> {
+    broker: &'a mut Broker,
+    now: Now,
+    io: &'a mut Io<'io>,
+    token: Token,
     /// The local port the request arrived on.
-    pub port: u16,
+    port: u16,
+    client_id: &'a StrBytes,
 }
 
-impl Caller {
-    fn listener(&self) -> Listener {
-        if self.port == CONTROLLER_PORT { Listener::Controller } else { Listener::Broker }
+impl Call<'_, '_> {
+    fn respond(&mut self, response: ResponseKind) {
+        self.broker.connections.respond(self.io, self.token, response);
     }
+
+    fn replicate(&mut self, handle: impl FnOnce(&mut ReplicaManager, &mut ReplicaContext<'_>)) {
+        self.broker.replicate(self.now, self.io, handle);
+    }
+}
+
+fn listener(port: u16) -> Listener {
+    if port == CONTROLLER_PORT { Listener::Controller } else { Listener::Broker }
 }
 
 /// Returns the versions of an API that this broker serves, or `None` if its version of Kafka lacks the API.
@@ -108,14 +120,12 @@ fn offered(broker: &Broker, api: &Api) -> Option<Api> {
 ///
 /// An unsupported API or version closes the connection, as in Kafka. The exception is ApiVersions, which
 /// responds with the supported versions (KIP-511).
-pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: InboundRequest) {
-    let InboundRequest { token, port, client_id, mut body } = call;
-    let caller = Caller { token, port };
-    let from = (caller, &client_id);
+pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, inbound: InboundRequest) {
+    let InboundRequest { token, port, client_id, mut body } = inbound;
     let key = request_api(&body);
 
     let known = lookup(key).and_then(|api| offered(broker, api)).is_some_and(|api| {
-        api.served_on(caller.listener()) && (api.supports(token.api_version) || key == ApiKey::ApiVersions)
+        api.served_on(listener(port)) && (api.supports(token.api_version) || key == ApiKey::ApiVersions)
     });
     if !known {
         return broker.connections.close(io, token.conn);
@@ -131,158 +141,108 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
     }
 
     broker.note_client(token, port, &client_id, &mut body);
+    let call = &mut Call { broker, now, io, token, port, client_id: &client_id };
     match *body {
         RequestKind::Produce(request) => {
-            broker.replicate(now, io, |replicas, ctx| {
-                replicas.handle_produce(ctx, token, token.api_version, request)
-            });
+            call.replicate(|replicas, ctx| replicas.handle_produce(ctx, token, token.api_version, request));
         }
         RequestKind::Fetch(ref request) if port != CONTROLLER_PORT => {
-            let access = broker.access(token.conn);
-            broker.replicate(now, io, |replicas, ctx| {
+            let access = call.broker.access(token.conn);
+            call.replicate(|replicas, ctx| {
                 replicas.handle_fetch(ctx, token, token.api_version, request, access)
             });
         }
-        RequestKind::ShareFetch(request) => broker.share_fetch(now, io, token, request),
-        RequestKind::ShareAcknowledge(request) => broker.share_acknowledge(now, io, token, request),
+        RequestKind::ShareFetch(request) => call.broker.share_fetch(now, call.io, token, request),
+        RequestKind::ShareAcknowledge(request) => call.broker.share_acknowledge(now, call.io, token, request),
         RequestKind::ListOffsets(request) => {
-            broker.replicate(now, io, |replicas, ctx| {
+            call.replicate(|replicas, ctx| {
                 replicas.handle_list_offsets(ctx, token, token.api_version, request)
             });
         }
         RequestKind::OffsetForLeaderEpoch(request) => {
-            broker.replicate(now, io, |replicas, ctx| {
-                replicas.handle_offset_for_leader_epoch(ctx, token, request)
-            });
+            call.replicate(|replicas, ctx| replicas.handle_offset_for_leader_epoch(ctx, token, request));
         }
         RequestKind::DescribeProducers(request) => {
-            broker
-                .replicate(now, io, |replicas, ctx| replicas.handle_describe_producers(ctx, token, request));
+            call.replicate(|replicas, ctx| replicas.handle_describe_producers(ctx, token, request))
         }
         RequestKind::DeleteRecords(request) => {
-            broker.replicate(now, io, |replicas, ctx| replicas.handle_delete_records(ctx, token, request));
+            call.replicate(|replicas, ctx| replicas.handle_delete_records(ctx, token, request))
         }
-        RequestKind::FindCoordinator(request) => find_coordinator::serve(broker, now, io, caller, &request),
-        RequestKind::JoinGroup(request) => coordinated::serve(broker, now, io, from, request),
-        RequestKind::SyncGroup(request) => coordinated::serve(broker, now, io, from, request),
-        RequestKind::Heartbeat(request) => coordinated::serve(broker, now, io, from, request),
-        RequestKind::LeaveGroup(request) => coordinated::serve(broker, now, io, from, request),
-        RequestKind::ConsumerGroupHeartbeat(request) => {
-            consumer_group_heartbeat::serve(broker, now, io, from, request);
-        }
-        RequestKind::OffsetCommit(request) => offset_commit::serve(broker, now, io, from, request),
-        RequestKind::OffsetFetch(request) => offset_fetch::serve(broker, now, io, from, request),
-        RequestKind::OffsetDelete(request) => offset_delete::serve(broker, now, io, from, request),
-        RequestKind::DescribeGroups(request) => describe_groups::serve(broker, now, io, from, request),
-        RequestKind::ConsumerGroupDescribe(request) => {
-            consumer_group_describe::serve(broker, now, io, from, request);
-        }
-        RequestKind::StreamsGroupHeartbeat(request) => {
-            streams_group_heartbeat::serve(broker, now, io, from, *request)
-        }
-        RequestKind::StreamsGroupDescribe(request) => {
-            streams_group_describe::serve(broker, now, io, from, request)
-        }
+        RequestKind::FindCoordinator(request) => find_coordinator::serve(call, &request),
+        RequestKind::JoinGroup(request) => coordinated::serve(call, request),
+        RequestKind::SyncGroup(request) => coordinated::serve(call, request),
+        RequestKind::Heartbeat(request) => coordinated::serve(call, request),
+        RequestKind::LeaveGroup(request) => coordinated::serve(call, request),
+        RequestKind::ConsumerGroupHeartbeat(request) => consumer_group_heartbeat::serve(call, request),
+        RequestKind::OffsetCommit(request) => offset_commit::serve(call, request),
+        RequestKind::OffsetFetch(request) => offset_fetch::serve(call, request),
+        RequestKind::OffsetDelete(request) => offset_delete::serve(call, request),
+        RequestKind::DescribeGroups(request) => describe_groups::serve(call, request),
+        RequestKind::ConsumerGroupDescribe(request) => consumer_group_describe::serve(call, request),
+        RequestKind::StreamsGroupHeartbeat(request) => streams_group_heartbeat::serve(call, *request),
+        RequestKind::StreamsGroupDescribe(request) => streams_group_describe::serve(call, request),
         RequestKind::StreamsGroupTopologyDescriptionUpdate(_) => {
-            streams_group_topology_description_update::serve(broker, io, caller)
+            streams_group_topology_description_update::serve(call)
         }
-        RequestKind::ListGroups(request) => list_groups::serve(broker, now, io, from, &request),
-        RequestKind::DeleteGroups(request) => delete_groups::serve(broker, now, io, from, request),
-        RequestKind::ShareGroupHeartbeat(request) => {
-            share_group_heartbeat::serve(broker, now, io, from, request)
-        }
-        RequestKind::ShareGroupDescribe(request) => {
-            share_group_describe::serve(broker, now, io, from, request)
-        }
-        RequestKind::DescribeShareGroupOffsets(request) => {
-            share_group_offsets::describe(broker, now, io, from, request)
-        }
-        RequestKind::AlterShareGroupOffsets(request) => {
-            share_group_offsets::change(broker, now, io, from, request)
-        }
-        RequestKind::DeleteShareGroupOffsets(request) => {
-            share_group_offsets::change(broker, now, io, from, request)
-        }
+        RequestKind::ListGroups(request) => list_groups::serve(call, &request),
+        RequestKind::DeleteGroups(request) => delete_groups::serve(call, request),
+        RequestKind::ShareGroupHeartbeat(request) => share_group_heartbeat::serve(call, request),
+        RequestKind::ShareGroupDescribe(request) => share_group_describe::serve(call, request),
+        RequestKind::DescribeShareGroupOffsets(request) => share_group_offsets::describe(call, request),
+        RequestKind::AlterShareGroupOffsets(request) => share_group_offsets::change(call, request),
+        RequestKind::DeleteShareGroupOffsets(request) => share_group_offsets::change(call, request),
         RequestKind::InitializeShareGroupState(_)
         | RequestKind::ReadShareGroupState(_)
         | RequestKind::WriteShareGroupState(_)
         | RequestKind::DeleteShareGroupState(_)
-        | RequestKind::ReadShareGroupStateSummary(_) => {
-            share_group_state::serve(broker, now, io, from, *body)
-        }
-        RequestKind::InitProducerId(request) => init_producer_id::serve(broker, now, io, from, request),
-        RequestKind::AddPartitionsToTxn(request) => {
-            add_partitions_to_txn::serve(broker, now, io, from, request);
-        }
-        RequestKind::AddOffsetsToTxn(request) => coordinated::serve(broker, now, io, from, request),
-        RequestKind::TxnOffsetCommit(request) => txn_offset_commit::serve(broker, now, io, from, request),
-        RequestKind::EndTxn(request) => coordinated::serve(broker, now, io, from, request),
-        RequestKind::WriteTxnMarkers(request) => write_txn_markers::serve(broker, now, io, from, &request),
-        RequestKind::DescribeTransactions(request) => {
-            describe_transactions::serve(broker, now, io, from, request);
-        }
-        RequestKind::ListTransactions(request) => list_transactions::serve(broker, now, io, from, &request),
+        | RequestKind::ReadShareGroupStateSummary(_) => share_group_state::serve(call, *body),
+        RequestKind::InitProducerId(request) => init_producer_id::serve(call, request),
+        RequestKind::AddPartitionsToTxn(request) => add_partitions_to_txn::serve(call, request),
+        RequestKind::AddOffsetsToTxn(request) => coordinated::serve(call, request),
+        RequestKind::TxnOffsetCommit(request) => txn_offset_commit::serve(call, request),
+        RequestKind::EndTxn(request) => coordinated::serve(call, request),
+        RequestKind::WriteTxnMarkers(request) => write_txn_markers::serve(call, &request),
+        RequestKind::DescribeTransactions(request) => describe_transactions::serve(call, request),
+        RequestKind::ListTransactions(request) => list_transactions::serve(call, &request),
         RequestKind::Fetch(_)
         | RequestKind::Vote(_)
         | RequestKind::BeginQuorumEpoch(_)
         | RequestKind::EndQuorumEpoch(_)
-        | RequestKind::FetchSnapshot(_) => broker.raft_request(now, io, token, &body),
-        RequestKind::SaslHandshake(_) => sasl::handshake(broker, io, caller),
-        RequestKind::SaslAuthenticate(_) => sasl::authenticate(broker, io, caller),
-        RequestKind::ApiVersions(request) => api_versions::serve(broker, io, caller, &request),
-        RequestKind::Metadata(request) => metadata::serve(broker, now, io, caller, request),
-        RequestKind::DescribeTopicPartitions(request) => {
-            describe_topic_partitions::serve(broker, io, caller, &request);
-        }
-        RequestKind::DescribeLogDirs(request) => describe_log_dirs::serve(broker, io, caller, &request),
-        RequestKind::DescribeClientQuotas(request) => {
-            describe_client_quotas::serve(broker, io, caller, &request);
-        }
-        RequestKind::ListConfigResources(request) => {
-            list_config_resources::serve(broker, io, caller, &request);
-        }
-        RequestKind::DescribeAcls(request) => describe_acls::serve(broker, io, caller, &request),
-        RequestKind::CreateAcls(request) => controller_request::serve_acls(broker, now, io, caller, request),
-        RequestKind::DeleteAcls(request) => controller_request::serve_acls(broker, now, io, caller, request),
+        | RequestKind::FetchSnapshot(_) => call.broker.raft_request(now, call.io, token, &body),
+        RequestKind::SaslHandshake(_) => sasl::handshake(call),
+        RequestKind::SaslAuthenticate(_) => sasl::authenticate(call),
+        RequestKind::ApiVersions(request) => api_versions::serve(call, &request),
+        RequestKind::Metadata(request) => metadata::serve(call, request),
+        RequestKind::DescribeTopicPartitions(request) => describe_topic_partitions::serve(call, &request),
+        RequestKind::DescribeLogDirs(request) => describe_log_dirs::serve(call, &request),
+        RequestKind::DescribeClientQuotas(request) => describe_client_quotas::serve(call, &request),
+        RequestKind::ListConfigResources(request) => list_config_resources::serve(call, &request),
+        RequestKind::DescribeAcls(request) => describe_acls::serve(call, &request),
+        RequestKind::CreateAcls(request) => controller_request::serve_acls(call, request),
+        RequestKind::DeleteAcls(request) => controller_request::serve_acls(call, request),
         RequestKind::DescribeUserScramCredentials(request) => {
-            describe_user_scram_credentials::serve(broker, io, caller, &request);
+            describe_user_scram_credentials::serve(call, &request)
         }
-        RequestKind::AlterUserScramCredentials(request) => {
-            controller_request::serve(broker, now, io, caller, request);
-        }
-        RequestKind::DescribeCluster(request) => describe_cluster::serve(broker, io, caller, &request),
-        RequestKind::DescribeConfigs(request) => describe_configs::serve(broker, io, caller, &request),
-        RequestKind::DescribeQuorum(request) => describe_quorum::serve(broker, now, io, caller, request),
-        RequestKind::CreateTopics(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::DeleteTopics(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::CreatePartitions(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::AlterConfigs(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::AlterClientQuotas(request) => {
-            controller_request::serve(broker, now, io, caller, request);
-        }
-        RequestKind::UpdateFeatures(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::IncrementalAlterConfigs(request) => {
-            controller_request::serve(broker, now, io, caller, request);
-        }
-        RequestKind::ElectLeaders(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::AlterPartitionReassignments(request) => {
-            controller_request::serve(broker, now, io, caller, request);
-        }
-        RequestKind::ListPartitionReassignments(request) => {
-            controller_request::serve(broker, now, io, caller, request);
-        }
-        RequestKind::UnregisterBroker(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::AlterPartition(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::BrokerRegistration(request) => {
-            controller_request::serve(broker, now, io, caller, request);
-        }
-        RequestKind::BrokerHeartbeat(request) => controller_request::serve(broker, now, io, caller, request),
-        RequestKind::AssignReplicasToDirs(request) => {
-            controller_request::serve(broker, now, io, caller, request)
-        }
-        RequestKind::AllocateProducerIds(request) => {
-            controller_request::serve(broker, now, io, caller, request);
-        }
-        _ => broker.connections.close(io, token.conn),
+        RequestKind::AlterUserScramCredentials(request) => controller_request::serve(call, request),
+        RequestKind::DescribeCluster(request) => describe_cluster::serve(call, &request),
+        RequestKind::DescribeConfigs(request) => describe_configs::serve(call, &request),
+        RequestKind::DescribeQuorum(request) => describe_quorum::serve(call, request),
+        RequestKind::CreateTopics(request) => controller_request::serve(call, request),
+        RequestKind::DeleteTopics(request) => controller_request::serve(call, request),
+        RequestKind::CreatePartitions(request) => controller_request::serve(call, request),
+        RequestKind::AlterConfigs(request) => controller_request::serve(call, request),
+        RequestKind::AlterClientQuotas(request) => controller_request::serve(call, request),
+        RequestKind::UpdateFeatures(request) => controller_request::serve(call, request),
+        RequestKind::IncrementalAlterConfigs(request) => controller_request::serve(call, request),
+        RequestKind::ElectLeaders(request) => controller_request::serve(call, request),
+        RequestKind::AlterPartitionReassignments(request) => controller_request::serve(call, request),
+        RequestKind::ListPartitionReassignments(request) => controller_request::serve(call, request),
+        RequestKind::UnregisterBroker(request) => controller_request::serve(call, request),
+        RequestKind::AlterPartition(request) => controller_request::serve(call, request),
+        RequestKind::BrokerRegistration(request) => controller_request::serve(call, request),
+        RequestKind::BrokerHeartbeat(request) => controller_request::serve(call, request),
+        RequestKind::AssignReplicasToDirs(request) => controller_request::serve(call, request),
+        RequestKind::AllocateProducerIds(request) => controller_request::serve(call, request),
+        _ => call.broker.connections.close(call.io, token.conn),
     }
 }

@@ -1,29 +1,21 @@
 //! OffsetDelete (KIP-496): deletes a group's offsets for topics it no longer consumes.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
 use trial_wire::messages::{OffsetDeleteRequest, OffsetDeleteResponse};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{Part, answers, serve_parts};
 use super::known_partitions::take_unknown;
-use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: (Caller, &StrBytes),
-    mut request: OffsetDeleteRequest,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, mut request: OffsetDeleteRequest) {
     let kind = CoordinatorKind::Group;
     let mut unknown = Vec::new();
     request.topics.retain_mut(|topic| {
-        let gone = take_unknown(broker, &topic.name, &mut topic.partitions, |p| p.partition_index);
+        let gone = take_unknown(call.broker, &topic.name, &mut topic.partitions, |p| p.partition_index);
         if !gone.is_empty() {
             let partitions = gone.iter().map(|partition| {
                 OffsetDeleteResponsePartition::default()
@@ -43,9 +35,9 @@ pub(super) fn serve(
     if !unknown.is_empty() {
         parts.push(Part::Done(OffsetDeleteResponse::default().with_topics(unknown).into()));
     }
-    let partition = broker.coordinator_partition(kind, &request.group_id);
+    let partition = call.broker.coordinator_partition(kind, &request.group_id);
     parts.push(Part::Ask(partition, request.into(), refuse));
-    serve_parts(broker, now, io, caller, kind, parts, merge);
+    serve_parts(call, kind, parts, merge);
 }
 
 pub(super) fn refuse(_: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {

@@ -1,7 +1,6 @@
 //! OffsetFetch: returns a group's committed offsets. Versions 8 and later accept several groups (KIP-709).
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::offset_fetch_request::OffsetFetchRequestTopics;
 use trial_wire::messages::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
@@ -10,9 +9,8 @@ use trial_wire::messages::offset_fetch_response::{
 use trial_wire::messages::{OffsetFetchRequest, OffsetFetchResponse};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{Part, answers, by_partition, serve_parts};
-use crate::Broker;
 
 /// The first version that names several groups.
 const BATCHED_VERSION: i16 = 8;
@@ -21,47 +19,35 @@ const GROUP_ERROR_VERSION: i16 = 2;
 /// The first version that names topics by id.
 const TOPIC_ID_VERSION: i16 = 10;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    mut request: OffsetFetchRequest,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, mut request: OffsetFetchRequest) {
     // Version 0 reads offsets from ZooKeeper.
-    if caller.token.api_version == 0 {
+    if call.token.api_version == 0 {
         let refusal = refuse(&request.into(), 0, ErrorCode::UnsupportedVersion);
-        return broker.connections.respond(io, caller.token, refusal);
+        return call.respond(refusal);
     }
 
     let kind = CoordinatorKind::Group;
-    if caller.token.api_version >= TOPIC_ID_VERSION {
-        return by_topic_id(broker, now, io, (caller, client_id), request);
+    if call.token.api_version >= TOPIC_ID_VERSION {
+        return by_topic_id(call, request);
     }
-    let parts = if caller.token.api_version < BATCHED_VERSION {
-        let partition = broker.coordinator_partition(kind, &request.group_id);
+    let parts = if call.token.api_version < BATCHED_VERSION {
+        let partition = call.broker.coordinator_partition(kind, &request.group_id);
         vec![Part::Ask(partition, request.into(), refuse)]
     } else {
         let groups = std::mem::take(&mut request.groups);
-        let parts = by_partition(broker, kind, groups, |group| group.group_id.as_str()).into_iter();
+        let parts = by_partition(call.broker, kind, groups, |group| group.group_id.as_str()).into_iter();
         let parts = parts.map(|(partition, groups)| {
             Part::Ask(partition, request.clone().with_groups(groups).into(), refuse)
         });
         parts.collect()
     };
-    serve_parts(broker, now, io, (caller, client_id), kind, parts, merge);
+    serve_parts(call, kind, parts, merge);
 }
 
 /// Like [`serve`], for versions that identify topics by id.
-fn by_topic_id(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: (Caller, &StrBytes),
-    mut request: OffsetFetchRequest,
-) {
+fn by_topic_id(call: &mut Call<'_, '_>, mut request: OffsetFetchRequest) {
     let kind = CoordinatorKind::Group;
-    let image = &broker.published.image;
+    let image = &call.broker.published.image;
     let mut groups = std::mem::take(&mut request.groups);
 
     let mut unknown = OffsetFetchResponse::default();
@@ -91,11 +77,11 @@ fn by_topic_id(
     let names = OffsetFetchResponse::default().with_groups(vec![names]);
 
     let mut parts = vec![Part::Done(names.into())];
-    for (partition, groups) in by_partition(broker, kind, groups, |group| group.group_id.as_str()) {
+    for (partition, groups) in by_partition(call.broker, kind, groups, |group| group.group_id.as_str()) {
         parts.push(Part::Ask(partition, request.clone().with_groups(groups).into(), refuse));
     }
     parts.push(Part::Done(unknown.into()));
-    serve_parts(broker, now, io, caller, kind, parts, merge_by_topic_id);
+    serve_parts(call, kind, parts, merge_by_topic_id);
 }
 
 fn unknown_topic(topic: &OffsetFetchRequestTopics) -> OffsetFetchResponseTopics {

@@ -1,35 +1,27 @@
 //! ShareGroupHeartbeat (KIP-932): members use it to join a share group, renew their session and leave.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{self, CoordinatorRequest};
-use crate::Broker;
 
 /// The length of a UUID with dashes.
 const MEMBER_ID_LENGTH_MAX: usize = 36;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: ShareGroupHeartbeatRequest,
-) {
-    let version = caller.token.api_version;
-    let refusal = if !broker.published.has_share_groups() {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: ShareGroupHeartbeatRequest) {
+    let version = call.token.api_version;
+    let refusal = if !call.broker.published.has_share_groups() {
         request.refuse(version, ErrorCode::UnsupportedVersion)
     } else if let Some(what) = mistake(&request) {
         request
             .refuse(version, ErrorCode::InvalidRequest)
             .with_error_message(Some(StrBytes::from_static_str(what)))
     } else {
-        return coordinated::serve(broker, now, io, (caller, client_id), request);
+        return coordinated::serve(call, request);
     };
-    broker.connections.respond(io, caller.token, refusal.into());
+    call.respond(refusal.into());
 }
 
 /// Returns Kafka's sentence for an invalid request.

@@ -2,55 +2,41 @@
 //! coordinator serves them, with the help of share coordinators.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponseGroup;
 use trial_wire::messages::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
     DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
 };
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{self, CoordinatorRequest, Part, answers, serve_parts};
-use crate::Broker;
 
-pub(super) fn describe(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: DescribeShareGroupOffsetsRequest,
-) {
+pub(super) fn describe(call: &mut Call<'_, '_>, request: DescribeShareGroupOffsetsRequest) {
     let kind = CoordinatorKind::Group;
     let parts = request.groups.into_iter().map(|group| {
-        let partition = broker.coordinator_partition(kind, &group.group_id);
+        let partition = call.broker.coordinator_partition(kind, &group.group_id);
         let part = DescribeShareGroupOffsetsRequest::default().with_groups(vec![group]).into();
-        match broker.published.has_share_groups() {
+        match call.broker.published.has_share_groups() {
             true => Part::Ask(partition, part, refuse_describe),
             false => {
-                Part::Done(refuse_describe(&part, caller.token.api_version, ErrorCode::UnsupportedVersion))
+                Part::Done(refuse_describe(&part, call.token.api_version, ErrorCode::UnsupportedVersion))
             }
         }
     });
-    serve_parts(broker, now, io, (caller, client_id), kind, parts.collect(), merge);
+    serve_parts(call, kind, parts.collect(), merge);
 }
 
 /// Serves a request that alters or deletes offsets.
-pub(super) fn change<R: CoordinatorRequest>(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: R,
-) {
-    let error = if !broker.published.has_share_groups() {
+pub(super) fn change<R: CoordinatorRequest>(call: &mut Call<'_, '_>, request: R) {
+    let error = if !call.broker.published.has_share_groups() {
         ErrorCode::UnsupportedVersion
     } else if request.key().is_empty() {
         ErrorCode::InvalidGroupId
     } else {
-        return coordinated::serve(broker, now, io, (caller, client_id), request);
+        return coordinated::serve(call, request);
     };
-    broker.connections.respond(io, caller.token, request.refuse(caller.token.api_version, error).into());
+    call.respond(request.refuse(call.token.api_version, error).into());
 }
 
 pub(super) fn refuse_describe(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {

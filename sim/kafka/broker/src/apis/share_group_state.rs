@@ -3,29 +3,21 @@
 
 use trial_coordinator::share::messages;
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::message::{request_api, response_api};
-use trial_wire::{RequestKind, ResponseKind, StrBytes};
+use trial_wire::{RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{Part, serve_parts};
-use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    caller: (Caller, &StrBytes),
-    request: RequestKind,
-) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: RequestKind) {
     let kind = CoordinatorKind::Share;
     // The empty part tells `merge` the API, even if there is no other.
     let mut parts = vec![Part::Done(messages::merge(request_api(&request), []))];
     for part in messages::split(request) {
-        let partition = broker.coordinator_partition(kind, &messages::keys(&part)[0].coordinator_key());
+        let partition = call.broker.coordinator_partition(kind, &messages::keys(&part)[0].coordinator_key());
         parts.push(Part::Ask(partition, part, |part, _, error| messages::refuse(part, error)));
     }
-    serve_parts(broker, now, io, caller, kind, parts, merge);
+    serve_parts(call, kind, parts, merge);
 }
 
 fn merge(parts: Vec<ResponseKind>) -> ResponseKind {

@@ -1,30 +1,22 @@
 //! StreamsGroupDescribe (KIP-1071): returns the state, topology, members and tasks of streams groups.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_wire::messages::streams_group_describe_response::DescribedGroup;
 use trial_wire::messages::{StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{Part, answers, by_partition, serve_parts};
 use super::streams_group_heartbeat::has_streams_groups;
-use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: StreamsGroupDescribeRequest,
-) {
-    if !has_streams_groups(broker) {
-        let version = caller.token.api_version;
+pub(super) fn serve(call: &mut Call<'_, '_>, request: StreamsGroupDescribeRequest) {
+    if !has_streams_groups(call.broker) {
+        let version = call.token.api_version;
         let refusal = refuse(&request.into(), version, ErrorCode::UnsupportedVersion);
-        return broker.connections.respond(io, caller.token, refusal);
+        return call.respond(refusal);
     }
     let kind = CoordinatorKind::Group;
-    let parts = by_partition(broker, kind, request.group_ids, |group| group.as_str());
+    let parts = by_partition(call.broker, kind, request.group_ids, |group| group.as_str());
     let parts = parts.into_iter().map(|(partition, groups)| {
         let part = StreamsGroupDescribeRequest::default()
             .with_group_ids(groups)
@@ -32,7 +24,7 @@ pub(super) fn serve(
             .with_include_topology_description(request.include_topology_description);
         Part::Ask(partition, part.into(), refuse)
     });
-    serve_parts(broker, now, io, (caller, client_id), kind, parts.collect(), merge);
+    serve_parts(call, kind, parts.collect(), merge);
 }
 
 pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {

@@ -5,29 +5,22 @@ use trial_coordinator::{ClusterMetadata, is_internal};
 use trial_metadata::check_topic_name;
 use trial_metadata::feature::STREAMS_VERSION_FEATURE;
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
 use trial_sorted::Sort;
 use trial_wire::messages::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
-use trial_wire::{ErrorCode, StrBytes, TopicName};
+use trial_wire::{ErrorCode, TopicName};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::{self, CoordinatorRequest};
 use crate::Broker;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: StreamsGroupHeartbeatRequest,
-) {
-    let refusal = match has_streams_groups(broker) {
+pub(super) fn serve(call: &mut Call<'_, '_>, request: StreamsGroupHeartbeatRequest) {
+    let refusal = match has_streams_groups(call.broker) {
         true => refuse_names(&request),
-        false => Some(request.refuse(caller.token.api_version, ErrorCode::UnsupportedVersion)),
+        false => Some(request.refuse(call.token.api_version, ErrorCode::UnsupportedVersion)),
     };
     match refusal {
-        Some(refusal) => broker.connections.respond(io, caller.token, refusal.into()),
-        None => coordinated::serve(broker, now, io, (caller, client_id), request),
+        Some(refusal) => call.respond(refusal.into()),
+        None => coordinated::serve(call, request),
     }
 }
 

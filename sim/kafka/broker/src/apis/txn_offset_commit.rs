@@ -2,15 +2,12 @@
 
 use trial_coordinator::CoordinatorCallId;
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now, ProducerEpoch, ProducerId};
+use trial_node::{ProducerEpoch, ProducerId};
 use trial_wire::messages::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
-use trial_wire::messages::txn_offset_commit_response::{
-    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
-};
 use trial_wire::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, refusal};
 
-use super::Caller;
+use super::Call;
 use super::coordinated::answers;
 use super::known_partitions::take_unknown;
 use crate::Broker;
@@ -22,53 +19,50 @@ const LOADING_VERSION: i16 = 2;
 /// The first version that names topics by id (KIP-1319).
 const TOPIC_ID_VERSION: i16 = 6;
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    mut request: TxnOffsetCommitRequest,
-) {
-    let token = caller.token;
+pub(super) fn serve(call: &mut Call<'_, '_>, mut request: TxnOffsetCommitRequest) {
+    let token = call.token;
     let merge = if token.api_version < LOADING_VERSION { merge_for_old_clients } else { merge };
     let mut partial = PartialResponse::new(token, merge);
-    let unnamed =
-        if token.api_version >= TOPIC_ID_VERSION { name_topics(broker, &mut request) } else { Vec::new() };
+    let unnamed = if token.api_version >= TOPIC_ID_VERSION {
+        name_topics(call.broker, &mut request)
+    } else {
+        Vec::new()
+    };
     if !unnamed.is_empty() {
-        partial.done(errors(&unnamed, ErrorCode::UnknownTopicId));
+        partial.done(refusal::txn_offset_commit(&unnamed, ErrorCode::UnknownTopicId));
     }
 
     let mut unknown = Vec::new();
     request.topics.retain_mut(|topic| {
-        let gone = take_unknown(broker, &topic.name, &mut topic.partitions, |p| p.partition_index);
+        let gone = take_unknown(call.broker, &topic.name, &mut topic.partitions, |p| p.partition_index);
         if !gone.is_empty() {
             unknown.push(topic.clone().with_partitions(gone));
         }
         !topic.partitions.is_empty()
     });
     if !unknown.is_empty() {
-        partial.done(errors(&unknown, ErrorCode::UnknownTopicOrPartition));
+        partial.done(refusal::txn_offset_commit(&unknown, ErrorCode::UnknownTopicOrPartition));
     }
-    let id = broker.next_id();
+    let id = call.broker.next_id();
     if request.topics.is_empty() && !(unknown.is_empty() && unnamed.is_empty()) {
-        return broker.gather(io, id, partial);
+        return call.broker.gather(call.io, id, partial);
     }
     let kind = CoordinatorKind::Group;
-    let partition = broker.coordinator_partition(kind, &request.group_id);
+    let partition = call.broker.coordinator_partition(kind, &request.group_id);
     let fit = match request.group_id.is_empty() {
         true => Err(ErrorCode::InvalidGroupId),
-        false => broker.coordinators.check(kind, partition),
+        false => call.broker.coordinators.check(kind, partition),
     };
     let log = match fit {
-        Ok(()) => broker.coordinators.groups.log(partition).expect("the coordinator is loaded"),
+        Ok(()) => call.broker.coordinators.groups.log(partition).expect("the coordinator is loaded"),
         Err(error) => {
-            partial.done(errors(&request.topics, error));
-            return broker.gather(io, id, partial);
+            partial.done(refusal::txn_offset_commit(&request.topics, error));
+            return call.broker.gather(call.io, id, partial);
         }
     };
-    let call = CoordinatorCallId(broker.next_id());
-    broker.coordinators.calls.part(call, id, partial.pending());
-    broker.gather(io, id, partial);
+    let call_id = CoordinatorCallId(call.broker.next_id());
+    call.broker.coordinators.calls.part(call_id, id, partial.pending());
+    call.broker.gather(call.io, id, partial);
 
     let transactional_id = request.transactional_id.0.clone();
     let producer = (ProducerId(*request.producer_id), ProducerEpoch(request.producer_epoch));
@@ -77,19 +71,19 @@ pub(super) fn serve(
         4 => TransactionSupport::GenericError,
         _ => TransactionSupport::AddPartition,
     };
-    let waiter = Waiter(broker.next_id());
-    broker.coordinators.unverified.insert(
+    let waiter = Waiter(call.broker.next_id());
+    call.broker.coordinators.unverified.insert(
         waiter,
         UnverifiedCommit {
             partition,
-            call,
+            call: call_id,
             version: token.api_version,
-            client_id: client_id.clone(),
+            client_id: call.client_id.clone(),
             body: request.into(),
             refuse,
         },
     );
-    broker.replicate(now, io, |replicas, ctx| {
+    call.replicate(|replicas, ctx| {
         replicas.verify_own(ctx, log, &transactional_id, producer, support, waiter);
     });
 }
@@ -101,21 +95,6 @@ fn name_topics(broker: &Broker, request: &mut TxnOffsetCommitRequest) -> Vec<Txn
             broker.published.image.topic(topic.topic_id).map(|it| it.name.clone()).unwrap_or_default();
     }
     request.topics.extract_if(.., |topic| topic.name.is_empty()).collect()
-}
-
-pub(super) fn errors(topics: &[TxnOffsetCommitRequestTopic], error: ErrorCode) -> ResponseKind {
-    let topics = topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|partition| {
-            TxnOffsetCommitResponsePartition::default()
-                .with_partition_index(partition.partition_index)
-                .with_error_code(error.code())
-        });
-        TxnOffsetCommitResponseTopic::default()
-            .with_name(topic.name.clone())
-            .with_topic_id(topic.topic_id)
-            .with_partitions(partitions.collect())
-    });
-    TxnOffsetCommitResponse::default().with_topics(topics.collect()).into()
 }
 
 /// Builds the response for a failed verification, using errors that clients expect from a group coordinator.
@@ -130,7 +109,7 @@ fn refuse(request: &RequestKind, error: ErrorCode) -> ResponseKind {
         ErrorCode::NotLeaderOrFollower | ErrorCode::KafkaStorageError => ErrorCode::NotCoordinator,
         error => error,
     };
-    errors(&request.topics, error)
+    refusal::txn_offset_commit(&request.topics, error)
 }
 
 fn merge(parts: Vec<ResponseKind>) -> ResponseKind {

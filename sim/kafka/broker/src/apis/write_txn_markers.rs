@@ -8,21 +8,15 @@ use trial_wire::messages::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
 use trial_wire::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
-use trial_wire::{ErrorCode, StrBytes, TopicName};
+use trial_wire::{ErrorCode, TopicName};
 
-use super::Caller;
+use super::Call;
 use crate::Broker;
 use crate::coordinator::MarkerIndex;
 use crate::replica::{TransactionMarker, Waiter};
 
-pub(super) fn serve(
-    broker: &mut Broker,
-    now: Now,
-    io: &mut Io<'_>,
-    (caller, client_id): (Caller, &StrBytes),
-    request: &WriteTxnMarkersRequest,
-) {
-    let abandoned = is_abandoned(broker, now, caller.token.conn, client_id);
+pub(super) fn serve(call: &mut Call<'_, '_>, request: &WriteTxnMarkersRequest) {
+    let abandoned = is_abandoned(call.broker, call.now, call.token.conn, call.client_id);
     let mut all_done = true;
     let mut waits = Vec::new();
     let mut results = Vec::with_capacity(request.markers.len());
@@ -41,7 +35,7 @@ pub(super) fn serve(
         for topic in &marker.topics {
             let mut partitions = Vec::with_capacity(topic.partition_indexes.len());
             for &index in &topic.partition_indexes {
-                let appended = append(broker, now, io, &topic.name, index, written);
+                let appended = append(call.broker, call.now, call.io, &topic.name, index, written);
                 let error = match appended {
                     Ok((waiter, done)) => {
                         all_done &= done;
@@ -73,21 +67,21 @@ pub(super) fn serve(
     }
 
     if all_done
-        && broker.effective.behavior.has(KafkaFault::MarkerUnanswered)
-        && ends_with_skip(broker, request)
+        && call.broker.effective.behavior.has(KafkaFault::MarkerUnanswered)
+        && ends_with_skip(call.broker, request)
     {
         let what = format!(
             "broker {} never answers a request with {} markers, because it has no partition of the last one",
-            broker.config.node_id,
+            call.broker.config.node_id,
             request.markers.len()
         );
-        return io.trace(KafkaFault::MarkerUnanswered.met(None, what));
+        return call.io.trace(KafkaFault::MarkerUnanswered.met(None, what));
     }
 
     let response = WriteTxnMarkersResponse::default().with_markers(results);
-    let id = broker.next_id();
-    let complete = broker.coordinators.markers.delay(id, caller.token, response, waits);
-    broker.respond_if(io, complete);
+    let id = call.broker.next_id();
+    let complete = call.broker.coordinators.markers.delay(id, call.token, response, waits);
+    call.broker.respond_if(call.io, complete);
 }
 
 /// Returns true if the sender is a broker that has replaced this connection, and so sends the markers again.

@@ -6,19 +6,16 @@ use trial_wire::messages::delete_topics_response::DeletableTopicResult;
 use trial_wire::messages::describe_producers_response::{PartitionResponse, TopicResponse};
 use trial_wire::messages::describe_topic_partitions_response::DescribeTopicPartitionsResponseTopic;
 use trial_wire::messages::fetch_response::{FetchableTopicResponse, PartitionData};
-use trial_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use trial_wire::messages::metadata_response::MetadataResponseTopic;
 use trial_wire::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
-use trial_wire::messages::produce_request::TopicProduceData;
-use trial_wire::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use trial_wire::messages::{
     CreatePartitionsRequest, CreateTopicsRequest, DeleteRecordsRequest, DeleteRecordsResponse,
     DeleteTopicsRequest, DeleteTopicsResponse, DescribeProducersRequest, DescribeProducersResponse,
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, FetchRequest, FetchResponse,
-    ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, MetadataResponse, OffsetForLeaderEpochRequest,
-    OffsetForLeaderEpochResponse, ProduceRequest, ProduceResponse,
+    ListOffsetsRequest, MetadataRequest, MetadataResponse, OffsetForLeaderEpochRequest,
+    OffsetForLeaderEpochResponse, ProduceRequest,
 };
-use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
+use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid, refusal};
 
 use super::{ControllerRequest, Gate, Refusal, take};
 
@@ -39,7 +36,7 @@ impl Gate<'_> {
         let id = request.transactional_id.as_ref();
         if id.is_some_and(|id| !self.access.transactional_id(Write, id)) {
             let error = ErrorCode::TransactionalIdAuthorizationFailed;
-            let refused = not_produced(&std::mem::take(&mut request.topic_data), error);
+            let refused = refusal::produce(&std::mem::take(&mut request.topic_data), error);
             return self.refuse_parts(Some(refused.into()), request.acks != 0);
         }
         let by_id = self.version >= TOPIC_ID_VERSION;
@@ -47,7 +44,7 @@ impl Gate<'_> {
             let name = self.name_of(by_id, &topic.name, topic.topic_id);
             name.is_empty() || self.access.topic(Write, &name)
         });
-        let refused = refused.map(|topics| not_produced(&topics, REFUSED).into());
+        let refused = refused.map(|topics| refusal::produce(&topics, REFUSED).into());
         // With `acks=0`, the rest is served first and the error is signalled by closing the connection.
         let nothing_left = request.topic_data.is_empty() && request.acks != 0;
         self.refuse_parts(refused, nothing_left)
@@ -77,16 +74,7 @@ impl Gate<'_> {
 
     pub fn list_offsets(&mut self, request: &mut ListOffsetsRequest) -> Refusal {
         let refused = take(&mut request.topics, |topic| self.access.topic(Describe, &topic.name))?;
-        let topics = refused.into_iter().map(|topic| {
-            let partitions = topic.partitions.iter().map(|partition| {
-                ListOffsetsPartitionResponse::default()
-                    .with_partition_index(partition.partition_index)
-                    .with_error_code(REFUSED.code())
-            });
-            ListOffsetsTopicResponse::default().with_name(topic.name).with_partitions(partitions.collect())
-        });
-        let refused = ListOffsetsResponse::default().with_topics(topics.collect());
-        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refusal::list_offsets(&refused, REFUSED)), request.topics.is_empty())
     }
 
     pub fn offset_for_leader_epoch(&mut self, request: &mut OffsetForLeaderEpochRequest) -> Refusal {
@@ -241,20 +229,4 @@ impl Gate<'_> {
         let refused = CreatePartitionsRequest::default().with_topics(refused).refuse(REFUSED);
         self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
-}
-
-fn not_produced(topics: &[TopicProduceData], error: ErrorCode) -> ProduceResponse {
-    let topics = topics.iter().map(|topic| {
-        let partitions = topic.partition_data.iter().map(|data| {
-            PartitionProduceResponse::default()
-                .with_index(data.index)
-                .with_error_code(error.code())
-                .with_base_offset(-1)
-        });
-        TopicProduceResponse::default()
-            .with_name(topic.name.clone())
-            .with_topic_id(topic.topic_id)
-            .with_partition_responses(partitions.collect())
-    });
-    ProduceResponse::default().with_responses(topics.collect())
 }

@@ -9,10 +9,10 @@ use trial_wire::messages::{
     DescribeTransactionsRequest, InitProducerIdRequest, TxnOffsetCommitRequest, WriteTxnMarkersRequest,
     WriteTxnMarkersResponse,
 };
-use trial_wire::{ErrorCode, TopicName};
+use trial_wire::{ErrorCode, TopicName, refusal};
 
 use super::{CoordinatorRequest, Gate, Refusal, add_partitions_to_txn, take};
-use crate::apis::{describe_transactions, txn_offset_commit};
+use crate::apis::describe_transactions;
 
 const ID_REFUSED: ErrorCode = ErrorCode::TransactionalIdAuthorizationFailed;
 const GROUP_REFUSED: ErrorCode = ErrorCode::GroupAuthorizationFailed;
@@ -46,7 +46,7 @@ impl Gate<'_> {
         if topics.iter().all(|topic| writes(&topic.name)) {
             return None;
         }
-        let results = add_partitions_to_txn::results(topics, |name, _| match writes(name) {
+        let results = refusal::add_partitions(topics, |name, _| match writes(name) {
             true => ErrorCode::OperationNotAttempted,
             false => ErrorCode::TopicAuthorizationFailed,
         });
@@ -60,7 +60,7 @@ impl Gate<'_> {
     }
 
     pub fn txn_offset_commit(&mut self, request: &mut TxnOffsetCommitRequest) -> Refusal {
-        let refuse_all = |error| Some(txn_offset_commit::errors(&request.topics, error));
+        let refuse_all = |error| Some(refusal::txn_offset_commit(&request.topics, error));
         if !self.access.transactional_id(Write, &request.transactional_id) {
             return refuse_all(ID_REFUSED);
         }
@@ -68,7 +68,7 @@ impl Gate<'_> {
             return refuse_all(GROUP_REFUSED);
         }
         let refused = take(&mut request.topics, |topic| self.reads(&topic.name, topic.topic_id))?;
-        let refused = txn_offset_commit::errors(&refused, ErrorCode::TopicAuthorizationFailed);
+        let refused = refusal::txn_offset_commit(&refused, ErrorCode::TopicAuthorizationFailed);
         self.refuse_parts(Some(refused), request.topics.is_empty())
     }
 
