@@ -7,7 +7,7 @@ mod vectored_produce;
 use std::fmt;
 
 use bytes::{Bytes, BytesMut};
-use trial_messages::{ApiKey, RequestKind, ResponseKind};
+use trial_messages::{ApiKey, RequestKind, ResponseKind, StrBytes};
 
 use crate::api::lookup;
 use crate::primitive::ReadError;
@@ -63,6 +63,49 @@ throttled! {
     DescribeTransactions, ListTransactions, ConsumerGroupHeartbeat, ConsumerGroupDescribe, ShareGroupHeartbeat,
     ShareGroupDescribe, ShareFetch, ShareAcknowledge, DescribeShareGroupOffsets, AlterShareGroupOffsets,
     DeleteShareGroupOffsets, StreamsGroupHeartbeat, StreamsGroupDescribe,
+}
+
+/// Visits the host and port of each broker that a response tells its client about.
+pub fn for_each_address(body: &mut ResponseKind, visit: impl Fn(&mut StrBytes, &mut i32)) {
+    match body {
+        ResponseKind::Metadata(metadata) => {
+            for broker in &mut metadata.brokers {
+                visit(&mut broker.host, &mut broker.port);
+            }
+        }
+        ResponseKind::FindCoordinator(found) => {
+            visit(&mut found.host, &mut found.port);
+            for coordinator in &mut found.coordinators {
+                visit(&mut coordinator.host, &mut coordinator.port);
+            }
+        }
+        ResponseKind::DescribeCluster(cluster) => {
+            for broker in &mut cluster.brokers {
+                visit(&mut broker.host, &mut broker.port);
+            }
+        }
+        ResponseKind::Produce(produce) => {
+            for node in &mut produce.node_endpoints {
+                visit(&mut node.host, &mut node.port);
+            }
+        }
+        ResponseKind::Fetch(fetch) => {
+            for node in &mut fetch.node_endpoints {
+                visit(&mut node.host, &mut node.port);
+            }
+        }
+        ResponseKind::ShareFetch(fetch) => {
+            for node in &mut fetch.node_endpoints {
+                visit(&mut node.host, &mut node.port);
+            }
+        }
+        ResponseKind::ShareAcknowledge(acknowledged) => {
+            for node in &mut acknowledged.node_endpoints {
+                visit(&mut node.host, &mut node.port);
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Appends a request's body in `version` to `out`.

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 
 use trial_node::{Behavior, ConnId, Io, Request, Response, Time};
 use trial_sorted::{SortedMap, SortedSet};
+use trial_wire::message::for_each_address;
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 use crate::security::{Amendment, SaslSession};
@@ -298,52 +299,11 @@ struct Finished {
 
 /// Rewrites broker ports so that the client stays on its listener. All brokers use the same ports.
 fn advertise(port: u16, response: &mut ResponseKind) {
-    let listener = i32::from(port);
-    let replace = |port: &mut i32| {
-        if *port == i32::from(BROKER_PORT) {
-            *port = listener;
+    for_each_address(response, |_, advertised| {
+        if *advertised == i32::from(BROKER_PORT) {
+            *advertised = i32::from(port);
         }
-    };
-
-    match response {
-        ResponseKind::Metadata(metadata) => {
-            for broker in &mut metadata.brokers {
-                replace(&mut broker.port);
-            }
-        }
-        ResponseKind::FindCoordinator(found) => {
-            replace(&mut found.port);
-            for coordinator in &mut found.coordinators {
-                replace(&mut coordinator.port);
-            }
-        }
-        ResponseKind::DescribeCluster(cluster) => {
-            for broker in &mut cluster.brokers {
-                replace(&mut broker.port);
-            }
-        }
-        ResponseKind::Produce(produce) => {
-            for endpoint in &mut produce.node_endpoints {
-                replace(&mut endpoint.port);
-            }
-        }
-        ResponseKind::Fetch(fetch) => {
-            for endpoint in &mut fetch.node_endpoints {
-                replace(&mut endpoint.port);
-            }
-        }
-        ResponseKind::ShareFetch(fetch) => {
-            for endpoint in &mut fetch.node_endpoints {
-                replace(&mut endpoint.port);
-            }
-        }
-        ResponseKind::ShareAcknowledge(acknowledge) => {
-            for endpoint in &mut acknowledge.node_endpoints {
-                replace(&mut endpoint.port);
-            }
-        }
-        _ => {}
-    }
+    });
 }
 
 impl Connection {

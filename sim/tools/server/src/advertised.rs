@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use trial_node::Endpoint;
 use trial_sorted::SortedMap;
+use trial_wire::message::for_each_address;
 use trial_wire::{ResponseKind, StrBytes};
 
 use crate::peers::BrokerListeners;
@@ -102,45 +103,7 @@ impl Advertised {
 
     /// Replaces any simulated broker addresses in a response with the real ones.
     pub(crate) fn translate(&self, body: &mut ResponseKind) {
-        match body {
-            ResponseKind::Metadata(metadata) => {
-                for broker in &mut metadata.brokers {
-                    self.replace(&mut broker.host, &mut broker.port);
-                }
-            }
-            ResponseKind::FindCoordinator(found) => {
-                self.replace(&mut found.host, &mut found.port);
-                for coordinator in &mut found.coordinators {
-                    self.replace(&mut coordinator.host, &mut coordinator.port);
-                }
-            }
-            ResponseKind::DescribeCluster(cluster) => {
-                for broker in &mut cluster.brokers {
-                    self.replace(&mut broker.host, &mut broker.port);
-                }
-            }
-            ResponseKind::Produce(produce) => {
-                for node in &mut produce.node_endpoints {
-                    self.replace(&mut node.host, &mut node.port);
-                }
-            }
-            ResponseKind::Fetch(fetch) => {
-                for node in &mut fetch.node_endpoints {
-                    self.replace(&mut node.host, &mut node.port);
-                }
-            }
-            ResponseKind::ShareFetch(fetch) => {
-                for node in &mut fetch.node_endpoints {
-                    self.replace(&mut node.host, &mut node.port);
-                }
-            }
-            ResponseKind::ShareAcknowledge(acknowledged) => {
-                for node in &mut acknowledged.node_endpoints {
-                    self.replace(&mut node.host, &mut node.port);
-                }
-            }
-            _ => {}
-        }
+        for_each_address(body, |host, port| self.replace(host, port));
     }
 
     fn replace(&self, host: &mut StrBytes, port: &mut i32) {
