@@ -88,7 +88,7 @@ impl BrokerView for Broker {
         from: Offset,
         each: &mut dyn FnMut(BatchView),
     ) -> Result<(), DiskError> {
-        self.replicas.batches(disk, tp, from, each)
+        self.replicas.readable_log(tp).map_or(Ok(()), |log| log.batches(disk, from, each))
     }
 
     fn records(
@@ -98,7 +98,7 @@ impl BrokerView for Broker {
         from: Offset,
         each: &mut dyn FnMut(LogRecordView<'_>),
     ) -> Result<(), DiskError> {
-        self.replicas.records(disk, tp, from, each)
+        self.replicas.readable_log(tp).map_or(Ok(()), |log| log.records(disk, from, each))
     }
 
     fn control_type(
@@ -107,22 +107,27 @@ impl BrokerView for Broker {
         tp: TopicIdPartition,
         offset: Offset,
     ) -> Result<Option<trial_wire::ControlType>, DiskError> {
-        self.replicas.control_type(disk, tp, offset)
+        self.replicas.readable_log(tp).map_or(Ok(None), |log| log.control_type(disk, offset))
     }
 
     fn open_transactions(&self, tp: TopicIdPartition, each: &mut dyn FnMut(OpenTransactionView)) {
-        self.replicas.open_transactions(tp, each);
+        if let Some(log) = self.replicas.readable_log(tp) {
+            log.open_transactions(each);
+        }
     }
 
     fn aborted_transactions(
         &self,
-        disk: &mut dyn Disk,
+        _disk: &mut dyn Disk,
         tp: TopicIdPartition,
         from: Offset,
         to: Offset,
         each: &mut dyn FnMut(AbortedTransactionView),
     ) -> Result<(), DiskError> {
-        self.replicas.aborted_transactions(disk, tp, from, to, each)
+        if let Some(log) = self.replicas.readable_log(tp) {
+            log.aborted_transactions(from, to, each);
+        }
+        Ok(())
     }
 
     fn changed_coordinators(&self) -> &[TopicIdPartition] {

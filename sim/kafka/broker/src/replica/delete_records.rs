@@ -7,7 +7,7 @@ use trial_wire::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 
 use super::partition::{Partition, Role};
-use super::purgatory::WatchStatus;
+use super::purgatory::{Wait, WatchStatus};
 use super::{ChangeFlags, MetadataCache, ReplicaContext, ReplicaManager};
 use crate::Token;
 
@@ -20,17 +20,6 @@ pub(super) struct DelayedDeleteRecords {
     token: Token,
     response: DeleteRecordsResponse,
     waits: Vec<Wait>,
-}
-
-/// One partition that a DeleteRecords request waits for.
-#[derive(Clone, Copy, Debug)]
-struct Wait {
-    tp: TopicIdPartition,
-    /// The log start offset that every live replica must reach.
-    required: Offset,
-    /// The partition's position in the response.
-    topic_index: usize,
-    partition_index: usize,
 }
 
 impl DelayedDeleteRecords {

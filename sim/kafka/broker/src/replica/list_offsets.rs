@@ -45,20 +45,6 @@ struct LookupParams {
     version: i16,
 }
 
-/// The result of an offset lookup.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct FoundOffset {
-    timestamp: i64,
-    offset: Offset,
-    leader_epoch: LeaderEpoch,
-}
-
-impl From<TimestampAndOffset> for FoundOffset {
-    fn from(found: TimestampAndOffset) -> FoundOffset {
-        FoundOffset { timestamp: found.timestamp, offset: found.offset, leader_epoch: found.leader_epoch }
-    }
-}
-
 /// The reason a lookup failed.
 enum LookupError {
     Code(ErrorCode),
@@ -155,7 +141,7 @@ impl ReplicaManager {
         topic: &TopicName,
         wanted: &ListOffsetsPartition,
         params: LookupParams,
-    ) -> Result<Option<FoundOffset>, ErrorCode> {
+    ) -> Result<Option<TimestampAndOffset>, ErrorCode> {
         let partition = self.partition_named(ctx, topic, wanted.partition_index)?;
         let directory = partition.directory;
         find_offset(ctx, partition, wanted, params).map_err(|fault| match fault {
@@ -213,7 +199,7 @@ impl ReplicaManager {
         self.after.respond(token, ResponseKind::OffsetForLeaderEpoch(response));
     }
 
-    fn partition_named(
+    pub(super) fn partition_named(
         &self,
         ctx: &ReplicaContext<'_>,
         topic: &TopicName,
@@ -227,7 +213,7 @@ impl ReplicaManager {
 
 fn answer(
     wanted: &ListOffsetsPartition,
-    found: Result<Option<FoundOffset>, ErrorCode>,
+    found: Result<Option<TimestampAndOffset>, ErrorCode>,
     version: i16,
 ) -> ListOffsetsPartitionResponse {
     let answer = ListOffsetsPartitionResponse::default().with_partition_index(wanted.partition_index);
@@ -258,7 +244,7 @@ fn find_offset(
     partition: &Partition,
     wanted: &ListOffsetsPartition,
     params: LookupParams,
-) -> Result<Option<FoundOffset>, LookupError> {
+) -> Result<Option<TimestampAndOffset>, LookupError> {
     partition.check(wanted.current_leader_epoch, params.replica != DEBUGGING_REPLICA)?;
 
     let log = &partition.log;
@@ -270,7 +256,7 @@ fn find_offset(
 
     let at = |offset| {
         let leader_epoch = log.epoch_for_offset(offset).unwrap_or(LeaderEpoch::NONE);
-        Ok(Some(FoundOffset { timestamp: -1, offset, leader_epoch }))
+        Ok(Some(TimestampAndOffset { timestamp: -1, offset, leader_epoch }))
     };
     let by_time = match wanted.timestamp {
         EARLIEST => return at(log.earliest_offset()),
@@ -280,14 +266,14 @@ fn find_offset(
         LATEST => {
             check_latest_available(partition, params)?;
             let leader_epoch = partition.leader_epoch;
-            return Ok(Some(FoundOffset { timestamp: -1, offset: end, leader_epoch }));
+            return Ok(Some(TimestampAndOffset { timestamp: -1, offset: end, leader_epoch }));
         }
         MAX_TIMESTAMP => log.offset_of_max_timestamp(ctx.disk),
         timestamp => log.offset_for_timestamp(ctx.disk, timestamp),
     };
 
     match by_time?.filter(|found| found.offset < end) {
-        Some(found) => Ok(Some(found.into())),
+        Some(found) => Ok(Some(found)),
         None => Ok(check_latest_available(partition, params).map(|()| None)?),
     }
 }

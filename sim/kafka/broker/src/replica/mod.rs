@@ -59,10 +59,10 @@ mod views;
 use std::collections::VecDeque;
 
 use trial_metadata::BrokerConfig;
-use trial_node::view::{BatchView, ReplicaView};
+use trial_node::view::ReplicaView;
 use trial_node::{
-    Deadlines, Decision, Disk, DiskError, KafkaFault, LeaderEpoch, NodeId, Now, Offset, PartitionMap,
-    ProducerEpoch, ProducerId, Rng, Time, TopicIdPartition, TopicPartition, TraceEvent,
+    Deadlines, Decision, Disk, DiskError, KafkaFault, LeaderEpoch, NodeId, Now, PartitionMap, ProducerEpoch,
+    ProducerId, Rng, Time, TopicIdPartition, TopicPartition, TraceEvent,
 };
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, Uuid};
@@ -536,31 +536,6 @@ impl ReplicaManager {
     /// [`ReplicaManager::clear_changed`].
     pub fn lost_replica(&self, tp: TopicIdPartition) -> Option<ReplicaView<'_>> {
         self.lost.iter().find(|partition| partition.id == tp).map(Partition::view)
-    }
-
-    /// Looks up a hosted or just-lost replica for an observer.
-    fn readable(&self, tp: TopicIdPartition) -> Option<&Partition> {
-        self.partitions
-            .get(&tp)
-            .map(Box::as_ref)
-            .or_else(|| self.lost.iter().find(|partition| partition.id == tp))
-    }
-
-    /// Calls `each` for every batch that ends at or after `from`, in order.
-    ///
-    /// # Errors
-    /// Any disk error.
-    pub fn batches(
-        &self,
-        disk: &mut dyn Disk,
-        tp: TopicIdPartition,
-        from: Offset,
-        each: &mut dyn FnMut(BatchView),
-    ) -> Result<(), DiskError> {
-        match self.readable(tp) {
-            Some(partition) => partition.log.batches(disk, from, each),
-            None => Ok(()),
-        }
     }
 
     fn partition_context<'a>(&self, ctx: &ReplicaContext<'a>) -> PartitionContext<'a> {

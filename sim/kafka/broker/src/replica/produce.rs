@@ -15,7 +15,7 @@ use trial_wire::{Batch, BatchError, Compression, ErrorCode, ResponseKind, StrByt
 
 use super::directories::not_served;
 use super::partition::{LeaderAppend, LeaderAppendError, Partition};
-use super::purgatory::WatchStatus;
+use super::purgatory::{Wait, WatchStatus};
 use super::{ChangeFlags, PendingWork, ReplicaContext, ReplicaManager, ReplicaOutput, record_errors};
 use crate::Token;
 
@@ -37,17 +37,6 @@ pub(super) struct DelayedProduce {
     version: i16,
     response: ProduceResponse,
     waits: Vec<Wait>,
-}
-
-/// One partition that a Produce request waits for.
-#[derive(Clone, Copy, Debug)]
-struct Wait {
-    tp: TopicIdPartition,
-    /// The high watermark at which the records are committed.
-    required: Offset,
-    /// The partition's position in the response.
-    topic_index: usize,
-    partition_index: usize,
 }
 
 impl DelayedProduce {

@@ -2,12 +2,23 @@
 
 use std::collections::VecDeque;
 
-use trial_node::{Deadlines, Time};
+use trial_node::{Deadlines, Offset, Time, TopicIdPartition};
 use trial_sorted::SortedMap;
 
 /// Identifies a delayed operation. Ids are assigned in arrival order and never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OperationId(u64);
+
+/// One partition that a request waits for.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Wait {
+    pub tp: TopicIdPartition,
+    /// The high watermark that Produce needs, or the low watermark that DeleteRecords needs.
+    pub required: Offset,
+    /// The partition's position in the response.
+    pub topic_index: usize,
+    pub partition_index: usize,
+}
 
 /// The result of checking a delayed operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

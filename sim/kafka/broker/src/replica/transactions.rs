@@ -73,7 +73,8 @@ impl ReplicaManager {
                     partitions.push(answer.with_error_code(code).with_error_message(message));
                     continue;
                 }
-                partitions.push(match self.hosted(ctx, &topic.name, index) {
+                // Followers answer too: `kafka-transactions find-hanging --broker-id` asks all replicas.
+                partitions.push(match self.partition_named(ctx, &topic.name, index) {
                     Ok(partition) => answer.with_active_producers(active_producers(partition)),
                     Err(code) => answer.with_error_code(code.code()),
                 });
@@ -92,19 +93,6 @@ impl ReplicaManager {
         let code = ErrorCode::UnknownTopicOrPartition.code();
         let message = sentence(code).filter(|_| !self.config.behavior.is_legacy());
         ctx.metadata.topic_id(topic).is_none().then_some((code, message))
-    }
-
-    /// Looks up a local replica. Followers count too, because `kafka-transactions find-hanging --broker-id`
-    /// queries all of a broker's replicas.
-    fn hosted(
-        &self,
-        ctx: &ReplicaContext<'_>,
-        topic: &TopicName,
-        partition: i32,
-    ) -> Result<&Partition, ErrorCode> {
-        let topic_id = ctx.metadata.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let tp = TopicIdPartition { topic_id, partition };
-        self.partitions.get(&tp).map(Box::as_ref).ok_or_else(|| self.not_hosted(ctx, tp))
     }
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`.

@@ -1,7 +1,6 @@
-//! Gives observers read-only access to the replicas' records and transactions.
+//! Gives observers read-only access to the replicas' logs, ISRs and gauges.
 
-use trial_node::view::{AbortedTransactionView, LogRecordView, OpenTransactionView};
-use trial_node::{Disk, DiskError, NodeId, Offset, TopicIdPartition};
+use trial_node::{NodeId, TopicIdPartition};
 use trial_storage::UnifiedLog;
 
 use super::ReplicaManager;
@@ -41,6 +40,14 @@ impl ReplicaManager {
         self.partitions.values().map(|partition| &partition.log)
     }
 
+    /// The log of a hosted or just-lost replica.
+    pub(crate) fn readable_log(&self, tp: TopicIdPartition) -> Option<&UnifiedLog> {
+        let hosted = self.partitions.get(&tp).map(Box::as_ref);
+        hosted
+            .or_else(|| self.lost.iter().find(|partition| partition.id == tp))
+            .map(|partition| &partition.log)
+    }
+
     pub(crate) fn log_folder(&self, tp: TopicIdPartition) -> Option<&str> {
         self.partitions.get(&tp).map(|partition| partition.log.folder())
     }
@@ -58,56 +65,5 @@ impl ReplicaManager {
             Role::Leader(leadership) => Some(&leadership.isr),
             Role::Follower => None,
         }
-    }
-
-    /// Calls `each` for every record starting at `from`, in order, including control records.
-    ///
-    /// # Errors
-    /// Any disk error, or [`DiskError::Failed`] if a batch cannot be decoded.
-    pub fn records(
-        &self,
-        disk: &mut dyn Disk,
-        tp: TopicIdPartition,
-        from: Offset,
-        each: &mut dyn FnMut(LogRecordView<'_>),
-    ) -> Result<(), DiskError> {
-        match self.readable(tp) {
-            Some(partition) => partition.log.records(disk, from, each),
-            None => Ok(()),
-        }
-    }
-
-    pub(crate) fn control_type(
-        &self,
-        disk: &mut dyn Disk,
-        tp: TopicIdPartition,
-        offset: Offset,
-    ) -> Result<Option<trial_wire::ControlType>, DiskError> {
-        self.readable(tp).map_or(Ok(None), |partition| partition.log.control_type(disk, offset))
-    }
-
-    /// Calls `each` with every transaction that is open in the replica's log, by producer id.
-    pub fn open_transactions(&self, tp: TopicIdPartition, each: &mut dyn FnMut(OpenTransactionView)) {
-        if let Some(partition) = self.readable(tp) {
-            partition.log.open_transactions(each);
-        }
-    }
-
-    /// Calls `each` for every aborted transaction that overlaps `from..to`, in marker order.
-    ///
-    /// # Errors
-    /// Any disk error.
-    pub fn aborted_transactions(
-        &self,
-        _: &mut dyn Disk,
-        tp: TopicIdPartition,
-        from: Offset,
-        to: Offset,
-        each: &mut dyn FnMut(AbortedTransactionView),
-    ) -> Result<(), DiskError> {
-        if let Some(partition) = self.readable(tp) {
-            partition.log.aborted_transactions(from, to, each);
-        }
-        Ok(())
     }
 }

@@ -12,8 +12,6 @@ pub struct ShareGauges {
     pub sessions: usize,
     /// The partitions of all sessions together.
     pub session_partitions: usize,
-    /// ShareFetch requests that wait for records.
-    pub waiting_fetches: usize,
     /// Sessions that ended with their connection, since the broker started.
     pub evictions: u64,
     /// Records that members have acknowledged since then, by acknowledge type.
@@ -61,7 +59,6 @@ impl Broker {
         ShareGauges {
             sessions: shares.sessions.len(),
             session_partitions: shares.sessions.partition_count(),
-            waiting_fetches: shares.requests.values().filter(|request| request.waiting.is_some()).count(),
             evictions: shares.evictions,
             acknowledged: shares.acknowledged,
         }

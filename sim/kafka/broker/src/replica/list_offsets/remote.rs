@@ -7,7 +7,7 @@ use trial_wire::messages::ListOffsetsResponse;
 use trial_wire::messages::list_offsets_request::ListOffsetsPartition;
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 
-use super::{DEBUGGING_REPLICA, FoundOffset, LookupParams, answer};
+use super::{DEBUGGING_REPLICA, LookupParams, answer};
 use crate::Token;
 use crate::replica::tier::Purpose;
 use crate::replica::timers::Timer;
@@ -78,7 +78,7 @@ impl ReplicaManager {
             let topic = &mut delayed.response.topics[topic_index];
             let found = result.and_then(|remote| {
                 let local = self.find_offset(ctx, &topic.name, &wanted, delayed.params)?;
-                Ok(remote.map(FoundOffset::from).or(local))
+                Ok(remote.or(local))
             });
             topic.partitions[partition_index] = answer(&wanted, found, delayed.params.version);
         }

@@ -553,7 +553,10 @@ impl Cluster {
     fn log(&mut self, id: NodeId, tp: TopicIdPartition) -> Vec<(i64, i32, u32)> {
         let mut seen = Vec::new();
         let mut each = |b: BatchView| seen.push((b.base_offset.0, b.leader_epoch.0, b.crc));
-        self.with(id, |replicas, ctx| replicas.batches(ctx.disk, tp, Offset::ZERO, &mut each)).unwrap();
+        self.with(id, |replicas, ctx| {
+            replicas.readable_log(tp).map_or(Ok(()), |log| log.batches(ctx.disk, Offset::ZERO, &mut each))
+        })
+        .unwrap();
         seen
     }
 

@@ -372,12 +372,9 @@ fn a_reader_of_committed_data_waits_for_the_marker_and_is_told_of_aborted_transa
     cluster.advance(Span::from_millis(600));
     let mut indexed = Vec::new();
     let replicas = &cluster.nodes[&B].replicas;
-    let mut disk = SimDisk::new();
-    replicas
-        .aborted_transactions(&mut disk, P0, Offset(0), Offset(4), &mut |txn| {
-            indexed.push((txn.first_offset.0, txn.last_offset.0));
-        })
-        .unwrap();
+    replicas.readable_log(P0).unwrap().aborted_transactions(Offset(0), Offset(4), &mut |txn| {
+        indexed.push((txn.first_offset.0, txn.last_offset.0));
+    });
     assert_eq!(indexed, [(0, 3)], "followers index them, too");
 }
 
