@@ -6,7 +6,7 @@ mod translate;
 
 use std::str::FromStr;
 
-use trial_node::{OpenError, Span};
+use trial_node::{Endpoint, OpenError, Span};
 use trial_sorted::SortedMap;
 use trial_text::quantity::parse_span;
 
@@ -163,6 +163,13 @@ impl<'a> Properties<'a> {
 /// Builds the error for an invalid config.
 pub fn invalid(key: &str, what: String) -> OpenError {
     OpenError::Config { key: key.to_owned(), what }
+}
+
+pub(crate) fn check_bootstrap(bootstrap: &[Endpoint]) -> Result<(), OpenError> {
+    if bootstrap.is_empty() {
+        return Err(invalid("bootstrap.servers", "must list at least one broker".to_owned()));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -129,16 +129,6 @@ impl Collector {
                 changelog.position = changelog.position.max(base + tokens.len() as i64);
             }
         }
-        self.failure().map_or(Ok(()), |error| Err(WriteError { error, topic: None }))
-    }
-
-    fn failure(&self) -> Option<ErrorCode> {
-        match self.producer.transaction_state()? {
-            ProducerTransactionState::AbortableError(error) | ProducerTransactionState::FatalError(error) => {
-                Some(error)
-            }
-            ProducerTransactionState::Uninitialized => Some(ErrorCode::TransactionalIdAuthorizationFailed),
-            _ => None,
-        }
+        self.producer.transaction_failure().map_or(Ok(()), |error| Err(WriteError { error, topic: None }))
     }
 }

@@ -9,7 +9,7 @@ use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ResponseKind, StrBytes};
 
 use crate::network::{Completion, Metadata, NetworkClient, NetworkConfig, Outgoing};
-use crate::properties::Properties;
+use crate::properties::{Properties, check_bootstrap};
 
 use call::Destination;
 
@@ -106,12 +106,7 @@ impl Admin {
         client_id: StrBytes,
         bootstrap: Vec<Endpoint>,
     ) -> Result<Admin, OpenError> {
-        if bootstrap.is_empty() {
-            return Err(crate::properties::invalid(
-                "bootstrap.servers",
-                "must list at least one broker".to_owned(),
-            ));
-        }
+        check_bootstrap(&bootstrap)?;
         Ok(Admin {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),
             config,

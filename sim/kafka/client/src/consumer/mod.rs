@@ -19,6 +19,7 @@ use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{BatchError, ErrorCode, RecordRef, ResponseKind, StrBytes, TopicName};
 
 use crate::network::{Completion, Holdup, Metadata, NetworkClient, TopicSlot};
+use crate::properties::check_bootstrap;
 use crate::timeout;
 
 use group::{Group, GroupRequest};
@@ -188,12 +189,7 @@ impl Consumer {
         client_id: StrBytes,
         bootstrap: Vec<Endpoint>,
     ) -> Result<Consumer, OpenError> {
-        if bootstrap.is_empty() {
-            return Err(crate::properties::invalid(
-                "bootstrap.servers",
-                "must list at least one broker".to_owned(),
-            ));
-        }
+        check_bootstrap(&bootstrap)?;
         Ok(Consumer {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),
             group: config.group.clone().map(|group| Box::new(Group::new(group))),

@@ -19,6 +19,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 use crate::consumer::GroupMetadata;
 use crate::errors;
 use crate::network::{Completion, Holdup, Metadata, NetworkClient, TopicSlot};
+use crate::properties::check_bootstrap;
 use crate::timeout;
 
 use accumulator::{Accumulator, Slot};
@@ -110,12 +111,7 @@ impl Producer {
         client_id: StrBytes,
         bootstrap: Vec<Endpoint>,
     ) -> Result<Producer, OpenError> {
-        if bootstrap.is_empty() {
-            return Err(crate::properties::invalid(
-                "bootstrap.servers",
-                "must list at least one broker".to_owned(),
-            ));
-        }
+        check_bootstrap(&bootstrap)?;
         config.check_rack()?;
 
         let mut network = NetworkClient::new(config.network.clone(), client_id, bootstrap);
@@ -356,6 +352,17 @@ impl Producer {
     /// Returns the transaction state, or `None` if the producer is not transactional.
     pub fn transaction_state(&self) -> Option<ProducerTransactionState> {
         self.transactions.as_ref().map(|transactions| transactions.state)
+    }
+
+    /// Returns the error that keeps a producer from committing, once [`Producer::init_transactions`] was called.
+    pub fn transaction_failure(&self) -> Option<ErrorCode> {
+        match self.transaction_state()? {
+            ProducerTransactionState::AbortableError(error) | ProducerTransactionState::FatalError(error) => {
+                Some(error)
+            }
+            ProducerTransactionState::Uninitialized => Some(ErrorCode::TransactionalIdAuthorizationFailed),
+            _ => None,
+        }
     }
 
     fn transactions_mut(&mut self) -> &mut Transactions {

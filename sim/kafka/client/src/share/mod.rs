@@ -18,7 +18,7 @@ use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, RecordRef, ResponseKind, StrBytes, TopicName};
 
 use crate::network::{Completion, Holdup, NetworkClient};
-use crate::properties::invalid;
+use crate::properties::check_bootstrap;
 use crate::timeout;
 
 pub use acknowledgements::{AcknowledgeType, CommitResult};
@@ -95,9 +95,7 @@ impl ShareConsumer {
         topics: &[TopicName],
         rng: &mut Rng,
     ) -> Result<ShareConsumer, OpenError> {
-        if bootstrap.is_empty() {
-            return Err(invalid("bootstrap.servers", "must list at least one broker".to_owned()));
-        }
+        check_bootstrap(&bootstrap)?;
         let mut network = NetworkClient::new(config.network.clone(), client_id, bootstrap);
         for topic in topics {
             network.metadata_mut().add_topic(topic);

@@ -53,28 +53,21 @@ impl Timers {
     /// Cancels every timer of a KIP-848 group.
     pub(super) fn cancel_consumer(&mut self, group: &StrBytes) {
         let first = Timer::Consumer(group.clone(), consumer::Timer::first());
-        while let Some((timer, _)) = self.by_timer.range(&first..).next() {
-            match timer {
-                Timer::Consumer(id, _) if id == group => {
-                    let timer = timer.clone();
-                    self.cancel(&timer);
-                }
-                _ => break,
-            }
-        }
+        self.cancel_from(&first, |timer| matches!(timer, Timer::Consumer(id, _) if id == group));
     }
 
     /// Cancels every timer of a classic group.
     pub(super) fn cancel_classic(&mut self, group: &StrBytes) {
         let first = Timer::Classic(group.clone(), classic::Timer::FIRST);
-        while let Some((timer, _)) = self.by_timer.range(&first..).next() {
-            match timer {
-                Timer::Classic(id, _) if id == group => {
-                    let timer = timer.clone();
-                    self.cancel(&timer);
-                }
-                _ => break,
-            }
+        self.cancel_from(&first, |timer| matches!(timer, Timer::Classic(id, _) if id == group));
+    }
+
+    fn cancel_from(&mut self, first: &Timer, is_of_group: impl Fn(&Timer) -> bool) {
+        while let Some((timer, _)) = self.by_timer.range(first..).next()
+            && is_of_group(timer)
+        {
+            let timer = timer.clone();
+            self.cancel(&timer);
         }
     }
 

@@ -6,14 +6,14 @@ use trial_security::acl::{
     Acl, AclFilter, AclOperation, AclPermission, CLUSTER_NAME, PatternType, ResourceType,
 };
 use trial_sorted::SortedSet;
+use trial_wire::ErrorCode;
 use trial_wire::messages::create_acls_request::AclCreation;
 use trial_wire::messages::create_acls_response::AclCreationResult;
 use trial_wire::messages::delete_acls_request::DeleteAclsFilter;
 use trial_wire::messages::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
 use trial_wire::messages::{CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse};
-use trial_wire::{ErrorCode, Uuid};
 
-use super::{ApiError, ControllerResult, QuorumController};
+use super::{ApiError, ControllerResult, QuorumController, draw_id};
 use crate::record::MetadataRecord;
 
 impl QuorumController {
@@ -28,7 +28,10 @@ impl QuorumController {
         let results = request.creations.iter().map(|creation| match created(creation) {
             Ok(acl) => {
                 if existing.insert(acl.clone()) {
-                    records.push(MetadataRecord::AccessControlEntry { id: self.draw_acl_id(rng), acl });
+                    records.push(MetadataRecord::AccessControlEntry {
+                        id: draw_id(rng, |id| self.image.acls().contains_key(&id)),
+                        acl,
+                    });
                 }
                 AclCreationResult::default()
             }
@@ -67,19 +70,6 @@ impl QuorumController {
         let response = DeleteAclsResponse::default().with_filter_results(results.collect());
         let records = gone.into_iter().map(|id| MetadataRecord::RemoveAccessControlEntry { id });
         ControllerResult::atomic(records.collect(), response)
-    }
-
-    fn draw_acl_id(&self, rng: &mut Rng) -> Uuid {
-        loop {
-            let mut bytes = [0; 16];
-            rng.fill(&mut bytes);
-            bytes[6] = bytes[6] & 0x0f | 0x40;
-            bytes[8] = bytes[8] & 0x3f | 0x80;
-            let id = Uuid::from_bytes(bytes);
-            if !self.image.acls().contains_key(&id) {
-                return id;
-            }
-        }
     }
 }
 

@@ -23,9 +23,9 @@ mod trace;
 
 use std::sync::Arc;
 
-use trial_node::{Behavior, Decision, KnownBug, NodeId, Offset, ProducerId, Span, Time, TraceEvent};
+use trial_node::{Behavior, Decision, KnownBug, NodeId, Offset, ProducerId, Rng, Span, Time, TraceEvent};
 use trial_wire::messages::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
-use trial_wire::{ErrorCode, StrBytes};
+use trial_wire::{ErrorCode, StrBytes, Uuid};
 
 use crate::config::{BrokerConfig, StaticConfig};
 use crate::feature::{BootstrapFeatures, ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE};
@@ -354,6 +354,20 @@ impl QuorumController {
             Err(error) => {
                 ControllerResult::answer(AllocateProducerIdsResponse::default().with_error_code(error.code()))
             }
+        }
+    }
+}
+
+/// Generates an unused version 4 UUID. The version bits keep it out of the reserved range.
+fn draw_id(rng: &mut Rng, is_used: impl Fn(Uuid) -> bool) -> Uuid {
+    loop {
+        let mut bytes = [0; 16];
+        rng.fill(&mut bytes);
+        bytes[6] = bytes[6] & 0x0f | 0x40;
+        bytes[8] = bytes[8] & 0x3f | 0x80;
+        let id = Uuid::from_bytes(bytes);
+        if !is_used(id) {
+            return id;
         }
     }
 }

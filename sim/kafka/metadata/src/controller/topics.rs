@@ -14,7 +14,7 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
 use super::placement::{PlacementError, place};
-use super::{ApiError, ControllerResult, MAX_RECORDS_PER_USER_OP, QuorumController};
+use super::{ApiError, ControllerResult, MAX_RECORDS_PER_USER_OP, QuorumController, draw_id};
 use crate::config::describe_new_topic;
 use crate::image::Overrides;
 use crate::record::{ConfigResource, MetadataRecord, PartitionRegistration, UNASSIGNED_DIRECTORY};
@@ -90,7 +90,7 @@ impl QuorumController {
         let replication_factor = partitions[0].replicas.len();
         let result = CreatableTopicResult::default()
             .with_name(topic.name.clone())
-            .with_topic_id(self.draw_topic_id(rng))
+            .with_topic_id(draw_id(rng, |id| self.image.topic(id).is_some()))
             .with_num_partitions(i32::try_from(partitions.len()).expect("bounded by the record limit"))
             .with_replication_factor(i16::try_from(replication_factor).expect("checked against an i16"))
             .with_configs(Some(self.creation_configs(&overrides)));
@@ -283,20 +283,6 @@ impl QuorumController {
         }
 
         Ok(replicas)
-    }
-
-    /// Generates an unused version 4 UUID. The version bits keep it out of the reserved range.
-    fn draw_topic_id(&self, rng: &mut Rng) -> Uuid {
-        loop {
-            let mut bytes = [0; 16];
-            rng.fill(&mut bytes);
-            bytes[6] = bytes[6] & 0x0f | 0x40;
-            bytes[8] = bytes[8] & 0x3f | 0x80;
-            let id = Uuid::from_bytes(bytes);
-            if self.image.topic(id).is_none() {
-                return id;
-            }
-        }
     }
 
     fn creation_configs(&self, overrides: &Overrides) -> Vec<CreatableTopicConfigs> {

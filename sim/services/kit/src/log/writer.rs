@@ -69,13 +69,7 @@ impl LogWriter {
 
     /// Returns the error after which a transactional writer has to be replaced.
     pub fn failure(&self) -> Option<ErrorCode> {
-        match self.producer.transaction_state()? {
-            ProducerTransactionState::Uninitialized => Some(ErrorCode::TransactionalIdAuthorizationFailed),
-            ProducerTransactionState::AbortableError(error) | ProducerTransactionState::FatalError(error) => {
-                Some(error)
-            }
-            _ => None,
-        }
+        self.producer.transaction_failure()
     }
 
     pub(super) fn holdup(&self) -> Holdup {
