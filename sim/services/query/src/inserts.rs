@@ -2,36 +2,21 @@
 
 use std::collections::VecDeque;
 
-use bytes::Bytes;
 use trial_client::errors;
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_node::{ConnId, Endpoint, HaltReason, Input, Io, Now, OpenError, Time};
+use trial_sql::Insert;
 use trial_streams::Subject;
-use trial_wire::{ErrorCode, TopicName};
-use trial_workloads::{App, ClientConfig, ClientView, WorkloadConfig, conn_of};
+use trial_wire::ErrorCode;
+use trial_workloads::{App, ClientConfig, ClientView, WorkloadConfig, conn_of, topic_name};
 
 use crate::SchemaLink;
-
-/// A record to insert.
-#[derive(Clone, Debug)]
-pub struct InsertedRow {
-    /// The topic.
-    pub topic: TopicName,
-    /// The key.
-    pub key: Option<Bytes>,
-    /// The value.
-    pub value: Option<Bytes>,
-    /// The timestamp, if not the time of writing.
-    pub timestamp: Option<i64>,
-    /// The schemas of the key and the value, if their ids are still to be filled in.
-    pub unregistered: [Option<Subject>; 2],
-}
 
 /// Writes rows one after the other, each as soon as its topic exists.
 #[derive(Clone, Debug)]
 pub struct InsertWorkload {
     /// The rows.
-    pub rows: Vec<InsertedRow>,
+    pub rows: Vec<Insert>,
     /// The instances of the schema registry, if there is one.
     pub registry: Vec<Endpoint>,
 }
@@ -62,7 +47,7 @@ impl WorkloadConfig for InsertWorkload {
 struct Inserter {
     producer: Producer,
     link: SchemaLink,
-    rows: VecDeque<InsertedRow>,
+    rows: VecDeque<Insert>,
 }
 
 impl Inserter {
@@ -89,13 +74,13 @@ impl Inserter {
             .try_for_each(|delivery| delivery.outcome.map(drop))
             .map_err(|it| it.error)?;
         let is_ready =
-            |row: &&InsertedRow| self.producer.is_idle() && row.unregistered.iter().all(Option::is_none);
+            |row: &&Insert| self.producer.is_idle() && row.unregistered.iter().all(Option::is_none);
         let Some(row) = self.rows.front().filter(is_ready) else { return Ok(()) };
         let key = row.key.as_deref();
         let value = row.value.as_deref();
         let timestamp = row.timestamp.unwrap_or(now.wall_ms);
         let record = ProducerRecord { timestamp, key, value, partition: None, headers: &[], token: 0 };
-        let topic = self.producer.topic(&row.topic);
+        let topic = self.producer.topic(&topic_name(&row.topic));
         match self.producer.send(now, io, topic, &record) {
             Ok(()) => _ = self.rows.pop_front(),
             Err(SendError::NoMetadata | SendError::BufferFull) => {}

@@ -51,7 +51,7 @@ mod topics;
 mod view;
 mod watcher;
 
-pub use inserts::{InsertWorkload, InsertedRow};
+pub use inserts::InsertWorkload;
 pub use instance::{Instance, InstanceConfig, transactional_id};
 pub use node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};
 pub use pull::{PullConfig, PullStats};
@@ -63,4 +63,4 @@ pub use service::{
 pub use settings::{Settings, VersionNeed};
 pub use task::TaskId;
 pub use topics::internal_topic;
-pub use view::{InstanceState, InstanceView, StoreView, TaskRole, TaskView};
+pub use view::{InstanceState, InstanceView, TaskRole, TaskView};

@@ -4,7 +4,7 @@ use trial_node::Time;
 use trial_streams::Counts;
 use trial_workloads::AssignedPartition;
 
-use crate::TaskId;
+use crate::{StoreRecord, TaskId};
 
 /// A snapshot of an instance.
 #[derive(Clone, Debug)]
@@ -65,7 +65,7 @@ pub struct TaskView {
     /// The next offset to process in each input, or a standby's in each changelog.
     pub inputs: Vec<AssignedPartition>,
     /// Its stores.
-    pub stores: Vec<StoreView>,
+    pub stores: Vec<StoreRecord>,
     /// The records since the task came to this instance.
     pub counts: Counts,
 }
@@ -78,15 +78,4 @@ impl TaskView {
             .map(|input| Some((input.end_offset? - input.position?).max(0).unsigned_abs()))
             .sum()
     }
-}
-
-/// The size of a store.
-#[derive(Clone, Debug)]
-pub struct StoreView {
-    /// The store's name.
-    pub name: String,
-    /// The number of entries.
-    pub entries: u64,
-    /// The size of the keys and values.
-    pub bytes: u64,
 }

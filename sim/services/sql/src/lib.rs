@@ -34,7 +34,7 @@ pub use catalog::{Assertion, Catalog, ExpectedRow, HeaderColumn, Outline, is_wit
 pub use error::SqlError;
 pub use planner::{FinalResults, PullQuery, Ranking};
 pub use record_text::{key_text, text_framing, value_text};
-pub use registry::{SchemaAnswer, SchemaRequest, StoredSchema, mentions_registry};
+pub use registry::{SchemaAnswer, SchemaRequest, StoredSchema};
 pub use row::{Row, unmatched};
 pub use script::{StatementText, is_complete, split};
 pub use statement::{

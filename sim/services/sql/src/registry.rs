@@ -124,10 +124,3 @@ impl<'de> Deserialize<'de> for StoredSchema {
             .map_err(D::Error::custom)
     }
 }
-
-/// Tells whether a script names a format that uses a registry. It errs towards yes.
-pub fn mentions_registry(script: &str) -> bool {
-    script
-        .split('\'')
-        .any(|text| ["AVRO", "PROTOBUF", "JSON_SR"].iter().any(|name| text.trim().eq_ignore_ascii_case(name)))
-}

@@ -12,7 +12,7 @@ use super::{Instance, Phase};
 use crate::assignor::Placement;
 use crate::pull::{self, PartitionAnswer};
 use crate::task::LocalTask;
-use crate::{InstanceState, InstanceView, StoreView, TaskId, TaskRole, TaskView, topics};
+use crate::{InstanceState, InstanceView, StoreRecord, TaskId, TaskRole, TaskView, topics};
 
 impl Instance {
     /// Returns a snapshot. This allocates, so avoid calling it on every event.
@@ -154,7 +154,7 @@ impl Instance {
         });
         let stores = plan.sub_topologies()[local.id.sub_topology].stores.iter().map(|id| {
             let store = local.task.store(*id);
-            StoreView {
+            StoreRecord {
                 name: plan.store(*id).name.clone(),
                 entries: store.len() as u64,
                 bytes: store.bytes() as u64,

@@ -4,13 +4,12 @@ use trial_node::OpenError;
 use trial_node::config::{Value, properties};
 use trial_service::{Problem, ScenarioTopic, ScenarioView, Spanned};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, Caveat, Insert, Statement};
+use trial_sql::{Catalog, Caveat, Statement};
 use trial_streams::{COMPILER_SETTINGS, Plan};
-use trial_workloads::topic_name;
 
 use super::subjects::PlannedSubjects;
 use super::{Application, QueryEntry};
-use crate::{InsertedRow, Settings};
+use crate::Settings;
 
 const NOTHING_TO_RUN: &str =
     "nothing to run; add CREATE STREAM ... AS SELECT or CREATE TABLE ... AS SELECT to `sql`";
@@ -113,15 +112,7 @@ impl Compiler<'_> {
                 self.entry.program.applications.push(application);
             }
             Statement::Pull(pull) => self.entry.program.pulls.push(pull),
-            Statement::Insert(Insert { topic, key, value, timestamp, unregistered }) => {
-                self.entry.program.rows.push(InsertedRow {
-                    topic: topic_name(&topic),
-                    key,
-                    value,
-                    timestamp,
-                    unregistered,
-                });
-            }
+            Statement::Insert(insert) => self.entry.program.rows.push(insert),
             Statement::Set { name, value: Some(value) } => self.note_setting(name, &value),
             Statement::Set { name, value: None } => {
                 Settings::check_name(&name).map_err(|error| self.setting_error(&error))?

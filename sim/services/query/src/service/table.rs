@@ -5,12 +5,12 @@ use trial_node::config::Value;
 use trial_node::{Span, Time};
 use trial_service::{NamedFile, Process, ScenarioView};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, PullQuery, Source};
+use trial_sql::{Catalog, Insert, PullQuery, Source};
 use trial_streams::Plan;
 use trial_text::quantity;
 
 use crate::node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};
-use crate::{InsertedRow, InstanceConfig, PullConfig, Settings};
+use crate::{InstanceConfig, PullConfig, Settings};
 
 /// A SQL script that runs on several instances, as on a cluster of ksqlDB servers.
 #[derive(Clone, Debug, Deserialize)]
@@ -56,7 +56,7 @@ pub(crate) struct Program {
     /// The pull queries.
     pub pulls: Vec<PullQuery>,
     /// The rows to insert at the start of the run.
-    pub rows: Vec<InsertedRow>,
+    pub rows: Vec<Insert>,
     /// Warnings about statements that may not do what they seem to.
     pub notes: Vec<String>,
 }

@@ -93,10 +93,7 @@ impl QueryFigures {
                 let furthest = samples.positions.entry(tp).or_insert(position);
                 *furthest = position.max(*furthest);
             }
-            let stores = task.stores.into_iter();
-            samples.stores = stores
-                .map(|it| StoreRecord { name: it.name, entries: it.entries, bytes: it.bytes })
-                .collect();
+            samples.stores = task.stores;
         }
     }
 
