@@ -117,11 +117,6 @@ impl<N: Node> World<N> {
         self.sim.net.links.get_mut(from.0, to.0).set_profile(profile);
     }
 
-    /// Schedules the host's node to start at `at`, unless it is already running by then.
-    pub fn start_at(&mut self, host: HostId, at: Time) {
-        self.sim.queue.schedule(at.max(self.sim.now), Event::Start { host: host.0 });
-    }
-
     /// Handles an event. Returns the host that may now have an input ready.
     fn dispatch(&mut self, event: Event, observer: &mut dyn Observer<N>) -> Option<u32> {
         let sim = &mut self.sim;
@@ -185,11 +180,6 @@ impl<N: Node> World<N> {
     /// Replaces a machine's disk. Call before its node first starts.
     pub fn set_disk(&mut self, host: HostId, disk: SimDisk) {
         self.sim.machines[host.0 as usize].core.disk = disk;
-    }
-
-    /// Replaces the node's config, effective at its next start.
-    pub fn set_config(&mut self, host: HostId, config: N::Config) {
-        self.configs[host.0 as usize] = Some(config);
     }
 
     /// A host's node, and the config for its next start. A change must not make the node's timeout earlier.
