@@ -4,9 +4,10 @@
 
 use std::iter::once;
 
+use trial_text::wildcard::matches;
+
 use crate::JarsError;
 use crate::repository::{Repository, in_parallel};
-use crate::settings::matches;
 use crate::xml::{Element, expand};
 
 /// Ends cycles of parents, imports and properties.

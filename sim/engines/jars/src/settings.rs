@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use trial_remote::{BasicLogin, HttpProxy, Url};
+use trial_text::wildcard::matches;
 
 use crate::xml::{Element, expand};
 use crate::{Environment, JarsError};
@@ -147,11 +148,4 @@ fn mirror_of_central(root: &Element) -> Option<&Element> {
 fn is_encrypted(password: &str) -> bool {
     let braced = password.split_once('{').and_then(|(_, rest)| rest.split_once('}'));
     braced.is_some_and(|(inside, _)| inside.len() >= 43)
-}
-
-/// Matches a pattern in which `*` stands for any text.
-pub fn matches(pattern: &str, text: &str) -> bool {
-    let Some((start, pattern)) = pattern.split_once('*') else { return pattern == text };
-    let Some(text) = text.strip_prefix(start) else { return false };
-    (0..=text.len()).filter_map(|at| text.get(at..)).any(|rest| matches(pattern, rest))
 }

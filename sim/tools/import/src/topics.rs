@@ -3,6 +3,7 @@
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::LeftOut;
 use trial_sorted::{Sort, SortedMap, SortedSet};
+use trial_text::wildcard::matches;
 
 use crate::description::{Description, Topic, number};
 use crate::layout::Layout;
@@ -115,16 +116,6 @@ fn drop_repeated(cluster: &mut Description) {
         None => first.insert(topic.name.clone(), topic.clone()).is_none(),
     });
     cluster.leave_out("later definitions of topics that are given twice", &Vec::from_iter(differing));
-}
-
-/// Matches a pattern in which `*` stands for any text.
-pub(crate) fn matches(pattern: &str, name: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let inner = name.strip_prefix(first).and_then(|name| name.strip_suffix(last));
-    inner
-        .and_then(|inner| middle.split('*').try_fold(inner, |rest, part| Some(rest.split_once(part)?.1)))
-        .is_some()
 }
 
 /// Puts one topic of each durability first, then those that groups read, and tools' topics last.

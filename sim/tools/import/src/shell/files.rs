@@ -1,7 +1,8 @@
 //! The files that a script reads, writes and uploads.
 
+use trial_text::wildcard::matches;
+
 use super::{Shell, Upload};
-use crate::topics::matches;
 
 /// The options of `curl` and `wget` whose value is the body, or `@` and its file.
 const BODY_OPTIONS: [&str; 8] =

@@ -12,8 +12,8 @@ use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
+use trial_text::wildcard::matches;
 
-use crate::topics::matches;
 use syntax::{Arm, Command, Link};
 
 pub(crate) use words::name_length;

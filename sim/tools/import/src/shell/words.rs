@@ -1,9 +1,10 @@
 //! Expands words: quotes, braces, variables, arrays and command substitution.
 
+use trial_text::wildcard::matches;
+
 use super::syntax::{Command, parse};
 use super::tokens::length;
 use super::{Shell, UNKNOWN, is_known};
-use crate::topics::matches;
 
 /// The most words that a range or `seq` gives.
 const RANGE_MAX: i64 = 2_000;
