@@ -148,11 +148,7 @@ impl WorkloadConfig for BankWorkload {
     }
 
     fn clients(&self) -> HostedClients {
-        HostedClients {
-            share: self.share,
-            first_producer: Some(self.share.first_number),
-            first_consumer: None,
-        }
+        HostedClients::producers(self.share)
     }
 
     fn open(

@@ -69,6 +69,16 @@ pub struct HostedClients {
     pub first_consumer: Option<u32>,
 }
 
+impl HostedClients {
+    pub(super) fn producers(share: Share) -> HostedClients {
+        HostedClients { share, first_producer: Some(share.first_number), first_consumer: None }
+    }
+
+    pub(super) fn consumers(share: Share) -> HostedClients {
+        HostedClients { share, first_producer: None, first_consumer: Some(share.first_number) }
+    }
+}
+
 /// The range of a workload's clients that one process hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Share {

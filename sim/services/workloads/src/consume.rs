@@ -157,11 +157,7 @@ impl WorkloadConfig for ConsumeWorkload {
     }
 
     fn clients(&self) -> HostedClients {
-        HostedClients {
-            share: self.share,
-            first_producer: None,
-            first_consumer: Some(self.share.first_number),
-        }
+        HostedClients::consumers(self.share)
     }
 
     fn open(

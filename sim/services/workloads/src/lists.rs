@@ -18,7 +18,6 @@ use super::config::{
 };
 use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, ProducerRole, topic_name};
 use super::namespace::Namespace;
-use super::node::conn_of;
 use super::schedule::{RateChange, Schedule, TransactionSchedule};
 use super::source::{PollLoop, Source};
 use super::transactor::Transactor;
@@ -137,11 +136,7 @@ impl WorkloadConfig for ListsWorkload {
     }
 
     fn clients(&self) -> HostedClients {
-        HostedClients {
-            share: self.share,
-            first_producer: Some(self.share.first_number),
-            first_consumer: Some(self.first_consumer),
-        }
+        HostedClients { first_consumer: Some(self.first_consumer), ..HostedClients::producers(self.share) }
     }
 
     fn open(
@@ -235,12 +230,7 @@ impl App for Lists {
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
-        match input {
-            Some(input) if conn_of(&input).is_some_and(|conn| self.transactor.writer.owns(conn)) => {
-                self.transactor.writer.handle(now, input, io);
-            }
-            input => self.source.step(now, input, io),
-        }
+        self.source.step_with(&mut self.transactor.writer, now, input, io);
         self.source.assign(|_| true, &mut self.seen);
         self.source.report(now, io);
         self.advance(now, io);

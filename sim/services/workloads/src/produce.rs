@@ -5,14 +5,11 @@ use std::sync::Arc;
 use serde::Deserialize;
 use trial_client::errors;
 use trial_client::network::TopicSlot;
-use trial_client::producer::{DeliveryReport, Producer, ProducerConfig, ProducerRecord, SendError};
+use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_client::properties::invalid;
 use trial_client::timeout;
 use trial_node::config::Value;
-use trial_node::{
-    ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Span, Time, TopicPartition,
-    TraceEvent,
-};
+use trial_node::{ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Span, Time};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
@@ -28,6 +25,7 @@ use super::schemas::{KeyAndValue, SchemaChange, SchemaLog, Serializer, UserSchem
 use super::skipped::SkippedRecord;
 use super::value_size::ValueSize;
 use super::view::{ClientView, ProducerView};
+use super::writer::log_delivery;
 
 /// Producers that send records at a steady rate. Their hosts are `produce-0`, `produce-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
@@ -216,11 +214,7 @@ impl WorkloadConfig for ProduceWorkload {
     }
 
     fn clients(&self) -> HostedClients {
-        HostedClients {
-            share: self.share,
-            first_producer: Some(self.share.first_number),
-            first_consumer: None,
-        }
+        HostedClients::producers(self.share)
     }
 
     fn open(
@@ -607,29 +601,12 @@ impl ProduceApp {
         if !self.producer.has_deliveries() {
             return;
         }
-        let producer = self.number;
-        for DeliveryReport { partition, tokens, outcome, .. } in self.producer.deliveries() {
-            let sequences = tokens.to_vec();
-            self.outstanding -= sequences.len() as u64;
-            let tp = TopicPartition { topic: self.plan.topic.clone(), partition };
-            let event = match outcome {
-                Ok(base_offset) => ClientEvent::SendAcked { producer, sequences, tp, base_offset },
-                Err(error) => {
-                    let what = format!(
-                        "producer {producer}: {} records for {tp}: {}",
-                        sequences.len(),
-                        error.name()
-                    );
-                    io.trace(TraceEvent::ClientError { what });
-                    let ambiguous = error.ambiguous;
-                    if let Some(renewal) = &mut self.renewal {
-                        renewal.has_doubt |= ambiguous;
-                    }
-                    let error = error.name();
-                    ClientEvent::SendFailed { producer, sequences, tp: Some(tp), error, ambiguous }
-                }
-            };
-            io.history(event);
+        for report in self.producer.deliveries() {
+            self.outstanding -= report.tokens.len() as u64;
+            if let (Err(failure), Some(renewal)) = (report.outcome, &mut self.renewal) {
+                renewal.has_doubt |= failure.ambiguous;
+            }
+            log_delivery(io, self.number, &self.plan.topic, &report);
         }
     }
 }

@@ -18,7 +18,8 @@ pub struct RateChange {
     pub rate: Option<Rate>,
 }
 
-fn rate_or_pause<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Rate>, D::Error> {
+/// Reads a rate such as `"20/s"`. A rate of zero is `None`.
+pub fn rate_or_pause<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Rate>, D::Error> {
     let (records, per) =
         quantity::parse_rate(&String::deserialize(deserializer)?).map_err(de::Error::custom)?;
     Ok((records > 0).then_some(Rate { records, per }))

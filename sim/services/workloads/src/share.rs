@@ -204,11 +204,7 @@ impl WorkloadConfig for ShareWorkload {
     }
 
     fn clients(&self) -> HostedClients {
-        HostedClients {
-            share: self.share,
-            first_producer: None,
-            first_consumer: Some(self.share.first_number),
-        }
+        HostedClients::consumers(self.share)
     }
 
     fn open(

@@ -14,8 +14,10 @@ use trial_node::{
 use trial_wire::{ErrorCode, RecordRef, StrBytes, TopicName};
 
 use super::config::ClientConfig;
+use super::node::conn_of;
 use super::processing::ProcessingTime;
 use super::view::{AssignedPartition, ConsumerView};
+use super::writer::Writer;
 
 /// The time a supervisor takes to start a consumer again after a fatal error.
 const RESTART_DELAY: Span = Span::from_millis(500);
@@ -281,6 +283,16 @@ impl Source {
         match input {
             Some(input) => self.consumer.handle(now, input, io),
             None => self.consumer.wake(now, io),
+        }
+    }
+
+    /// Like [`Source::step`], unless the input belongs to the client's `writer`, which then handles it instead.
+    pub fn step_with(&mut self, writer: &mut Writer, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        match input {
+            Some(input) if conn_of(&input).is_some_and(|conn| writer.owns(conn)) => {
+                writer.handle(now, input, io)
+            }
+            input => self.step(now, input, io),
         }
     }
 

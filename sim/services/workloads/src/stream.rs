@@ -62,11 +62,7 @@ impl WorkloadConfig for StreamWorkload {
     }
 
     fn clients(&self) -> HostedClients {
-        HostedClients {
-            share: self.share,
-            first_producer: Some(self.share.first_number),
-            first_consumer: None,
-        }
+        HostedClients::producers(self.share)
     }
 
     fn open(

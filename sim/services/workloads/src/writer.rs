@@ -178,25 +178,26 @@ impl Writer {
 
     /// Logs delivery results in the history.
     fn report(&mut self, io: &mut Io<'_>) {
-        let producer = self.number;
-        for DeliveryReport { partition, tokens, outcome, .. } in self.producer.deliveries() {
-            let sequences = tokens.to_vec();
-            self.outstanding -= sequences.len() as u64;
-            let tp = TopicPartition { topic: self.topic_name.clone(), partition };
-            let event = match outcome {
-                Ok(base_offset) => ClientEvent::SendAcked { producer, sequences, tp, base_offset },
-                Err(error) => {
-                    self.failed = true;
-                    let count = sequences.len();
-                    let name = error.name();
-                    let what = format!("producer {producer}: {count} records for {tp}: {name}");
-                    io.trace(TraceEvent::ClientError { what });
-                    let ambiguous = error.ambiguous;
-                    let error = name;
-                    ClientEvent::SendFailed { producer, sequences, tp: Some(tp), error, ambiguous }
-                }
-            };
-            io.history(event);
+        for report in self.producer.deliveries() {
+            self.outstanding -= report.tokens.len() as u64;
+            self.failed |= report.outcome.is_err();
+            log_delivery(io, self.number, &self.topic_name, &report);
         }
     }
+}
+
+/// Logs the outcome of a batch in the history, and traces a failure.
+pub(super) fn log_delivery(io: &mut Io<'_>, producer: u32, topic: &TopicName, report: &DeliveryReport) {
+    let sequences = report.tokens.to_vec();
+    let tp = TopicPartition { topic: topic.clone(), partition: report.partition };
+    let event = match report.outcome {
+        Ok(base_offset) => ClientEvent::SendAcked { producer, sequences, tp, base_offset },
+        Err(failure) => {
+            let error = failure.name();
+            let what = format!("producer {producer}: {} records for {tp}: {error}", sequences.len());
+            io.trace(TraceEvent::ClientError { what });
+            ClientEvent::SendFailed { producer, sequences, tp: Some(tp), error, ambiguous: failure.ambiguous }
+        }
+    };
+    io.history(event);
 }
