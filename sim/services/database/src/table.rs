@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Deserializer, de};
+use serde::Deserialize;
 use trial_formats::Datum;
 use trial_node::Span;
 use trial_node::config::Value;
@@ -39,13 +39,13 @@ pub struct Table {
     #[serde(default)]
     pub source: bool,
     /// The rate of new rows, such as `"20/s"`. Defaults to none.
-    #[serde(default, deserialize_with = "rate")]
+    #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
     pub inserts: Option<Rate>,
     /// The rate of changes to random rows. Defaults to none.
-    #[serde(default, deserialize_with = "rate")]
+    #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
     pub updates: Option<Rate>,
     /// The rate at which random rows are deleted. Defaults to none.
-    #[serde(default, deserialize_with = "rate")]
+    #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
     pub deletes: Option<Rate>,
     /// The number of rows that each transaction changes. They share one timestamp. Defaults to 1.
     pub rows_per_transaction: Option<u32>,
@@ -122,12 +122,6 @@ impl ColumnType {
             ColumnType::Bytes => Datum::Bytes(text.into_bytes()),
         })
     }
-}
-
-fn rate<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Rate>, D::Error> {
-    let (records, per) =
-        quantity::parse_rate(&String::deserialize(deserializer)?).map_err(de::Error::custom)?;
-    Ok((records > 0).then_some(Rate { records, per }))
 }
 
 impl Table {

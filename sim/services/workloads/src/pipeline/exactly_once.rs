@@ -7,7 +7,6 @@ use trial_node::{
 use super::super::app::App;
 use super::super::config::ClientConfig;
 use super::super::counter::DurableCounter;
-use super::super::node::conn_of;
 use super::super::source::{Signal, Source};
 use super::super::transactor::Transactor;
 use super::super::view::ClientView;
@@ -50,15 +49,8 @@ impl ExactlyOnce {
         io: &mut Io<'_>,
     ) -> Result<ExactlyOnce, OpenError> {
         let writer = Writer::new(process, plan.producer_config(index)?, number, &plan.to)?;
-        let consumer = plan.first_consumer + index;
         Ok(ExactlyOnce {
-            source: Source::new(
-                process,
-                plan.consumer_config(index)?,
-                plan.poll_loop.clone(),
-                consumer,
-                &plan.from,
-            )?,
+            source: plan.source(process, index)?,
             transactor: Transactor::new(writer),
             plan: plan.clone(),
             records: DurableCounter::open(format!("records-{number}"), io)?,
@@ -87,12 +79,7 @@ impl App for ExactlyOnce {
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
-        match input {
-            Some(input) if conn_of(&input).is_some_and(|conn| self.transactor.writer.owns(conn)) => {
-                self.transactor.writer.handle(now, input, io);
-            }
-            input => self.source.step(now, input, io),
-        }
+        self.source.step_with(&mut self.transactor.writer, now, input, io);
         self.advance(now, io);
         self.read(now, io);
         self.advance(now, io);
