@@ -178,7 +178,19 @@ impl Fabric for Remote {
             Fault::Partition(_) | Fault::LinkDelay { .. } => {
                 Some("Trial cannot partition or delay the network to a real cluster")
             }
-            _ => None,
+            Fault::Kill(_)
+            | Fault::PowerOff(_)
+            | Fault::Restart(_)
+            | Fault::Pause(_)
+            | Fault::LinkBandwidth { .. }
+            | Fault::Address(_)
+            | Fault::SlowDisk { .. }
+            | Fault::FsyncStall(_)
+            | Fault::ClockSkew { .. }
+            | Fault::TransferLeadership(_)
+            | Fault::Disk { .. }
+            | Fault::Request { .. }
+            | Fault::Exec(_) => None,
         }
     }
 

@@ -119,7 +119,19 @@ impl Fabric for Tcp {
             Fault::Partition(_) | Fault::LinkDelay { .. } => {
                 Some("loopback connections cannot be partitioned or delayed")
             }
-            _ => None,
+            Fault::Kill(_)
+            | Fault::PowerOff(_)
+            | Fault::Restart(_)
+            | Fault::Pause(_)
+            | Fault::LinkBandwidth { .. }
+            | Fault::Address(_)
+            | Fault::SlowDisk { .. }
+            | Fault::FsyncStall(_)
+            | Fault::ClockSkew { .. }
+            | Fault::TransferLeadership(_)
+            | Fault::Disk { .. }
+            | Fault::Request { .. }
+            | Fault::Exec(_) => None,
         }
     }
 
