@@ -11,7 +11,7 @@ use trial_node::{Effect, HaltReason, Input, Intended, Measure, Span, Time, Topic
 use trial_remote::{Pushback, Throttles};
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
 use trial_runner::Member;
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
@@ -59,7 +59,9 @@ pub struct Meter {
     client_errors: VecDeque<String>,
     /// The first client that halted, with the reason.
     halted: Option<(HostId, String)>,
-    /// True once a coordinator has failed to write a group's assignment.
+    /// The consumers whose coordinator has failed to store their group.
+    unstored_members: SortedSet<HostId>,
+    /// True once that has happened to one of them twice. A single such error may have another cause, and pass.
     pub(crate) has_unstored_group: bool,
     /// The refusals and throttles of this stage. Set only for a real cluster, since a simulated one has neither.
     pub(crate) pushback: Option<Pushback>,
@@ -153,6 +155,7 @@ impl Meter {
             measuring: false,
             client_errors: VecDeque::new(),
             halted: None,
+            unstored_members: SortedSet::new(),
             has_unstored_group: false,
             pushback: None,
         }
@@ -520,7 +523,9 @@ impl Observer<Member> for Meter {
     }
 
     fn deliver(&mut self, delivery: Delivery<'_, Member>) {
-        self.has_unstored_group |= is_unstored_group(delivery.input);
+        if is_unstored_group(delivery.input) && !self.unstored_members.insert(delivery.host) {
+            self.has_unstored_group = true;
+        }
         if let Some(pushback) = &mut self.pushback {
             pushback.note(delivery.input);
         }

@@ -64,7 +64,7 @@ pub enum SessionError {
     /// The cluster does not allow what the clients do.
     #[error(transparent)]
     Refused(#[from] trial_remote::Refusal),
-    /// A group's first assignment was refused, and each rebalance would end the same way.
+    /// A coordinator keeps failing to store a group's assignment.
     #[error(
         "a consumer group cannot form: its coordinator answers UNKNOWN_SERVER_ERROR, as Kafka does when a group's assignment exceeds message.max.bytes; use fewer topics or consumers, or raise message.max.bytes on the brokers"
     )]
@@ -496,7 +496,7 @@ impl<E: Engine<Member>> BenchSession<E> {
         if let Some(refusal) = self.meter.pushback.as_ref().and_then(|pushback| pushback.refusal) {
             return Err(refusal.into());
         }
-        if self.meter.has_unstored_group && self.join == Join::Assigning {
+        if self.meter.has_unstored_group && !self.is_assigned() {
             return Err(SessionError::GroupNotStored);
         }
         if let Some((host, why)) = self.meter.halted() {

@@ -116,7 +116,6 @@ impl<E: Engine<Member>> BenchSession<E> {
         let stopping = std::mem::take(&mut self.consumers);
         self.stop(&stopping)?;
         self.consuming = wanted;
-        self.meter.has_unstored_group = false;
         self.join = Join::Over;
         if !stage.consumes {
             return Ok(());

@@ -9,7 +9,7 @@ use trial_runner::Member;
 use trial_workloads::{Pace, PaceStep, Rate};
 use trial_world::{Engine, Platform};
 
-use super::warm_up::{Assignment, Join};
+use super::warm_up::Assignment;
 use super::{BenchSession, BenchStage, SessionError, Unattended};
 use crate::load::Load;
 use crate::meter::PartitionOffsets;
@@ -174,10 +174,6 @@ impl BenchSession<Driver<Member, Remote>> {
             self.meter.begin();
             self.engine.run_until(tick_at, &mut self.meter)?;
             self.check_clients(&Unattended)?;
-            if self.join == Join::Assigning && self.is_assigned() {
-                // The leader decides when the consumers have caught up.
-                self.join = Join::Over;
-            }
 
             self.meter.forget_unmatched_reads(tick_at);
             let status = self.status(stage);

@@ -307,9 +307,12 @@ fn a_group_that_is_too_large_to_store_is_not_taken_for_an_overload() {
     let load = "--topics 30 --partitions 1 --rate 300/s --size 100B --duration 1s";
     let flags = |limit: u32| format!("{load} --broker-config message.max.bytes={limit}");
 
-    let output = trial(Path::new("."), &format!("bench --json {}", flags(5_000)));
-    assert_eq!(output.status.code(), Some(2));
-    assert!(text(&output.stderr).contains("raise message.max.bytes"), "{}", text(&output.stderr));
+    // A burst has no warm-up, and waits for its group in another way.
+    for question in ["", "--burst 600/s"] {
+        let output = trial(Path::new("."), &format!("bench --json {} {question}", flags(5_000)));
+        assert_eq!(output.status.code(), Some(2));
+        assert!(text(&output.stderr).contains("raise message.max.bytes"), "{}", text(&output.stderr));
+    }
 
     assert_ne!(run(&flags(100_000)).state, RunState::Overloaded);
 }
