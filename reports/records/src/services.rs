@@ -67,7 +67,7 @@ impl ServiceRecord {
 
     /// Shows the figures elsewhere than with their cluster.
     #[must_use]
-    pub fn placed(self, placement: Placement) -> ServiceRecord {
+    pub fn with_placement(self, placement: Placement) -> ServiceRecord {
         ServiceRecord { presentation: self.presentation.map(|(_, figures)| (placement, figures)), ..self }
     }
 

@@ -292,7 +292,8 @@ fn a_refused_retry_is_not_blamed_for_a_duplicate() {
 fn the_report_of_why_has_a_command_that_gives_the_same_run() {
     let case = Case::new("repeat", LONE_LEADER);
     let runs = [
-        ("of-file", "s.toml --seed 3 --kafka 4.0 --set linger.ms=50 --without-fault 3"),
+        ("of-file", "s.toml --seed 3 --kafka 4.0 --set linger.ms=50"),
+        ("of-nemesis", "s.toml --nemesis --seed 2"),
         ("of-report", "of-file --without-fault 1"),
     ];
 

@@ -155,6 +155,7 @@ impl<'a> Harm<'a> {
                 let first = self.original.violations.iter().find(is_ours).and_then(symptom);
                 let lag_counts = !self.is_local || first.is_none_or(is_of_service);
                 // A consumer that loses its partitions is no longer behind in them, but it has not recovered.
+                // Unread records of another topic count too, which can hide a cause but never invents one.
                 let is_still_unread =
                     |it: &ViolationRecord| first == Some(Symptom::ConsumerBehind) && it.is_about_recovery();
 

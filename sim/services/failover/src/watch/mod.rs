@@ -256,7 +256,9 @@ impl Watcher for FailoverWatcher {
             expectations,
             remarks: remarks.chain(unjudged).collect::<SortedSet<_>>().into_iter().collect(),
             accounts,
-            record: Some(ServiceRecord::new(Failovers::MANIFEST.plural, record).placed(Placement::Lead)),
+            record: Some(
+                ServiceRecord::new(Failovers::MANIFEST.plural, record).with_placement(Placement::Lead),
+            ),
             ..Findings::default()
         }
     }
