@@ -88,3 +88,10 @@ pub struct Group {
     /// Consumer configs.
     pub config: Properties,
 }
+
+impl Group {
+    /// Returns true if it follows KIP-848, and not the classic protocol.
+    pub fn has_consumer_protocol(&self) -> bool {
+        self.config.get("group.protocol").is_some_and(|name| name.eq_ignore_ascii_case("consumer"))
+    }
+}

@@ -6,12 +6,13 @@ use trial_runner::{Member, cluster};
 use trial_scenarios::machines::Fleet;
 use trial_scenarios::write::{ClusterSpec, Draft, DraftSection, Entry};
 use trial_scenarios::{Scenario, ScenarioError};
+use trial_text::format::count;
 use trial_world::{Credits, Hardware, Latency, MachineProfile, World, WorldConfig, WorldError};
 
 use crate::load::{BenchTopic, Group, Load, Properties};
 use crate::memory;
 use crate::miniature::Miniature;
-use crate::question::BenchQuestion;
+use crate::question::{BenchQuestion, ClientSide};
 use crate::session::{BenchSession, LoadPart, Timing};
 
 /// A cluster that cannot be simulated.
@@ -34,7 +35,17 @@ pub enum SimulatedError {
         "the cluster did not form: not every partition has a leader; are there enough brokers for its replicas?"
     )]
     NotFormed,
+    /// A classic group has too many members for the one record that holds them all.
+    #[error(
+        "a group of {} consumers cannot form: Kafka stores them in one record, which would exceed message.max.bytes; lower --topics or --consumers, which counts per topic, or raise --broker-config message.max.bytes", count(*.0)
+    )]
+    GroupTooLarge(u64),
 }
+
+/// The least that a member adds to its classic group's record: a UUID, two timeouts, a subscription and an assignment.
+const MEMBER_BYTES_MIN: u64 = 80;
+/// Kafka's default `message.max.bytes`.
+const MESSAGE_BYTES_MAX: u64 = 1_048_588;
 
 /// Simulated logs live in memory, so enforce retention right away rather than minutes later.
 const EAGER_RETENTION: [(&str, &str); 2] =
@@ -169,7 +180,7 @@ pub fn form(
     Ok(session.at(site))
 }
 
-/// Checks that answering `question` can fit into the memory budget.
+/// Checks that answering `question` can fit into the memory budget, and that the groups can form.
 ///
 /// # Errors
 /// [`SimulatedError`].
@@ -181,7 +192,27 @@ pub fn admit(
 ) -> Result<(), SimulatedError> {
     let site = site(setup, loads);
     let scenario = describe(setup.cluster.clone(), loads, &site)?;
-    Ok(memory::admit(&scenario, loads, question, timing.measured, site.miniature.is_some())?)
+    memory::admit(&scenario, loads, question, timing.measured, site.miniature.is_some())?;
+
+    // A sweep may give the consumers another protocol.
+    let sweeps_consumers = matches!(question, BenchQuestion::Sweep { of: ClientSide::Consumer, .. });
+    if sweeps_consumers { Ok(()) } else { admit_groups(&setup.cluster, loads) }
+}
+
+/// Refuses a group that is surely too large. A session would notice too, but only after minutes of joining.
+fn admit_groups(cluster: &ClusterSpec, loads: &[Load]) -> Result<(), SimulatedError> {
+    let given = cluster.config.get("message.max.bytes");
+    let Ok(bytes_max) = given.map_or(Ok(MESSAGE_BYTES_MAX), |bytes| bytes.parse()) else { return Ok(()) };
+
+    for load in loads {
+        for group in load.groups.iter().filter(|group| group.id.is_some() && !group.has_consumer_protocol()) {
+            let members = u64::from(group.consumers) * load.topics.len() as u64;
+            if members * MEMBER_BYTES_MIN > bytes_max {
+                return Err(SimulatedError::GroupTooLarge(members));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn site(setup: &Setup, loads: &[Load]) -> Site {

@@ -301,8 +301,7 @@ fn needs(loads: &[Load]) -> Needs {
         // Producers append their number to the id.
         needs.transactional_ids.extend(load.producer.get("transactional.id").map(|id| format!("{id}-0")));
         for group in &load.groups {
-            let protocol = group.config.get("group.protocol");
-            needs.consumer_protocol |= protocol.is_some_and(|name| name.eq_ignore_ascii_case("consumer"));
+            needs.consumer_protocol |= group.has_consumer_protocol();
             needs.groups.extend(group.id.clone());
         }
     }

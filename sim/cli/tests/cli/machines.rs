@@ -307,11 +307,16 @@ fn a_group_that_is_too_large_to_store_is_not_taken_for_an_overload() {
     let load = "--topics 30 --partitions 1 --rate 300/s --size 100B --duration 1s";
     let flags = |limit: u32| format!("{load} --broker-config message.max.bytes={limit}");
 
-    // A burst has no warm-up, and waits for its group in another way.
-    for question in ["", "--burst 600/s"] {
-        let output = trial(Path::new("."), &format!("bench --json {} {question}", flags(5_000)));
+    let cases = [
+        (5_000, "", "a group of 120 consumers cannot form"),
+        (12_000, "", "UNKNOWN_SERVER_ERROR"),
+        // A burst has no warm-up, and waits for its group in another way.
+        (12_000, "--burst 600/s", "UNKNOWN_SERVER_ERROR"),
+    ];
+    for (limit, question, cause) in cases {
+        let output = trial(Path::new("."), &format!("bench --json {} {question}", flags(limit)));
         assert_eq!(output.status.code(), Some(2));
-        assert!(text(&output.stderr).contains("raise message.max.bytes"), "{}", text(&output.stderr));
+        assert!(text(&output.stderr).contains(cause), "{}", text(&output.stderr));
     }
 
     assert_ne!(run(&flags(100_000)).state, RunState::Overloaded);
