@@ -56,7 +56,10 @@ pub(super) fn blocks(record: &SizeRecord) -> Vec<Block> {
     lines.extend(shown.warnings.iter().cloned());
     lines.extend(returning(shown).filter(|_| shown.met));
     if record.is_recommended && record.cluster.usd_per_month.is_some() {
-        lines.push("It is also the cheapest cluster that was found to meet the goal.".to_owned());
+        lines.push(
+            "Of the clusters that your flags allow, it is the cheapest that was found to meet the goal."
+                .to_owned(),
+        );
     }
     lines
         .extend(savings(&record.savings, if record.recommended.is_some() { " on the cheapest" } else { "" }));

@@ -7,7 +7,7 @@ use super::{difference, paragraph, used};
 use crate::{Alternative, SizeRecord, chart, dollars};
 
 const TUNED: &str = "Tuned rows have the batches, socket buffers and nearest-replica reads that a search chooses; \
-                     leave out --brokers to see them.";
+                     it prints them if you give neither --brokers nor --machine.";
 
 pub(super) fn blocks(record: &SizeRecord) -> Vec<Block> {
     let mut blocks = Vec::from_iter(record.next_step.clone().map(paragraph));
