@@ -305,6 +305,7 @@ fn the_report_of_why_has_a_command_that_gives_the_same_run() {
         let (_, footer) = page.rsplit_once("<pre class=\"command\">trial ").unwrap();
         let (command, _) = footer.split_once("</pre>").unwrap();
 
-        assert_eq!(case.json(command)["trace_hash"], record["trace_hash"], "{command}");
+        let code = i32::from(record["verdict"] == "fail");
+        case.says(&format!("{command} --no-reruns"), code, &[record["trace_hash"].as_str().unwrap()]);
     }
 }
