@@ -98,7 +98,9 @@ fn a_loss_is_placed_among_faults_by_their_times() {
 #[test]
 fn json_reads_back_as_the_same_record() {
     for record in every_record() {
-        assert_eq!(serde_json::from_str::<RunRecord>(&to_json(&record)).unwrap(), record);
+        let read: RunRecord = serde_json::from_str(&to_json(&record)).unwrap();
+        // The command has paths of one machine, so only the page gets it.
+        assert_eq!(read, RunRecord { repeat: None, ..record });
     }
 }
 
@@ -113,7 +115,8 @@ fn a_page_is_balanced_and_refers_to_nothing_outside() {
 
 #[test]
 fn an_external_run_shows_its_cluster_and_skipped_parts() {
-    let html = to_html(&records::guest());
+    let repeat = Some("trial run leader-crash --bootstrap kafka-1:9092,<b>:1".to_owned());
+    let html = to_html(&RunRecord { repeat, ..records::guest() });
     assert!(html.contains("Kafka 4.1 at kafka-1:9092,&lt;b&gt;:1, 3 brokers served"), "{html}");
     assert!(html.contains("cut the power of &lt;leader&gt;"));
     assert!(html.contains(" --bootstrap kafka-1:9092,&lt;b&gt;:1</pre>"));
