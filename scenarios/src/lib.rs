@@ -24,6 +24,7 @@ mod checkers;
 mod clusters;
 mod effort;
 mod notes;
+mod promise;
 mod read;
 mod scenario;
 mod sealed;

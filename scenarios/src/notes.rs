@@ -29,7 +29,13 @@ impl Scenario {
     /// Returns the reservations that follow from this cluster's settings alone.
     pub fn reservations(&self) -> Vec<Reservation> {
         let ignored = self.unobeyed_settings().map(|what| ReservationKind::SettingIgnored.because(what));
-        self.inventories().flat_map(|inventory| &inventory.reservations).cloned().chain(ignored).collect()
+        let of_file = self.dropped_bounds().chain(self.unanswered()).filter(|_| self.place.index == 0);
+        self.inventories()
+            .flat_map(|inventory| &inventory.reservations)
+            .cloned()
+            .chain(ignored)
+            .chain(of_file)
+            .collect()
     }
 
     fn own_notes(&self) -> Vec<String> {

@@ -4,6 +4,7 @@ use serde::Deserialize;
 use toml::Spanned;
 use trial_faults::FaultEntry;
 use trial_node::{Behavior, Span, Time};
+use trial_records::promise::{Survive, Terms};
 use trial_text::quantity;
 use trial_workloads::Workload;
 
@@ -28,6 +29,15 @@ pub struct Scenario {
     /// A one-sentence description.
     #[serde(default)]
     pub about: String,
+    /// The guarantee from each acknowledged write to its last reader: `"exactly-once"`, `"at-least-once"` or
+    /// `"at-most-once"`. It can go on as in `"exactly-once, ordered, recover in 30s"`.
+    pub promise: Option<Terms>,
+    /// The failure under which the promise must hold: `"broker"` (the default), `"zone"`, `"none"`, or a number as in
+    /// `"2 brokers"`.
+    pub survive: Option<Survive>,
+    /// True if the file or one of its workloads or services promises anything.
+    #[serde(skip)]
+    pub has_promise: bool,
     /// The simulated time at which producers stop, counted from the start of the run. The run then drains
     /// until the cluster has recovered and all records are read, or `settle` expires.
     #[serde(with = "quantity::span")]

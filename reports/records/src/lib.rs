@@ -12,6 +12,7 @@ mod lag;
 pub mod layout;
 pub mod live;
 mod observed;
+pub mod promise;
 mod proof;
 mod proof_words;
 mod real;

@@ -52,6 +52,16 @@ pub struct RunRecord {
     /// The parts of the scenario that were not tried or not judged. `--strict` accepts no pass that has any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reservations: Vec<crate::Reservation>,
+    /// The promise that the run was held to, if the scenario has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promise: Option<crate::promise::PromiseRecord>,
+    /// The first time at which more servers had failed together than `survive` says, or else more than one. The JSON
+    /// form leaves it out.
+    #[serde(skip)]
+    pub beyond_survive_ns: Option<u64>,
+    /// A sentence for each default of Trial that is kinder than Kafka's, and that mattered.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kinder_defaults: Vec<String>,
     /// The rolling hash over every input and effect, as 32 hex digits. Not reproducible for real-time runs,
     /// and empty for external clusters.
     pub trace_hash: String,

@@ -29,6 +29,8 @@ pub enum ReservationKind {
     NotJudged,
     /// The run differs from the real cluster that `[[observed]]` describes.
     UnlikeObserved,
+    /// Random faults took the place of those that a bound was written for.
+    BoundDropped,
 }
 
 impl ReservationKind {
@@ -45,6 +47,7 @@ impl ReservationKind {
             ReservationKind::SettingIgnored => return "settings not obeyed".to_owned(),
             ReservationKind::KnownDifference => ("difference", "from the original"),
             ReservationKind::NotJudged => ("part", "not judged"),
+            ReservationKind::BoundDropped => ("bound", "dropped"),
             ReservationKind::UnlikeObserved => return "unlike the observed cluster".to_owned(),
         };
         format!("{} {rest}", counted(count, noun))

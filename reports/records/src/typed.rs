@@ -51,6 +51,8 @@ pub enum Subject {
         /// The ways of mishandling records that can account for it, likeliest first.
         ways: Vec<crate::Mishandling>,
     },
+    /// A part of a promise whose stage names its own suspects.
+    Promise,
     /// A harm that the scenario demands, such as a violation.
     Harm,
     /// Something that cannot be traced to single events.
@@ -109,6 +111,8 @@ impl GroupFigures {
 pub struct TypedFacts {
     violations: Vec<ViolationFacts>,
     subjects: Vec<Subject>,
+    #[serde(default)]
+    beyond_survive_ns: Option<u64>,
     slowest_writes_ns: SortedMap<String, u64>,
     #[serde(default)]
     acked_by_topic: SortedMap<String, u64>,
@@ -124,6 +128,7 @@ impl RunRecord {
         TypedFacts {
             violations: self.violations.iter().map(|violation| violation.facts.clone()).collect(),
             slowest_writes_ns: self.slowest_writes_ns.clone(),
+            beyond_survive_ns: self.beyond_survive_ns,
             acked_by_topic: self.acked_by_topic.clone(),
             work: self.services.0.iter().map(|service| (service.key.clone(), service.work.clone())).collect(),
             clusters: self.clusters.iter().map(|cluster| cluster.record.typed_facts()).collect(),
@@ -142,6 +147,7 @@ impl RunRecord {
         }
         self.slowest_writes_ns.clone_from(&typed.slowest_writes_ns);
         self.acked_by_topic.clone_from(&typed.acked_by_topic);
+        self.beyond_survive_ns = typed.beyond_survive_ns;
         for service in &mut self.services.0 {
             service.work = typed.work.get(&service.key).cloned().unwrap_or_default();
         }

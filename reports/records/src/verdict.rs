@@ -2,6 +2,7 @@
 
 use trial_text::format::{counted, listed};
 
+use crate::promise::PromiseRecord;
 use crate::{Expectation, ExpectedHarm, Reservation, RunRecord, Subject, Verdict};
 
 /// The most harms that a verdict names.
@@ -47,7 +48,8 @@ impl RunRecord {
     pub fn qualification(&self) -> Option<String> {
         let reservations =
             Reservation::in_words(&self.reservations).filter(|_| self.verdict == Verdict::Pass);
-        let harm = self.caveat().map(|caveat| caveat.in_words());
+        let bugs = self.promise.as_ref().and_then(|promise| PromiseRecord::broken_by(&promise.kafka_bugs));
+        let harm = bugs.or_else(|| self.caveat().map(|caveat| caveat.in_words()));
         harm.into_iter()
             .chain(reservations)
             .reduce(|harm, reservations| format!("{harm}, and {reservations}"))

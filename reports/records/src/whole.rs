@@ -18,6 +18,7 @@ impl RunRecord {
             own.checkpoints.clear();
             own.fault_plan.clear();
             own.drawn_scenario = None;
+            own.promise = None;
 
             whole.add_counts(own);
             whole.add_lists(own);
@@ -65,6 +66,8 @@ impl RunRecord {
             rpcs: self.rpcs,
             expected_harms: self.expected_harms.clone(),
             stopped: self.stopped.clone(),
+            beyond_survive_ns: self.beyond_survive_ns,
+            promise: self.promise.clone(),
             mended: self.mended.clone(),
             aimed: self.aimed.clone(),
             fault_plan: self.fault_plan.clone(),
@@ -118,6 +121,7 @@ impl RunRecord {
     fn add_lists(&mut self, own: &RunRecord) {
         self.broker_errors.extend_from_slice(&own.broker_errors);
         self.lost.extend_from_slice(&own.lost);
+        self.kinder_defaults.extend_from_slice(&own.kinder_defaults);
         self.observed.extend_from_slice(&own.observed);
         self.anomalies.extend_from_slice(&own.anomalies);
         self.mishandled.extend_from_slice(&own.mishandled);

@@ -75,7 +75,8 @@ pub(crate) fn causes(record: &RunRecord) -> Section {
 }
 
 pub(crate) fn remarks(record: &RunRecord) -> Section {
-    let list = (!record.remarks.is_empty()).then(|| Block::list(&record.remarks));
+    let notes = Vec::from_iter(record.remarks.iter().chain(&record.kinder_defaults));
+    let list = (!notes.is_empty()).then(|| Block::list(notes));
     Section::new("remarks", "Notes", Vec::from_iter(list))
 }
 

@@ -63,6 +63,10 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     if record.verdict == Verdict::Fail {
         reservations(&mut out, record);
     }
+    if let Some(promise) = &record.promise {
+        out.line("promise", promise.in_words());
+        out.each("recovery", promise.recovery.as_ref().map(|it| it.in_words()));
+    }
     super::observed::summarize(&mut out, record);
 
     if record.clusters.is_empty() {
@@ -345,6 +349,7 @@ fn record_counts(out: &mut Summary, record: &RunRecord) {
 
 fn remarks(out: &mut Summary, record: &RunRecord) {
     out.each("note", &record.remarks);
+    out.each("default", &record.kinder_defaults);
     out.each("allowed", record.notes.iter().map(|note| &note.what));
     out.each("failed", record.failures_in_words());
     first_few(out, "fenced", record.fenced.iter().map(Fencing::in_words).collect());

@@ -110,6 +110,7 @@ impl Scenario {
     pub(crate) fn check(&self) -> Vec<CheckError> {
         let mut problems = Problems::default();
         self.check_header(&mut problems);
+        self.check_survive(&mut problems);
         self.check_variants(&mut problems);
         self.check_topics(&mut problems);
         self.check_acls(&mut problems);

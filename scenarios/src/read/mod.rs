@@ -19,6 +19,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 use trial_node::KafkaVersion;
+use trial_records::promise::Terms;
 use trial_service::ServiceKind;
 use trial_sorted::Sort;
 
@@ -199,6 +200,9 @@ fn read_tree(
         scenario.legacy = matches!(purpose, Purpose::LegacyReplay);
         scenario.cluster.adopt_properties(scenario.behavior(), left_out.next().unwrap_or_default());
         scenario.fit_variants();
+        if promises_anything(&root) {
+            scenario.adopt_promise();
+        }
         if let Err(error) = scenario.machine.load(file) {
             let table = place(text, &nodes, 0, "machine");
             findings
@@ -284,6 +288,15 @@ fn syntax_problem(text: &str, error: &toml::de::Error) -> (usize, String) {
         message => message,
     };
     (at, what.to_owned())
+}
+
+/// Services need the answer before they are deployed, so it comes from the tree. `trial test` judges an `[[app]]`.
+fn promises_anything(root: &Node) -> bool {
+    let parts = root.children().iter().filter(|part| part.key != "app");
+    let promises = parts
+        .flat_map(|part| [part].into_iter().chain(part.descendants()))
+        .filter(|node| node.key == "promise");
+    promises.filter_map(|node| node.text()?.parse::<Terms>().ok()).any(|terms| terms.delivery.is_some())
 }
 
 fn name_after_file(root: &mut Node, file: &str) {

@@ -38,6 +38,10 @@ impl ScenarioView for Scenario {
         Scenario::version_fix(self, since)
     }
 
+    fn has_promise(&self) -> bool {
+        self.has_promise
+    }
+
     fn has_workloads(&self) -> bool {
         !self.workloads.is_empty()
     }

@@ -26,6 +26,9 @@ pub struct Expect {
     /// name of a known fault of Kafka, or `"kafka-faults"` for all of those faults.
     #[serde(default, deserialize_with = "crate::causes::cause_list")]
     pub allow: Vec<CauseKind>,
+    /// True to fail a run even if only a known bug of Kafka breaks its promise.
+    #[serde(default)]
+    pub fail_on_kafka_bugs: bool,
     /// Known faults of Kafka that must strike unless they are mended. Their violations do not fail the run.
     #[serde(default, deserialize_with = "crate::causes::fault_list")]
     pub shows: Vec<KafkaFault>,

@@ -26,7 +26,7 @@ pub struct ShareGroup {
     /// The `group` of a share workload, or the `group.id` of real share consumers.
     pub name: String,
     /// Group configs, such as `share.record.lock.duration.ms`. For a workload's group, `share.auto.offset.reset`
-    /// defaults to `earliest`.
+    /// defaults to `earliest`, unless the scenario has a promise.
     #[serde(default)]
     pub config: SortedMap<String, Value>,
 }
@@ -79,7 +79,7 @@ impl Scenario {
             SortedMap::from_iter(entries.map(|entry| (entry.name.clone(), properties(&entry.config))));
 
         // A group gets its partitions only after some seconds, and would pass over the first records of the load.
-        for group in self.worker_groups() {
+        for group in self.worker_groups().filter(|_| !self.has_promise) {
             let config = all.entry(group.to_owned()).or_default();
             config.entry(OFFSET_RESET.to_owned()).or_insert("earliest".to_owned());
         }

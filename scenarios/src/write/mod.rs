@@ -23,10 +23,12 @@ pub use entry::Entry;
 pub use sections::{ClusterSpec, DraftSection, FaultTarget};
 
 /// The keys of an edited file that are written first, in this order. The others follow by the alphabet.
-const LEADING: [&str; 17] = [
+const LEADING: [&str; 19] = [
     "name",
     "about",
     "kind",
+    "promise",
+    "survive",
     "at",
     "when",
     "warmup",

@@ -19,10 +19,10 @@ const GROUPS: [(&str, &[Listed]); 5] = [
     (
         "Rehearse failures of a cluster",
         &[
-            ("run", "seed seeds set nemesis kafka strict report junit json real"),
+            ("run", "seed seeds promise set nemesis kafka strict report junit json real"),
             ("list", ""),
             ("import", "bootstrap command-config output fail topic"),
-            ("campaign", "seeds for fresh allow kafka report junit strict jobs on parts"),
+            ("campaign", "promise survive seeds for time-limit set fresh report junit strict on"),
             ("upgrade", ""),
         ],
     ),

@@ -107,6 +107,16 @@ impl PreparedRun {
     /// # Errors
     /// [`RunError`]. A real cluster is refused, because the runner reaches none.
     pub fn run(self, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
+        let again =
+            (self.scenario.has_promise && !self.scenario.expect.fail_on_kafka_bugs).then(|| self.clone());
+        let mut finished = self.run_once(progress)?;
+        if let Some(again) = again {
+            again.excuse_kafka_bugs(&mut finished.record);
+        }
+        Ok(finished)
+    }
+
+    pub(crate) fn run_once(self, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
         let PreparedRun { scenario, engine, options } = self;
         let refused = |what| RunError::Refused { engine: engine.name(), what };
 

@@ -155,7 +155,7 @@ impl AnyRun {
             list.push(harm(format!("{property} is violated"), met, counted(count, "time")));
         }
 
-        if scenario.nemesis.is_some() && !self.has_attacked() {
+        if scenario.nemesis.is_some() && !self.has_attacked() && scenario.must_survive().is_none() {
             let found = "none of the kinds that this seed picked fits the cluster, engine and duration";
             list.push(other("the nemesis injects a fault".to_owned(), false, found.to_owned()));
         }

@@ -28,6 +28,7 @@ mod observe;
 mod outside;
 mod producer_ids;
 mod profiles;
+mod promise;
 pub mod proof;
 mod real;
 mod record;

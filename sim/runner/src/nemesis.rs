@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Moment, Nemesis, Target, aim_ends};
 use trial_node::{Span, Time};
 
+use crate::promise::Limits;
 use crate::run::{AnyRun, RunError};
 
 /// Half of `initial.broker.registration.timeout.ms`, after which a broker that cannot register exits.
@@ -16,6 +17,7 @@ const STRAGGLER_DOWN: Span = Span::from_millis(1);
 /// A nemesis at work.
 pub(crate) struct Drawing {
     nemesis: Nemesis,
+    limits: Option<Limits>,
     /// The times from which it draws anew, with their seeds.
     branches: VecDeque<(Time, u32)>,
 }
@@ -34,7 +36,11 @@ impl AnyRun {
         config.attacks.retain(|attack| self.abilities.aims || !attack.is_aimed());
         let nemesis =
             Nemesis::new(config, self.seed, |fault| self.world.refuses(&fault.untargeted()).is_none());
-        self.drawing = Some(Box::new(Drawing { nemesis, branches: self.redraws().collect() }));
+        self.drawing = Some(Box::new(Drawing {
+            nemesis,
+            limits: Limits::of(&self.scenario, self.seed),
+            branches: self.redraws().collect(),
+        }));
     }
 
     /// Lists the times from which the scenario has its nemesis draw anew, with their seeds.
@@ -81,7 +87,7 @@ impl AnyRun {
         progress: &mut dyn FnMut(Time),
     ) -> Result<bool, RunError> {
         let Some(due) = drawing.due() else { return Ok(false) };
-        let Drawing { nemesis, branches } = drawing;
+        let Drawing { nemesis, branches, limits } = drawing;
         let next = self.moments.front().map_or(due, |moment| moment.at.min(due));
         self.watch.cues = nemesis.cues().to_vec();
         self.advance(next.min(until), progress)?;
@@ -91,7 +97,7 @@ impl AnyRun {
         }
 
         if let Some(host) = self.watch.cued.take() {
-            self.add_attack(nemesis.handle_cue(self.world.now(), self.world.name(host)));
+            self.add_attack(nemesis.handle_cue(self.world.now(), self.world.name(host)), limits.as_mut());
         } else if next > until {
             return Ok(false);
         } else if let Some(moment) = self.moments.pop_front_if(|moment| moment.at <= due) {
@@ -99,7 +105,7 @@ impl AnyRun {
         } else if let Some((at, seed)) = branches.pop_front_if(|(at, _)| *at <= due) {
             nemesis.branch(at, seed.into());
         } else {
-            self.add_attack(nemesis.handle_timeout(due));
+            self.add_attack(nemesis.handle_timeout(due), limits.as_mut());
         }
         Ok(true)
     }
@@ -130,13 +136,16 @@ impl AnyRun {
         let starting = self.watch.clusters.iter().flat_map(|cluster| &cluster.starting);
         let stragglers = starting.filter(|(_, since)| at.since(**since) > STARTUP_MAX);
         let kills = stragglers.map(|(host, _)| Fault::Kill(Target::Host(self.world.name(*host).to_owned())));
-        self.add_attack(kills.map(|kill| FaultEntry::once(Span(at.0), kill, Some(STRAGGLER_DOWN))).collect());
+        self.add_attack(
+            kills.map(|kill| FaultEntry::once(Span(at.0), kill, Some(STRAGGLER_DOWN))).collect(),
+            None,
+        );
         Ok(())
     }
 
     /// Schedules an attack, unless the engine lacks one of its faults or no host has its victim's role. The
     /// role is resolved now, so that a restart hits the host that needs it.
-    fn add_attack(&mut self, entries: Vec<FaultEntry>) {
+    fn add_attack(&mut self, entries: Vec<FaultEntry>, limits: Option<&mut Limits>) {
         let resolve = |entry: FaultEntry| {
             let roles = self.cluster_of(&entry);
             let fault = entry
@@ -146,7 +155,10 @@ impl AnyRun {
                 .filter(|fault| self.world.refuses(&fault.untargeted()).is_none())?;
             Some(FaultEntry { when: entry.when, ..FaultEntry::once(entry.at, fault, entry.lasts) })
         };
-        let Some(entries) = entries.into_iter().map(resolve).collect() else { return };
+        let Some(mut entries) = entries.into_iter().map(resolve).collect() else { return };
+        if let Some(limits) = limits {
+            entries = self.within(limits, entries);
+        }
         let attack = FaultPlan::<Target>::from(FaultPlan::<trial_faults::Hosts> { entries });
 
         let load_ends = Time::ZERO + self.scenario.duration;

@@ -25,13 +25,25 @@ impl<E: Engine<Member> + 'static> Run<E> {
     /// # Errors
     /// [`RunError::Disk`] if a log cannot be read.
     pub fn record(mut self) -> Result<RunRecord, RunError> {
-        let records =
-            self.watch.cluster_ids().map(|cluster| self.record_of(cluster)).collect::<Result<_, _>>()?;
+        let records = self.judged_records()?;
         Ok(self.whole_record(records))
     }
 }
 
 impl AnyRun {
+    /// Judges each cluster, and then the promise, which spans them.
+    pub(crate) fn judged_records(&mut self) -> Result<Vec<RunRecord>, RunError> {
+        let mut records: Vec<_> =
+            self.watch.cluster_ids().map(|cluster| self.record_of(cluster)).collect::<Result<_, _>>()?;
+        self.judge_promise(&mut records);
+        for record in &mut records {
+            if record.violations.iter().all(|v| v.expected) && record.expectations.iter().all(|e| e.met) {
+                record.verdict = Verdict::Pass;
+            }
+        }
+        Ok(records)
+    }
+
     /// Joins the `records` of the clusters, and judges the expectations that any of them can meet.
     pub(crate) fn whole_record(&self, mut records: Vec<RunRecord>) -> RunRecord {
         if !self.scenario.has_several_clusters() {
@@ -61,7 +73,7 @@ impl AnyRun {
     }
 
     /// Judges one cluster. That uses up its judges, so it can be done only once.
-    pub(crate) fn record_of(&mut self, cluster: ClusterId) -> Result<RunRecord, RunError> {
+    fn record_of(&mut self, cluster: ClusterId) -> Result<RunRecord, RunError> {
         // A violation is only listed once it has its trace.
         self.watch.keep_traces();
         self.sample_producer_ids(true);
@@ -88,6 +100,7 @@ impl AnyRun {
             record.reservations.extend(findings.reservations);
             record.mishandled.extend(findings.mishandled);
             record.accounts.extend(findings.accounts);
+            record.kinder_defaults.extend(findings.kinder_defaults);
             record.services.0.extend(findings.record);
             record.compression.partial |= findings.has_written && self.stopped.is_none();
         }
@@ -126,12 +139,10 @@ impl AnyRun {
         record.expectations.extend(bounds::judge(&watch.scenario.expect, &record));
         record.expectations.extend(share_groups::bounds(&watch.scenario.expect, &record));
         view.judge_lag(&mut record);
+        record.kinder_defaults.extend(view.kinder_defaults(&record));
 
         if let Some(reason) = self.stopped {
             cut_short(&mut record, reason);
-        }
-        if record.violations.iter().all(|v| v.expected) && record.expectations.iter().all(|e| e.met) {
-            record.verdict = Verdict::Pass;
         }
         Ok(record)
     }
@@ -204,6 +215,7 @@ impl AnyRun {
             checkpoints: checkpoints.map(|c| (c.event, c.at.0, format!("{:032x}", c.hash))).collect(),
             timeline: watch.timeline.clone().finish(now, spans.collect()),
             aimed: self.aimed_faults(),
+            beyond_survive_ns: self.beyond_survive.map(|at| at.0),
             fault_plan: plan.to_toml(),
             drawn_scenario: scenario.nemesis.is_some().then(|| scenario.with_plan(&plan)),
             ..RunRecord::default()

@@ -219,6 +219,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     /// Upcoming injections and heals, in order.
     pub moments: VecDeque<Moment>,
     begun: bool,
+    /// See [`RunRecord::beyond_survive_ns`].
+    pub(crate) beyond_survive: Option<Time>,
     events_max: Option<u64>,
     gives_up_after_loss: bool,
     shortened_settle: Option<Span>,
@@ -390,17 +392,16 @@ impl AnyRun {
         reached.stable_sort();
         reached.dedup_by_key(|(state, _)| *state);
 
-        let mut records = Vec::new();
+        let recorders =
+            Vec::from_iter(self.watch.clusters.iter_mut().map(|it| it.recorder.take().filter(|_| is_whole)));
+        let mut records = self.judged_records()?;
         let mut recording = None;
-        for cluster in self.watch.cluster_ids() {
-            let recorder = self.watch.of_mut(cluster).recorder.take().filter(|_| is_whole);
-            let mut record = self.record_of(cluster)?;
+        for ((cluster, record), recorder) in self.watch.cluster_ids().zip(&mut records).zip(recorders) {
             if let Some(monitor) = monitor.as_ref().filter(|_| !self.scenario.has_several_clusters()) {
-                alerts::judge(monitor, &self.scenario.expect, &mut record)?;
+                alerts::judge(monitor, &self.scenario.expect, record)?;
             }
-            let own = recorder.and_then(|recorder| recorder.finish(&mut record));
+            let own = recorder.and_then(|recorder| recorder.finish(record));
             recording = if cluster == chosen { own } else { recording };
-            records.push(record);
         }
 
         let mut record = self.whole_record(records);

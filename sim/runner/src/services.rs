@@ -177,6 +177,10 @@ impl RunView for ServiceView<'_> {
         self.cluster.watch.checkers.may_be_removed(partition, offset)
     }
 
+    fn has_expired(&self, partition: &TopicPartition, offset: Offset) -> bool {
+        self.cluster.watch.checkers.has_expired(partition, offset)
+    }
+
     fn has_compacted(&self) -> bool {
         self.cluster.watch.reached.contains("log-compacted")
     }

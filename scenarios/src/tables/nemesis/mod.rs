@@ -5,6 +5,7 @@ mod vary;
 use serde::{Deserialize, Deserializer};
 use trial_faults::{Attack, FaultKind, LASTS_MIN, NemesisConfig, Target};
 use trial_node::{Span, Time, TopicPartition};
+use trial_records::{Reservation, ReservationKind};
 use trial_text::{dashed, quantity};
 use trial_workloads::Workload;
 
@@ -20,7 +21,7 @@ pub struct NemesisEntry {
     /// The kinds from which each seed picks some: fault types, `late_request`, `repeated_request`,
     /// `stalled_link` and `late_write`. By default, all that leave flushed data intact (`default`).
     /// `slow_follower` must be listed. So must those that wait for a request (`aimed`), unless the scenario has an
-    /// `[[app]]`.
+    /// `[[app]]` or a promise.
     #[serde(default = "repairable", deserialize_with = "attacks")]
     pub kinds: Vec<Attack>,
     /// The typical time between faults, at least 100 ms. Defaults to 2 s.
@@ -33,13 +34,18 @@ pub struct NemesisEntry {
     pub at_once_max: Option<u32>,
     /// The parts of the scenario that also vary with the seed: by default `"topology"`, `"latency"` and
     /// `"settings"`; on request `"quorum"`, `"logs"`, `"clients"`, `"operations"`, `"records"`, `"groups"`,
-    /// `"readers"`, `"quotas"`, `"topics"` and `"expiry"`. `[]` keeps the cluster as written.
+    /// `"readers"`, `"quotas"`, `"topics"` and `"expiry"`. `[]` keeps the cluster as written, which is the default
+    /// with a promise.
     #[serde(default = "usual_aspects", deserialize_with = "aspects")]
     pub vary: Vec<Aspect>,
     /// Spares the producers in half of the seeds, and judges `acked_min` and `outputs_min` only in those.
     /// `--nemesis` and campaigns set it for a scenario that has such bounds.
     #[serde(default)]
     pub spare_producers: bool,
+    /// The bounds that were taken out, because they depend on other faults. Each is a reservation. `--nemesis` and
+    /// campaigns write this list.
+    #[serde(default)]
+    pub dropped: Vec<String>,
     /// Times from which the faults are drawn anew. A campaign writes these to vary a plan.
     #[serde(default)]
     pub branches: Vec<Branch>,
@@ -110,10 +116,21 @@ impl Scenario {
         }
     }
 
+    /// Lists a reservation for each bound in `nemesis.dropped`.
+    pub fn dropped_bounds(&self) -> impl Iterator<Item = Reservation> {
+        let bounds = self.nemesis.iter().flat_map(|nemesis| &nemesis.dropped);
+        bounds.map(|bound| {
+            ReservationKind::BoundDropped.because(format!("{bound} was not judged under random faults"))
+        })
+    }
+
     /// Describes the clusters and the limits to the nemesis, if the scenario has one.
     pub fn nemesis_config(&self) -> Option<NemesisConfig> {
         let mut clusters = self.each_cluster().filter_map(Scenario::own_nemesis_config);
-        let first = clusters.next()?;
+        let mut first = clusters.next()?;
+        if self.has_promise && self.app().is_none() {
+            first.start = Time::ZERO + self.faults_from();
+        }
         Some(NemesisConfig { others: clusters.collect(), links: self.region_pairs(), ..first })
     }
 
@@ -144,7 +161,7 @@ impl Scenario {
         let has_effect =
             |attack: &Attack| *attack != Attack::Fault(FaultKind::SlowDisk) || self.machine.has_disk();
         let mut kinds = entry.kinds.clone();
-        if self.app().is_some() && kinds == repairable() {
+        if (self.has_promise || self.app().is_some()) && kinds == repairable() {
             kinds.extend(Attack::aimed());
         }
 

@@ -13,11 +13,12 @@ use toml::{Table, Value};
 use trial_faults::FaultPlan;
 use trial_node::{Rng, Span};
 use trial_sorted::Sort;
+use trial_text::quantity::format_span;
 
 use super::Aspect;
 use crate::Scenario;
 use crate::plan::broker_names;
-use crate::write::section;
+use crate::write::{section, tables, tables_mut};
 
 /// Broker configs that belong together, with the percentage of seeds that set them and their ranges. They
 /// make a short run reach states that take hours with Kafka's defaults.
@@ -47,33 +48,71 @@ const TIMEOUTS: &[(u64, &[ConfigRange])] = &[
 ];
 const SLOW_NETWORK: Span = Span::from_millis(25);
 
+/// The time for random faults that a promise gets, however long its parts take to start.
+const FAULT_TIME_MIN: Span = Span::from_secs(15);
+
 /// A config's name, and its lowest and highest value.
 type ConfigRange = (&'static str, u64, u64);
 
 impl Scenario {
-    /// Replaces the scenario's faults with random ones, and drops the expectations that depended on them. Lower
-    /// bounds on the work done stay.
+    /// Replaces the scenario's faults with random ones, and drops the expectations that depended on them. Bounds
+    /// on correctness stay, and so do lower bounds on the work done.
     #[must_use]
     pub fn under_nemesis(self) -> Scenario {
-        self.edited(|file| {
-            file.remove("fault");
-            file.remove("settle");
-            let lower_bounds = bounds::that_outlast_faults(&self, section(file, "expect"));
-            section(file, "expect").retain(|key, _| key == "checkers" || key == "allow");
+        self.edited(|file| _ = self.replace_faults(file))
+    }
 
-            let nemesis = section(file, "nemesis");
-            if !lower_bounds.is_empty() {
-                nemesis.insert(bounds::SPARE_PRODUCERS.to_owned(), true.into());
-                section(file, "expect").extend(lower_bounds);
+    /// Does the same to the scenario's `file`, and names all that it took out.
+    pub fn replace_faults(&self, file: &mut Table) -> Vec<String> {
+        let faults = file.remove("fault").map(|_| "fault".to_owned());
+        let keys = faults.into_iter().chain(bounds::fit_to_random_faults(self, file));
+        let mut dropped = Vec::from_iter(keys.map(|key| format!("`{key}`")));
+
+        for service in self.each_cluster().flat_map(|cluster| &cluster.services) {
+            dropped.extend(service.deployment.fit_to_random_faults(file));
+        }
+        dropped
+    }
+
+    /// Clears the scenario's `file` of all faults, and of the expectations that would not hold under any others.
+    pub fn clear_faults(&self, file: &mut Table) {
+        self.replace_faults(file);
+        bounds::drop_and_attack_producers(file);
+        file.remove("nemesis");
+    }
+
+    /// Makes the load in the scenario's `file` last at least `until`. Producers keep their end if a bound counts on
+    /// their very records.
+    pub fn prolong(&self, file: &mut Table, until: Span) {
+        if until <= self.duration {
+            return;
+        }
+        file.insert("duration".to_owned(), format_span(until).into());
+
+        let counts_records =
+            |it: &Table| ["outputs_max", "rows", "rows_include"].iter().any(|key| it.contains_key(*key));
+        if tables(file, "expect").flat_map(|expect| tables(expect, "queries")).any(counts_records) {
+            for producer in tables_mut(file, "workload").filter(|it| it.contains_key("rate")) {
+                producer.entry("stop").or_insert(format_span(self.duration).into());
             }
-        })
+        }
     }
 
     /// Draws the aspects in `nemesis.vary`. Configs and latencies that the file sets are kept. Disks only get a
     /// latency if the engine `models_costs`.
     #[must_use]
-    pub fn varied(self, seed: u64, models_costs: bool) -> Scenario {
-        let aspects = self.nemesis.as_ref().map(|nemesis| nemesis.vary.clone()).unwrap_or_default();
+    pub fn varied(mut self, seed: u64, models_costs: bool) -> Scenario {
+        let mut aspects = self.nemesis.as_ref().map(|nemesis| nemesis.vary.clone()).unwrap_or_default();
+        if self.must_survive().is_some() && aspects == super::usual_aspects() {
+            aspects.clear();
+        }
+        if self.has_promise && self.nemesis.is_some() {
+            let until = self.faults_from() + FAULT_TIME_MIN;
+            if until > self.duration {
+                self = self.edited(|file| self.prolong(file, until));
+            }
+        }
+
         let spares_producers = self.nemesis.as_ref().is_some_and(|nemesis| nemesis.spare_producers);
         let drops_bounds = spares_producers && Rng::named(seed, "bounds").chance(1, 2);
         let first = if drops_bounds { self.edited(bounds::drop_and_attack_producers) } else { self };

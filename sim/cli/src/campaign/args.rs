@@ -22,6 +22,7 @@ const DEFAULT_SEEDS: u64 = 100;
     after_help = "\
 Examples:
   trial campaign mine.toml                       100 seeds; results in trial-report/mine-campaign
+  trial campaign mine.toml --promise exactly-once --survive broker --strict --time-limit 10m
   trial campaign mine.toml --for 1h              continue it for an hour
   trial campaign mine.toml --for 8h --on kubernetes --parts 50
   trial campaign mine.toml --seeds 5000 --shard 3/10 --report shard-3
@@ -39,7 +40,7 @@ pub struct CampaignArgs {
     /// The number of seeds, or a range such as 1000-1999. [default: 100, or no limit with --for]
     #[arg(long, value_name = "N|A-B", value_parser = flags::seeds, allow_hyphen_values = true)]
     pub seeds: Option<Range>,
-    /// Stop looking after this much real time, such as 10m. Shrinking comes on top.
+    /// Stop looking after this much real time, such as 10m. Shrinking comes on top; see --time-limit.
     #[arg(long = "for", aliases = ["time", "duration"], value_name = "TIME", value_parser = flags::real_time)]
     pub time: Option<Duration>,
     /// Discard the campaign in the folder instead of continuing it.
@@ -107,6 +108,12 @@ pub struct ResultArgs {
     /// With --no-shrink: do not prove the causes of the groups either.
     #[arg(long, requires = "no_shrink")]
     pub no_reruns: bool,
+    /// End the whole command after this much real time, shrinking included. The runs get two thirds of it.
+    #[arg(long, value_name = "TIME", value_parser = flags::real_time)]
+    pub time_limit: Option<Duration>,
+    /// Also try worse failures than the promise must survive, and say where it breaks. That is never red.
+    #[arg(long)]
+    pub beyond: bool,
     #[command(flatten)]
     pub effort: EffortArgs,
 }
@@ -125,6 +132,8 @@ impl CampaignArgs {
         options.0.strict = self.results.options.strict;
         test::refuse_flags(&[
             ("--for", self.time.is_some()),
+            ("--time-limit", self.results.time_limit.is_some()),
+            ("--beyond", self.results.beyond),
             ("--on", self.kubernetes.on.is_some()),
             ("--shard", self.shard.is_some()),
             ("--alerts and its options", self.choices.alerts.is_given()),

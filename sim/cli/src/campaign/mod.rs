@@ -5,16 +5,16 @@ mod pods;
 mod summary;
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
-use trial_campaign::Pool;
 use trial_campaign::campaign::{
     Campaign, CampaignSetup, CampaignSummary, FailureGroup, Inbox, Rehearsal, Shard, alerts_digest,
     with_random_faults,
 };
 use trial_campaign::command::absolute;
 use trial_campaign::shrink::Shrinker;
+use trial_campaign::{CampaignError, Pool};
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::footprint::Footprint;
@@ -43,6 +43,7 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
         return pods::print(args);
     }
 
+    let began = Instant::now();
     let is_local = args.merge.is_none() && args.kubernetes.on.is_none();
     let (results, mut campaign) = match &args.merge {
         Some(Merge::Merge { folders, results }) => (results, checked(results, merge(folders, results))?),
@@ -53,22 +54,18 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     // With --on, --jobs counts the cores of a pod.
     let jobs = results.effort.jobs.filter(|_| args.kubernetes.on.is_none());
     let mut pool = Pool::of_workers(jobs, results.effort.hang_after)?;
+    pool.deadline = results.time_limit.and_then(|limit| began.checked_add(limit));
     let mut status = Status::new();
 
     if is_local {
         search(args, &mut campaign, &mut pool, &mut status)?;
     }
-    // Outside a merge, only the memory budget leaves a gap.
+    // Outside a merge, only the memory budget or the time limit leaves a gap.
     let is_stopped = is_local && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
 
-    campaign.compare_results(&mut pool)?;
-    if !results.no_shrink {
-        let progress = &mut |size| status.show(format!("shrinking: {size}"));
-        campaign.shrink(&mut Shrinker { pool: &mut pool, runs_max: results.effort.shrink_runs, progress })?;
-    }
-    if !results.no_reruns && campaign.summary().groups.iter().any(|group| group.shrunk.is_none()) {
-        status.show("proving causes".to_owned());
-        campaign.prove(&mut pool)?;
+    match follow_up(&mut campaign, results, &mut pool, &mut status) {
+        Err(CampaignError::OutOfTime) => campaign.conclude(true)?,
+        ended => ended.and_then(|()| campaign.conclude(false))?,
     }
     drop(status);
 
@@ -80,6 +77,34 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
         campaign.refuse_pass(&refusal.to_string())?;
     }
     passed
+}
+
+/// Finds the margins of a design that passed, or the causes of its failures.
+fn follow_up(
+    campaign: &mut Campaign,
+    results: &ResultArgs,
+    pool: &mut Pool,
+    status: &mut Status,
+) -> Result<(), CampaignError> {
+    campaign.compare_results(pool)?;
+    if campaign.summary().passed() {
+        status.show("trying weaker designs".to_owned());
+        campaign.try_weaker_designs(pool)?;
+        if results.beyond {
+            status.show("trying worse faults".to_owned());
+            campaign.try_worse_faults(pool)?;
+        }
+    }
+
+    if !results.no_shrink {
+        let progress = &mut |size| status.show(format!("shrinking: {size}"));
+        campaign.shrink(&mut Shrinker { pool, runs_max: results.effort.shrink_runs, progress })?;
+    }
+    if !results.no_reruns && campaign.summary().groups.iter().any(|group| group.shrunk.is_none()) {
+        status.show("proving causes".to_owned());
+        campaign.prove(pool)?;
+    }
+    Ok(())
 }
 
 fn print(campaign: &Campaign, results: &ResultArgs, is_stopped: bool) -> Result<()> {
@@ -114,7 +139,17 @@ fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
     let named = args.scenario.as_deref().unwrap_or_default();
     let seeds = args.seed_range();
     let spec = args.choices.spec(named, seeds.first)?;
-    let scenario = spec.scenario()?;
+    let scenario = spec.scenario()?.without_secrets()?;
+    ensure!(
+        scenario.has_promise || !args.results.beyond,
+        "--beyond needs a promise; add one, as in --promise at-least-once"
+    );
+    if spec.changes.has_edits() {
+        spec.unedited_scenario()?
+            .notes_on(&spec.changes.set)
+            .iter()
+            .for_each(|note| complain!("note: {note}"));
+    }
     if let Some(note) = input::duration::note_if_long(&scenario, &spec.engine) {
         complain!("note: {named}: {note}");
     }

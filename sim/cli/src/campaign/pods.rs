@@ -41,6 +41,10 @@ pub struct CampaignWork {
 
 /// Describes the Job of a campaign.
 fn spec(args: &CampaignArgs, mut setup: CampaignSetup) -> Result<JobSpec> {
+    ensure!(
+        args.results.time_limit.is_none(),
+        "--time-limit cannot bound pods; use --for and --part-timeout"
+    );
     let parts = args.parts.unwrap_or(1);
     let last_seed = args.seed_range().last;
     ensure!(setup.runs_up_to(last_seed) >= parts.into(), "there are more parts than seeds; raise --seeds");
@@ -84,6 +88,7 @@ pub fn print(args: &CampaignArgs) -> Result<bool> {
     let switches = [
         (" --strict", results.options.strict),
         (" --json", results.json),
+        (" --beyond", results.beyond),
         (" --no-shrink", results.no_shrink),
         (" --no-reruns", results.no_reruns),
     ];

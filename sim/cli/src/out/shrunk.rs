@@ -40,7 +40,8 @@ pub fn print_cures(finding: &Finding) {
     print_lines("cure", &finding.cures);
 }
 
-fn print_lines(label: &str, lines: &[String]) {
+/// Prints lines under one label.
+pub fn print_lines(label: &str, lines: &[String]) {
     for (index, line) in lines.iter().enumerate() {
         say!("  {:<14}{line}", if index == 0 { label } else { "" });
     }

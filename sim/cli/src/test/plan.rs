@@ -38,6 +38,10 @@ pub fn subject(args: &TestArgs) -> Result<Subject> {
     for file in app.paths_mut() {
         *file = home.clone().unwrap_or_default().join(&file);
     }
+    if let Some(terms) = scenario.as_ref().and_then(|it| it.promise).filter(|_| app.promise.is_none()) {
+        app.promise = terms.delivery;
+        app.ordered |= terms.ordered;
+    }
     args.amend(&mut app);
     args.check_aims(&app)?;
     check_command(args, &app)?;

@@ -36,6 +36,7 @@ mod data_loss;
 mod deletion;
 #[cfg(test)]
 mod deletion_tests;
+mod delivered;
 mod exchange;
 #[cfg(test)]
 mod exchange_tests;
@@ -79,6 +80,7 @@ use trial_wire::{ResponseKind, TopicName, Uuid};
 pub use allowed::Allowed;
 pub use cause::Cause;
 pub use contracts::needs_probe;
+pub use delivered::{Received, Written};
 pub use exchange::Occasion;
 pub use liveness::{ClusterState, GroupSize, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts};
@@ -279,6 +281,8 @@ pub struct Checkers {
     outside: Option<Box<outside::OutsideWrites>>,
     /// Set if the cluster can have share groups.
     share: Option<Box<share::ShareGroups>>,
+    /// Set if the scenario has a promise.
+    reads: Option<delivered::Reads>,
     findings: Findings,
 }
 
@@ -338,6 +342,7 @@ impl Checkers {
             late_end_txn: Default::default(),
             outside: None,
             share: None,
+            reads: None,
             findings: Findings::new(properties),
         }
     }
@@ -352,6 +357,9 @@ impl Checkers {
         }
         if current {
             self.history.follow_readers(at, event, slot);
+            if let Some(reads) = &mut self.reads {
+                reads.note(event, slot);
+            }
         }
 
         let kind = EventKinds::of(event);

@@ -43,7 +43,11 @@ impl AnyRun {
             let view = self.cluster(cluster);
             let is_due =
                 now.since(view.watch.lag.taken_at) > if is_last { Span::ZERO } else { SAMPLE_GAP_MIN };
-            if view.watch.scenario.expect.lag_max.is_empty() || !is_due || view.lost_at().is_some() {
+            let for_promise = view.watch.scenario.has_promise.then_some(samples::UNBOUNDED);
+            if (view.watch.scenario.expect.lag_max.is_empty() && for_promise.is_none())
+                || !is_due
+                || view.lost_at().is_some()
+            {
                 continue;
             }
 
@@ -55,7 +59,7 @@ impl AnyRun {
             let expect = &watch.scenario.expect;
             for reading in readings {
                 let Reading { name, progress, .. } = &reading;
-                let Some(bound) = expect.lag_max.of(&progress.group) else { continue };
+                let Some(bound) = expect.lag_max.of(&progress.group).or(for_promise) else { continue };
                 let blank = GroupLag {
                     group: progress.group.clone(),
                     name: name.clone(),

@@ -4,12 +4,15 @@ use std::cmp::Reverse;
 
 use trial_client::consumer::ResetPolicy;
 use trial_node::{Offset, Span, Time, TopicPartition};
-use trial_records::{GroupLag, LagSample};
+use trial_records::{GroupLag, LagBound, LagSample};
 use trial_service::LogEnds;
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::TopicName;
 
 use super::Reading;
+
+/// The bound of a group that is sampled only for a promise.
+pub(super) const UNBOUNDED: LagBound = LagBound::WaitNs(u64::MAX);
 
 /// The lag of one cluster's groups.
 #[derive(Clone, Default)]
@@ -44,7 +47,13 @@ struct Group {
 
 impl LagSamples {
     pub(super) fn records(&self) -> impl Iterator<Item = &GroupLag> {
-        self.groups.values().map(|group| &group.record)
+        self.groups.values().map(|group| &group.record).filter(|lag| lag.bound != UNBOUNDED)
+    }
+
+    /// Lists the periods in which a record waited for a group: (from, to), in ns.
+    pub fn waits(&self, group: &str) -> impl Iterator<Item = (u64, u64)> {
+        let samples = self.groups.get(group).into_iter().flat_map(|group| &group.record.samples);
+        samples.map(|sample| (sample.at_ns.saturating_sub(sample.wait_ns), sample.at_ns))
     }
 
     /// Begins a sample.

@@ -90,6 +90,9 @@ impl ClusterWatch {
     ) -> ClusterWatch {
         let mut checkers = Checkers::new(&scenario.selected_properties());
         checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
+        if scenario.has_promise {
+            checkers.follow_reads();
+        }
         if scenario.can_have_share_groups() {
             checkers.follow_share_groups(crate::share_groups::has_dead_letter_queues(&scenario));
         }

@@ -111,7 +111,19 @@ impl ClusterView<'_> {
     pub(crate) fn topics_at_the_end(&self) -> Vec<TopicName> {
         if !self.has_outside_clients() || !self.has_metadata() {
             let declared = self.watch.scenario.topics.iter().map(|t| plan::topic_name(&t.get_ref().name));
-            return declared.filter(|topic| !self.watch.checkers.is_deleted(topic)).collect();
+            let mut topics = Vec::from_iter(declared.filter(|topic| !self.watch.checkers.is_deleted(topic)));
+
+            // A promise also holds for the readers of a topic that a service has made.
+            let scenario = &self.watch.scenario;
+            let read = Vec::from_iter(
+                scenario.enabled_workloads().filter(|_| scenario.has_promise).flat_map(|it| it.topics()),
+            );
+            self.partitions(&mut |p| {
+                if read.contains(&p.topic.as_str()) && !topics.contains(p.topic) {
+                    topics.push(p.topic.clone());
+                }
+            });
+            return topics;
         }
 
         let mut topics = SortedSet::new();

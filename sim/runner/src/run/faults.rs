@@ -104,6 +104,7 @@ impl AnyRun {
         }
         if !is_instant {
             self.active.push(Active { moment, fault, span, injected });
+            self.note_excess();
             self.watch.cluster_ids().for_each(|cluster| self.report_clocks(cluster));
         }
         Ok(())

@@ -79,6 +79,7 @@ impl<E: Engine<Member>> Run<E> {
             watch,
             moments: plan.schedule().into(),
             begun: false,
+            beyond_survive: None,
             events_max: None,
             gives_up_after_loss: false,
             shortened_settle: None,

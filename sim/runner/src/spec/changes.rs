@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use trial_node::{KafkaVersion, KnownBug};
+use trial_records::promise::{Survive, Terms};
 use trial_scenarios::{RemovedFaults, Scenario, Setting};
 
-use super::options::{ALLOW, MEND, SET, WITHOUT_FAULT};
+use super::options::{ALLOW, FAIL_ON_KAFKA_BUGS, MEND, PROMISE, SET, SURVIVE, WITHOUT_FAULT};
 use super::{RunSpec, SpecError, as_text};
 
 /// The differences between a run and its scenario. They apply in the order of the fields.
@@ -13,6 +14,15 @@ pub struct Changes {
     /// The version of Kafka, in place of `cluster.kafka`.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "as_text::option")]
     pub kafka: Option<KafkaVersion>,
+    /// The promise, in place of the file's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promise: Option<Terms>,
+    /// The failure to survive, in place of the file's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub survive: Option<Survive>,
+    /// Sets `expect.fail_on_kafka_bugs` if true.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fail_on_kafka_bugs: bool,
     /// Replaces the scenario's faults with random ones if true.
     pub nemesis: bool,
     /// The causes whose violations do not fail the run, named as in `expect.allow`.
@@ -35,6 +45,24 @@ impl Changes {
     /// Returns true if something is set or a fault is left out.
     pub fn has_edits(&self) -> bool {
         !self.set.is_empty() || !self.without_faults.is_empty()
+    }
+
+    /// Writes the promise into `scenario`. Unlike an edit, that comes before any faults are drawn.
+    fn apply_promise(&self, scenario: &mut Scenario) -> Result<(), SpecError> {
+        let settings = [
+            (PROMISE.flag, self.promise.map(|terms| format!("promise={terms}"))),
+            (SURVIVE.flag, self.survive.map(|failure| format!("survive={failure}"))),
+            (
+                FAIL_ON_KAFKA_BUGS.flag,
+                self.fail_on_kafka_bugs.then(|| "expect.fail_on_kafka_bugs=true".to_owned()),
+            ),
+        ];
+        for (flag, setting) in settings {
+            let Some(setting) = setting else { continue };
+            *scenario =
+                setting.parse().and_then(|it| scenario.with_settings(&[it])).map_err(SpecError::of(flag))?;
+        }
+        Ok(())
     }
 
     /// Adds the causes to allow, the faults to mend and the bug to those of `scenario`.
@@ -78,6 +106,7 @@ impl RunSpec {
         }
 
         let mut scenario = self.source.parse(self.changes.kafka, self.legacy)?;
+        self.changes.apply_promise(&mut scenario)?;
         if self.changes.nemesis {
             scenario = scenario.under_nemesis();
         }

@@ -62,6 +62,9 @@ pub enum InLink {
 /// The options of `trial run`, in the order in which commands give them.
 pub const ALL: &[RunOption] = &[
     KAFKA,
+    PROMISE,
+    SURVIVE,
+    FAIL_ON_KAFKA_BUGS,
     GROUP_PROTOCOL,
     TRANSACTION_VERSION,
     ENGINE,
@@ -88,6 +91,38 @@ pub const KAFKA: RunOption = RunOption {
     in_link: InLink::Key("kafka"),
     set: |spec, text| parsed(text).map(|kafka| spec.changes.kafka = Some(kafka)),
     values: |spec| texts(spec.changes.kafka.map(|kafka| kafka.name())),
+};
+
+/// The promise.
+pub const PROMISE: RunOption = RunOption {
+    flag: "--promise",
+    help: "Judge this from end to end: exactly-once, at-least-once or at-most-once. It can go on as in \
+           \"exactly-once, ordered, recover in 30s\"",
+    takes: Takes::One("PROMISE"),
+    in_link: InLink::Key("promise"),
+    set: |spec, text| parsed(text).map(|terms| spec.changes.promise = Some(terms)),
+    values: |spec| texts(spec.changes.promise),
+};
+
+/// The failure under which the promise must hold.
+pub const SURVIVE: RunOption = RunOption {
+    flag: "--survive",
+    help: "The most that may fail at once under the promise: broker (the default), zone, none, or a number \
+           of brokers",
+    takes: Takes::One("FAILURE"),
+    in_link: InLink::Key("survive"),
+    set: |spec, text| parsed(text).map(|failure| spec.changes.survive = Some(failure)),
+    values: |spec| texts(spec.changes.survive),
+};
+
+/// Keeps a run red whose promise only Kafka broke.
+pub const FAIL_ON_KAFKA_BUGS: RunOption = RunOption {
+    flag: "--fail-on-kafka-bugs",
+    help: "Fail even if only a known bug of Kafka breaks the promise",
+    takes: Takes::Nothing,
+    in_link: InLink::Key("fail_on_kafka_bugs"),
+    set: |spec, text| parsed(text).map(|is_on| spec.changes.fail_on_kafka_bugs = is_on),
+    values: |spec| only_if(spec.changes.fail_on_kafka_bugs, "true"),
 };
 
 /// The variant's `group.protocol`.

@@ -153,9 +153,10 @@ impl WorkerConfig {
 }
 
 impl WorkerSettings {
-    /// Reads worker properties for a scenario. Its topics get three replicas, or one per broker if there are fewer.
+    /// Reads worker properties for a scenario. Its topics get three replicas, or one per broker if there are fewer
+    /// and nothing is promised.
     pub fn new(properties: &Properties, scenario: &dyn ScenarioView) -> WorkerSettings {
-        let replicas = scenario.broker_count().clamp(1, 3) as i16;
+        let replicas = if scenario.has_promise() { 3 } else { scenario.broker_count().clamp(1, 3) as i16 };
         let mut settings = WorkerSettings::read(&mut Settings::new(properties), replicas);
 
         let declared = scenario.topics();

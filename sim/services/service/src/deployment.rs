@@ -56,6 +56,11 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
         None
     }
 
+    /// Fits the scenario's `file` to random faults, and names what it took out.
+    fn fit_to_random_faults(&self, _file: &mut toml::Table) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Creates the watcher for one run. The default finds nothing.
     fn watcher(self: Arc<Self>, _options: WatchOptions) -> Box<dyn Watcher> {
         Box::new(Unwatched)
@@ -90,6 +95,10 @@ pub struct Inventory {
     pub topics: Vec<Spanned<ScenarioTopic>>,
     /// The topics that it creates itself, with their numbers of partitions.
     pub internal_topics: Vec<(String, u32)>,
+    /// Its parts that move records.
+    pub actors: Vec<crate::Actor>,
+    /// True if its hosts stand for a system beyond Kafka, whose outages `survive` does not cover.
+    pub is_external: bool,
     /// Its consumer groups.
     pub groups: Vec<String>,
     /// The members of groups that take time over each record because of it.

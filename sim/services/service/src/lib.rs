@@ -9,6 +9,7 @@
 //! A service knows neither the runner nor an engine. It sees a scenario through [`ScenarioView`] and a run through
 //! [`RunView`]. `docs/dev/services.md` walks through a small one.
 
+mod actor;
 mod config_file;
 mod deployment;
 mod exporter;
@@ -28,6 +29,7 @@ pub use trial_client::properties::{ClientKind, ReadSetting};
 pub use trial_records::{LagBound, Reservation, ReservationKind};
 pub use trial_workloads::{NamedFile, UserSchema};
 
+pub use actor::{Actor, Safeguard, SafeguardKind};
 pub use config_file::ConfigFile;
 pub use deployment::{Deployment, Inventory, PlacedWorkload, ScenarioTopic, ServiceHost};
 pub use exporter::{JmxExporter, ReadBeans, Reading, ReadingValue};

@@ -23,6 +23,9 @@ pub trait ScenarioView {
     fn wall_start_ms(&self) -> i64;
     /// The behavior that Kafka's clients must have.
     fn behavior(&self) -> Behavior;
+    /// Returns true if the scenario has a promise. No default may then be kinder than the original's.
+    fn has_promise(&self) -> bool;
+
     /// Tells the user how to get at least this version of Kafka.
     fn version_fix(&self, since: KafkaVersion) -> String;
     /// Returns true if any `[[workload]]` runs.

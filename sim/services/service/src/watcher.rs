@@ -2,6 +2,7 @@
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Effect, Offset, Pending, Property, Time, TopicPartition};
+use trial_records::promise::Stage;
 use trial_records::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
 use trial_sorted::SortedMap;
 use trial_text::format::listed;
@@ -65,6 +66,11 @@ pub trait Watcher: Send {
 
     /// Judges the scenario's expectations, and reports. A run that is cut short comes here without `violations`.
     fn findings(&mut self, run: &dyn RunView) -> Findings;
+
+    /// Accounts for the records that went through the service. It is called only if the scenario has a promise.
+    fn stages(&self, _run: &dyn RunView) -> Vec<Stage> {
+        Vec::new()
+    }
 }
 
 /// A step of a client or a broker.
@@ -110,6 +116,9 @@ pub trait RunView {
     fn is_stopped(&self) -> bool;
     /// Returns true if retention, compaction or a request may have removed the record.
     fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool;
+
+    /// Returns true if a record was deleted by retention or on request, and not replaced by a later one.
+    fn has_expired(&self, partition: &TopicPartition, offset: Offset) -> bool;
     /// Returns true if a log was compacted since the load began.
     fn has_compacted(&self) -> bool;
     /// Returns true if an admin step or an outside client can add partitions.
@@ -191,6 +200,8 @@ pub struct Findings {
     pub reservations: Vec<Reservation>,
     /// Sentences that explain its figures. They do not affect the verdict.
     pub remarks: Vec<String>,
+    /// A sentence for each of its defaults that is kinder than the original's, and that mattered.
+    pub kinder_defaults: Vec<String>,
     /// The records that it dropped, failed on or made too many of. `trial why` starts from these.
     pub mishandled: Vec<Mishandled>,
     /// The ways in which its violations came about. `trial why` starts from these too.

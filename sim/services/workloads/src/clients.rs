@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::Span;
+use trial_records::promise::Terms;
 use trial_text::quantity;
 
 use super::steering::Steering;
@@ -30,6 +31,8 @@ pub struct ClientSet {
     /// The time for which the clients cache an address, or `"forever"`. Defaults to `dns_ttl` in `[network]`.
     #[serde(deserialize_with = "dns_ttl")]
     pub dns_ttl: Option<Span>,
+    /// A promise that holds up to these clients in place of the file's, or `"none"`.
+    pub promise: Option<Terms>,
     /// Set if a service decides when the clients run.
     #[serde(skip)]
     pub steering: Option<Arc<dyn Steering>>,
@@ -37,7 +40,7 @@ pub struct ClientSet {
 
 impl ClientSet {
     /// The keys besides `clients`.
-    pub const OTHER_KEYS: [&str; 6] = ["start", "stop", "user", "enabled", "bootstrap", "dns_ttl"];
+    pub const OTHER_KEYS: [&str; 7] = ["start", "stop", "user", "enabled", "bootstrap", "dns_ttl", "promise"];
 }
 
 impl Default for ClientSet {
@@ -50,6 +53,7 @@ impl Default for ClientSet {
             enabled: true,
             bootstrap: None,
             dns_ttl: None,
+            promise: None,
             steering: None,
         }
     }

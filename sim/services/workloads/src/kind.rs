@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use trial_node::config::{Value, properties};
 use trial_node::{Endpoint, Promise, Span, Time};
+use trial_records::promise::Terms;
 use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 
@@ -118,6 +119,11 @@ impl Workload {
     /// Returns the time for which the clients cache an address, if they have their own.
     pub fn dns_ttl(&self) -> Option<Span> {
         self.client_set().dns_ttl
+    }
+
+    /// Returns its own promise, if it has one.
+    pub fn promise(&self) -> Option<Terms> {
+        self.client_set().promise
     }
 
     /// Returns the user the clients authenticate as, from `[cluster.users]`.

@@ -250,7 +250,7 @@ fn reservations(cluster: &RunRecord, script: &Script) -> Vec<Reservation> {
     let relevant = cluster.reservations.iter().filter(|it| match it.kind {
         ReservationKind::FaultSkipped | ReservationKind::FaultMissed => *script == Script::AsWritten,
         ReservationKind::SettingIgnored | ReservationKind::KnownDifference => true,
-        ReservationKind::NotJudged | ReservationKind::UnlikeObserved => false,
+        ReservationKind::NotJudged | ReservationKind::UnlikeObserved | ReservationKind::BoundDropped => false,
     });
     relevant.cloned().collect()
 }

@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 /// A problem with the input or the machine. A failing run is not an error.
 #[derive(Debug, thiserror::Error)]
 pub enum CampaignError {
+    /// The pool's deadline has passed.
+    #[error("the time limit has passed")]
+    OutOfTime,
     /// A file cannot be read or written.
     #[error("{0}: {1}")]
     File(PathBuf, io::Error),

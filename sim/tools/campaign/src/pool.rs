@@ -25,6 +25,8 @@ const WORKER_BYTES_MIN: u64 = 100_000_000;
 ///
 /// [`Pool::submit`] jobs while it [`Pool::has_room`], and take each one's [`Pool::answer`].
 pub struct Pool {
+    /// The time from which it gives no more answers.
+    pub deadline: Option<Instant>,
     command: Command,
     size: usize,
     hang_after: Duration,
@@ -69,6 +71,7 @@ impl Pool {
         let (sender, events) = mpsc::channel();
         let size = size.get().min(trial_memory::parallel_max(WORKER_BYTES_MIN));
         Pool {
+            deadline: None,
             command,
             size,
             hang_after,
@@ -104,17 +107,32 @@ impl Pool {
     /// Waits for the answer to the oldest job.
     ///
     /// # Errors
-    /// [`CampaignError::Spawn`].
+    /// [`CampaignError::Spawn`], or [`CampaignError::OutOfTime`], which abandons all jobs.
     ///
     /// # Panics
     /// If no job is outstanding.
     pub fn answer(&mut self) -> Result<JobResult, CampaignError> {
-        Ok(self.answer_unless(&AtomicBool::new(false))?.expect("nothing sets this flag"))
+        self.answer_unless(&AtomicBool::new(false))?.ok_or_else(|| {
+            self.cancel();
+            CampaignError::OutOfTime
+        })
+    }
+
+    /// Brings the deadline forward to a `share` of the time that is left, and returns the old one.
+    pub(crate) fn ration(&mut self, share: f64) -> Option<Instant> {
+        let now = Instant::now();
+        let sooner =
+            self.deadline.map(|deadline| now + deadline.saturating_duration_since(now).mul_f64(share));
+        std::mem::replace(&mut self.deadline, sooner)
+    }
+
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 
     /// Like [`Pool::answer`], but returns `None` soon after `stop` is set.
     pub(crate) fn answer_unless(&mut self, stop: &AtomicBool) -> Result<Option<JobResult>, CampaignError> {
-        while !stop.load(Ordering::Relaxed) {
+        while !stop.load(Ordering::Relaxed) && !self.is_overdue() {
             self.dispatch().map_err(CampaignError::Spawn)?;
             if let Some(answer) = self.tasks[0].answer.take() {
                 self.tasks.pop_front();

@@ -16,16 +16,14 @@ fn upper_limits_stay() {
     let (file, dropped) = in_a_campaign("streams-three-items");
     let kept = |key| file["expect"]["queries"][0].get(key).and_then(Value::as_integer);
     assert_eq!(["differences_max", "outputs_max", "outputs_min"].map(kept), [Some(0), Some(100), None]);
-    assert_eq!(dropped, "`fault`, `expect.reached`, `expect.queries.outputs_min`");
+    assert_eq!(dropped, "`fault`, `expect.queries.outputs_min`, `expect.reached`");
+    assert_eq!(file["nemesis"]["dropped"], Value::from(vec!["expect.queries.outputs_min"]));
 }
 
 #[test]
-fn two_queries_are_compared_unless_timing_decides_their_results() {
+fn two_queries_are_compared_once_both_have_caught_up() {
     let (file, dropped) = in_a_campaign("streams-blue-green");
     assert_eq!(file["expect"]["queries"][0]["same_as"].as_str(), Some("blue"));
     assert!(file["query"].as_array().unwrap().iter().all(|query| query.get("stop").is_none()));
     assert!(dropped.ends_with("the `stop` of query blue"), "{dropped}");
-
-    let (file, _) = in_a_campaign("streams-join-replay");
-    assert_eq!(file.get("expect").and_then(|expect| expect.get("queries")), None);
 }

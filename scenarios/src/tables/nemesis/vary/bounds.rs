@@ -1,53 +1,119 @@
-//! Keeps a scenario's lower bounds under random faults.
+//! Decides which of a scenario's bounds hold under random faults.
 //!
-//! A producer that is killed drops its buffer, and skips the records that fall due while it is down. So the bounds
+//! A producer that is killed drops its buffer, and skips the records that fall due while it is down. So lower bounds
 //! only hold in runs that spare the producers. The other runs attack them, and go without the bounds.
 
 use toml::{Table, Value};
 use trial_node::Promise;
+use trial_sorted::SortedSet;
 use trial_workloads::Workload;
 
 use crate::Scenario;
-use crate::write::{section, tables, tables_mut};
+use crate::write::{section, tables_mut};
 
-pub(super) const SPARE_PRODUCERS: &str = "spare_producers";
+const SPARE_PRODUCERS: &str = "spare_producers";
 
-/// Picks the bounds on work done from `expect`, as far as a sound cluster meets them under any faults that heal.
-pub(super) fn that_outlast_faults(scenario: &Scenario, expect: &Table) -> Table {
-    let workloads =
-        || scenario.each_cluster().flat_map(|it| &it.workloads).map(|workload| workload.get_ref());
-    let is_sound = |workload: &Workload| match workload {
-        Workload::Pipeline(pipeline) => pipeline.semantics != Promise::AtMostOnce,
+/// The keys that say what is judged, but expect nothing.
+const SELECTORS: [&str; 9] =
+    ["name", "group", "connector", "from", "to", "cluster", "step", "topic", "rows_of"];
+
+/// The keys of `[expect]` and its lists that are about time, load or the story of the written faults, besides lower
+/// bounds. All others are about correctness, so that a new one is kept unless somebody decides otherwise.
+const OF_WRITTEN_FAULTS: [&str; 26] = [
+    "alerts",
+    "alerts_silent",
+    "alerts_within",
+    "consumers_away_max",
+    "down_max",
+    "exporter",
+    "failed_max",
+    "failures_max",
+    "falls_behind",
+    "idle_workers_max",
+    "lag_max",
+    "lag_records_max",
+    "leaderless_max",
+    "outage_max",
+    "p99_ms_max",
+    "producer_ids_max",
+    "producers_away_max",
+    "reached",
+    "rebalances_max",
+    "rto_max",
+    "segments_max",
+    "shows",
+    "twice_max",
+    "unanswered_max",
+    "violations",
+    "write_outage_max",
+];
+
+/// Takes the expectations out of `file` that depend on its own faults, and returns their keys.
+pub(super) fn fit_to_random_faults(scenario: &Scenario, file: &mut Table) -> SortedSet<String> {
+    let mut dropped = SortedSet::from_iter(file.remove("settle").map(|_| "settle".to_owned()));
+    let mut has_lower_bound = false;
+    let mut sift = |table: &mut Table, path: &str, lasting: Option<&str>| {
+        has_lower_bound |= lasting.is_some_and(|key| table.contains_key(key));
+        table.retain(|key, _| {
+            let stays = Some(key) == lasting || !(key.ends_with("_min") || OF_WRITTEN_FAULTS.contains(&key));
+            dropped.extend((!stays).then(|| format!("{path}.{key}")));
+            stays
+        });
+    };
+
+    let expect = section(file, "expect");
+    sift(expect, "expect", does_all_work(scenario, None).then_some("acked_min"));
+    expect.retain(|list, entries| {
+        let mut expects_more = |entry: &mut Value| {
+            let Some(entry) = entry.as_table_mut() else { return true };
+            let is_steady =
+                list == "pipelines" && does_all_work(scenario, entry.get("group").and_then(Value::as_str));
+            sift(entry, &format!("expect.{list}"), is_steady.then_some("outputs_min"));
+            entry.keys().any(|key| !SELECTORS.contains(&key.as_str()))
+        };
+        match entries {
+            Value::Array(entries) if !entries.is_empty() => {
+                entries.retain_mut(expects_more);
+                !entries.is_empty()
+            }
+            only => expects_more(only),
+        }
+    });
+
+    section(file, "nemesis").extend(has_lower_bound.then(|| (SPARE_PRODUCERS.to_owned(), true.into())));
+    let is_bound = |key: &&String| ["_max", "_min", "alerts", "settle"].iter().any(|word| key.contains(word));
+    dropped.iter().filter(is_bound).for_each(|key| note_dropped(file, key));
+    dropped
+}
+
+/// Returns true if a sound cluster does all the work under any faults that heal. A `group` leaves out other pipelines.
+fn does_all_work(scenario: &Scenario, group: Option<&str>) -> bool {
+    scenario.each_cluster().flat_map(|it| &it.workloads).all(|workload| match workload.get_ref() {
+        Workload::Pipeline(it) => {
+            it.semantics != Promise::AtMostOnce || group.is_some_and(|group| group != it.group)
+        }
         // These skip the transactions that fall due while one is stuck.
         other => !other.transacts(),
-    };
-    let mut bounds = Table::new();
-    if workloads().all(is_sound) {
-        bounds.extend(expect.get("acked_min").map(|min| ("acked_min".to_owned(), min.clone())));
-    }
-
-    let mut pipelines = Vec::new();
-    for expected in tables(expect, "pipelines").filter(|expected| expected.contains_key("outputs_min")) {
-        let group = expected.get("group").and_then(Value::as_str);
-        let matters =
-            |workload: &&Workload| !matches!(workload, Workload::Pipeline(it) if Some(&*it.group) != group);
-        if workloads().filter(matters).all(is_sound) {
-            let mut kept = expected.clone();
-            kept.retain(|key, _| key == "group" || key == "outputs_min");
-            pipelines.push(kept);
-        }
-    }
-    bounds.extend((!pipelines.is_empty()).then(|| ("pipelines".to_owned(), pipelines.into())));
-    bounds
+    })
 }
 
 pub(super) fn drop_and_attack_producers(file: &mut Table) {
     section(file, "nemesis").remove(SPARE_PRODUCERS);
+    if section(file, "expect").remove("acked_min").is_some() {
+        note_dropped(file, "expect.acked_min");
+    }
+    if tables_mut(section(file, "expect"), "pipelines").filter_map(|it| it.remove("outputs_min")).count() > 0
+    {
+        note_dropped(file, "expect.pipelines.outputs_min");
+    }
+}
 
-    let expect = section(file, "expect");
-    expect.remove("acked_min");
-    for pipeline in tables_mut(expect, "pipelines") {
-        pipeline.remove("outputs_min");
+fn note_dropped(file: &mut Table, bound: &str) {
+    if let Value::Array(dropped) =
+        section(file, "nemesis").entry("dropped").or_insert(Value::Array(Vec::new()))
+        && !dropped.contains(&bound.into())
+    {
+        dropped.push(bound.into());
     }
 }
 

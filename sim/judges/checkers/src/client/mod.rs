@@ -20,7 +20,7 @@ mod readers;
 pub(crate) mod refused_read;
 pub(crate) mod stale_commit;
 pub(crate) mod torn_transaction;
-mod transactions;
+pub(crate) mod transactions;
 pub(crate) mod two_values;
 mod unread;
 pub(crate) mod unseen;

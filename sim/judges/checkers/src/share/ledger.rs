@@ -22,6 +22,8 @@ pub(super) struct Ledger {
     /// The highest start offset that the share coordinator has stored.
     pub stored_start: Offset,
     pub is_loaded: bool,
+    /// True if the partition had records when the state was first loaded.
+    pub had_backlog: bool,
     /// The client id of the broker that loaded the state last.
     pub loader: Option<StrBytes>,
     /// The brokers whose writes were refused for their leader epoch, and that have not loaded twice in a row since,

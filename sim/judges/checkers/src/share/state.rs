@@ -172,6 +172,7 @@ impl Group {
         // The first state is an operator's, or that of an earlier run.
         let is_first = !std::mem::replace(&mut ledger.is_loaded, true);
         if is_first {
+            ledger.had_backlog = committed_end(scene.model, id) > Offset::ZERO;
             ledger.rule_out(Offset::ZERO, spent);
             ledger.given_start =
                 (state.start_offset >= 0).then_some(Offset(state.start_offset)).or(ledger.given_start);

@@ -11,7 +11,7 @@ use super::group::Group;
 use super::ledger::{Ending, Ledger, Record, Stored};
 use crate::cause::Scope;
 use crate::model::Slot;
-use crate::{Checkers, Property};
+use crate::{Checkers, Property, Received};
 
 /// A share group's results. Unless they say otherwise, the numbers count records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -173,7 +173,7 @@ impl Checkers {
         }
     }
 
-    fn may_be_aborted(&self, slot: Slot, batch: &BatchView) -> bool {
+    pub(crate) fn may_be_aborted(&self, slot: Slot, batch: &BatchView) -> bool {
         let Some(aborted) = self.transactions.aborted(slot) else { return true };
         aborted
             .after(|it| it.last_offset < batch.base_offset)
@@ -320,6 +320,42 @@ impl Checkers {
                 vec![done, format!("offset {first}: {why}")],
             );
         }
+    }
+
+    /// Counts what a share group got of its topics. Unlike the checkers, it owes the records before its start too.
+    pub fn received_by_workers(&self, now: Time, name: &str, topics: &[String]) -> Received {
+        let mut received = Received::default();
+        let group = self.share.as_ref().and_then(|it| it.groups.get(&StrBytes::from_string(name.to_owned())));
+        let Some(group) = group else { return received };
+
+        let untouched = Ledger::default();
+        for (_, tp, partition) in topics.iter().flat_map(|topic| self.history.partitions_of(topic)) {
+            let id = self.model.id_of(tp);
+            let ledgers =
+                Vec::from_iter(group.all_ledgers().filter_map(|(of, it)| (Some(of) == id).then_some(it)));
+            let batches = self.batches_of(tp, false).unwrap_or_default();
+            for offset in batches.into_iter().flat_map(|batch| (batch.start.0..batch.end.0).map(Offset)) {
+                let ledger =
+                    ledgers.iter().rfind(|it| it.get(offset).deliveries > 0).copied().unwrap_or(&untouched);
+                let record = ledger.get(offset);
+                let count = match group.fate(now, ledger, &record, offset < ledger.stored_start) {
+                    Fate::Accepted => &mut received.read,
+                    Fate::Rejected | Fate::NotOwed => continue,
+                    _ if record.has_letter || partition.removable.superseded.contains(&offset) => continue,
+                    Fate::Exhausted => &mut received.given_up,
+                    _ if offset < partition.removable.below => &mut received.expired,
+                    Fate::Unfinished | Fate::Dropped => &mut received.skipped,
+                };
+                *count += 1;
+            }
+        }
+        received
+    }
+
+    /// Returns true if a partition had records when a share group first came to it.
+    pub fn share_group_had_backlog(&self, name: &str) -> bool {
+        let group = self.share.as_ref().and_then(|it| it.groups.get(&StrBytes::from_string(name.to_owned())));
+        group.is_some_and(|group| group.ledgers.values().any(|ledger| ledger.had_backlog))
     }
 
     /// Returns the results of each share group whose members have fetched.

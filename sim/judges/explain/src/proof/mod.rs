@@ -138,7 +138,8 @@ impl ChainProver<'_> {
 
     fn suspects(&self, why: &Explanation, chain: &Chain, harm: &Harm<'_>) -> Vec<Suspect> {
         let mut suspects = events::suspects(self.scenario, self.record, &why.faults, chain);
-        let offered = services::suspects(self.scenario, chain);
+        let mut offered = services::suspects(self.scenario, chain);
+        offered.extend(services::weaknesses(self.record, chain));
         let clusters = self.scenario.split();
         let cluster = &clusters[self.scenario.cluster_index(chain.cluster.as_deref()).unwrap_or(0)];
 

@@ -1,6 +1,6 @@
-//! Proposes the settings that a scenario's services suspect.
+//! Proposes the settings that a scenario's services and the stages of its promise suspect.
 
-use trial_records::{Chain, RunEdit, SuspectKind};
+use trial_records::{Chain, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;
 
 use super::suspect::{Change, Standing, Suspect};
@@ -21,6 +21,18 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
         });
         let clause = blame.unwrap_or_else(|| format!("{} {}", offered.setting, offered.effect));
         Some(Suspect::new(SuspectKind::Setting, &offered.setting, clause, standing, changes.collect()))
+    });
+    suspects.collect()
+}
+
+pub(super) fn weaknesses(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
+    let weaknesses = record.promise.iter().flat_map(|promise| &promise.weaknesses);
+    let suspects = weaknesses.map(|weakness| {
+        let clause = super::blame_of(chain, &weakness.setting)
+            .unwrap_or_else(|| format!("{} {}", weakness.setting, weakness.effect));
+        let edit = RunEdit { set: weakness.cure.clone(), ..RunEdit::default() };
+        let change = Change::new(edit, format!("with {}", weakness.cure.join(" and ")));
+        Suspect::new(SuspectKind::Setting, &weakness.setting, clause, Standing::Linked, vec![change])
     });
     suspects.collect()
 }

@@ -249,6 +249,7 @@ impl<'a> Facts<'a> {
                 Some(chain) => return chain,
                 None => None,
             },
+            Subject::Promise => self.chain(|it| Some(it.broken_promise(found))),
             Subject::Harm | Subject::Other => self.chain(|it| it.account_of_unmet(what)),
         };
 

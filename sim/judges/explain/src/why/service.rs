@@ -80,6 +80,15 @@ impl Inquiry<'_> {
         Some(format!("the expectation \"{what}\" was not met"))
     }
 
+    /// Blames the settings that a stage has named in what it `found`.
+    pub(super) fn broken_promise(&mut self, found: &str) -> String {
+        let weaknesses = self.facts.record.promise.iter().flat_map(|promise| &promise.weaknesses);
+        for weakness in weaknesses.filter(|it| found.contains(&it.setting)) {
+            self.blame(weakness.setting.clone(), &weakness.effect);
+        }
+        found.split(", with ").next().unwrap_or(found).to_owned()
+    }
+
     fn tell_account(&mut self, account: &Account) {
         let facts = self.facts;
         for step in &account.steps {

@@ -2,6 +2,7 @@
 
 use trial_node::config::properties;
 use trial_node::{Span, Time};
+use trial_records::promise::Terms;
 use trial_service::{
     ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceKind,
     Spanned,
@@ -24,6 +25,7 @@ pub struct Connectors {
     declared: Vec<DeclaredConnector>,
     /// The offset of each in its file.
     places: Vec<usize>,
+    promises: Vec<Option<Terms>>,
     pub(super) expected: Vec<ExpectedConnector>,
 }
 
@@ -60,6 +62,7 @@ impl Service for ConnectorEntries {
         }
 
         let places = entries.iter().map(|entry| entry.span().start).collect();
+        let promises = entries.iter().map(|entry| entry.get_ref().promise).collect();
         let declared = entries.into_iter().map(|entry| {
             let entry = entry.into_inner();
             let name = entry.name.unwrap_or_default().trim().to_owned();
@@ -79,7 +82,7 @@ impl Service for ConnectorEntries {
                 },
             }
         });
-        Ok(Box::new(Connectors { declared: declared.collect(), places, expected }))
+        Ok(Box::new(Connectors { declared: declared.collect(), places, promises, expected }))
     }
 }
 
@@ -97,6 +100,11 @@ impl Connectors {
     /// Lists them, each after the offset of its entry in the file.
     pub fn placed(&self) -> impl Iterator<Item = (usize, &DeclaredConnector)> {
         self.places.iter().copied().zip(&self.declared)
+    }
+
+    /// Returns a connector's own promise, if it has one.
+    pub fn promise_of(&self, name: &str) -> Option<Terms> {
+        self.promises[self.declared.iter().position(|it| it.name == name)?]
     }
 
     fn mistakes(&self, index: usize, scenario: &dyn ScenarioView) -> [Option<(&'static str, String)>; 3] {

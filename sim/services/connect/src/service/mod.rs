@@ -2,6 +2,7 @@
 
 mod check;
 mod connectors;
+mod promise;
 mod reservations;
 mod suspects;
 mod table;
@@ -194,7 +195,9 @@ impl ConnectDeployment {
 
         for connector in &declared {
             let (name, config) = (&connector.name, &connector.config);
-            match tasks.plugins.of(config).map(|plugin| plugin.connector_type()) {
+            let kind = tasks.plugins.of(config).map(|plugin| plugin.connector_type());
+            inventory.actors.push(self.actor(connector, kind == Some(ConnectorType::Source), flush_interval));
+            match kind {
                 Some(ConnectorType::Sink) => {
                     inventory.groups.push(task::sink_group(name, config, &self.properties));
                 }

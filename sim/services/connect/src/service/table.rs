@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use trial_node::Span;
 use trial_node::config::Value;
+use trial_records::promise::Terms;
 use trial_sorted::SortedMap;
 use trial_text::quantity;
 
@@ -46,6 +47,8 @@ pub struct ConnectorTable {
     /// When a generator or a stand-in makes up records: `during-load`, `always` or `never`. Defaults to `during-load`.
     #[serde(default)]
     pub generates: Generates,
+    /// A promise that holds up to this connector in place of the file's, or `"none"`.
+    pub promise: Option<Terms>,
 }
 
 /// The time in which a source makes up records.

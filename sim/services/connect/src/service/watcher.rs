@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use trial_connector::Settings;
 use trial_node::{Pending, Span, Time, TopicPartition};
+use trial_records::promise::Stage;
 use trial_records::{
     Expectation, Mishandled, Mishandling, Reservation, ReservationKind, ServiceRecord, Subject,
     SuspectSetting,
@@ -139,6 +140,11 @@ impl Watcher for ConnectWatcher {
         self.failures.iter().map(|failure| failure.violation.clone()).collect()
     }
 
+    fn stages(&self, run: &dyn RunView) -> Vec<Stage> {
+        let record = self.workers.record(run);
+        self.deployment.connectors.declared().iter().map(|it| self.deployment.stage(it, &record)).collect()
+    }
+
     fn findings(&mut self, run: &dyn RunView) -> Findings {
         let record = self.workers.record(run);
         let skipping = record.connectors.iter().filter_map(|connector| {
@@ -151,6 +157,7 @@ impl Watcher for ConnectWatcher {
             accounts: self.failures.iter().map(|failure| failure.account.clone()).collect(),
             reservations: [self.reservations.clone(), self.deployment.known_differences(&record)].concat(),
             has_written: true,
+            kinder_defaults: Vec::from_iter(self.deployment.kinder_default()),
             ..Findings::default()
         };
         self.judge(run, &record, &mut findings);

@@ -4,6 +4,7 @@ mod differences;
 mod expect;
 mod harm;
 mod logs;
+mod promise;
 mod record;
 mod seen;
 mod sink;
@@ -14,6 +15,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
+use trial_records::promise::Stage;
 use trial_records::{Account, ReservationKind, ServiceRecord};
 use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
 
@@ -161,6 +163,13 @@ impl Watcher for TableWatcher {
         let harms = self.verdict(run).harms;
         self.accounts = harms.iter().map(Harm::account).collect();
         harms.iter().map(Harm::violation).collect()
+    }
+
+    fn stages(&self, run: &dyn RunView) -> Vec<Stage> {
+        let figures = self.verdict(run).figures;
+        let pipeline = &self.deployment.pipeline;
+        let sources = pipeline.routes.iter().map(|route| self.stage_of_route(route, &figures));
+        sources.chain(pipeline.sinks.iter().map(|sink| self.stage_of_sink(sink, &figures, run))).collect()
     }
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {

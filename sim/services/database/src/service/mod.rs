@@ -96,6 +96,7 @@ impl Deployment for TableDeployment {
         Inventory {
             hosts: hosts.collect(),
             recovery,
+            is_external: true,
             processors: self.pipeline.sinks.iter().flat_map(|sink| self.processors(sink)).collect(),
             names_in_urls: self.named_databases.clone(),
             ..Inventory::default()

@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Effect, Property, Span, Time};
+use trial_records::promise::{HarmKind, Stage};
 use trial_records::{
     Account, ClientPeriod, Expectation, Mishandled, Placement, ServiceRecord, Subject, SuspectSetting,
 };
@@ -232,6 +233,44 @@ impl Watcher for FailoverWatcher {
         }
         self.results = Some((record, accounts));
         violations
+    }
+
+    fn stages(&self, run: &dyn RunView) -> Vec<Stage> {
+        let (record, found) = self.judge(run);
+        let stage = |(index, cost): (usize, &StepCost)| {
+            let of_producers = cost.topics.iter().filter_map(|it| it.producers_away_ns.as_ref());
+            let away = of_producers.chain(cost.groups.iter().map(|it| &it.consumers_away_ns));
+            let mut counts =
+                cost.topics.iter().map(|it| &it.lost).chain(cost.groups.iter().map(|it| &it.skipped));
+            let mut stage = Stage {
+                name: format!("the failover from {}", cost.from),
+                delivered: cost.topics.iter().map(|it| it.acked).sum(),
+                waits: away
+                    .map(|it| (cost.at_ns, it.value().map_or(run.now().0, |ns| cost.at_ns + ns)))
+                    .collect(),
+                unjudged: counts
+                    .any(|it| it.value().is_none())
+                    .then_some("its lost or skipped records could not be counted"),
+                ..Stage::default()
+            };
+
+            let disorders =
+                found.iter().filter(|(step, it)| *step == index && it.property == ORDER).count() as u64;
+            stage.harmed(
+                HarmKind::Lost,
+                cost.lost_records(index + 1).map(|it| it.count).sum(),
+                "left {} behind",
+            );
+            stage.violated(
+                SKIP,
+                HarmKind::Lost,
+                cost.skipped_records(index + 1).map(|it| it.count).sum(),
+                "made groups skip {}",
+            );
+            stage.violated(ORDER, HarmKind::OutOfOrder, disorders, "put at least {} out of order");
+            stage
+        };
+        record.0.iter().enumerate().map(stage).collect()
     }
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {

@@ -5,8 +5,11 @@ use std::fmt;
 use trial_connect::{DeclaredConnector, ExactlyOnce, PORT, Worker, WorkerConfig, WorkerSettings};
 use trial_connector::{Properties, Settings};
 use trial_node::Time;
-use trial_service::{ClientKind, Problem, Process, ScenarioView, ServiceSuspect, SettingTable};
+use trial_service::{
+    Actor, ClientKind, Problem, Process, Safeguard, SafeguardKind, ScenarioView, ServiceSuspect, SettingTable,
+};
 use trial_text::format::counted;
+use trial_wire::ApiKey;
 
 use super::suspects;
 use super::table::MirrorTable;
@@ -16,7 +19,7 @@ use crate::{CHECKPOINT_FILTERS, ConfigUse, FlowSettings, Side, config_use};
 const WORKERS_MAX: u32 = 20;
 const BYTES: &str = "org.apache.kafka.connect.converters.ByteArrayConverter";
 const CONVERTERS: [&str; 3] = ["key.converter", "value.converter", "header.converter"];
-const INTERNAL_REST: &str = "dedicated.mode.enable.internal.rest";
+pub(super) const INTERNAL_REST: &str = "dedicated.mode.enable.internal.rest";
 
 /// A mirror from one cluster to another.
 #[derive(Clone, Debug)]
@@ -33,7 +36,7 @@ pub struct Flow {
     pub start: Time,
     /// The offset of its entry in the file.
     pub(super) position: usize,
-    table: MirrorTable,
+    pub(crate) table: MirrorTable,
     /// The entry's configs as text.
     pub(super) config: Properties,
     pub(super) connector_config: Properties,
@@ -58,7 +61,10 @@ impl Flow {
     ) -> Flow {
         let [from, to] =
             [source, target].map(|cluster| cluster.cluster_name().unwrap_or_default().to_owned());
-        let config = trial_node::config::properties(&table.config);
+        let mut config = trial_node::config::properties(&table.config);
+        if target.has_promise() {
+            config.entry(INTERNAL_REST.to_owned()).or_insert("false".to_owned());
+        }
         let connector_config = connector_config(&config, [source, target]);
         let worker_config = worker_config(&config, &from);
         let workers = WorkerSettings::new(&worker_config, target);
@@ -253,6 +259,26 @@ impl Flow {
         [own, producer, consumer]
     }
 
+    pub(super) fn actor(&self) -> Actor {
+        let set = |setting: &str| format!("mirror.config.{setting}");
+        let (kind, removal) = match self.is_exactly_once {
+            true => (SafeguardKind::Transaction, [suspects::AT_LEAST_ONCE, "exactly.once.support=unset"]),
+            false => (
+                SafeguardKind::Acks,
+                ["producer.override.acks=1", "producer.override.enable.idempotence=false"],
+            ),
+        };
+        Actor {
+            hosts: self.hosts.clone(),
+            promise: self.table.promise,
+            start: self.start.since(Time::ZERO),
+            writes: true,
+            commit: Some(if self.is_exactly_once { ApiKey::EndTxn } else { ApiKey::Produce }),
+            safeguards: vec![Safeguard { kind, removal: removal.map(set).into() }],
+            ..Actor::default()
+        }
+    }
+
     /// Lists the defaults that work here, but can keep the real MirrorMaker from copying.
     pub(crate) fn kinder_defaults(&self) -> Vec<String> {
         let replicas = [
@@ -289,7 +315,9 @@ fn connector_config(config: &Properties, [source, target]: [&dyn ScenarioView; 2
         ("heartbeats.topic.replication.factor", 3, target),
         ("offset-syncs.topic.replication.factor", 3, if has_syncs { target } else { source }),
     ];
-    for (name, _, cluster) in replicas.into_iter().filter(|(_, default, it)| it.broker_count() < *default) {
+    for (name, _, cluster) in
+        replicas.into_iter().filter(|(_, default, it)| it.broker_count() < *default && !it.has_promise())
+    {
         own.entry(name.to_owned()).or_insert_with(|| cluster.broker_count().max(1).to_string());
     }
     own

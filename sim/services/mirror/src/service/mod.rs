@@ -117,6 +117,7 @@ fn inventory(cluster: &str, flows: &[Arc<Flow>], copies: &Copies) -> Inventory {
             .hosts
             .extend(flow.hosts.iter().map(|name| ServiceHost { name: name.clone(), has_disk: false }));
         inventory.groups.push(flow.workers.group.clone());
+        inventory.actors.push(flow.actor());
         if flow.is_exactly_once {
             let first = TaskId { connector: Class::Source.simple_name().to_owned(), task: 0 };
             inventory

@@ -75,6 +75,16 @@ pub(super) fn of(flow: &Flow, [source, target]: [&dyn ScenarioView; 2]) -> Vec<S
             "each copy waits for the followers",
         );
     }
+    if let (setting @ (_, "false"), 2..) = (deciding(&[super::flow::INTERNAL_REST]), flow.hosts.len()) {
+        add(
+            setting,
+            "true",
+            Property::Liveness,
+            "kept a worker from telling its leader about new tasks",
+            "the workers must reach each other",
+        );
+    }
+
     let in_flight = [
         "producer.override.max.in.flight.requests.per.connection",
         "target.producer.max.in.flight.requests.per.connection",

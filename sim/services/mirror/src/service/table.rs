@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use trial_node::Span;
 use trial_node::config::Value;
+use trial_records::promise::Terms;
 use trial_records::{Expectation, Subject};
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};
@@ -32,6 +33,8 @@ pub struct MirrorTable {
     /// The settings of `mm2.properties` for this flow, without a prefix such as `A->B.`.
     #[serde(default)]
     pub config: SortedMap<String, Value>,
+    /// A promise that holds up to its copies in place of the file's, or `"none"`.
+    pub promise: Option<Terms>,
 }
 
 fn one() -> u32 {

@@ -3,6 +3,7 @@
 mod figures;
 mod flow;
 mod ledger;
+mod promise;
 pub(crate) mod properties;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use trial_connect::{Worker, WorkersWatch};
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, Pending, Symptom, Time, TopicPartition};
 use trial_records::ReservationKind::{KnownDifference, NotJudged};
+use trial_records::promise::Stage;
 use trial_records::{Account, Reservation, ServiceRecord};
 use trial_service::{
     Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
@@ -233,6 +235,10 @@ impl Watcher for MirrorWatcher {
         violations
     }
 
+    fn stages(&self, run: &dyn RunView) -> Vec<Stage> {
+        self.flows.iter().flat_map(|flow @ (watch, _)| watch.stages(is_done(flow, run))).collect()
+    }
+
     fn findings(&mut self, run: &dyn RunView) -> Findings {
         let mut findings = Findings {
             accounts: self.accounts.clone(),
@@ -248,6 +254,13 @@ impl Watcher for MirrorWatcher {
             findings.mishandled.extend(watch.duplicates(record.total.duplicates));
             findings.remarks.extend(watch.remarks(run.cluster(&record.from).as_deref()));
             findings.reservations.extend(self.reservations(watch, record.total.waiting, run));
+            let sentence = |name| {
+                format!(
+                    "{} got a kinder {name} than MirrorMaker's default, which can keep it from copying",
+                    watch.flow
+                )
+            };
+            findings.kinder_defaults.extend(watch.flow.kinder_defaults().into_iter().map(sentence));
             records.push(record);
         }
 

@@ -268,6 +268,10 @@ impl<'a> Fold<'a> {
         if let Some(skipped) = passed.iter().find(|it| it.committed && !is_excused(it.record.offset)) {
             let what = format!("task {task} skipped {tp} offset {}", skipped.record.offset);
             outcome.violations.push((Property::Result, what));
+        } else {
+            outcome
+                .passed_over
+                .push((tp, passed.iter().filter(|it| it.committed).map(|it| it.record.offset).collect()));
         }
     }
 }

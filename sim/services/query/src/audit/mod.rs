@@ -80,6 +80,8 @@ pub struct Outcome {
     pub reopened_windows: u64,
     /// True if it left committed input unread, as a query may that stops early.
     pub is_behind: bool,
+    /// The committed inputs that it went past, as a reset or a removal allows.
+    pub passed_over: Vec<(TopicPartition, Vec<Offset>)>,
     /// Each time that a task became active.
     pub restorations: Vec<Restoration>,
     /// The first record that was skipped for an error.

@@ -182,7 +182,11 @@ impl Compiler<'_> {
 
     fn properties(&self) -> SortedMap<String, String> {
         let mut all = self.scenario.login(self.entry.user.as_deref());
-        all.insert("replication.factor".to_owned(), self.replication_factor().to_string());
+        let replicas = match self.scenario.has_promise() {
+            true => self.scenario.broker_limit("default.replication.factor"),
+            false => self.replication_factor().into(),
+        };
+        all.insert("replication.factor".to_owned(), replicas.to_string());
         let set = self
             .catalog
             .properties()

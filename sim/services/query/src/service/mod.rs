@@ -3,7 +3,7 @@
 mod check;
 mod compile;
 mod expected_rows;
-mod random_faults;
+mod promise;
 mod subjects;
 mod table;
 
@@ -65,6 +65,9 @@ impl Service for Queries {
         }
 
         Ok(Box::new(QueryDeployment {
+            actors: entries.iter().flat_map(|it| promise::actors(it.get_ref(), scenario)).collect(),
+            has_kinder_replicas: !scenario.has_promise()
+                && scenario.broker_config("default.replication.factor").is_none(),
             entries,
             expected,
             topics,
@@ -93,16 +96,6 @@ pub fn initial_rows(deployment: &dyn Deployment) -> Option<Arc<dyn WorkloadConfi
     (!rows.is_empty()).then(|| Arc::new(InsertWorkload { rows, registry: queries.registry.clone() }) as _)
 }
 
-/// Copies the expectations that must hold under any faults from the file as `written` to the one that a campaign
-/// `runs`. Names those that it left out or changed, or returns `None` if `deployment` is another service's.
-pub fn keep_under_random_faults(
-    deployment: &dyn Deployment,
-    written: &Table,
-    runs: &mut Table,
-) -> Option<Vec<String>> {
-    Some(random_faults::keep_expectations((deployment as &dyn Any).downcast_ref()?, written, runs))
-}
-
 /// The compiled `[[query]]` entries of a scenario.
 #[derive(Debug)]
 pub(crate) struct QueryDeployment {
@@ -113,6 +106,9 @@ pub(crate) struct QueryDeployment {
     /// Those among them that statements create.
     created: Vec<Spanned<ScenarioTopic>>,
     registry: Vec<Endpoint>,
+    actors: Vec<trial_service::Actor>,
+    /// True if internal topics follow the scenario's topics, and not the brokers' default.
+    pub has_kinder_replicas: bool,
 }
 
 impl QueryDeployment {
@@ -178,6 +174,7 @@ impl Deployment for QueryDeployment {
             ignored_configs: self.applications().flat_map(|it| it.settings.ignored.iter().cloned()).collect(),
             notes: self.entries().flat_map(|query| query.program.notes.clone()).chain(standby_note).collect(),
             needs_same_input: true,
+            actors: self.actors.clone(),
             lookups: lookups
                 .map(|(stream, table)| Lookup { stream: stream.into(), table: table.into() })
                 .collect(),
@@ -205,6 +202,20 @@ impl Deployment for QueryDeployment {
 
     fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process> {
         self.entries().flat_map(|query| query.processes(scenario)).collect()
+    }
+
+    /// Faults could keep a query from catching up before it stops, and its rows would then differ.
+    fn fit_to_random_faults(&self, file: &mut Table) -> Vec<String> {
+        let pairs = self.expected.iter().filter_map(|it| Some([it.name.as_str(), it.same_as.as_deref()?]));
+        let compared = Vec::from_iter(pairs.flatten());
+
+        let tables = file.get_mut("query").and_then(toml::Value::as_array_mut).into_iter().flatten();
+        let stops = tables.filter_map(|table| {
+            let name = table.get("name").map_or(Some("query"), toml::Value::as_str)?;
+            let name = compared.iter().find(|it| **it == name)?;
+            table.as_table_mut()?.remove("stop").map(|_| format!("the `stop` of query {name}"))
+        });
+        stops.collect()
     }
 
     fn watcher(self: Arc<Self>, options: WatchOptions) -> Box<dyn Watcher> {

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use trial_node::config::Value;
 use trial_node::{Span, Time};
+use trial_records::promise::Terms;
 use trial_service::{NamedFile, Process, ScenarioView};
 use trial_sorted::SortedMap;
 use trial_sql::{Catalog, Insert, PullQuery, Source};
@@ -44,6 +45,8 @@ pub struct QueryEntry {
     /// The compiled statements.
     #[serde(skip)]
     pub(crate) program: Program,
+    /// A promise that holds up to its results in place of the file's, or `"none"`.
+    pub promise: Option<Terms>,
 }
 
 /// The work that a script asks for.

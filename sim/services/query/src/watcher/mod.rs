@@ -6,6 +6,7 @@ mod figures;
 mod mishandled;
 mod pending;
 mod progress;
+mod promise;
 mod results;
 mod rows;
 mod suspects;
@@ -15,6 +16,7 @@ use std::sync::Arc;
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
 use trial_records::ServiceRecord;
+use trial_records::promise::Stage;
 use trial_service::{
     CauseScope, Findings, GroupProgress, RunView, RunningProcess, Service, ServiceNode, ServiceViolation,
     WatchOptions, WatchedStep, Watcher,
@@ -109,6 +111,14 @@ impl Watcher for QueryWatcher {
         violations
     }
 
+    fn stages(&self, run: &dyn RunView) -> Vec<Stage> {
+        let stages = self.queries.entries().flat_map(|query| {
+            let results = query.program.applications.iter().zip(self.outcomes(query));
+            results.map(|(application, outcome)| promise::stage(query, application, outcome, run))
+        });
+        stages.collect()
+    }
+
     fn findings(&mut self, run: &dyn RunView) -> Findings {
         self.figures.sample(run);
         let records = QueryRecords(self.records(run));
@@ -117,6 +127,7 @@ impl Watcher for QueryWatcher {
             expectations,
             accounts,
             remarks: self.remarks(run),
+            kinder_defaults: self.kinder_defaults(run),
             reservations: self.reservations(),
             mishandled: self.mishandled(run.now()),
             record: (!records.0.is_empty()).then(|| ServiceRecord::new(Queries::MANIFEST.plural, records)),

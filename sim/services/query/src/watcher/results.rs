@@ -23,7 +23,7 @@ use crate::{PullStats, Settings};
 const ROWS_SHOWN: usize = 3;
 
 impl QueryWatcher {
-    fn outcomes(&self, query: &QueryEntry) -> impl Iterator<Item = &Outcome> {
+    pub(super) fn outcomes(&self, query: &QueryEntry) -> impl Iterator<Item = &Outcome> {
         self.audit.outcomes().iter().filter(|outcome| {
             query.program.applications.iter().any(|it| it.plan.application_id() == outcome.application)
         })

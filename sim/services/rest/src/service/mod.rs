@@ -9,12 +9,13 @@ mod watcher;
 
 use std::sync::Arc;
 
-use trial_node::{Endpoint, Time};
+use trial_node::{Endpoint, Span, Time};
 use trial_service::{
-    ClientKind, Deployment, HttpPort, Inventory, Manifest, Problem, Process, ReadSetting, Remedy,
+    Actor, ClientKind, Deployment, HttpPort, Inventory, Manifest, Problem, Process, ReadSetting, Remedy,
     ScenarioView, Service, ServiceHost, ServiceSuspect, SettingTable, Spanned, WatchOptions, Watcher,
 };
 use trial_text::quantity::format_span;
+use trial_wire::ApiKey;
 
 use self::client::{Client, ClientConfig};
 pub use self::record::RestRecord;
@@ -62,6 +63,7 @@ impl Service for RestProxy {
             [] => Err(Problem::new(0, "rest", "there is no REST proxy to expect anything of; add [rest]")),
             [only] => Ok(Box::new(RestDeployment {
                 from: only.span().start,
+                start: scenario.warmup(),
                 table: RestTable { prefix: scenario.own_name(""), ..only.get_ref().clone() },
                 expected,
             })),
@@ -77,6 +79,8 @@ impl Service for RestProxy {
 struct RestDeployment {
     /// The offset of the table in its file.
     from: usize,
+    /// The time at which its clients start.
+    start: Span,
     table: RestTable,
     expected: Vec<ExpectedRest>,
 }
@@ -89,7 +93,18 @@ impl Deployment for RestDeployment {
     fn inventory(&self) -> Inventory {
         let table = &self.table;
         let hosts = table.proxy_hosts().chain(table.client_hosts());
+        let actor = |hosts, commit| Actor {
+            hosts,
+            commit,
+            promise: table.promise,
+            start: self.start,
+            ..Actor::default()
+        };
         Inventory {
+            actors: vec![
+                actor(table.proxy_hosts().collect(), Some(ApiKey::OffsetCommit)),
+                actor(table.client_hosts().collect(), None),
+            ],
             hosts: hosts.map(|name| ServiceHost { name, has_disk: false }).collect(),
             groups: Vec::from_iter((table.clients > 0).then(|| GROUP.to_owned())),
             client_configs: vec![table.producer.clone(), table.consumer.clone()],

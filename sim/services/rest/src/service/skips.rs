@@ -18,7 +18,7 @@ use crate::node::Served;
 pub(super) struct Ledger {
     topic: String,
     /// True if the consumers may leave out the records of transactions.
-    is_read_committed: bool,
+    pub is_read_committed: bool,
     partitions: SortedMap<i32, PartitionLedger>,
     /// The positions of each instance at its last response. They count once its client has a response.
     positions: SortedMap<String, SortedMap<i32, i64>>,
@@ -126,6 +126,17 @@ impl Ledger {
             |tp: &TopicPartition| self.partitions.get(&tp.partition).map_or(0, |ledger| ledger.passed);
         let ends = run.log_ends().into_iter().filter(|(tp, _)| tp.topic.as_str() == self.topic);
         ends.filter(|(tp, ends)| passed(tp) < ends.high_watermark.0).map(|(tp, _)| tp).collect()
+    }
+
+    /// Counts the records that were deleted before a client got them.
+    pub fn expired(&self, run: &dyn RunView) -> u64 {
+        let counts = self.partitions.iter().map(|(index, ledger)| {
+            let partition = TopicPartition::new(self.topic.clone(), *index);
+            let unread =
+                ledger.written.within(0..ledger.log.start).filter(|it| !ledger.received.contains(*it));
+            unread.filter(|it| run.has_expired(&partition, Offset(*it))).count() as u64
+        });
+        counts.sum()
     }
 
     pub fn skips(&self, run: &dyn RunView) -> Vec<Skip> {

@@ -5,6 +5,7 @@ use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_node::Span;
 use trial_node::config::{Value, plain_value};
+use trial_records::promise::Terms;
 use trial_service::ScenarioView;
 use trial_sorted::SortedMap;
 use trial_text::quantity;
@@ -51,6 +52,8 @@ pub struct RestTable {
     /// Defaults to `new-instance`.
     #[serde(default)]
     pub on_failure: OnFailure,
+    /// A promise that holds up to its clients in place of the file's, or `"none"`.
+    pub promise: Option<Terms>,
 }
 
 /// A client's answer to a read that failed or timed out.

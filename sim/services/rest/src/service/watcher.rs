@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
+use trial_records::promise::{HarmKind, Stage, Weakness};
 use trial_records::{Account, ChainStep, ClientPeriod, ServiceRecord, SuspectSetting};
 use trial_service::{
     CauseScope, Deployment, Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
@@ -94,6 +95,12 @@ impl RestWatcher {
         }
         let has_failed = matches!(read, Read::Failed);
         self.reads.push(EndedRead { at, host: host.to_owned(), instance: instance.to_owned(), has_failed });
+    }
+
+    /// Lists the periods in which no client got an answer.
+    fn waits(&self) -> Vec<(u64, u64)> {
+        let answers = self.reads.iter().filter(|read| !read.has_failed).map(|read| read.at.0);
+        answers.clone().zip(answers.skip(1)).collect()
     }
 
     /// Tells the story of the response that held the first skipped record.
@@ -188,6 +195,24 @@ impl Watcher for RestWatcher {
             }
         }
         vec![ServiceViolation { property: SKIP, at: at(skip), evidence, causes }]
+    }
+
+    fn stages(&self, run: &dyn RunView) -> Vec<Stage> {
+        let Some(ledger) = &self.ledger else { return Vec::new() };
+        let table = &self.deployment.table;
+        let mut stage = Stage {
+            name: format!("group {GROUP}"),
+            promise: table.promise,
+            reads: Vec::from_iter(table.topic.clone()),
+            delivered: self.record.received,
+            reads_uncommitted: (!ledger.is_read_committed)
+                .then(|| Weakness::uncommitted("rest.consumer.", "isolation.level")),
+            waits: self.waits(),
+            ..Stage::default()
+        };
+        stage.violated(SKIP, HarmKind::Lost, self.record.skipped, "skipped {}");
+        stage.expired = ledger.expired(run);
+        vec![stage]
     }
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {

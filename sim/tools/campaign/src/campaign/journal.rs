@@ -12,6 +12,7 @@ use trial_runner::spec::Build;
 use trial_sorted::SortedSet;
 
 use super::alerts::RunAlerts;
+use super::evidence::RunEvidence;
 use super::plans::SeedPlan;
 use super::results::RunResults;
 use crate::error::{CampaignError, at};
@@ -53,6 +54,8 @@ pub(super) struct Facts {
     pub(super) alerts: Option<RunAlerts>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) costs: Vec<Cost>,
+    #[serde(default)]
+    pub(super) evidence: RunEvidence,
     #[serde(flatten)]
     pub(super) results: RunResults,
 }
@@ -66,7 +69,9 @@ impl Entry {
         let (junit, facts) = match answer {
             Ok(mut run) => {
                 plan.settle = run.output.shortened_settle;
-                let results = super::results::of_run(&run.record);
+                // An aimed run has a longer load, and so other results.
+                let results =
+                    if plan.aim.is_none() { super::results::of_run(&run.record) } else { RunResults::new() };
                 // One example per property keeps the JUnit file of a thousand failures readable.
                 let mut seen = SortedSet::new();
                 run.record.violations.retain(|v| !v.expected && seen.insert(v.property.clone()));
@@ -84,6 +89,7 @@ impl Entry {
 impl Facts {
     fn new(crate::Completed { record, output }: crate::Completed, results: RunResults) -> Facts {
         let failed_at = record.violations.first().map_or(u64::MAX, |violation| violation.at_ns);
+        let evidence = RunEvidence::of(&record);
         let costs = super::rehearsal::costs_of(&record);
         let tolerated = record.causes.into_iter().filter(|cause| cause.allowed || cause.violations == 0);
         Facts {
@@ -96,6 +102,7 @@ impl Facts {
             reached: output.reached,
             alerts: record.alerts.as_ref().map(RunAlerts::new),
             costs,
+            evidence,
             results,
         }
     }

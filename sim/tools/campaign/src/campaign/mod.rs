@@ -20,9 +20,13 @@
 //! (`nemesis.branches`). `--unguided` turns this off. Each shard varies only its own plans. With
 //! `--unguided`, the merged result equals that of a single campaign.
 
+mod aims;
 mod alerts;
+mod evidence;
 mod journal;
+mod margins;
 mod merge;
+mod page;
 mod parcel;
 mod plans;
 mod rehearsal;
@@ -32,6 +36,7 @@ mod stored;
 mod summary;
 #[cfg(test)]
 mod tests;
+mod words;
 
 use std::collections::VecDeque;
 use std::io;
@@ -39,25 +44,32 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 pub use alerts::{AlertTotals, RuleTotals};
+pub use evidence::{AimedRun, Evidence, WorstRecovery};
 use journal::{Entry, JOURNAL, Journal, Reader};
+pub use margins::Margin;
 pub use parcel::{Inbox, Outbox};
 use plans::{Planner, SeedPlan};
 pub use rehearsal::{Rehearsal, WorstCase};
 pub use results::ResultTotals;
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
 pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup, ProvedRun};
+use trial_reports::ReservationKind;
 use trial_runner::spec::Build;
 use trial_runner::{ReadScenario, RunSpec};
 use trial_scenarios::Scenario;
+use trial_text::format::counted;
+pub use words::Total;
 
 use crate::command::run_command;
 use crate::error::{CampaignError, at};
 use crate::files::{get_json, put, put_json, remove};
 use crate::shrink::{Case, SCENARIO, Saved, Shrinker, Shrunk};
-use crate::{Breakdown, Finding, Job, JunitFile, Pool};
+use crate::{Breakdown, Finding, Job, JobResult, JunitFile, Pool};
 
 const SETUP: &str = "setup.json";
 const SUMMARY: &str = "campaign.json";
+/// The name of the page in a campaign's folder.
+pub const PAGE: &str = "campaign.html";
 const JUNIT: &str = "junit.xml";
 const PLANS: &str = "plans";
 const FAILURES: &str = "failures";
@@ -126,6 +138,8 @@ impl Campaign {
         }
 
         campaign.journal.truncate(intact)?;
+        // If this campaign is killed, no earlier verdict may stand for it.
+        remove(&folder.join(PAGE))?;
         campaign.publish().map(|()| campaign)
     }
 
@@ -162,6 +176,8 @@ impl Campaign {
         progress: &mut dyn FnMut(&CampaignSummary),
     ) -> Result<(), CampaignError> {
         let began = Instant::now();
+        // The rest is for what the runs find.
+        let deadline = pool.ration(2.0 / 3.0);
         let mut submitted = VecDeque::new();
         loop {
             while pool.has_room()
@@ -169,13 +185,20 @@ impl Campaign {
             {
                 let spec = RunSpec { alerts: self.setup.alerts.clone(), ..self.planner.spec(&plan) };
                 // An alert may need minutes to fire.
-                let gives_up_after_loss = spec.alerts.rules.is_empty();
+                let gives_up_after_loss = spec.alerts.rules.is_empty() && !self.planner.scenario.has_promise;
                 pool.submit(Job { coverage: true, explain: true, gives_up_after_loss, ..Job::new(spec) });
                 submitted.push_back((seed, plan));
             }
 
             let Some((seed, plan)) = submitted.pop_front() else { break };
-            let entry = match pool.answer()? {
+            let answer = match pool.answer() {
+                Err(CampaignError::OutOfTime) => {
+                    self.note_early_end(last_seed)?;
+                    break;
+                }
+                answer => answer?,
+            };
+            let entry = match answer {
                 Err(Breakdown::Refused(why)) => return Err(CampaignError::Refused(why)),
                 Err(Breakdown::OutOfMemory(why)) => {
                     self.add_gap(format!(
@@ -183,7 +206,7 @@ impl Campaign {
                     ))?;
                     break;
                 }
-                answer => Entry::new(&self.summary.scenario, seed, plan, answer),
+                answer => self.entry(seed, plan, answer),
             };
 
             self.append(entry, self.build.clone())?;
@@ -195,7 +218,59 @@ impl Campaign {
         }
 
         pool.cancel();
+        pool.deadline = deadline;
         self.finish()
+    }
+
+    /// Writes the summary and the page. `is_hurried` is true if the time limit ended the steps after the runs.
+    ///
+    /// # Errors
+    /// [`CampaignError`] if the folder cannot be written.
+    pub fn conclude(&mut self, is_hurried: bool) -> Result<(), CampaignError> {
+        let (aims, runs) = (self.planner.aims.len() as u64, self.summary.runs);
+        if runs <= aims && self.summary.passed() && self.setup.shard.is_none_or(|shard| shard == Shard::WHOLE)
+        {
+            let what = format!(
+                "{} are too few: the aimed faults take {aims}, and random ones follow",
+                counted(runs, "run")
+            );
+            self.summary.reservations.push(ReservationKind::FaultSkipped.because(what));
+        }
+
+        self.summary.out_of_time |= is_hurried;
+        self.write_summary()?;
+        put(&self.folder.join(PAGE), &page::of(&self.summary))
+    }
+
+    fn note_early_end(&mut self, last_seed: u64) -> Result<(), CampaignError> {
+        let what = format!("--time-limit left time for {}", counted(self.summary.runs, "run"));
+        self.summary.out_of_time = true;
+        if self.summary.runs == 0 {
+            return self.add_gap(what);
+        }
+        if last_seed < u64::MAX {
+            let planned = self.setup.runs_up_to(last_seed);
+            self.summary
+                .reservations
+                .push(ReservationKind::NotJudged.because(format!("{what} of {planned}")));
+        }
+        Ok(())
+    }
+
+    /// Gives a run the reservations that hold for the campaign. A bound that only some runs drop is judged by the others,
+    /// and an aim also waits at hosts that have no work.
+    fn entry(&self, seed: u64, plan: SeedPlan, mut answer: JobResult) -> Entry {
+        if let Ok(run) = &mut answer {
+            let has_struck =
+                plan.aim.is_some() && run.record.timeline.faults.iter().any(|fault| !fault.had_no_effect);
+            let reservations = &mut run.record.reservations;
+            reservations.retain(|it| {
+                it.kind != ReservationKind::BoundDropped
+                    && !(has_struck && it.kind == ReservationKind::FaultMissed)
+            });
+            reservations.extend(self.planner.scenario.dropped_bounds());
+        }
+        Entry::new(&self.summary.scenario, seed, plan, answer)
     }
 
     /// Shrinks each group into its folder, unless that was done before from the same runs.
@@ -204,7 +279,9 @@ impl Campaign {
     /// [`CampaignError`] if a folder cannot be written.
     pub fn shrink(&mut self, shrinker: &mut Shrinker<'_>) -> Result<(), CampaignError> {
         for index in 0..self.summary.groups.len() {
-            self.summary.groups[index].shrunk = self.shrink_group(&self.summary.groups[index], shrinker)?;
+            let saved = self.shrink_group(&self.summary.groups[index], shrinker)?;
+            self.summary.out_of_time |= saved.as_ref().is_some_and(|saved| saved.out_of_time);
+            self.summary.groups[index].shrunk = saved;
             self.write_summary()?;
         }
         Ok(())
@@ -255,7 +332,9 @@ impl Campaign {
         let Some(shrunk) = self.smallest(group, shrinker)? else { return Ok(None) };
         remove(&folder.join(SHRUNK))?;
         let saved = shrunk.save(shrinker.pool, &folder)?;
-        put_json(&folder.join(SHRUNK), &(inputs, &saved))?;
+        if !saved.out_of_time {
+            put_json(&folder.join(SHRUNK), &(inputs, &saved))?;
+        }
         Ok(Some(saved))
     }
 
@@ -280,9 +359,9 @@ impl Campaign {
                 Err(CampaignError::NothingToShrink(_)) => continue,
                 result => result?,
             };
-            let is_small = shrunk.after.is_small();
+            let is_enough = shrunk.after.is_small() || shrinker.pool.deadline.is_some();
             results.push(shrunk);
-            if is_small || !group.failure.has_verdict() {
+            if is_enough || !group.failure.has_verdict() {
                 return Ok(results.pop());
             }
         }
@@ -292,7 +371,9 @@ impl Campaign {
     fn next_plan(&self, under_way: usize, last_seed: u64) -> Option<(u64, SeedPlan)> {
         let position = self.summary.runs + under_way as u64;
         let seed = self.setup.seed_at(position).filter(|seed| *seed <= last_seed)?;
-        Some((seed, self.planner.draw(position, seed)?))
+        let aim =
+            usize::try_from(seed - self.setup.first_seed).ok().and_then(|index| self.planner.aims.get(index));
+        Some((seed, SeedPlan { aim: aim.cloned(), ..self.planner.draw(position, seed)? }))
     }
 
     /// Writes a run to the journal, and counts it.
@@ -315,7 +396,10 @@ impl Campaign {
         let is_example = entry.facts.allowed.is_some() && self.summary.allowed.is_none();
         let repeat = run_command(&file, plan.seed, &self.setup.alerts);
         let is_worst = rehearsal::keep_worst(&mut self.summary.worst_cases, &entry.facts.costs, &repeat);
-        if (is_kept || is_missed || is_example || is_worst || entry.failure.is_some()) && !file.exists() {
+        let is_cited = self.summary.evidence.add(entry, &repeat);
+        if (is_kept || is_cited || is_missed || is_example || is_worst || entry.failure.is_some())
+            && !file.exists()
+        {
             self.save_plan(*seed, plan)?;
         }
 
@@ -380,7 +464,7 @@ impl Campaign {
 /// campaign are ever removed.
 fn claim(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<(Journal, Build), CampaignError> {
     let earlier: Option<CampaignSetup> = get_json(&folder.join(SETUP));
-    let owned = [SUMMARY, PLANS, FAILURES, SETUP].map(|name| folder.join(name));
+    let owned = [SUMMARY, PAGE, PLANS, FAILURES, SETUP].map(|name| folder.join(name));
     // A campaign that was killed at its very start leaves an empty journal.
     let filled_journal =
         Some(folder.join(JOURNAL)).filter(|path| path.metadata().is_ok_and(|it| it.len() > 0));

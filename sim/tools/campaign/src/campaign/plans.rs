@@ -1,4 +1,4 @@
-//! Chooses each seed's plan: a fresh one, or a variation of one that reached a new state.
+//! Chooses each seed's plan: an aimed one, a fresh one, or a variation of one that reached a new state.
 
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
@@ -13,6 +13,7 @@ use trial_text::quantity::format_span;
 use trial_scenarios::write::{pin_variant, render, section};
 
 use super::Rehearsal;
+use super::aims::{self, Aim};
 
 /// The number of runs before the first variation.
 const FRESH_RUNS: u64 = 32;
@@ -24,7 +25,7 @@ const LAG_MAX: u64 = 512;
 const BRANCH_ROOM: Span = Span::from_secs(2);
 
 /// The choices that, together with the scenario, determine a run.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct SeedPlan {
     /// The seed of the run. A variation has that of the plan it varies.
     pub(super) seed: u64,
@@ -33,6 +34,9 @@ pub(super) struct SeedPlan {
     /// The time for recovery, once the run has turned out to need no more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) settle: Option<Span>,
+    /// The faults that take the place of random ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) aim: Option<Aim>,
 }
 
 /// A plan that was the first to reach something.
@@ -48,6 +52,8 @@ pub(super) struct Planner {
     pub(super) scenario: Scenario,
     file: Table,
     guided: bool,
+    /// The faults of the first seeds.
+    pub(super) aims: Vec<Aim>,
     /// The number of runs that reached each point.
     pub(super) counts: Vec<u64>,
     kept: Vec<Kept>,
@@ -59,7 +65,15 @@ impl Planner {
         let counts = vec![0; coverage::points().len()];
         // Only a nemesis has other faults to draw.
         let guided = guided && scenario.nemesis.is_some();
-        Planner { file: scenario.file(), scenario, guided, counts, kept: Vec::new(), learned: 0 }
+        Planner {
+            file: scenario.file(),
+            aims: aims::of(&scenario),
+            scenario,
+            guided,
+            counts,
+            kept: Vec::new(),
+            learned: 0,
+        }
     }
 
     /// Takes in the next run's coverage. Returns true if its plan is kept.
@@ -70,7 +84,7 @@ impl Planner {
             discoveries.extend((*count == 0).then_some(Span(at.0)));
             *count += 1;
         }
-        let is_new = !discoveries.is_empty();
+        let is_new = !discoveries.is_empty() && plan.aim.is_none();
         self.kept.extend(is_new.then(|| Kept { position: self.learned, plan: plan.clone(), discoveries }));
         self.learned += 1;
         is_new
@@ -88,7 +102,7 @@ impl Planner {
             match &self.kept[..self.kept.partition_point(|k| k.position < horizon)] {
                 [] => {
                     let variant = *rng.pick(&self.scenario.all_variants());
-                    SeedPlan { seed, variant, branches: Vec::new(), settle: None }
+                    SeedPlan { seed, variant, ..SeedPlan::default() }
                 }
                 kept => self.vary(rng.pick(kept), rng),
             }
@@ -118,6 +132,10 @@ impl Planner {
     pub(super) fn text(&self, plan: &SeedPlan) -> String {
         let mut file = self.file.clone();
         pin_variant(&mut file, plan.variant);
+        if let Some(aim) = &plan.aim {
+            return aim.text(&self.scenario, file);
+        }
+
         if let Some(rehearsal) = Rehearsal::of(&self.scenario) {
             rehearsal.delay(&mut file, plan.seed);
         }

@@ -5,19 +5,15 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use toml::Table;
+use toml::{Table, Value};
 use trial_faults::FaultPlan;
 use trial_monitoring::prometheus::Monitoring;
 use trial_runner::ReadScenario;
 use trial_runner::spec::{AlertSpec, Build};
 use trial_scenarios::{Scenario, Variant};
-use trial_sorted::SortedMap;
 
 use super::stored;
-use trial_scenarios::write::{pin_variant, render, section, tables};
-
-/// The expectations that are meant to hold under any faults.
-const RECORD_LIMITS: [&str; 4] = ["lost_max", "duplicated_max", "out_of_order_max", "read_again_max"];
+use trial_scenarios::write::{pin_variant, render, section};
 
 /// Everything that decides a campaign's results. A folder can only be continued with the same setup, but
 /// for a later build.
@@ -56,8 +52,8 @@ pub struct Shard {
 /// A scenario with a `[nemesis]` stays as it is. In any other, random faults replace the written ones and the
 /// expectations that depend on them.
 pub fn with_random_faults(scenario: Scenario, variant: Variant) -> (String, Vec<String>) {
-    let (mut file, dropped) =
-        if scenario.nemesis.is_some() { (scenario.file(), Vec::new()) } else { replace_faults(&scenario) };
+    let mut file = scenario.file();
+    let dropped = if scenario.nemesis.is_some() { Vec::new() } else { scenario.replace_faults(&mut file) };
     pin_variant(&mut file, variant);
     (render(&file, &FaultPlan::default()), dropped)
 }
@@ -69,42 +65,17 @@ pub fn alerts_digest(monitoring: Option<&Monitoring>) -> u64 {
     digest.finish()
 }
 
-fn replace_faults(scenario: &Scenario) -> (Table, Vec<String>) {
-    let mut written = scenario.file();
-    let mut file = scenario.clone().under_nemesis().file();
-    let mut of_services = SortedMap::new();
-    for service in &scenario.services {
-        let left_out = trial_query::keep_under_random_faults(&*service.deployment, &written, &mut file);
-        of_services.extend(left_out.map(|left_out| (service.manifest.plural, left_out)));
+/// Returns true if `whole` has all that `part` has.
+fn includes(whole: &Value, part: &Value) -> bool {
+    match (whole, part) {
+        (Value::Table(whole), Value::Table(part)) => {
+            part.iter().all(|(key, part)| whole.get(key).is_some_and(|it| includes(it, part)))
+        }
+        (Value::Array(whole), Value::Array(part)) if part.iter().all(Value::is_table) => {
+            part.iter().all(|part| whole.iter().any(|it| includes(it, part)))
+        }
+        _ => whole == part,
     }
-
-    let mut dropped: Vec<_> =
-        written.keys().filter(|key| !file.contains_key(*key)).map(|key| format!("`{key}`")).collect();
-
-    let expected = section(&mut written, "expect");
-    let kept = section(&mut file, "expect");
-    kept.extend(RECORD_LIMITS.iter().filter_map(|key| expected.remove_entry(*key)));
-    let limits = tables(expected, "pipelines").filter_map(|pipeline| pipeline_limits(pipeline, kept));
-    let pipelines: Vec<Table> = limits.collect();
-    kept.extend((!pipelines.is_empty()).then(|| ("pipelines".to_owned(), pipelines.into())));
-
-    let lacking =
-        expected.keys().filter(|key| !of_services.contains_key(key.as_str()) && !kept.contains_key(*key));
-    dropped.extend(lacking.map(|key| format!("`expect.{key}`")));
-    dropped.extend(of_services.into_values().flatten());
-    (file, dropped)
-}
-
-/// Reduces an entry of `expect.pipelines` to its upper limits and the lower ones in `kept`, if it has any.
-fn pipeline_limits(expected: &Table, kept: &Table) -> Option<Table> {
-    let mut limits = expected.clone();
-    limits.retain(|key, _| key == "group" || RECORD_LIMITS.contains(&key));
-    limits.extend(
-        tables(kept, "pipelines")
-            .filter(|it| it.get("group") == expected.get("group"))
-            .flat_map(Table::clone),
-    );
-    (limits.len() > 1).then_some(limits)
 }
 
 impl CampaignSetup {
@@ -124,7 +95,9 @@ impl CampaignSetup {
     pub(super) fn unlike(&self, other: &CampaignSetup) -> Option<&'static str> {
         // Another build may lay out the same scenario in another way, and digest the lack of rules differently.
         let has_same_scenario = self.scenario.parse::<Table>().ok() == other.scenario.parse::<Table>().ok()
-            || self.masked().is_some_and(|own| Some(own) == other.masked());
+            || self.masked().is_some_and(|own| Some(own) == other.masked())
+            || self.only_lacks_bounds_of(other)
+            || other.only_lacks_bounds_of(self);
         let has_rules = !self.alerts.rules.is_empty() || !other.alerts.rules.is_empty();
 
         let differences = [
@@ -133,6 +106,24 @@ impl CampaignSetup {
             (self.guided != other.guided, "another choice of --unguided"),
         ];
         differences.into_iter().find_map(|(differs, what)| differs.then_some(what))
+    }
+
+    /// Releases before 0.5.0 kept fewer bounds of the same file, and did not list the others.
+    fn only_lacks_bounds_of(&self, later: &CampaignSetup) -> bool {
+        let apart = |setup: &CampaignSetup| {
+            let mut file = setup.masked()?;
+            section(&mut file, "nemesis").remove("dropped");
+            let expect = section(&mut file, "expect");
+            let mut bounds = expect.clone();
+            expect.retain(|key, _| key == "allow" || key == "checkers");
+            bounds.retain(|key, _| !expect.contains_key(key));
+            Some((file, Value::Table(bounds)))
+        };
+        let is_old = ["0.2.", "0.3.", "0.4."].iter().any(|release| self.build.version.starts_with(release));
+        is_old
+            && apart(self)
+                .zip(apart(later))
+                .is_some_and(|((own, few), (other, more))| own == other && includes(&more, &few))
     }
 
     /// Returns the scenario without the values that an earlier release kept though they have no effect.

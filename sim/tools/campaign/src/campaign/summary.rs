@@ -7,7 +7,9 @@ use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::alerts::AlertTotals;
+use super::evidence::Evidence;
 use super::journal::Entry;
+use super::margins::Margin;
 use super::plans::SeedPlan;
 use super::rehearsal::WorstCase;
 use super::results::ResultTotals;
@@ -49,6 +51,15 @@ pub struct CampaignSummary {
     pub reservations: Vec<Reservation>,
     /// The number of runs in which each known cause struck without failing the run.
     pub tolerated: SortedMap<String, u64>,
+    /// The promise, the faults tried and the harm that was allowed.
+    #[serde(flatten)]
+    pub evidence: Evidence,
+    /// The results with each safeguard taken away.
+    pub weakened: Vec<Margin>,
+    /// The results under worse failures than must be survived.
+    pub beyond: Vec<Margin>,
+    /// True if the time limit cut any step short.
+    pub out_of_time: bool,
     /// The worst case of each figure of a failover.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub worst_cases: Vec<WorstCase>,

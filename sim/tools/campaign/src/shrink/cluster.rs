@@ -37,8 +37,8 @@ const CONFIGS: [(&str, &str); 5] = [
     ("workload", "consumer"),
 ];
 /// The keys of a workload that are not just details of its load.
-const WORKLOAD_CORE: [&str; 9] =
-    ["kind", "cluster", "topic", "from", "to", "rate", "clients", "semantics", "user"];
+const WORKLOAD_CORE: [&str; 10] =
+    ["kind", "promise", "cluster", "topic", "from", "to", "rate", "clients", "semantics", "user"];
 /// The smallest cluster whose quorum survives a fault.
 const BROKERS_MIN: i64 = 3;
 
@@ -224,7 +224,7 @@ fn setting_removals(file: &Table) -> Vec<Edit> {
                         let key = key.clone();
                         removals.push(edit_table(list, index, move |t| drop(section(t, &key).remove(&name))));
                     }
-                } else if is_detail(list, &key) {
+                } else if is_detail(list, &key) && !(key == "racks" && file.contains_key("survive")) {
                     removals.push(edit_table(list, index, move |table| drop(table.remove(&key))));
                 }
             }

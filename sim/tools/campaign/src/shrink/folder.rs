@@ -32,6 +32,9 @@ pub struct Saved {
     pub runs: u32,
     /// True if shrinking stopped at its limit of runs.
     pub exhausted: bool,
+    /// True if a time limit ended the shrinking or the proof.
+    #[serde(skip)]
+    pub out_of_time: bool,
     /// The scenario's text.
     pub scenario: String,
     /// The seed that the scenario needs.
@@ -70,13 +73,20 @@ impl Shrunk {
 
         let repeat = repeat_command(&spec, &Mask::default(), &absolute);
         put(&folder.join("command.txt"), &format!("{repeat}\n"))?;
-        let why = if self.failure.has_verdict() { report(&spec, pool, folder)? } else { None };
+        let why = if self.failure.has_verdict() && !pool.is_overdue() {
+            report(&spec, pool, folder)?
+        } else {
+            None
+        };
 
         // The report has proved its first chain, which is nearly always the one that is wanted.
         let why =
             match why.filter(|why| why.chains.first().is_some_and(|it| self.failure.is_explained_by(it))) {
                 Some(why) => Some(why),
-                None => self.case.prove(&self.failure, pool, true)?,
+                None => match self.case.prove(&self.failure, pool, true) {
+                    Err(CampaignError::OutOfTime) => None,
+                    why => why?,
+                },
             };
         let finding = why.map(|why| Finding::new(why, &repeat)).unwrap_or_default();
         if let Some(cause) = finding.why.first().filter(|_| self.stand_in.is_none()) {
@@ -84,10 +94,12 @@ impl Shrunk {
         }
         remove(&folder.join(UNFINISHED))?;
 
+        let out_of_time = self.is_hurried || pool.is_overdue();
         let Shrunk { failure, before, after, runs, exhausted, stand_in, .. } = self;
         let repeat_without_session = stand_in.map(|_| run_command(&file, seed, &AlertSpec::default()));
         Ok(Saved {
             failure,
+            out_of_time,
             finding,
             before,
             after,
@@ -126,7 +138,11 @@ fn report(spec: &RunSpec, pool: &Pool, folder: &Path) -> Result<Option<Explanati
     let mut command = pool.program();
     command.args(spec.arguments(&Mask::default(), &Path::to_owned));
     command.arg(format!("--jobs={}", pool.size()));
+    // Only a proof on the pool keeps to its deadline.
+    command.args(pool.deadline.map(|_| "--no-reruns"));
     let output = command.arg("--report").arg(folder).output().map_err(CampaignError::Spawn)?;
     put(&folder.join("summary.txt"), &String::from_utf8_lossy(&[output.stdout, output.stderr].concat()))?;
-    Ok(get_json::<RunRecord>(&folder.join("record.json")).and_then(|record| record.why))
+    Ok(get_json::<RunRecord>(&folder.join("record.json"))
+        .and_then(|record| record.why)
+        .filter(|_| pool.deadline.is_none()))
 }

@@ -17,6 +17,8 @@ pub(super) struct Goal {
     /// True if it may need further weak settings of its scenario. A session may not: its topics would be created
     /// with defaults that the original never had.
     may_blame_more: bool,
+    /// True if the original breaks a promise within what it must survive. Worse faults would prove nothing.
+    is_within_survive: bool,
 }
 
 impl Goal {
@@ -40,6 +42,7 @@ impl Goal {
             head,
             may_blame_more: !settings.is_empty() && case.session.is_none(),
             settings,
+            is_within_survive: is_within_survive(answer),
         })
     }
 
@@ -52,6 +55,7 @@ impl Goal {
     pub(super) fn is_met(&self, answer: &JobResult) -> bool {
         let blamed = self.kept.last().map(|chosen| chosen.settings(answer)).unwrap_or_default();
         self.is_shown(answer)
+            && (is_within_survive(answer) || !self.is_within_survive)
             && if self.may_blame_more { blamed.is_superset(&self.settings) } else { blamed == self.settings }
     }
 
@@ -61,6 +65,10 @@ impl Goal {
         self.kept.iter().all(|kept| failures.contains(kept))
             && [&self.head, &self.failure().group()].contains(&&failures[0].group())
     }
+}
+
+fn is_within_survive(answer: &JobResult) -> bool {
+    answer.as_ref().is_ok_and(|run| run.record.promise.is_some() && run.record.beyond_survive_ns.is_none())
 }
 
 fn named(failures: &[RunFailure], wanted: String) -> Result<&RunFailure, CampaignError> {

@@ -70,6 +70,8 @@ pub struct Shrunk {
     pub(crate) after: CaseSize,
     runs: u32,
     exhausted: bool,
+    /// True if the pool's deadline ended the search.
+    is_hurried: bool,
 }
 
 impl Shrinker<'_> {
@@ -97,7 +99,7 @@ impl Shrinker<'_> {
         }
 
         let original = search.best.clone();
-        search.keep_causes()?;
+
         let mut progress = |case: &Case| {
             if let Ok(size) = case.size() {
                 (self.progress)(size);
@@ -106,7 +108,14 @@ impl Shrinker<'_> {
                 folder::save_unfinished(case, folder);
             }
         };
-        search.run(&mut progress)?;
+        // The other half is for its proof, and for further cases.
+        let deadline = search.pool.ration(0.5);
+        let searched = search.keep_causes().and_then(|()| search.run(&mut progress));
+        search.pool.deadline = deadline;
+        let is_hurried = matches!(searched, Err(CampaignError::OutOfTime));
+        if !is_hurried {
+            searched?;
+        }
         let case = search.best.clone();
 
         // A session is easier to read as a scenario, if Trial's own clients can make it fail.
@@ -124,7 +133,16 @@ impl Shrinker<'_> {
         let before = original.size()?;
         let after = case.size()?;
         let runs = search.runs;
-        Ok(Shrunk { case, stand_in, failure, before, after, runs, exhausted: runs >= self.runs_max })
+        Ok(Shrunk {
+            case,
+            stand_in,
+            failure,
+            before,
+            after,
+            runs,
+            is_hurried,
+            exhausted: runs >= self.runs_max,
+        })
     }
 
     /// Runs the case. If it expects or allows the violation to keep, it stops doing so.

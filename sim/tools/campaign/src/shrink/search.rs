@@ -11,6 +11,7 @@ use super::undo::Undo;
 use super::{cluster, schedule};
 use crate::proof::edited;
 use crate::{CampaignError, Job, JobResult, Pool};
+use trial_scenarios::Scenario;
 use trial_scenarios::write::tables;
 use trial_sorted::SortedSet;
 
@@ -223,12 +224,18 @@ impl<'a> Search<'a> {
 
     fn first_failing(&mut self, edits: &[Edit], casts: usize) -> Result<Option<Hit>, CampaignError> {
         let base = self.best.clone();
+        let may_be_early = strikes_early(&base.scenario()?);
         let mut candidates = edits.iter().enumerate().flat_map(|(index, edit)| {
             let mut case = base.clone();
             edit(&mut case);
             case.file.retain(|key, value| key == "topic" || !value.as_array().is_some_and(Vec::is_empty));
-            let casts =
-                if self.causes.faults_remain_in(&case) && case.scenario().is_ok() { casts } else { 0 };
+            let casts = if self.causes.faults_remain_in(&case)
+                && case.scenario().is_ok_and(|it| may_be_early || !strikes_early(&it))
+            {
+                casts
+            } else {
+                0
+            };
             (0..casts as i64).map(move |cast| (index, recast(case.clone(), cast)))
         });
 
@@ -291,6 +298,12 @@ impl<'a> Search<'a> {
         case.faults.clear();
         Ok(self.goal.is_shown(&self.pool.run(Job { explain: false, ..case.job() })?))
     }
+}
+
+/// Returns true if a fault comes before the parts of a promise have started properly.
+fn strikes_early(scenario: &Scenario) -> bool {
+    let first = scenario.faults.iter().map(|fault| fault.get_ref().at).min();
+    scenario.has_promise && first.is_some_and(|at| at < scenario.faults_from())
 }
 
 fn recast(mut case: Case, cast: i64) -> Case {

@@ -42,7 +42,7 @@ pub(crate) struct SinkSettings {
     pub key_fields: Vec<String>,
     /// The fields of the value that it writes. Empty for all.
     fields: Vec<String>,
-    deletes: bool,
+    pub deletes: bool,
     pub creates_tables: bool,
     pub evolves_tables: bool,
     /// False if a lost connection fails the task at once.

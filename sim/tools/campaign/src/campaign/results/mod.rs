@@ -220,7 +220,7 @@ mod tests {
 
     fn add(totals: &mut ResultTotals, seed: u64, [input, placement, result]: [&str; 3], is_partial: bool) {
         let [name, input, placement, result] = ["q", input, placement, result].map(str::to_owned);
-        let plan = SeedPlan { seed, variant: Default::default(), branches: Vec::new(), settle: None };
+        let plan = SeedPlan { seed, ..SeedPlan::default() };
         totals.add(&RunResult { name, input, placement, result, is_partial }, seed, &plan);
     }
 

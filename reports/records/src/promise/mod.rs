@@ -1,0 +1,61 @@
+//! A scenario's promise: its terms, the accounts that it is judged by, and the result.
+
+mod stage;
+mod terms;
+
+use serde::{Deserialize, Serialize};
+use trial_text::format::{listed, span};
+
+pub use stage::{Damage, Stage, Weakness};
+pub use terms::{HarmKind, Survive, Terms};
+
+/// The most names in a sentence.
+const NAMES_MAX: usize = 4;
+
+/// The extent to which a run was held to a promise. Each part of the promise is among the run's expectations.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PromiseRecord {
+    /// The failure under which it must hold.
+    pub survive: Survive,
+    /// The stages at which it was judged, each with its promise.
+    pub ends: Vec<(String, Terms)>,
+    /// The longest time for which a fault kept a record waiting.
+    pub recovery: Option<Recovery>,
+    /// The settings that may have broken it.
+    pub weaknesses: Vec<Weakness>,
+    /// The known faults of Kafka that alone broke it. The run then passes.
+    pub kafka_bugs: Vec<String>,
+}
+
+/// The time for which a fault kept a record waiting.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Recovery {
+    /// The time, in ns.
+    pub ns: u64,
+    /// The stage at which the record waited.
+    pub stage: String,
+}
+
+impl PromiseRecord {
+    /// Says what was promised to whom, as in `exactly-once up to group mailer`.
+    pub fn in_words(&self) -> String {
+        let clauses = self.ends.chunk_by(|(_, a), (_, b)| a == b).map(|alike| {
+            let (names, terms): (Vec<String>, Vec<Terms>) = alike.iter().cloned().unzip();
+            format!("{}, up to {}", terms[0], listed(&names, NAMES_MAX))
+        });
+        Vec::from_iter(clauses).join("; ")
+    }
+
+    /// Continues "pass, " for a run or a campaign in which only these `bugs` broke the promise.
+    pub fn broken_by(bugs: &[String]) -> Option<String> {
+        let names = listed(bugs, NAMES_MAX);
+        (!bugs.is_empty()).then(|| format!("but a known bug of Kafka broke the promise ({names})"))
+    }
+}
+
+impl Recovery {
+    /// Describes it as in `45 s (group billing)`.
+    pub fn in_words(&self) -> String {
+        format!("{} ({})", span(self.ns), self.stage)
+    }
+}

@@ -1,0 +1,199 @@
+//! The consequences of a promise for a scenario: its defaults, the servers that may fail, and the parts to attack.
+
+use trial_client::producer::ProducerConfig;
+use trial_node::config::{Value, properties};
+use trial_node::{Promise, Span};
+use trial_records::promise::{Survive, Terms};
+use trial_records::{Reservation, ReservationKind};
+use trial_service::{Actor, Safeguard, SafeguardKind, ScenarioView};
+use trial_text::format::counted;
+use trial_wire::ApiKey;
+use trial_workloads::Workload;
+
+use crate::Scenario;
+use crate::check::Problems;
+use crate::tables::cluster::number;
+
+/// The time in which a new client joins its group, which waits 3 s for more members, and finds its position.
+const JOINING: Span = Span::from_secs(7);
+/// The load before the first fault, so that there is something to lose.
+const HEAD_START: Span = Span::from_secs(2);
+/// The zones of a cluster without racks, as in `trial size`.
+const ZONES: u32 = 3;
+/// Two request timeouts: one for the dead leader, and one for asking it for metadata.
+const CLIENT_FAILOVER: Span = Span::from_secs(60);
+
+impl Scenario {
+    /// Returns the failure within which random faults must stay, if there is such a limit.
+    pub fn must_survive(&self) -> Option<Survive> {
+        match self.has_promise {
+            true => self.survive.or(Some(Survive::BROKER)),
+            false => self.survive.filter(|_| self.app().is_some()),
+        }
+    }
+
+    /// Lists the promises of the file and of its parts.
+    pub fn promises(&self) -> Vec<Terms> {
+        self.actors().iter().filter_map(|actor| actor.promise).chain(self.promise).collect()
+    }
+
+    /// Lists the servers that fail together with this one, by their indexes, as far as `failure` allows.
+    pub fn failing_with(&self, server: u32, failure: Survive) -> Vec<u32> {
+        let cluster = &self.cluster;
+        let zone = |server: u32| cluster.rack(server).ok_or(server % ZONES);
+        match failure {
+            Survive::Zone => (0..cluster.servers()).filter(|other| zone(*other) == zone(server)).collect(),
+            Survive::Brokers(count) => {
+                (0..count.min(cluster.nodes)).map(|next| (server + next) % cluster.nodes).collect()
+            }
+        }
+    }
+
+    /// Returns true if these servers, by their indexes, are no more than `failure`.
+    pub fn is_within(&self, failed: &[u32], failure: Survive) -> bool {
+        match (failure, failed.first()) {
+            (_, None) => true,
+            (Survive::Zone, Some(first)) => {
+                failed.iter().all(|it| self.failing_with(*first, failure).contains(it))
+            }
+            (Survive::Brokers(count), _) => {
+                // Nobody who speaks of brokers means a majority of dedicated controllers.
+                let controllers = failed.iter().filter(|it| **it >= self.cluster.nodes).count() as u32;
+                failed.len() as u32 <= count && controllers <= self.cluster.controllers.saturating_sub(1) / 2
+            }
+        }
+    }
+
+    /// The time by which producers have got over a dead broker, unless they need it.
+    pub fn failover_max(&self) -> Span {
+        let sessions = self.each_cluster().map(|it| it.limit("broker.session.timeout.ms"));
+        let producers =
+            self.each_cluster().flat_map(Scenario::enabled_workloads).filter_map(|it| it.producer());
+        let timeouts = producers.filter_map(|it| number(it.config, "request.timeout.ms"));
+        let clients = timeouts.map(|ms| Span::from_millis(ms).times(2)).fold(CLIENT_FAILOVER, Span::max);
+        Span::from_millis(sessions.max().unwrap_or(0)) + clients
+    }
+
+    /// The time from which an actor may crash, because it has started properly.
+    pub fn ready_at(&self, actor: &Actor) -> Span {
+        (actor.start + JOINING + actor.startup).max(self.warmup + HEAD_START)
+    }
+
+    /// The time at which all actors are ready that start with the load.
+    pub fn faults_from(&self) -> Span {
+        let early = self.actors().into_iter().filter(|actor| actor.start <= self.warmup);
+        early.map(|actor| self.ready_at(&actor)).fold(self.warmup, Span::max)
+    }
+
+    /// Lists the hosts that stand for systems beyond Kafka, in all clusters.
+    pub fn external_hosts(&self) -> Vec<String> {
+        let external = self.each_cluster().flat_map(Scenario::inventories).filter(|it| it.is_external);
+        external.flat_map(|it| &it.hosts).map(|host| host.name.clone()).collect()
+    }
+
+    /// Lists the parts that move records, in all clusters.
+    pub fn actors(&self) -> Vec<Actor> {
+        let mut actors = Vec::new();
+        for cluster in self.split() {
+            let workloads = cluster.hosted_workloads().into_iter().enumerate();
+            for (index, (workload, hosts)) in workloads.filter(|(_, (it, _))| it.is_enabled()) {
+                actors.extend(cluster.workload_number(index).map(|number| actor_of(workload, number, hosts)));
+            }
+            actors.extend(cluster.inventories().flat_map(|it| it.actors.clone()));
+        }
+        actors
+    }
+
+    /// Gives the workloads Kafka's `auto.offset.reset`.
+    ///
+    /// A pipeline that is there before its input is taken to have run before, and so to have offsets. The default
+    /// could reach it only through new partitions.
+    pub(crate) fn adopt_promise(&mut self) {
+        self.has_promise = true;
+        for workload in self.workloads.iter_mut().map(|it| it.get_mut()) {
+            let grows =
+                |topic| self.admin.iter().any(|step| step.get_ref().add_partitions.contains_key(topic));
+            let config = match workload {
+                Workload::Consume(entry) => &mut entry.config,
+                Workload::Pipeline(entry) if entry.clients.start.is_some() || grows(&entry.from) => {
+                    &mut entry.consumer
+                }
+                _ => continue,
+            };
+            config.entry("auto.offset.reset".to_owned()).or_insert(Value::Text("latest".to_owned()));
+        }
+    }
+
+    pub(crate) fn check_survive(&self, problems: &mut Problems) {
+        let brokers = self.each_cluster().map(|it| it.cluster.nodes).max().unwrap_or(0);
+        if let Some(Survive::Brokers(count)) = self.survive
+            && count > brokers
+        {
+            let brokers = counted(brokers.into(), "broker");
+            problems.add(
+                "survive",
+                format!("survive: {count} cannot fail in a cluster of {brokers}; lower it, or raise `nodes`"),
+            );
+        }
+    }
+
+    /// Names a part of the question that nothing will answer. That is no error, because flags may change it.
+    pub(crate) fn unanswered(&self) -> Option<Reservation> {
+        let what = if self.survive.is_some() && self.must_survive().is_none() {
+            "survive has no effect without a promise; add one, as in promise = \"at-least-once\""
+        } else if self.app().is_some() && self.promise.is_some_and(|it| it.recovery_max.is_some()) {
+            "the promise's time to recover is not judged for an application"
+        } else if self.app().is_some() && self.has_promise && !self.actors().is_empty() {
+            "the promise is judged for the application, but not for the workloads and services beside it"
+        } else {
+            return None;
+        };
+        Some(ReservationKind::SettingIgnored.because(what.to_owned()))
+    }
+}
+
+fn actor_of(workload: &Workload, position: usize, hosts: Vec<String>) -> Actor {
+    let (commit, commit_interval) = match workload {
+        Workload::Pipeline(it) if it.semantics == Promise::ExactlyOnce => {
+            (Some(ApiKey::EndTxn), it.commit_interval)
+        }
+        Workload::Pipeline(it) => (Some(ApiKey::OffsetCommit), it.commit_interval),
+        Workload::Consume(it) if it.group.is_some() => (
+            Some(ApiKey::OffsetCommit),
+            Span::from_millis(number(&it.config, "auto.commit.interval.ms").unwrap_or(5_000)),
+        ),
+        other => (other.transacts().then_some(ApiKey::EndTxn), Span::ZERO),
+    };
+
+    Actor {
+        hosts,
+        promise: workload.promise(),
+        start: workload.lifetime().start.unwrap_or_default(),
+        writes: workload.producer().is_some(),
+        commit,
+        commit_interval,
+        safeguards: safeguards_of(workload, &format!("workload.{position}.")),
+        ..Actor::default()
+    }
+}
+
+fn safeguards_of(workload: &Workload, prefix: &str) -> Vec<Safeguard> {
+    let Some(producer) = workload.producer() else { return Vec::new() };
+    let safeguard = |kind, removal: &[&str]| Safeguard {
+        kind,
+        removal: removal.iter().map(|it| format!("{prefix}{it}")).collect(),
+    };
+
+    if producer.transactional_id.is_some() {
+        let plain = ["semantics=at-least-once", "producer={}"];
+        return Vec::from_iter(workload.pipeline().map(|_| safeguard(SafeguardKind::Transaction, &plain)));
+    }
+
+    let Ok(config) = ProducerConfig::from_properties(&properties(producer.config)) else { return Vec::new() };
+    let no_idempotence = "producer.enable.idempotence=false";
+    let acks =
+        (config.acks == -1).then(|| safeguard(SafeguardKind::Acks, &[no_idempotence, "producer.acks=1"]));
+    acks.into_iter()
+        .chain(config.idempotence.then(|| safeguard(SafeguardKind::Idempotence, &[no_idempotence])))
+        .collect()
+}

@@ -1,0 +1,283 @@
+//! Follows the harm that stages did to the ends of a scenario's flow.
+//!
+//! An end is a stage with a promise of its own, or one whose output nobody reads. It answers for all harm upstream,
+//! unless a stage on the way undoes it. So a source may repeat records if an upsert follows.
+
+#[cfg(test)]
+mod tests;
+
+use trial_node::Property;
+use trial_records::promise::{Damage, HarmKind, Recovery, Stage, Terms, Weakness};
+use trial_records::{Expectation, Subject};
+use trial_sorted::SortedSet;
+use trial_text::format::{counted, span};
+
+use crate::Disturbances;
+
+/// The claim that rules out each kind of harm. Campaigns store these words.
+const CLAIMS: [(HarmKind, &str); 5] = [
+    (HarmKind::Lost, "no record is lost"),
+    (HarmKind::Twice, "no record comes twice"),
+    (HarmKind::Invented, "no aborted record is delivered"),
+    (HarmKind::Changed, "no result changes"),
+    (HarmKind::OutOfOrder, "records stay in order"),
+];
+
+/// A stage with what only the whole run knows about it.
+#[derive(Clone, Debug, Default)]
+pub struct PlacedStage {
+    /// The stage's own account.
+    pub stage: Stage,
+    /// The index of its cluster.
+    pub cluster: usize,
+    /// The index of the cluster that it reads from.
+    pub source_cluster: usize,
+    /// The records of aborted transactions in the topics that it reads.
+    pub aborted_inputs: u64,
+}
+
+/// All stages of a run.
+pub struct Flow {
+    stages: Vec<PlacedStage>,
+    /// For each stage, those that write what it reads.
+    writers: Vec<Vec<usize>>,
+}
+
+/// The result of holding a flow to its promises.
+#[derive(Debug, Default)]
+pub struct Judgement {
+    /// The ends, each with its promise.
+    pub ends: Vec<(String, Terms)>,
+    /// The parts of the promises, each with the cluster in which it was broken, or else that of its end.
+    pub claims: Vec<(usize, Expectation)>,
+    /// The settings that may have broken them.
+    pub weaknesses: Vec<Weakness>,
+    /// The longest recovery on the way to any end.
+    pub recovery: Option<Recovery>,
+    /// A sentence for each stage on such a way whose records could not be followed.
+    pub unjudged: SortedSet<String>,
+    /// The checkers whose findings were counted as harm.
+    pub counted: Vec<Property>,
+}
+
+/// The way in which a stage broke a claim.
+struct Breach<'a> {
+    by: &'a PlacedStage,
+    /// A predicate.
+    what: String,
+    subject: Subject,
+}
+
+impl Flow {
+    /// Links the stages by their topics.
+    pub fn new(stages: Vec<PlacedStage>) -> Flow {
+        let writers_of = |reader: &PlacedStage| {
+            let feeds = |writer: &PlacedStage| writer.stage.writes.iter().any(|it| reader.reads(writer, it));
+            (0..stages.len()).filter(|index| feeds(&stages[*index])).collect()
+        };
+        let mut flow = Flow { writers: stages.iter().map(writers_of).collect(), stages };
+
+        for index in 0..flow.stages.len() {
+            flow.add_aborted_inputs(index);
+        }
+        for index in 0..flow.stages.len() {
+            flow.add_changed_sums(index);
+        }
+        flow
+    }
+
+    /// Holds each end to its own promise, or else to that of the `file`.
+    pub fn judge(&self, file: Option<Terms>, faults: &Disturbances) -> Judgement {
+        let damage = self.stages.iter().flat_map(|it| &it.stage.damage);
+        let mut judgement =
+            Judgement { counted: damage.filter_map(|it| it.property).collect(), ..Judgement::default() };
+
+        for end in self.ends() {
+            let stage = &self.stages[end].stage;
+            let Some(terms) = stage.promise.or(file).filter(|it| it.delivery.is_some()) else { continue };
+            judgement.ends.push((stage.name.clone(), terms));
+            self.judge_records(end, terms, &mut judgement);
+            self.judge_work(end, &mut judgement);
+            self.judge_waits(end, terms, faults, &mut judgement);
+        }
+        judgement.ends.dedup();
+
+        if judgement.ends.is_empty() {
+            let (what, found) =
+                ("records get through".to_owned(), "nothing with a promise writes or reads".to_owned());
+            judgement.claims.push((0, Expectation { what, met: false, found, subject: Subject::Other }));
+        }
+        judgement
+    }
+
+    /// An aborted record is a duplicate if its writer tries again, and otherwise one that should not exist.
+    fn add_aborted_inputs(&mut self, index: usize) {
+        let is_dropped = self.writers[index].iter().any(|writer| self.stages[*writer].stage.is_origin);
+        let PlacedStage { stage, aborted_inputs, .. } = &mut self.stages[index];
+        let Some(weakness) = stage.reads_uncommitted.clone().filter(|_| is_dropped || !stage.merges_repeats)
+        else {
+            return;
+        };
+
+        let kind = if is_dropped { HarmKind::Invented } else { HarmKind::Twice };
+        if let Some(damage) = stage.harmed(kind, *aborted_inputs, "could see {} of aborted transactions") {
+            damage.weaknesses.push(weakness);
+        }
+    }
+
+    /// No upsert further on can take a repeat out of a sum.
+    fn add_changed_sums(&mut self, index: usize) {
+        if self.stages[index].stage.adds_up {
+            let repeats = self
+                .stages_to(index, HarmKind::Twice)
+                .flat_map(|it| &it.stage.damage)
+                .find(|it| it.kind == HarmKind::Twice);
+            let changed = repeats.cloned().map(|it| Damage {
+                kind: HarmKind::Changed,
+                what: "counted records twice".to_owned(),
+                ..it
+            });
+            self.stages[index].stage.damage.extend(changed);
+        }
+    }
+
+    fn ends(&self) -> Vec<usize> {
+        let is_end = |it: &PlacedStage| {
+            let is_unread = |topic| self.stages.iter().all(|reader| !reader.reads(it, topic));
+            it.stage.promise.is_some() || it.stage.writes.is_empty() || it.stage.writes.iter().any(is_unread)
+        };
+        let all = 0..self.stages.len();
+        let mut ends = Vec::from_iter(all.clone().filter(|index| is_end(&self.stages[*index])));
+
+        // A loop has no last stage.
+        let covered = SortedSet::from_iter(ends.iter().flat_map(|end| self.way_to(*end, HarmKind::Lost)));
+        ends.extend(all.filter(|index| !covered.contains(index)));
+        ends
+    }
+
+    /// Lists the stages from which a harm reaches `end`, the furthest first.
+    fn way_to(&self, end: usize, harm: HarmKind) -> Vec<usize> {
+        let mut way = vec![end];
+        let mut next = 0;
+        while let Some(&index) = way.get(next) {
+            if harm != HarmKind::Twice || !self.stages[index].stage.merges_repeats {
+                let new = Vec::from_iter(self.writers[index].iter().filter(|it| !way.contains(it)));
+                way.extend(new);
+            }
+            next += 1;
+        }
+        way.reverse();
+        way
+    }
+
+    fn stages_to(&self, end: usize, harm: HarmKind) -> impl Iterator<Item = &PlacedStage> {
+        self.way_to(end, harm).into_iter().map(|index| &self.stages[index])
+    }
+
+    fn judge_records(&self, end: usize, terms: Terms, judgement: &mut Judgement) {
+        for (harm, claim) in CLAIMS.into_iter().filter(|(harm, _)| terms.forbid(*harm)) {
+            let mut first = None;
+            for by in self.stages_to(end, harm) {
+                for damage in by.stage.damage.iter().filter(|it| it.kind == harm) {
+                    first.get_or_insert_with(|| Breach::of(by, damage));
+                    let new = damage.weaknesses.iter().filter(|it| !judgement.weaknesses.contains(it));
+                    judgement.weaknesses.extend(Vec::from_iter(new.cloned()));
+                }
+            }
+            judgement.add(claim, &self.stages[end], first, "none".to_owned());
+        }
+
+        for PlacedStage { stage, .. } in self.stages_to(end, HarmKind::Lost) {
+            let sentence = |why| format!("the promise was not judged for {}, because {why}", stage.name);
+            judgement.unjudged.extend(stage.unjudged.map(sentence));
+        }
+    }
+
+    /// A stage that does nothing harms no record, but keeps no promise either.
+    fn judge_work(&self, end: usize, judgement: &mut Judgement) {
+        let may_idle = |reader: &PlacedStage| {
+            self.stages.iter().any(|it| it.stage.dead_letters.iter().any(|topic| reader.reads(it, topic)))
+        };
+        let mut way = self.stages_to(end, HarmKind::Lost);
+        let idle = way.find(|it| it.stage.delivered == 0 && it.stage.unjudged.is_none());
+        let idle = idle.filter(|it| !may_idle(it)).map(|by| {
+            let subject = if by.stage.is_origin { Subject::Acked } else { Subject::Promise };
+            Breach { by, what: "delivered nothing".to_owned(), subject }
+        });
+
+        let end = &self.stages[end];
+        judgement.add("records get through", end, idle, counted(end.stage.delivered, "record"));
+    }
+
+    fn judge_waits(&self, end: usize, terms: Terms, faults: &Disturbances, judgement: &mut Judgement) {
+        let way = || self.stages_to(end, HarmKind::Lost);
+
+        // Any other stage can catch up later, but a refused write is gone.
+        let stopped = way().filter(|it| it.stage.is_origin).find_map(|by| {
+            let what = format!(
+                "could not write for {} while brokers were down",
+                span(faults.standstill_ns(&by.stage.waits)?)
+            );
+            Some(Breach { by, what, subject: Subject::WriteOutage })
+        });
+        judgement.add("writes go on", &self.stages[end], stopped, "no standstill".to_owned());
+
+        let Some((ns, by)) =
+            way().map(|it| (faults.recovery_ns(&it.stage.waits), it)).max_by_key(|(ns, _)| *ns)
+        else {
+            return;
+        };
+        let recovery = (ns > 0).then(|| Recovery { ns, stage: by.stage.name.clone() });
+        judgement.recovery = judgement.recovery.take().max(recovery);
+
+        if let Some(max) = terms.recovery_max {
+            let what = format!("kept a record waiting for {} after a fault", span(ns));
+            let slow = (ns > max.0).then_some(Breach { by, what, subject: Subject::LongestOutage });
+            judgement.add(
+                &format!("recovery takes at most {}", max.in_words()),
+                &self.stages[end],
+                slow,
+                span(ns),
+            );
+        }
+    }
+}
+
+impl PlacedStage {
+    /// Returns true if it reads this topic in the cluster of `writer`.
+    fn reads(&self, writer: &PlacedStage, topic: &String) -> bool {
+        self.source_cluster == writer.cluster && self.stage.reads.contains(topic)
+    }
+}
+
+impl<'a> Breach<'a> {
+    fn of(by: &'a PlacedStage, damage: &Damage) -> Breach<'a> {
+        let settings = Vec::from_iter(damage.weaknesses.iter().map(|it| it.setting.as_str())).join(" and ");
+        let with = if settings.is_empty() { "" } else { ", with " };
+        Breach { by, what: format!("{}{with}{settings}", damage.what), subject: damage.subject.clone() }
+    }
+}
+
+impl Judgement {
+    /// Returns true if every promise holds, and all of its stages were judged.
+    pub fn is_kept(&self) -> bool {
+        self.unjudged.is_empty() && self.claims.iter().all(|(_, claim)| claim.met)
+    }
+
+    /// Adds a claim about the way to `end`. Stages with one name share it, and their first breach counts.
+    fn add(&mut self, claim: &str, end: &PlacedStage, breach: Option<Breach<'_>>, found: String) {
+        let what = format!("{claim} up to {}", end.stage.name);
+        if self.claims.iter().any(|(_, known)| known.what == what && (!known.met || breach.is_none())) {
+            return;
+        }
+
+        self.claims.retain(|(_, known)| known.what != what);
+        self.claims.push(match breach {
+            None => (end.cluster, Expectation { what, met: true, found, subject: Subject::Promise }),
+            Some(Breach { by, what: deed, subject }) => (
+                by.cluster,
+                Expectation { what, met: false, found: format!("{} {deed}", by.stage.name), subject },
+            ),
+        });
+    }
+}

@@ -1,0 +1,107 @@
+use super::*;
+
+/// A producer, a pipeline and a reader, none of which did any harm.
+fn chain() -> Vec<PlacedStage> {
+    let stage = |name: &str, reads: Option<&str>, writes: Option<&str>| Stage {
+        name: name.to_owned(),
+        reads: Vec::from_iter(reads.map(str::to_owned)),
+        writes: Vec::from_iter(writes.map(str::to_owned)),
+        is_origin: reads.is_none(),
+        delivered: 9,
+        ..Stage::default()
+    };
+    let stages = [
+        stage("source", None, Some("a")),
+        stage("middle", Some("a"), Some("b")),
+        stage("reader", Some("b"), None),
+    ];
+    stages.map(|stage| PlacedStage { stage, ..PlacedStage::default() }).into()
+}
+
+fn broken(stages: &[PlacedStage], promise: &str) -> String {
+    let judgement =
+        Flow::new(stages.to_vec()).judge(Some(promise.parse().unwrap()), &Disturbances::default());
+    let unmet = judgement.claims.into_iter().filter(|(_, it)| !it.met);
+    Vec::from_iter(unmet.map(|(_, it)| it.what)).join("; ")
+}
+
+#[test]
+fn the_last_reader_answers_for_the_harm_that_its_promise_forbids() {
+    let mut stages = chain();
+    for harm in [HarmKind::Lost, HarmKind::Twice, HarmKind::OutOfOrder] {
+        stages[0].stage.harmed(harm, 1, "harmed {}");
+    }
+
+    assert_eq!(broken(&stages, "at-least-once"), "no record is lost up to reader");
+    assert_eq!(
+        broken(&stages, "at-most-once, ordered"),
+        "no record comes twice up to reader; records stay in order up to reader"
+    );
+
+    stages[1].stage.promise = "at-most-once".parse().ok();
+    stages[2].stage.promise = "none".parse().ok();
+    assert_eq!(broken(&stages, "exactly-once"), "no record comes twice up to middle");
+}
+
+#[test]
+fn an_upsert_undoes_repeats_but_no_loss() {
+    let mut stages = chain();
+    stages[1].stage.harmed(HarmKind::Twice, 1, "repeated {}");
+    stages[1].stage.harmed(HarmKind::Lost, 1, "lost {}");
+    stages[2].stage.merges_repeats = true;
+
+    assert_eq!(broken(&stages, "exactly-once"), "no record is lost up to reader");
+}
+
+#[test]
+fn an_upsert_does_not_mend_a_sum() {
+    let mut stages = chain();
+    stages[0].stage.harmed(HarmKind::Twice, 1, "repeated {}");
+    stages[1].stage.adds_up = true;
+    stages[2].stage.merges_repeats = true;
+
+    assert_eq!(broken(&stages, "exactly-once"), "no result changes up to reader");
+}
+
+#[test]
+fn an_aborted_record_is_a_mere_duplicate_only_if_it_is_written_again() {
+    let with_uncommitted = |index: usize| {
+        let mut stages = chain();
+        stages[index].aborted_inputs = 1;
+        stages[index].stage.reads_uncommitted = Some(Weakness::uncommitted("", "isolation.level"));
+        stages
+    };
+
+    assert_eq!(broken(&with_uncommitted(2), "at-least-once"), "");
+    assert_eq!(broken(&with_uncommitted(2), "exactly-once"), "no record comes twice up to reader");
+    assert_eq!(broken(&with_uncommitted(1), "at-least-once"), "no aborted record is delivered up to reader");
+}
+
+#[test]
+fn only_a_reader_of_dead_letters_may_do_nothing() {
+    let mut stages = chain();
+    stages[2].stage.delivered = 0;
+    stages[2].stage.reads = vec!["letters".to_owned()];
+    assert_eq!(broken(&stages, "at-most-once"), "records get through up to reader");
+
+    stages[1].stage.dead_letters = Some("letters".to_owned());
+    assert_eq!(broken(&stages, "at-most-once"), "");
+}
+
+#[test]
+fn a_topic_of_the_same_name_in_another_cluster_is_no_link() {
+    let mut stages = chain();
+    stages[0].stage.harmed(HarmKind::Lost, 1, "lost {}");
+    stages[0].cluster = 1;
+
+    assert_eq!(broken(&stages, "exactly-once"), "no record is lost up to source");
+}
+
+#[test]
+fn a_loop_is_judged() {
+    let mut stages = chain();
+    stages[2].stage.writes = vec!["a".to_owned()];
+    stages[2].stage.harmed(HarmKind::Lost, 1, "lost {}");
+
+    assert!(broken(&stages, "exactly-once").contains("no record is lost up to reader"));
+}

@@ -1,0 +1,81 @@
+//! Holds a run to its scenario's promise. `trial_delivery` is the judge; this module gathers its evidence.
+
+mod kafka_bugs;
+mod stages;
+mod survive;
+
+use trial_delivery::{Flow, Judgement};
+use trial_node::Property;
+use trial_records::promise::PromiseRecord;
+use trial_records::{ReservationKind, RunRecord, ViolationRecord};
+
+pub(crate) use self::survive::Limits;
+use crate::run::AnyRun;
+
+/// The properties of transactions. No weaker promise gives them up.
+const ATOMICITY: [Property; 6] = [
+    Property::TornTransaction,
+    Property::Conservation,
+    Property::AbortedRead,
+    Property::ReadBeforeCommit,
+    Property::WriteReadCycle,
+    Property::RefusedRead,
+];
+
+impl AnyRun {
+    /// Adds the parts of the promise to the `records` of the clusters, as expectations.
+    pub(crate) fn judge_promise(&self, records: &mut [RunRecord]) {
+        // Nobody accounts for the records of outside clients here. `trial test` judges an application.
+        let is_judged = self.scenario.has_promise && self.stopped.is_none() && self.outside.is_empty();
+        let Some(survive) = self.scenario.must_survive().filter(|_| is_judged) else { return };
+
+        let stages =
+            self.watch.cluster_ids().zip(&*records).flat_map(|(id, record)| self.cluster(id).stages(record));
+        let judgement = Flow::new(stages.collect()).judge(self.scenario.promise, &self.disturbances());
+        if judgement.is_kept() && self.scenario.promise.is_some_and(|it| it.delivery.is_some()) {
+            records.iter_mut().for_each(|record| tolerate_unpromised(record, &judgement.counted));
+        }
+
+        let Judgement { ends, claims, weaknesses, recovery, unjudged, .. } = judgement;
+        for (cluster, claim) in claims {
+            records[cluster].expectations.push(claim);
+        }
+        records[0]
+            .reservations
+            .extend(unjudged.into_iter().map(|what| ReservationKind::NotJudged.because(what)));
+        records[0].remarks.extend(match self.beyond_survive {
+            _ if self.scenario.nemesis.is_some() => None,
+            Some(at) => Some(format!(
+                "at {}, more than {} had failed; written faults are judged all the same",
+                at.in_words(),
+                survive.in_words()
+            )),
+            None => self
+                .spans
+                .is_empty()
+                .then(|| "no fault has tested the promise; `trial campaign` tries them".to_owned()),
+        });
+
+        let promise = PromiseRecord { survive, ends, recovery, weaknesses, kafka_bugs: Vec::new() };
+        records.iter_mut().for_each(|record| record.promise = Some(promise.clone()));
+    }
+}
+
+/// Lets the violations pass whose harm a kept promise has weighed, such as a loss under at-most-once. One of Kafka's
+/// own properties needs a known cause for that, since it may otherwise be a bug of Trial.
+fn tolerate_unpromised(record: &mut RunRecord, counted: &[Property]) {
+    let is_weighed = |it: &ViolationRecord| match it.kafka_property() {
+        Some(property) => {
+            it.cause.is_some() && !property.is_about_recovery() && !ATOMICITY.contains(&property)
+        }
+        None => counted.iter().any(|property| property.name() == it.property),
+    };
+    for violation in &mut record.violations {
+        violation.expected |= is_weighed(violation);
+    }
+
+    for cause in &mut record.causes {
+        cause.allowed |=
+            record.violations.iter().all(|it| it.expected || it.cause.as_ref() != Some(&cause.name));
+    }
+}

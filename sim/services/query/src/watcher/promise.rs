@@ -1,0 +1,114 @@
+//! Accounts for the records of each persistent query.
+
+use trial_records::Mishandling::{Dropped, Failed, Late, Surplus};
+use trial_records::promise::{HarmKind, Stage, Weakness};
+use trial_service::RunView;
+
+use super::QueryWatcher;
+use super::mishandled::subject;
+use super::suspects::lax_settings;
+use crate::audit::{Differences, Outcome};
+use crate::service::{Application, QueryEntry};
+
+pub(super) fn stage(
+    query: &QueryEntry,
+    application: &Application,
+    outcome: &Outcome,
+    run: &dyn RunView,
+) -> Stage {
+    let Application { plan, settings, sql, .. } = application;
+    let prefix = format!("query.{}.", query.name);
+    let names = |topics: Vec<&str>| topics.into_iter().map(str::to_owned).collect();
+    let mut stage = Stage {
+        name: format!("query {}", query.name),
+        promise: query.promise,
+        reads: names(plan.input_topics()),
+        writes: names(plan.output_topics()),
+        delivered: outcome.outputs,
+        reads_uncommitted: (!settings.consumer.read_committed)
+            .then(|| Weakness::uncommitted(&prefix, "isolation.level")),
+        adds_up: adds_up(sql),
+        group: Some(plan.application_id().to_owned()),
+        unjudged: outcome.unchecked,
+        ..Stage::default()
+    };
+    if outcome.unchecked.is_some() {
+        return stage;
+    }
+
+    // After a repeat, the right sum is missing although no record is.
+    let Differences { missing, surplus, entries } = outcome.differences;
+    let is_repeated =
+        (outcome.processed_again > 0 || !settings.producer.idempotence) && !settings.exactly_once;
+    let is_changed = is_repeated && settings.producer.acks == -1 && !plan.stores().is_empty();
+    let suspects = Vec::from_iter(lax_settings(outcome, settings).into_iter().map(|(setting, _)| setting));
+    let with = if suspects.is_empty() { String::new() } else { format!(", with {}", suspects.join(" and ")) };
+    let unusable = outcome.counts.undecodable + outcome.counts.unencodable;
+
+    for (kind, count, what, ways) in [
+        (HarmKind::Twice, surplus, format!("wrote {{}} too many{with}"), &[Surplus][..]),
+        (
+            if is_changed { HarmKind::Changed } else { HarmKind::Lost },
+            missing,
+            format!("lacks {{}}{with}"),
+            &[Dropped, Surplus],
+        ),
+        (HarmKind::Changed, entries, format!("has {{}} wrong in its tables{with}"), &[Surplus, Dropped]),
+        (HarmKind::Lost, unusable, "could not read or write {}".to_owned(), &[Failed]),
+        (HarmKind::Lost, outcome.counts.late, "dropped {} after the grace period".to_owned(), &[Late]),
+    ] {
+        if let Some(damage) = stage.harmed(kind, count, &what) {
+            damage.subject = subject(query, ways);
+        }
+    }
+
+    let passed =
+        || outcome.passed_over.iter().flat_map(|(tp, offsets)| offsets.iter().map(move |it| (tp, *it)));
+    let skipped = passed().filter(|(tp, offset)| !run.may_be_removed(tp, *offset)).count();
+    if let Some(damage) = stage.harmed(HarmKind::Lost, skipped as u64, "skipped {}") {
+        damage.weaknesses.push(Weakness::skipping(&prefix, "auto.offset.reset", "latest"));
+    }
+    stage.expired = passed().filter(|(tp, offset)| run.has_expired(tp, *offset)).count() as u64;
+    stage
+}
+
+/// Returns true if a statement calls an aggregate whose result a repeat changes, unlike `MAX` or `LATEST_BY_OFFSET`.
+fn adds_up(sql: &str) -> bool {
+    const SUMS: [&str; 9] = [
+        "COUNT",
+        "SUM",
+        "AVG",
+        "COLLECT_LIST",
+        "HISTOGRAM",
+        "TOPK",
+        "STDDEV_SAMP",
+        "STDDEV_SAMPLE",
+        "CORRELATION",
+    ];
+    let mut called = sql
+        .rsplit('(')
+        .skip(1)
+        .filter_map(|it| it.trim_end().rsplit(|c: char| !c.is_alphanumeric() && c != '_').next());
+    called.any(|name| SUMS.iter().any(|sum| sum.eq_ignore_ascii_case(name)))
+}
+
+impl QueryWatcher {
+    pub(super) fn kinder_defaults(&self, run: &dyn RunView) -> Vec<String> {
+        let relies_on_it = |query: &&QueryEntry| {
+            let mut given = query.config.keys().chain(query.program.catalog.properties().keys());
+            let has_replicas =
+                |it: &Application| it.settings.replication_factor > 1 && !it.plan.stores().is_empty();
+            query.program.applications.iter().any(has_replicas)
+                && !given.any(|name| name.ends_with("replication.factor"))
+        };
+
+        let queries = self.queries.entries().filter(|_| self.queries.has_kinder_replicas && run.has_faults());
+        let sentence = |query: &QueryEntry| {
+            format!(
+                "query {} got replicated changelogs; Kafka's default replication.factor gives one replica",
+                query.name
+            )
+        };
+        queries.filter(relies_on_it).map(sentence).collect()
+    }
+}

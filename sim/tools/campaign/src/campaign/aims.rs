@@ -1,0 +1,309 @@
+//! The aimed faults with which a campaign begins if its scenario has a promise.
+//!
+//! Random faults rarely hit the instant before a commit, and never last long enough to show that a design needs a
+//! broker. Each aim strikes all clients or all clusters at once, so their number does not grow with the scenario.
+
+use serde::{Deserialize, Serialize};
+use toml::{Table, Value};
+use trial_faults::{Fault, FaultEntry, FaultPlan, Links, Point, RequestFault, Target, Trigger};
+use trial_node::{Span, TopicPartition};
+use trial_reports::promise::Survive;
+use trial_scenarios::write::render;
+use trial_scenarios::{Scenario, Topic};
+use trial_service::Actor;
+use trial_sorted::Sort;
+use trial_wire::{ApiKey, ErrorCode};
+
+/// The time until a supervisor has restarted a process.
+const RESTART: Span = Span::from_secs(1);
+/// The time until a machine has booted. It is longer than a broker's default session.
+const REBOOT: Span = Span::from_secs(12);
+/// Longer than a consumer's session and a transaction's timeout, by default.
+const FREEZE: Span = Span::from_secs(75);
+/// The load after a fault.
+const AFTERMATH: Span = Span::from_secs(5);
+/// The longest wait for a commit.
+const COMMIT_WAIT_MAX: Span = Span::from_secs(600);
+/// The most hosts of one actor, and the most sets of servers of one kind, that are struck.
+const VICTIMS_MAX: usize = 3;
+
+/// The faults of one aimed run. The journal keeps them whole, since a later build may aim otherwise.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Aim {
+    /// A phrase for people.
+    pub name: String,
+    pub at: AimedAt,
+    /// The `[[fault]]` tables.
+    faults: String,
+    /// The earliest end of the load.
+    until: Span,
+}
+
+/// The kinds of [`Aim`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum AimedAt {
+    Nothing,
+    Processes,
+    Retries,
+    Servers,
+}
+
+/// Servers that fail together.
+struct Victims {
+    name: String,
+    on: Target,
+    /// The servers that they replicate to.
+    peers: Option<Target>,
+}
+
+impl Aim {
+    fn new(name: String, at: AimedAt, entries: Vec<FaultEntry>, wait: Span) -> Option<Aim> {
+        let until = entries.iter().map(|entry| entry.at).max()? + wait + AFTERMATH;
+        Some(Aim { name, at, faults: FaultPlan { entries }.to_toml(), until })
+    }
+
+    /// Writes the scenario's `file` with these faults in place of its own.
+    pub fn text(&self, scenario: &Scenario, mut file: Table) -> String {
+        scenario.clear_faults(&mut file);
+        scenario.prolong(&mut file, self.until);
+        // A roll would take one more server.
+        if let (AimedAt::Servers, Some(Value::Array(steps))) = (self.at, file.get_mut("admin")) {
+            steps.retain(|step| step.get("roll").is_none());
+        }
+        format!("{}\n{}", render(&file, &FaultPlan::default()), self.faults)
+    }
+}
+
+/// Lists the aims for a scenario. It has none without a promise, or if a campaign keeps its written faults.
+pub(super) fn of(scenario: &Scenario) -> Vec<Aim> {
+    let Some(survive) = scenario.must_survive().filter(|_| scenario.nemesis.is_some()) else {
+        return Vec::new();
+    };
+    let calm =
+        Aim { name: "no fault".to_owned(), at: AimedAt::Nothing, faults: String::new(), until: Span::ZERO };
+    let clients = Clients { actors: scenario.actors(), from: scenario.faults_from(), scenario };
+
+    let all = [
+        vec![Some(calm)],
+        clients.at_commits(),
+        clients.at_retries(),
+        at_servers(scenario, survive),
+        clients.at_any_time(),
+    ];
+    all.into_iter().flatten().flatten().collect()
+}
+
+struct Clients<'a> {
+    scenario: &'a Scenario,
+    actors: Vec<Actor>,
+    from: Span,
+}
+
+impl Clients<'_> {
+    fn at_commits(&self) -> Vec<Option<Aim>> {
+        let mut aims = Vec::new();
+        for api in [ApiKey::OffsetCommit, ApiKey::EndTxn, ApiKey::Produce] {
+            let commits = |actor: &Actor| actor.commit == Some(api);
+            let wait = self
+                .actors
+                .iter()
+                .filter(|it| commits(it))
+                .map(|it| it.commit_interval)
+                .max()
+                .unwrap_or_default();
+            for (point, word) in [(Point::Before, "before"), (Point::After, "after")] {
+                let kills =
+                    self.strike(&commits, VICTIMS_MAX, Some((point, api)), &Fault::Kill, Some(RESTART));
+                aims.push(Aim::new(
+                    format!("a kill {word} {api:?}"),
+                    AimedAt::Processes,
+                    kills,
+                    wait.min(COMMIT_WAIT_MAX),
+                ));
+            }
+        }
+        aims
+    }
+
+    fn at_retries(&self) -> Vec<Option<Aim>> {
+        let writes = |actor: &Actor| actor.writes;
+        let mishap = |point, what| {
+            self.strike(
+                &writes,
+                VICTIMS_MAX,
+                Some((point, ApiKey::Produce)),
+                &|on| Fault::Request { on, what },
+                None,
+            )
+        };
+        let lost = mishap(Point::After, RequestFault::CloseConnection);
+
+        // On a slow link, later batches are under way when one is refused.
+        let slow = |on| Fault::LinkDelay { on: Links::Around(on), add: RESTART, jitter: Span::ZERO };
+        let mut overtaken = self.strike(&writes, VICTIMS_MAX, None, &slow, Some(AFTERMATH));
+        overtaken.extend(mishap(Point::Before, RequestFault::AnswerError(ErrorCode::NotEnoughReplicas)));
+        let is_ordered = self.scenario.promises().iter().any(|terms| terms.ordered);
+
+        vec![
+            Aim::new("a lost answer to Produce".to_owned(), AimedAt::Retries, lost, Span::ZERO),
+            Aim::new("a refused Produce on a slow link".to_owned(), AimedAt::Retries, overtaken, Span::ZERO)
+                .filter(|_| is_ordered),
+        ]
+    }
+
+    fn at_any_time(&self) -> Vec<Option<Aim>> {
+        let reads = |actor: &Actor| actor.commit.is_some() || !actor.writes;
+        let pauses = self.strike(&reads, 1, None, &Fault::Pause, Some(FREEZE));
+        let kills = self.strike(&reads, usize::MAX, None, &Fault::Kill, Some(REBOOT));
+        let restarts = self.strike(&reads, usize::MAX, None, &Fault::Restart, Some(REBOOT));
+        let external = self.scenario.external_hosts().into_iter();
+        let blips =
+            external.map(|host| FaultEntry::once(self.from, Fault::Kill(Target::Host(host)), Some(RESTART)));
+
+        vec![
+            Aim::new(
+                format!("a pause of {} in one instance of each reader", FREEZE.in_words()),
+                AimedAt::Processes,
+                pauses,
+                REBOOT,
+            ),
+            Aim::new("a kill of all readers".to_owned(), AimedAt::Processes, kills, REBOOT),
+            Aim::new("a restart of all readers".to_owned(), AimedAt::Processes, restarts, REBOOT),
+            Aim::new(
+                "a short restart of each database".to_owned(),
+                AimedAt::Processes,
+                blips.collect(),
+                Span::ZERO,
+            ),
+        ]
+    }
+
+    /// Writes a fault for the first hosts of each chosen actor, once all that runs there has started properly.
+    fn strike(
+        &self,
+        is_chosen: &dyn Fn(&Actor) -> bool,
+        hosts_max: usize,
+        request: Option<(Point, ApiKey)>,
+        fault: &dyn Fn(Target) -> Fault,
+        lasts: Option<Span>,
+    ) -> Vec<FaultEntry> {
+        let hosts =
+            self.actors.iter().filter(|it| is_chosen(it)).flat_map(|it| it.hosts.iter().take(hosts_max));
+        let entry = |host: &String| {
+            let ready =
+                self.actors.iter().filter(|it| it.hosts.contains(host)).map(|it| self.scenario.ready_at(it));
+            let when = request
+                .map(|(point, api)| Trigger { client: Some(host.clone()), ..Trigger::next(point, api) });
+            let on = if when.is_some() { Target::Sender } else { Target::Host(host.clone()) };
+            FaultEntry { when, ..FaultEntry::once(ready.fold(self.from, Span::max), fault(on), lasts) }
+        };
+        trial_sorted::SortedSet::from_iter(hosts).into_iter().map(entry).collect()
+    }
+}
+
+fn at_servers(scenario: &Scenario, survive: Survive) -> Vec<Option<Aim>> {
+    let actors = scenario.actors();
+    let from = actors
+        .iter()
+        .filter(|it| it.writes)
+        .map(|it| scenario.ready_at(it))
+        .fold(scenario.faults_from(), Span::max);
+    let bounds = scenario.promises().into_iter().filter_map(|terms| terms.recovery_max);
+    let outage = bounds.fold(scenario.failover_max(), Span::max) + AFTERMATH;
+    let clusters =
+        Vec::from_iter(scenario.each_cluster().map(|cluster| (cluster, victims(cluster, survive))));
+
+    let (mut cuts, mut outages) = (Vec::new(), Vec::new());
+    for turn in 0..clusters.iter().map(|(_, victims)| victims.len()).max().unwrap_or(0) {
+        let (mut names, mut cut, mut long) = (Vec::new(), Vec::new(), Vec::new());
+        for (cluster, Victims { name, on, peers }) in
+            clusters.iter().filter_map(|(it, all)| Some((it, all.get(turn)?)))
+        {
+            let entry = |at, fault, lasts| FaultEntry {
+                cluster: cluster.cluster.name.clone(),
+                ..FaultEntry::once(at, fault, Some(lasts))
+            };
+            // The victims take writes alone, but too briefly to lose their roles.
+            let timers = ["broker.session.timeout.ms", "replica.lag.time.max.ms"]
+                .map(|it| Span::from_millis(cluster.limit(it) / 3));
+            let alone = timers.into_iter().fold(AFTERMATH, Span::min);
+
+            names.push(name.as_str());
+            cut.extend(peers.clone().map(|peers| {
+                entry(from, Fault::Partition(Links::Between(vec![on.clone(), peers])), alone + RESTART)
+            }));
+            cut.push(entry(from + alone, Fault::PowerOff(on.clone()), REBOOT));
+            long.push(entry(from, Fault::Kill(on.clone()), outage));
+        }
+
+        let names = names.join(" and ");
+        cuts.push(Aim::new(
+            format!("a cut link, then a power cut, for {names}"),
+            AimedAt::Servers,
+            cut,
+            Span::ZERO,
+        ));
+        // One broker's outage hurts only through a topic, and the weakest comes first.
+        if turn == 0 || survive != Survive::BROKER {
+            outages.push(Aim::new(
+                format!("{} without {names}", outage.in_words()),
+                AimedAt::Servers,
+                long,
+                outage,
+            ));
+        }
+    }
+    [cuts, outages].concat()
+}
+
+/// Lists the failures within `survive` that are likeliest to hurt a cluster.
+fn victims(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
+    let spare_replicas = |topic: &&Topic| {
+        let own = topic.config.get("min.insync.replicas").and_then(|it| it.text().parse().ok());
+        u64::from(topic.replication_factor)
+            .saturating_sub(own.unwrap_or(cluster.limit("min.insync.replicas")))
+    };
+    let mut topics = Vec::from_iter(cluster.topics.iter().map(|topic| topic.get_ref()));
+    topics.stable_sort_by_key(spare_replicas);
+
+    let of_topics = topics.into_iter().filter_map(|topic| {
+        let tp = TopicPartition::new(topic.name.clone(), 0);
+        let (leader, followers) = (
+            Target::LeaderOf(tp.clone()),
+            (topic.replication_factor > 1).then(|| Target::FollowersOf(tp.clone())),
+        );
+        match survive {
+            Survive::BROKER => {
+                Some(Victims { name: format!("the leader of {tp}"), on: leader, peers: followers })
+            }
+            Survive::Brokers(count) if count >= topic.replication_factor => {
+                let on = Target::Many([leader].into_iter().chain(followers).collect());
+                Some(Victims { name: format!("all replicas of {tp}"), on, peers: None })
+            }
+            _ => None,
+        }
+    });
+
+    let mut sets = Vec::new();
+    for server in 0..cluster.cluster.nodes {
+        let mut set = cluster.failing_with(server, survive);
+        set.stable_sort();
+        sets.extend((!set.is_empty() && !sets.contains(&set)).then_some(set));
+    }
+    let by_name = sets.iter().take(VICTIMS_MAX).map(|set| {
+        let names = |is_victim| {
+            (0..cluster.cluster.servers())
+                .filter(move |it| set.contains(it) == is_victim)
+                .map(|it| cluster.cluster.host_name(it))
+        };
+        let hosts = |is_victim| Target::Many(names(is_victim).map(Target::Host).collect());
+        Victims {
+            name: Vec::from_iter(names(true)).join(", "),
+            on: hosts(true),
+            peers: names(false).next().map(|_| hosts(false)),
+        }
+    });
+
+    // In a small cluster, the sets cover every role.
+    of_topics.take(if sets.len() > VICTIMS_MAX { VICTIMS_MAX } else { 1 }).chain(by_name).collect()
+}

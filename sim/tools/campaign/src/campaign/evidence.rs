@@ -1,0 +1,157 @@
+//! Adds up the facts that give a campaign's verdict its weight: the faults tried, the recoveries, the allowed harm.
+
+use serde::{Deserialize, Serialize};
+use trial_faults::FaultPlan;
+use trial_reports::promise::{PromiseRecord, Recovery};
+use trial_reports::{Mishandling, RunRecord};
+use trial_sorted::{SortedMap, SortedSet};
+use trial_text::format::counted;
+
+use super::AllowedHarm;
+use super::journal::Entry;
+
+/// One run's part, as the journal keeps it.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct RunEvidence {
+    promise: Option<PromiseRecord>,
+    recovery: Option<Recovery>,
+    /// The number of faults that struck.
+    struck: u64,
+    fault_kinds: SortedSet<String>,
+    /// The number of records by harm, such as `duplicated`.
+    harms: SortedMap<String, u64>,
+    kinder_defaults: Vec<String>,
+    /// True if several servers had failed together before any violation.
+    lost_several: bool,
+}
+
+/// The evidence of all runs.
+#[derive(Debug, Default, Serialize)]
+pub struct Evidence {
+    /// The promise and its ends, in words.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub promise: Option<String>,
+    /// The runs with aimed faults.
+    pub aimed: Vec<AimedRun>,
+    /// The number of other runs that had each kind of fault.
+    pub fault_kinds: SortedMap<String, u64>,
+    /// The number of faults that struck in all runs.
+    pub faults: u64,
+    /// The slowest recovery of a run that passed. Without a promise, it is the longest outage.
+    pub worst_recovery: Option<WorstRecovery>,
+    /// The runs in which only a known bug of Kafka broke the promise, by bug.
+    pub kafka_bugs: SortedMap<String, AllowedHarm>,
+    /// The runs that passed with repeated, reordered or dropped records, by harm.
+    pub harms: SortedMap<String, AllowedHarm>,
+    /// The defaults that were kinder than Kafka's and mattered.
+    pub kinder_defaults: SortedSet<String>,
+    /// The runs that failed only after several servers had failed together.
+    pub failed_after_several: u64,
+}
+
+/// A run with aimed faults.
+#[derive(Debug, Serialize)]
+pub struct AimedRun {
+    /// The faults, in words.
+    pub name: String,
+    /// Its seed.
+    pub seed: u64,
+    /// The number of faults that struck.
+    pub struck: u64,
+    /// Its verdict.
+    pub passed: bool,
+}
+
+/// The slowest recovery of a campaign.
+#[derive(Debug, Serialize)]
+pub struct WorstRecovery {
+    /// Its length and its place.
+    #[serde(flatten)]
+    pub recovery: Recovery,
+    /// The command that repeats its run.
+    pub repeat: String,
+}
+
+impl RunEvidence {
+    pub fn of(record: &RunRecord) -> RunEvidence {
+        let plan: FaultPlan = toml::from_str(&record.fault_plan).unwrap_or_default();
+        let failed_at = record.violations.iter().find(|it| !it.expected).map_or(u64::MAX, |it| it.at_ns);
+        let outage = || {
+            record
+                .longest_outage()
+                .map(|it| Recovery { ns: it.length_ns(record.simulated_ns), stage: it.name.clone() })
+        };
+
+        // The loss of acknowledged records has a total of its own.
+        let counts = record
+            .record_counts()
+            .into_iter()
+            .filter(|it| it.is_harm && it.count > 0 && it.title() != "lost");
+        let surplus = record.mishandled.iter().filter(|it| it.how == Mishandling::Surplus);
+        let surplus = surplus.map(|it| (format!("duplicated by {}", it.by), it.count));
+
+        RunEvidence {
+            promise: record.promise.clone(),
+            recovery: record.promise.as_ref().map_or_else(outage, |promise| promise.recovery.clone()),
+            struck: record.timeline.faults.iter().filter(|fault| !fault.had_no_effect).count() as u64,
+            fault_kinds: plan.entries.iter().map(|entry| entry.fault.kind().name().to_owned()).collect(),
+            harms: counts.map(|it| (it.title(), it.count)).chain(surplus).collect(),
+            kinder_defaults: record.kinder_defaults.clone(),
+            lost_several: record.beyond_survive_ns.is_some_and(|at| at <= failed_at),
+        }
+    }
+}
+
+impl Evidence {
+    /// Counts a run. Returns true if its command `repeat` is now cited.
+    pub(super) fn add(&mut self, entry: &Entry, repeat: &str) -> bool {
+        let run = &entry.facts.evidence;
+        let passed = entry.failure.is_none();
+        self.faults += run.struck;
+        self.kinder_defaults.extend(run.kinder_defaults.iter().cloned());
+        if let (None, Some(promise)) = (&self.promise, &run.promise) {
+            self.promise = Some(format!("{}; {} may fail", promise.in_words(), promise.survive.in_words()));
+        }
+
+        match &entry.plan.aim {
+            Some(aim) => self.aimed.push(AimedRun {
+                name: aim.name.clone(),
+                seed: entry.seed,
+                struck: run.struck,
+                passed,
+            }),
+            None => run
+                .fault_kinds
+                .iter()
+                .for_each(|kind| *self.fault_kinds.entry(kind.clone()).or_default() += 1),
+        }
+        if !passed {
+            self.failed_after_several += u64::from(run.lost_several);
+            return false;
+        }
+
+        let mut is_cited = false;
+        let mut count = |totals: &mut SortedMap<String, AllowedHarm>, name: &String, example: String| {
+            is_cited |= !totals.contains_key(name);
+            totals
+                .entry(name.clone())
+                .or_insert(AllowedHarm { runs: 0, example, repeat: repeat.to_owned() })
+                .runs += 1;
+        };
+        let bugs = Vec::from_iter(run.promise.iter().flat_map(|promise| &promise.kafka_bugs));
+        for bug in &bugs {
+            count(&mut self.kafka_bugs, bug, format!("seed {}", entry.seed));
+        }
+        for (harm, records) in run.harms.iter().filter(|_| bugs.is_empty()) {
+            count(&mut self.harms, harm, format!("{} {harm}", counted(*records, "record")));
+        }
+
+        let worst = self.worst_recovery.as_ref().map_or(0, |it| it.recovery.ns);
+        if let Some(recovery) = run.recovery.clone().filter(|it| it.ns > worst) {
+            self.worst_recovery = Some(WorstRecovery { recovery, repeat: repeat.to_owned() });
+            return true;
+        }
+        is_cited
+    }
+}
