@@ -2,6 +2,7 @@
 //!
 //! Each archive in `golden` holds the output of its release. Never change one.
 
+mod files;
 mod outputs;
 mod services;
 mod stored;
@@ -30,7 +31,9 @@ const V0_2: Release =
     Release { commit: "86d774b", scenarios: 96, session_hash: "8aac2aeb4eb653380bb847dbf26e75d8" };
 const V0_3: Release =
     Release { commit: "0cf8a149", scenarios: 126, session_hash: "0ebfd7fcbc70a25b14f979b23bd100d6" };
-const RELEASES: [Release; 3] = [V0_1, V0_2, V0_3];
+const V0_4: Release =
+    Release { commit: "b3a5d959", scenarios: 130, session_hash: "c100d38489f7f9f06a675bd66a3c67a4" };
+const RELEASES: [Release; 4] = [V0_1, V0_2, V0_3, V0_4];
 
 impl Release {
     /// Unpacks the release's files into a folder for one test.

@@ -1,38 +1,44 @@
-//! Checks that a link of 0.3.0, and the data of its services, still open.
+//! Checks that the links of 0.3.0 and 0.4.0, and the data of their services, still open.
 
 use std::fs::read_to_string;
 
-use super::{V0_3, answer};
+use super::{Release, V0_3, V0_4, answer};
 use crate::data_dir::{ask, numbers_in, records, stop};
 use crate::harness::Cluster;
 
+const RELEASES: [Release; 2] = [V0_3, V0_4];
+
 #[test]
 fn a_link_gives_the_run_that_its_author_saw() {
-    let folder = V0_3.unpack("link");
-    let link = read_to_string(folder.join("services/link.txt")).unwrap();
-    let record = answer(&folder, &format!("run {}", link.trim()));
-    assert_eq!(record["trace_hash"], "ce13584cbbeafb6c601b58d8df9b7611");
+    for release in RELEASES {
+        let folder = release.unpack("link");
+        let link = read_to_string(folder.join("services/link.txt")).unwrap();
+        let record = answer(&folder, &format!("run {}", link.trim()));
+        assert_eq!(record["trace_hash"], "ce13584cbbeafb6c601b58d8df9b7611");
+    }
 }
 
 #[test]
 fn a_data_directory_keeps_schemas_streams_connectors_and_tiered_topics() {
-    let folder = V0_3.unpack("services").join("services");
-    let mut cluster = Cluster::serve(&folder, &["served.toml", "--all", "--data-dir", "data"]);
+    for release in RELEASES {
+        let folder = release.unpack("services").join("services");
+        let mut cluster = Cluster::serve(&folder, &["served.toml", "--all", "--data-dir", "data"]);
 
-    assert_eq!(ask(&cluster.registry, "GET /subjects/notes-value/versions", "").to_string(), "[1,2]");
-    assert_eq!(ask(&cluster.connect, "GET /connectors", "").to_string(), r#"["ticks"]"#);
-    assert_eq!(
-        ask(&cluster.ksql, "POST /ksql", r#"{"ksql": "SHOW STREAMS;"}"#)[0]["streams"][0]["name"],
-        "NOTES"
-    );
+        assert_eq!(ask(&cluster.registry, "GET /subjects/notes-value/versions", "").to_string(), "[1,2]");
+        assert_eq!(ask(&cluster.connect, "GET /connectors", "").to_string(), r#"["ticks"]"#);
+        assert_eq!(
+            ask(&cluster.ksql, "POST /ksql", r#"{"ksql": "SHOW STREAMS;"}"#)[0]["streams"][0]["name"],
+            "NOTES"
+        );
 
-    let ends = cluster.admin("").end_offsets(&["cold".to_owned()]).unwrap();
-    assert_eq!(ends.values().map(|end| end.0).collect::<Vec<_>>(), [500; 3]);
+        let ends = cluster.admin("").end_offsets(&["cold".to_owned()]).unwrap();
+        assert_eq!(ends.values().map(|end| end.0).collect::<Vec<_>>(), [500; 3]);
 
-    // Its sessions gave the same ids to segments of different partitions.
-    let rows = records(&cluster, "cold", 1500);
-    for partition in 0..3 {
-        assert_eq!(numbers_in(&rows, partition), Vec::from_iter(1..=500));
+        // 0.3.0 gave the same ids to segments of different partitions.
+        let rows = records(&cluster, "cold", 1500);
+        for partition in 0..3 {
+            assert_eq!(numbers_in(&rows, partition), Vec::from_iter(1..=500));
+        }
+        stop(&mut cluster);
     }
-    stop(&mut cluster);
 }
