@@ -80,7 +80,8 @@ fn main() -> ExitCode {
         Ok(true) => HOLDS,
         Ok(false) => FAILS,
         Err(error) => {
-            complain!("error: {error:#}");
+            let label = if error.is::<flags::strict::RefusedPass>() { "" } else { "error: " };
+            complain!("{label}{error:#}");
             BAD_INPUT
         }
     };

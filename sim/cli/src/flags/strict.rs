@@ -1,7 +1,19 @@
 //! `--strict`, and the exit code of a run.
 
+use std::fmt;
+
 use anyhow::{Result, bail};
 use trial_reports::{RunRecord, Verdict};
+
+/// The reservations for which `--strict` refuses a pass. It has an error's exit code, but the input is fine.
+#[derive(Debug)]
+pub struct RefusedPass(String);
+
+impl fmt::Display for RefusedPass {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "--strict: the pass has reservations: {}", self.0)
+    }
+}
 
 /// Returns true if the run passed. One that the memory budget cut short before it found anything is an error,
 /// because it says nothing about the cluster.
@@ -20,7 +32,7 @@ pub fn judge<'a>(
 ) -> Result<bool> {
     let reservations = Vec::from_iter(reservations);
     if is_strict && has_passed && !reservations.is_empty() {
-        bail!("--strict: the pass has reservations: {}", reservations.join("; "));
+        bail!(RefusedPass(reservations.join("; ")));
     }
     Ok(has_passed)
 }
