@@ -31,6 +31,8 @@ pub enum ReservationKind {
     UnlikeObserved,
     /// Random faults took the place of those that a bound was written for.
     BoundDropped,
+    /// `power-loss` is allowed, but one broker's power failure was enough to lose records.
+    LossAllowed,
 }
 
 impl ReservationKind {
@@ -49,6 +51,7 @@ impl ReservationKind {
             ReservationKind::NotJudged => ("part", "not judged"),
             ReservationKind::BoundDropped => ("bound", "dropped"),
             ReservationKind::UnlikeObserved => return "unlike the observed cluster".to_owned(),
+            ReservationKind::LossAllowed => return "one power cut lost records".to_owned(),
         };
         format!("{} {rest}", counted(count, noun))
     }

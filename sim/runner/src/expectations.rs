@@ -1,8 +1,11 @@
 //! Judges the parts of `[expect]` that need the judges' state, and demands that a run has done some work.
 
+use trial_checkers::Part;
 use trial_records::{Expectation, LostRecords, Outage, RunRecord, Subject};
 use trial_scenarios::{Expect, ExpectedPipeline};
 use trial_text::format::{self, counted, span};
+use trial_workloads::Workload;
+use trial_world::Role;
 
 use crate::causes;
 use crate::run::AnyRun;
@@ -16,20 +19,22 @@ const TRANSACTIONS_MIN: u64 = 3;
 impl ClusterView<'_> {
     /// Judges a `record` that has its violations and counts. The services' expectations keep their place in the list.
     pub(crate) fn expectations(&self, record: &RunRecord, of_services: Vec<Expectation>) -> Vec<Expectation> {
-        // A run must do some work to prove anything, unless it has already shown a known cause or a part of its
+        // A run must do some work to prove anything, unless a known cause has held that work up or a part of its
         // load was taken out.
         let scenario = &self.watch.scenario;
         let mut workloads = scenario.workloads.iter().map(|workload| workload.get_ref());
         let has_whole_load = scenario.skipped_records() == 0
             && workloads.all(|workload| workload.is_enabled() || workload.producer().is_none());
-        let needs_work = has_whole_load
-            && self.lost_at().is_none()
-            && record.violations.iter().all(|violation| violation.cause.is_none());
+        let needs_work = has_whole_load && self.lost_at().is_none();
 
         let is_alone = !scenario.has_several_clusters();
         let mut list = if is_alone { self.run.of_events(record) } else { Vec::new() };
         list.extend(self.of_pipelines(record, needs_work));
-        if needs_work && self.transacts() && !self.was_kept_from_transacting(record) {
+        if needs_work
+            && self.transacts()
+            && !self.was_kept_from_transacting(record)
+            && !self.are_held_up(&|it| it.transacts())
+        {
             let committed = record.transactions.committed;
             list.push(other(
                 "commits at least 1 transaction".to_owned(),
@@ -43,13 +48,23 @@ impl ClusterView<'_> {
         let mut own =
             scenario.workloads.iter().map(|it| it.get_ref()).filter(|it| it.standby_hosts().is_none());
         let produces = own.any(|workload| workload.producer().is_some());
-        let least = u64::from(produces && needs_work && expect.failed_min.is_empty());
+        let must_produce = produces && needs_work && !self.are_held_up(&|it| it.producer().is_some());
+        let least = u64::from(must_produce && expect.failed_min.is_empty());
         list.extend(acked(expect.acked_min.map_or(least, |min| if is_alone { min } else { 0 }), record));
         if is_alone {
             list.extend(failed(expect, record));
         }
         list.extend(self.of_harm(record));
         list
+    }
+
+    /// Returns true if a known cause can explain that the chosen workloads have done nothing.
+    fn are_held_up(&self, is_chosen: &dyn Fn(&Workload) -> bool) -> bool {
+        let workloads = &self.watch.scenario.workloads;
+        let hosts = self.hosts().filter(
+            |(_, row)| matches!(row.role, Role::Workload(index) if is_chosen(workloads[index].get_ref())),
+        );
+        self.is_held_up(hosts.map(|(host, _)| Part::Host(host.0)).collect())
     }
 
     fn transacts(&self) -> bool {
@@ -88,7 +103,9 @@ impl ClusterView<'_> {
             let min = |field: fn(&ExpectedPipeline) -> Option<u64>| expected.and_then(field);
 
             // A pipeline that writes nothing would pass trivially. Expired input is reported instead.
-            let must_write = needs_work && !self.watch.checkers.missed_expired(group);
+            let must_write = needs_work
+                && !self.watch.checkers.missed_expired(group)
+                && !self.are_held_up(&|it| it.pipeline().is_some_and(|it| it.group == group));
             for (min, what, count, subject) in [
                 (
                     min(|p| p.outputs_min).or(must_write.then_some(1)),

@@ -39,6 +39,7 @@ mod run;
 mod services;
 pub mod share_groups;
 pub mod spec;
+mod stuck;
 mod view;
 
 pub use app::{AppOrder, OutsideHost, ProcessAction};

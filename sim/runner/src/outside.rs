@@ -158,7 +158,7 @@ impl Run {
     pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
         let Some(host) = self.outside_host(OutsideHost::of(conn)) else { return Ok(()) };
         let requested = RequestStats::new(self.world.now(), &request);
-        self.watch_of(conn).outside_request(&request.body);
+        self.watch_of(conn).outside_request(host, &request.body);
         let now = self.now();
         if let Some(recorder) = self.watch_of(conn).full_recorder() {
             recorder.request(now, host, conn, &request);

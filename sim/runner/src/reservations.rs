@@ -2,9 +2,10 @@
 
 use trial_disk::DiskFault;
 use trial_faults::Fault;
-use trial_node::{Property, Time};
-use trial_records::ReservationKind::{FaultMissed, KnownDifference, NotJudged};
+use trial_node::{CauseKind, Property, Time};
+use trial_records::ReservationKind::{FaultMissed, KnownDifference, LossAllowed, NotJudged};
 use trial_records::{Reservation, TimelineEvent};
+use trial_text::format::listed;
 
 use crate::view::ClusterView;
 
@@ -16,10 +17,23 @@ impl ClusterView<'_> {
         reservations.extend(self.watch.scenario.reservations());
         reservations.extend(self.hidden_configs());
         reservations.extend(self.kinder_storage());
+        reservations.extend(self.loss_to_one_power_cut());
 
         let unjudged = self.unjudged_for_loss().unwrap_or_else(|| self.unjudged());
         reservations.extend(unjudged.into_iter().map(|what| NotJudged.because(what)));
         reservations
+    }
+
+    /// Users allow `power-loss` for the failure of several replicas at once. One should lose nothing.
+    fn loss_to_one_power_cut(&self) -> Option<Reservation> {
+        let partitions =
+            Vec::from_iter(self.watch.checkers.lost_to_one_power_cut().iter().map(ToString::to_string));
+        let is_allowed = self.watch.scenario.expect.allow.contains(&CauseKind::PowerLoss);
+        (is_allowed && !partitions.is_empty()).then(|| {
+            let partitions = listed(&partitions, 3);
+            LossAllowed
+                .because(format!("{partitions} lost committed records when only one replica lost power"))
+        })
     }
 
     /// Real Kafka is red in the catalog's `bit-rot`, which the simulator passes.
@@ -78,6 +92,7 @@ impl ClusterView<'_> {
             .iter_mut()
             .for_each(|absence| absence.push_str(", so the run shows nothing about a recovery"));
 
+        unjudged.extend_from_slice(self.watch.checkers.unjudged());
         for topic in self.watch.real.iter().flat_map(|real| &real.trusted) {
             unjudged.push(format!("records that are missing from {} were put down to its retention or compaction, without a check", topic.as_str()));
         }

@@ -58,7 +58,7 @@ pub struct RunOptions {
     /// The number of events after which the run is given up.
     pub events_max: Option<u64>,
     /// True to shorten `settle` once a cause that the scenario allows has lost committed records. Such a cluster
-    /// often never recovers, and the loss would excuse that.
+    /// often never recovers. It applies only while allowed causes explain everything that is pending.
     pub gives_up_after_loss: bool,
     /// Enables metrics and alerts.
     pub monitoring: Option<Monitoring>,
@@ -470,6 +470,7 @@ impl AnyRun {
             if self.run_engine(next)? == RunEnd::Reached {
                 self.try_gate();
                 self.sample();
+                self.sample_stuck_clients();
                 progress(next);
                 self.scrape_if_due();
                 self.probe_servers();

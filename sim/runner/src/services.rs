@@ -1,5 +1,6 @@
 //! Shows a run to the watchers of its services.
 
+use trial_checkers::{Part, Stall};
 use trial_node::{Disk, DiskError, Offset, Pending, Time, TopicPartition};
 use trial_service::{
     CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, WatchedStep, Watcher,
@@ -49,10 +50,27 @@ impl<'a> ClusterView<'a> {
     }
 
     /// Lists what its services are still waiting for.
-    pub(crate) fn pending_of_services(&self) -> Vec<Pending> {
+    pub(crate) fn pending_of_services(&self) -> Vec<Stall> {
         let is_lost = self.lost_at().is_some();
-        let asked = self.services().filter(|(watcher, _)| !is_lost || watcher.follows_all_clusters());
-        asked.flat_map(|(watcher, view)| watcher.pending(&view)).collect()
+        let mut stalls = Vec::new();
+        for (index, (watcher, view)) in self.services().enumerate() {
+            if !is_lost || watcher.follows_all_clusters() {
+                stalls.extend(watcher.pending(&view).into_iter().map(|pending| {
+                    let parts = self.parts_of_service(index, pending.partition.as_ref());
+                    Stall::new(pending, parts)
+                }));
+            }
+        }
+        stalls
+    }
+
+    /// Lists the hosts that do a service's work in this cluster, or only its work on one partition.
+    fn parts_of_service(&self, index: usize, partition: Option<&TopicPartition>) -> Vec<Part> {
+        let links = self.watch.checkers.links();
+        let own = self.hosts().filter(|(_, row)| row.role == Role::Service(index));
+        let hosts = own.flat_map(|(host, _)| links.agents(host.0));
+        let involved = hosts.filter(|host| partition.is_none_or(|tp| links.uses(*host, &tp.topic)));
+        involved.map(Part::Host).chain(partition.cloned().map(Part::Partition)).collect()
     }
 }
 
@@ -82,7 +100,7 @@ impl AnyRun {
 
     /// Lists what a cluster's services are still waiting for.
     pub fn pending_of_services(&self, cluster: ClusterId) -> Vec<Pending> {
-        self.cluster(cluster).pending_of_services()
+        self.cluster(cluster).pending_of_services().into_iter().map(|stall| stall.pending).collect()
     }
 
     /// Has the services check their properties, and hands the violations to the checkers, which find their causes.
@@ -91,14 +109,15 @@ impl AnyRun {
             let is_asked = !run.is_lost() || watcher.follows_all_clusters();
             if is_asked { watcher.violations(run, is_drained) } else { Vec::new() }
         });
-        let checkers = &mut self.watch.of_mut(cluster).checkers;
-        for ServiceViolation { property, at, evidence, causes } in found.into_iter().flatten() {
-            match causes {
-                CauseScope::Cluster => checkers.service_violated(at, property, evidence),
-                CauseScope::Partition(tp) => {
-                    checkers.service_violated_through(Some(&tp), at, property, evidence)
-                }
-                CauseScope::Nowhere => checkers.service_violated_through(None, at, property, evidence),
+        for (index, violations) in found.into_iter().enumerate() {
+            for ServiceViolation { property, at, evidence, causes } in violations {
+                let parts = match causes {
+                    CauseScope::Service => self.cluster(cluster).parts_of_service(index, None),
+                    CauseScope::Group(group) => vec![Part::Group(group)],
+                    CauseScope::Partition(tp) => vec![Part::Partition(tp.clone()), Part::Readers(tp)],
+                    CauseScope::Nowhere => Vec::new(),
+                };
+                self.watch.of_mut(cluster).checkers.service_violated(at, property, &parts, evidence);
             }
         }
     }
@@ -198,7 +217,8 @@ impl RunView for ServiceView<'_> {
         !self.cluster.run.plan.entries.is_empty()
     }
 
-    fn has_violations(&self) -> bool {
-        !self.cluster.watch.checkers.violations().is_empty()
+    fn is_held_up(&self, hosts: &[String]) -> bool {
+        let named = self.cluster.hosts().filter(|(_, row)| hosts.contains(&row.name));
+        self.cluster.is_held_up(named.map(|(host, _)| Part::Host(host.0)).collect())
     }
 }

@@ -1,6 +1,6 @@
 //! The part of share groups in a run's drain, record and expectations.
 
-use trial_checkers::{Checkers, ShareCounts};
+use trial_checkers::{Checkers, Part, ShareCounts, Stall};
 use trial_impact::LoadFigures;
 use trial_node::view::BrokerView;
 use trial_node::{Offset, Pending, Symptom, Time, TopicPartition};
@@ -15,16 +15,17 @@ use trial_workloads::WorkerView;
 use crate::run::AnyRun;
 
 /// Lists what the running `workers` have yet to do. A group without any is not waited for.
-pub(crate) fn pending(now: Time, workers: &[WorkerView], checkers: &Checkers) -> Vec<Pending> {
+pub(crate) fn pending(now: Time, workers: &[WorkerView], checkers: &Checkers) -> Vec<Stall> {
     let outside = workers.iter().filter(|worker| !worker.is_member).map(|worker| {
         let summary =
             format!("worker {} is not a member of share group {}", worker.number, worker.group.as_str());
-        Pending::new(Symptom::ConsumerOutsideGroup, summary).remarking(worker.holdup)
+        let pending = Pending::new(Symptom::ConsumerOutsideGroup, summary).remarking(worker.holdup);
+        Stall::new(pending, vec![Part::Group(worker.group.to_string())])
     });
     let subscriptions = SortedSet::from_iter(workers.iter().map(|worker| (&worker.group, &worker.topic)));
     let behind =
         subscriptions.into_iter().flat_map(|(group, topic)| checkers.share_group_pending(now, group, topic));
-    outside.chain(behind).collect()
+    outside.chain(behind.map(Stall::from)).collect()
 }
 
 /// Adds the results of share groups to a record, with the cases from which `trial why` starts.

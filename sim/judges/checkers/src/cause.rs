@@ -1,12 +1,17 @@
 //! Traces violations back to known causes: faults of Kafka, unclean elections, power failures and
 //! destroyed disks.
+//!
+//! A cause explains a violation only if it can break that property, touched something that the violation depends
+//! on, and struck before the harm was done.
 
 use std::ops::Range;
 
-use trial_coordinator::REMOTE_LOG_METADATA;
+use trial_coordinator::{REMOTE_LOG_METADATA, TRANSACTION_STATE};
 use trial_node::{CauseKind, KafkaFault, Offset, Property, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::TopicName;
+
+use crate::links::{Footprint, Links, Part};
 
 /// The faults that stop a share group in one partition, and nothing else, until a leader loads its state again.
 const SHARE_STALLS: [CauseKind; 2] =
@@ -23,12 +28,40 @@ pub struct Cause {
     pub count: u64,
     /// The number of violations traced back to it.
     pub violations: u64,
-    latest: Time,
-    /// True once the fault has ended, so that it explains nothing more.
-    cured: bool,
+    /// The times in which it could do harm, oldest first.
+    periods: Vec<Period>,
     /// The time of the first loss of records since the latest occurrence.
     first_loss: Option<Time>,
 }
+
+/// The occurrences of a cause until it was cured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Period {
+    first: Time,
+    latest: Time,
+    cured: Option<Time>,
+}
+
+impl Cause {
+    fn ongoing(&self) -> Option<&Period> {
+        self.periods.last().filter(|period| period.cured.is_none())
+    }
+
+    fn cure(&mut self, at: Time) {
+        if let Some(period) = self.periods.last_mut() {
+            period.cured.get_or_insert(at);
+        }
+    }
+
+    /// Returns the time of an occurrence that was in force at `at`.
+    fn struck_before(&self, at: Time) -> Option<Time> {
+        let period = self.periods.iter().rfind(|it| it.first <= at && it.cured.is_none_or(|end| at < end))?;
+        Some(if period.latest <= at { period.latest } else { period.first })
+    }
+}
+
+/// A kind of cause and the partition in which it struck, if any.
+type Key = (CauseKind, Option<TopicPartition>);
 
 /// The part of the cluster that a violation concerns.
 #[derive(Clone, Copy, Debug)]
@@ -37,33 +70,33 @@ pub(crate) enum Scope<'a> {
     Replicas(&'a TopicPartition),
     /// A record that is missing at this offset. Only what took it from the partition can explain that.
     Missing(&'a TopicPartition, Offset),
-    /// Clients' view of one partition, which also depends on the coordinators' topics.
+    /// Clients' view of one partition, which also depends on the coordinators of its readers and writers.
     Clients(&'a TopicPartition),
-    /// Records of one partition that a share group has not finished. Whatever holds up its workers can explain that.
+    /// Records of one partition that a share group has not finished.
     Backlog(&'a TopicPartition),
-    /// Several partitions, or none.
-    Cluster,
+    /// Work that involves these parts.
+    Work(&'a [Part]),
+    /// The brokers' own state, which no partition affects.
+    Brokers,
     /// Processes that are down, or the quorum. Only the loss of metadata affects these.
     Processes,
 }
 
 impl<'a> Scope<'a> {
-    fn partition(self) -> Option<&'a TopicPartition> {
+    pub(crate) fn partition(self) -> Option<&'a TopicPartition> {
         match self {
             Scope::Replicas(tp) | Scope::Missing(tp, _) | Scope::Clients(tp) | Scope::Backlog(tp) => Some(tp),
-            Scope::Cluster | Scope::Processes => None,
+            Scope::Work(_) | Scope::Brokers | Scope::Processes => None,
         }
     }
 
-    /// Returns true if a cause in the partition `origin`, or in none, can do harm here.
-    fn is_reached_from(self, origin: Option<&TopicPartition>) -> bool {
-        match (self, origin) {
-            (Scope::Processes, _) => false,
-            (Scope::Cluster | Scope::Backlog(_), _) | (_, None) => true,
-            (Scope::Replicas(tp) | Scope::Missing(tp, _), Some(origin)) => tp == origin,
-            (Scope::Clients(tp), Some(origin)) => {
-                tp == origin || trial_coordinator::is_internal(origin.topic.as_str())
+    fn parts(self) -> Vec<Part> {
+        match self {
+            Scope::Clients(tp) | Scope::Backlog(tp) => {
+                vec![Part::Partition(tp.clone()), Part::Readers(tp.clone())]
             }
+            Scope::Work(parts) => parts.to_vec(),
+            Scope::Replicas(_) | Scope::Missing(..) | Scope::Brokers | Scope::Processes => Vec::new(),
         }
     }
 }
@@ -79,15 +112,23 @@ struct Rank {
 
 /// Committed offsets that a new leader lacked.
 #[derive(Clone, Debug)]
-struct Loss {
+pub(crate) struct Loss {
+    pub(crate) at: Time,
     offsets: Range<Offset>,
-    cause: Option<CauseKind>,
+    cause: Option<Key>,
+    /// The time at which its cause struck.
+    struck: Time,
 }
 
 /// The causes seen so far.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Causes {
-    seen: SortedMap<(CauseKind, Option<TopicPartition>), Cause>,
+    seen: SortedMap<Key, Cause>,
+    pub(crate) links: Links,
+    /// The transactional ids whose EndTxn came late.
+    pub(crate) ended_late: SortedSet<String>,
+    /// The topics that a client has asked to delete by name.
+    pub(crate) deleted: SortedSet<TopicName>,
     /// Each partition's losses, oldest first.
     losses: SortedMap<TopicPartition, Vec<Loss>>,
     /// The empty topics that a probe moves about. What it provokes there must excuse nothing elsewhere.
@@ -99,35 +140,53 @@ pub(crate) struct Causes {
 impl Causes {
     pub(crate) fn add(&mut self, at: Time, kind: CauseKind, tp: Option<&TopicPartition>, what: String) {
         // A coordinator that has lost the end of its log sends old markers again. The loss is to blame.
-        let lost_transactions = |(kind, tp): &(CauseKind, Option<TopicPartition>)| {
-            kind.loses_records()
-                && tp.as_ref().is_some_and(|tp| tp.topic.as_str() == trial_coordinator::TRANSACTION_STATE)
-        };
-        if kind == CauseKind::Kafka(KafkaFault::LateMarker) && self.seen.keys().any(lost_transactions) {
+        if kind == CauseKind::Kafka(KafkaFault::LateMarker)
+            && tp.is_some_and(|tp| self.has_lost_transactions(tp))
+        {
             return;
         }
         if kind == CauseKind::UncleanElection && tp.is_some_and(|tp| self.shuffled.contains(&tp.topic)) {
             return;
         }
-        let first = Cause { at, what, count: 0, violations: 0, latest: at, cured: false, first_loss: None };
+        let first = Cause { at, what, count: 0, violations: 0, periods: Vec::new(), first_loss: None };
         let cause = self.seen.entry((kind, tp.cloned())).or_insert(first);
         cause.count += 1;
-        cause.latest = at;
-        cause.cured = false;
         cause.first_loss = None;
+        match cause.periods.last_mut().filter(|period| period.cured.is_none()) {
+            Some(period) => period.latest = at,
+            None => cause.periods.push(Period { first: at, latest: at, cured: None }),
+        }
+    }
+
+    fn has_lost_transactions(&self, tp: &TopicPartition) -> bool {
+        let parts = [Part::Partition(tp.clone())];
+        let footprint = self.links.footprint(&parts);
+        self.damaged().any(|it| it.topic.as_str() == TRANSACTION_STATE && self.links.reaches(it, &footprint))
+    }
+
+    /// Lists the partitions from which a cause may have taken records.
+    fn damaged(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.seen.keys().filter(|(kind, _)| kind.loses_records()).filter_map(|(_, origin)| origin.as_ref())
+    }
+
+    pub(crate) fn has_lost(&self, tp: &TopicPartition) -> bool {
+        self.damaged().any(|it| {
+            it == tp || (it.topic.as_str() == REMOTE_LOG_METADATA && self.remote_below.contains_key(tp))
+        })
     }
 
     pub(crate) fn is_active(&self, kind: CauseKind, tp: &TopicPartition) -> bool {
-        self.seen.get(&(kind, Some(tp.clone()))).is_some_and(|cause| !cause.cured)
+        self.seen.get(&(kind, Some(tp.clone()))).is_some_and(|cause| cause.ongoing().is_some())
     }
 
+    /// Ends an outage. Unlike a loss it leaves nothing behind, so it no longer explains anything.
     pub(crate) fn cure(&mut self, kind: CauseKind) {
-        self.seen.entry((kind, None)).and_modify(|cause| cause.cured = true);
+        self.seen.entry((kind, None)).and_modify(|cause| cause.periods.clear());
     }
 
     pub(crate) fn share_state_loaded(&mut self, tp: &TopicPartition) {
         for kind in SHARE_STALLS {
-            self.seen.entry((kind, Some(tp.clone()))).and_modify(|cause| cause.cured = true);
+            self.seen.entry((kind, Some(tp.clone()))).and_modify(|cause| cause.periods.clear());
         }
     }
 
@@ -135,34 +194,43 @@ impl Causes {
     /// the partition's earlier losses have done their harm, and explain nothing that follows.
     pub(crate) fn lost(&mut self, at: Time, tp: &TopicPartition, offsets: Range<Offset>) {
         for ((kind, origin), cause) in &mut self.seen {
-            if kind.loses_records() && origin.as_ref() == Some(tp) {
-                cause.cured |= *cause.first_loss.get_or_insert(at) < at;
+            if kind.loses_records() && origin.as_ref() == Some(tp) && *cause.first_loss.get_or_insert(at) < at
+            {
+                cause.cure(at);
             }
         }
 
-        let cause = self.likeliest(Property::LeaderCompleteness, Scope::Replicas(tp)).map(|(kind, _)| kind);
-        self.losses.entry(tp.clone()).or_default().push(Loss { offsets, cause });
+        let cause = self.likeliest(Property::LeaderCompleteness, Scope::Replicas(tp), at).cloned();
+        let struck = cause.as_ref().and_then(|key| self.seen[key].struck_before(at)).unwrap_or(at);
+        self.losses.entry(tp.clone()).or_default().push(Loss { at, offsets, cause, struck });
     }
 
-    /// Finds the cause of a violation and counts the violation there. A cause in the same partition
-    /// is preferred, and then the latest. A failure to recover goes to an outage before a loss of records.
-    /// A missing record goes to the cause of the loss that took it.
-    pub(crate) fn blame(&mut self, property: Property, scope: Scope<'_>) -> Option<CauseKind> {
-        let (kind, cause) = match self.loss_of(scope) {
-            Some(loss) => {
-                let kind = loss.cause?;
-                let of_kind = self.seen.iter_mut().filter(|((other, _), _)| *other == kind);
-                let mut of_kind = of_kind.filter(|((_, origin), _)| scope.is_reached_from(origin.as_ref()));
-                (kind, of_kind.next_back()?.1)
-            }
-            None => self.likeliest(property, scope)?,
+    /// Returns the time of the last loss that cut the log back to `offset` or further, or zero.
+    pub(crate) fn rewritten_at(&self, tp: &TopicPartition, offset: Offset) -> Time {
+        let mut losses = self.losses.get(tp).into_iter().flatten();
+        losses.rfind(|loss| loss.offsets.start <= offset).map_or(Time::ZERO, |loss| loss.at)
+    }
+
+    /// Returns a time by which the record at `offset` was written: just before the first loss that it has survived.
+    pub(crate) fn written_by(&self, tp: &TopicPartition, offset: Offset) -> Time {
+        let rewritten = self.rewritten_at(tp, offset);
+        let survived = self.losses.get(tp).into_iter().flatten().find(|loss| loss.struck > rewritten);
+        survived.map_or(Time::MAX, |loss| Time(loss.struck.0 - 1))
+    }
+
+    /// Finds the cause of harm that was `done_by` some time, and counts the violation there. A missing record goes
+    /// to the cause of the loss that took it.
+    pub(crate) fn blame(&mut self, property: Property, scope: Scope<'_>, done_by: Time) -> Option<CauseKind> {
+        let key = match self.loss_of(scope) {
+            Some(loss) => loss.cause.clone()?,
+            None => self.likeliest(property, scope, done_by)?.clone(),
         };
-        cause.violations += 1;
-        Some(kind)
+        self.seen.get_mut(&key)?.violations += 1;
+        Some(key.0)
     }
 
     /// Finds the latest loss that took a missing record's offset.
-    fn loss_of(&self, scope: Scope<'_>) -> Option<&Loss> {
+    pub(crate) fn loss_of(&self, scope: Scope<'_>) -> Option<&Loss> {
         let Scope::Missing(tp, offset) = scope else { return None };
         self.losses.get(tp)?.iter().rfind(|loss| loss.offsets.contains(&offset))
     }
@@ -174,46 +242,91 @@ impl Causes {
     }
 
     /// Returns true if the loss of remote segments can break `property` there.
-    fn relies_on_store(&self, property: Property, scope: Scope<'_>) -> bool {
-        let below = scope.partition().and_then(|tp| self.remote_below.get(tp));
-        below.is_some_and(|below| match scope {
-            Scope::Missing(_, offset) => offset < *below,
-            Scope::Replicas(_) => property == Property::Liveness,
-            _ => true,
-        })
+    fn relies_on_store(&self, property: Property, scope: Scope<'_>, footprint: &Footprint<'_>) -> bool {
+        match scope {
+            Scope::Missing(tp, offset) => self.remote_below.get(tp).is_some_and(|below| offset < *below),
+            Scope::Replicas(tp) => property == Property::Liveness && self.remote_below.contains_key(tp),
+            _ => self.remote_below.keys().any(|tp| footprint.has(tp)),
+        }
     }
 
-    fn likeliest(&mut self, property: Property, scope: Scope<'_>) -> Option<(CauseKind, &mut Cause)> {
-        let relies_on_store = self.relies_on_store(property, scope);
-        let candidates = self.seen.iter_mut().filter_map(|((kind, origin), cause)| {
+    /// Returns true if a cause touched something that a violation depends on.
+    fn touches(
+        &self,
+        (kind, origin): &Key,
+        property: Property,
+        scope: Scope<'_>,
+        footprint: &Footprint<'_>,
+    ) -> bool {
+        let Some(origin) = origin else { return self.touches_without_partition(*kind, scope, footprint) };
+        let is_here = scope.partition() == Some(origin);
+        let only_repeats = kind.can_break(Property::Duplicate) && !kind.loses_records();
+        match scope {
+            _ if SHARE_STALLS.contains(kind) => is_here && matches!(scope, Scope::Backlog(_)),
+            _ if is_here || self.shuffled.contains(&origin.topic) => is_here,
+            Scope::Work(parts) if only_repeats && parts.contains(&Part::Input(origin.clone())) => false,
+            // Remote segments whose records are lost there are lost too.
+            _ if origin.topic.as_str() == REMOTE_LOG_METADATA
+                && self.relies_on_store(property, scope, footprint) =>
+            {
+                true
+            }
+            _ => self.links.reaches(origin, footprint),
+        }
+    }
+
+    fn touches_without_partition(
+        &self,
+        kind: CauseKind,
+        scope: Scope<'_>,
+        footprint: &Footprint<'_>,
+    ) -> bool {
+        use CauseKind::{Kafka, LateEndTxn};
+        use KafkaFault::*;
+
+        let topic = scope.partition().map(|tp| &tp.topic);
+        match kind {
+            LateEndTxn => footprint.transactional_ids.iter().any(|id| self.ended_late.contains(*id)),
+            // These hold up other transactions than the one that meets them.
+            Kafka(LastEpoch | MarkerDropped | TransactionLogExpanded) => {
+                let log = TopicName(TRANSACTION_STATE.into());
+                !footprint.transactional_ids.is_empty() || footprint.has_some_of(&log)
+            }
+            Kafka(ClockAhead | EarlyUpgradeKillsConsumer | LostTaskAssignment | ThrottledRecordsDropped) => {
+                !footprint.groups.is_empty()
+            }
+            Kafka(LateDelete) => self.deleted.iter().any(|it| topic == Some(it) || footprint.has_some_of(it)),
+            // Any client may ask a broker that serves nothing, and any new topic may need it.
+            Kafka(LateRegistration | UnregisteredAlive) => !matches!(scope, Scope::Processes),
+            _ => false,
+        }
+    }
+
+    /// Prefers a cause in the same partition, and then the latest. A failure to recover goes to an outage before a
+    /// loss of records.
+    pub(crate) fn likeliest(&self, property: Property, scope: Scope<'_>, done_by: Time) -> Option<&Key> {
+        if self.seen.is_empty() {
+            return None;
+        }
+        let parts = scope.parts();
+        let footprint = self.links.footprint(&parts);
+
+        let candidates = self.seen.iter().filter_map(|(key @ (kind, origin), cause)| {
             // Every guarantee rests on the metadata. But a process that stays down may have any other reason.
             let is_down = property == Property::Liveness && matches!(scope, Scope::Processes);
             let took_metadata = *kind == CauseKind::DisksDestroyed && origin.is_none() && !is_down;
-            let is_reached = match origin.as_ref().zip(scope.partition()) {
-                _ if SHARE_STALLS.contains(kind) => {
-                    matches!(scope, Scope::Backlog(tp) if origin.as_ref() == Some(tp))
-                }
-                // Remote segments whose records are lost there are lost too.
-                Some((origin, tp)) if origin != tp && origin.topic.as_str() == REMOTE_LOG_METADATA => {
-                    relies_on_store
-                }
-                _ => scope.is_reached_from(origin.as_ref()),
-            };
-            let is_candidate = took_metadata || (!cause.cured && kind.can_break(property) && is_reached);
-            let is_apart =
-                |tp: &TopicPartition| self.shuffled.contains(&tp.topic) && scope.partition() != Some(tp);
-            let is_candidate = is_candidate && !origin.as_ref().is_some_and(is_apart);
-            let rank = Rank {
-                same_partition: origin.is_some() && origin.as_ref() == scope.partition(),
-                is_outage: property == Property::Liveness && !kind.can_break(Property::LostWrite),
-                latest: cause.latest,
-                kind: *kind,
-            };
-            is_candidate.then_some((rank, cause))
-        });
+            let is_candidate =
+                took_metadata || (kind.can_break(property) && self.touches(key, property, scope, &footprint));
 
-        let (rank, cause) = candidates.max_by_key(|(rank, _)| *rank)?;
-        Some((rank.kind, cause))
+            // A node may notice an outage long after it began, so the time of its report says nothing.
+            let is_outage = property == Property::Liveness && !kind.can_break(Property::LostWrite);
+            let latest = cause.struck_before(if is_outage { Time::MAX } else { done_by })?;
+            let same_partition = origin.as_ref().is_some_and(|tp| {
+                scope.partition() == Some(tp) || (property != Property::Liveness && footprint.has(tp))
+            });
+            is_candidate.then_some((Rank { is_outage, same_partition, latest, kind: *kind }, key))
+        });
+        candidates.max_by_key(|(rank, _)| *rank).map(|(_, key)| key)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (CauseKind, &Cause)> {
@@ -234,8 +347,8 @@ mod tests {
         let mut causes = Causes { shuffled: SortedSet::from([tp.topic.clone()]), ..Causes::default() };
         causes.add(Time::ZERO, kind, Some(&tp), String::new());
 
-        assert_eq!(causes.blame(Property::Liveness, Scope::Replicas(&tp)), Some(kind));
-        assert_eq!(causes.blame(Property::Liveness, Scope::Cluster), None);
+        assert_eq!(causes.blame(Property::Liveness, Scope::Replicas(&tp), Time::MAX), Some(kind));
+        assert_eq!(causes.blame(Property::Liveness, Scope::Brokers, Time::MAX), None);
     }
 
     #[test]
@@ -247,12 +360,12 @@ mod tests {
             causes.add(Time::ZERO, kind, Some(&stalled), String::new());
             causes.share_state_loaded(&other);
 
-            assert_eq!(causes.blame(Property::Liveness, Scope::Backlog(&stalled)), Some(kind));
-            for scope in [Scope::Backlog(&other), Scope::Replicas(&stalled), Scope::Cluster] {
-                assert_eq!(causes.blame(Property::Liveness, scope), None, "{scope:?}");
+            assert_eq!(causes.blame(Property::Liveness, Scope::Backlog(&stalled), Time::MAX), Some(kind));
+            for scope in [Scope::Backlog(&other), Scope::Replicas(&stalled), Scope::Brokers] {
+                assert_eq!(causes.blame(Property::Liveness, scope, Time::MAX), None, "{scope:?}");
             }
             causes.share_state_loaded(&stalled);
-            assert_eq!(causes.blame(Property::Liveness, Scope::Backlog(&stalled)), None);
+            assert_eq!(causes.blame(Property::Liveness, Scope::Backlog(&stalled), Time::MAX), None);
         }
     }
 
@@ -264,9 +377,28 @@ mod tests {
         causes.add(Time::ZERO, kind, Some(&named(REMOTE_LOG_METADATA)), String::new());
         causes.tiered(&tiered, Offset(10));
 
-        assert_eq!(causes.blame(Property::LostWrite, Scope::Missing(&tiered, Offset(9))), Some(kind));
+        assert_eq!(
+            causes.blame(Property::LostWrite, Scope::Missing(&tiered, Offset(9)), Time::MAX),
+            Some(kind)
+        );
         for scope in [Scope::Missing(&tiered, Offset(10)), Scope::Replicas(&tiered), Scope::Clients(&local)] {
-            assert_eq!(causes.blame(Property::LostWrite, scope), None, "{scope:?}");
+            assert_eq!(causes.blame(Property::LostWrite, scope, Time::MAX), None, "{scope:?}");
         }
+    }
+
+    #[test]
+    fn a_loss_of_offsets_explains_only_later_harm_to_the_groups_that_live_there() {
+        let log = |index| TopicPartition::new(trial_coordinator::CONSUMER_OFFSETS, index);
+        let mut causes = Causes::default();
+        causes.links.led(&log(49));
+        let home = log(trial_coordinator::partition_for("billing", 50));
+        causes.add(Time(5), CauseKind::PowerLoss, Some(&home), String::new());
+        let mut blame = |group: &str, done_by| {
+            causes.blame(Property::ExactlyOnce, Scope::Work(&[Part::Commits(group.to_owned())]), done_by)
+        };
+
+        assert_eq!(blame("billing", Time(6)), Some(CauseKind::PowerLoss));
+        assert_eq!(blame("billing", Time(4)), None);
+        assert_eq!(blame("mailer", Time(6)), None);
     }
 }

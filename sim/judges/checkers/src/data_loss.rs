@@ -3,15 +3,22 @@
 use std::ops::Range;
 
 use trial_node::view::BrokerView;
-use trial_node::{LeaderEpoch, NodeId, Offset, Time, TopicPartition};
+use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
 
 use crate::CauseKind;
 use crate::cause::Causes;
 use crate::model::{Change, PerSlot, QuorumChange, QuorumModel, Replicas, first_difference};
 
+/// Brokers that lose power within this time of each other count as failing together.
+const TOGETHER: Span = Span::from_secs(60);
+
 #[derive(Clone, Default)]
 pub(crate) struct DataLoss {
+    /// The time of each broker's last power failure.
+    pub(crate) power_cuts: SortedMap<NodeId, Time>,
+    /// The partitions that lost committed records although only one of their brokers lost power.
+    pub(crate) lost_to_one_cut: SortedSet<TopicPartition>,
     /// The time of each replica's latest unclean election that it has not acted on yet, with the epoch.
     unclean: SortedMap<(TopicPartition, NodeId), (LeaderEpoch, Time)>,
     /// The end of what is committed in each partition that has lost records before.
@@ -126,6 +133,9 @@ impl DataLoss {
         if lost_unflushed && now.isr.len() <= 1 {
             if has < needs {
                 causes.add(at, CauseKind::PowerLoss, Some(tp), unflushed(broker, *node, tp, has..needs));
+                if self.lost_power_alone(*node, replicas) {
+                    self.lost_to_one_cut.insert((*tp).clone());
+                }
             }
             let lost = has.max(needs)..now.head.before_power_loss.unwrap_or(has);
             *self.shortened.of(change.slot) = Some(Shortened { node: *node, epoch, lost });
@@ -145,6 +155,14 @@ impl DataLoss {
             causes.lost(at, tp, kept..needs);
         }
         Election { lacks_records, loses_records }
+    }
+
+    fn lost_power_alone(&self, node: NodeId, replicas: &Replicas) -> bool {
+        let own = self.power_cuts.get(&node).copied();
+        replicas.holders().filter(|other| *other != node).all(|other| {
+            let has_caught_up = replicas.get(other).is_some_and(|it| it.head.before_power_loss.is_none());
+            has_caught_up && self.power_cuts.get(&other).is_none_or(|at| Some(*at + TOGETHER) < own)
+        })
     }
 
     /// Returns true if a deposed leader has just committed records that its successor lost in a power failure. A fetch

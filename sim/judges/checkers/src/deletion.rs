@@ -335,7 +335,11 @@ pub(crate) fn at_rest(
     };
     let log = match UnifiedLog::open(disk, log.folder(), options, now.wall_ms) {
         Ok((log, _)) => log,
-        Err(error) => return out.report(now.mono, vec![format!("broker {node}: {error}")]),
+        Err(error) => {
+            return out.cannot_judge(format!(
+                "broker {node} cannot open its replica of {name}, so its keys were not checked: {error}"
+            ));
+        }
     };
 
     let read = log.records(disk, log.log_start_offset(), &mut |record| {
@@ -344,8 +348,9 @@ pub(crate) fn at_rest(
         }
     });
     if let Err(error) = read {
-        return out
-            .report(now.mono, vec![format!("broker {node} cannot read its replica of {name}: {error}")]);
+        return out.cannot_judge(format!(
+            "broker {node} cannot read its replica of {name}, so its keys were not checked: {error}"
+        ));
     }
 
     let in_log = |offset: Offset| (log.log_start_offset()..log.log_end_offset()).contains(&offset);
@@ -353,7 +358,7 @@ pub(crate) fn at_rest(
         in_log(**offset) && !removable.superseded.contains(offset) && !found.contains(*offset)
     });
     for (key, offset) in lost {
-        out.report(
+        out.about(name, None).report(
             now.mono,
             vec![format!(
                 "broker {node}'s replica of {name} is missing offset {offset}, the last record for key {}",

@@ -23,7 +23,7 @@ struct Arrival {
 }
 
 impl LateEndTxn {
-    /// Follows the requests that reach brokers. Returns the facts if this one is late.
+    /// Follows the requests that reach brokers. Returns the transactional id if this one is late.
     #[inline]
     pub(crate) fn received(&mut self, broker: NodeId, conn: ConnId, request: &Request) -> Option<String> {
         let correlation_id = request.correlation_id;
@@ -38,10 +38,7 @@ impl LateEndTxn {
                 let is_late = (added.broker, added.epoch) == (broker, end.producer_epoch)
                     && conn < added.conn
                     && correlation_id < added.correlation_id;
-                let id = end.transactional_id.as_str();
-                return is_late.then(|| {
-                    format!("an EndTxn of {id} arrived after its next transaction began; transaction.version=2 prevents that")
-                });
+                return is_late.then(|| end.transactional_id.as_str().to_owned());
             }
             _ => return None,
         };

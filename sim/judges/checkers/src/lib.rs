@@ -11,6 +11,7 @@
 //! - [`Checkers::broker_stepped`] after every broker step, including startup
 //! - [`Checkers::request_arrived`] before a broker handles a request, and [`Checkers::broker_acted`] after each step
 //! - [`Checkers::share_request`], [`Checkers::connection_closed`] and [`Checkers::connections_closed`] for share groups
+//! - [`Links::requested`] for every request of a client
 //! - [`Checkers::broker_down`] when a broker stops
 //! - [`Checkers::healed`] when the last fault ends
 //!
@@ -43,6 +44,7 @@ mod exchange_tests;
 mod forgotten;
 mod lagging;
 mod late_end_txn;
+mod links;
 mod liveness;
 mod load;
 mod log_files;
@@ -82,7 +84,8 @@ pub use cause::Cause;
 pub use contracts::needs_probe;
 pub use delivered::{Received, Written};
 pub use exchange::Occasion;
-pub use liveness::{ClusterState, GroupSize, pending};
+pub use links::{Links, Part};
+pub use liveness::{ClusterState, GroupSize, Stall, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts};
 pub use lost::LostRange;
 pub use misplaced::Misplaced;
@@ -91,6 +94,7 @@ pub use share::{ShareAcceptance, ShareCounts, ShareStall, is_about_share_groups}
 pub use trial_node::{CauseKind, Pending, Property, PropertyInfo};
 pub use violation::Violation;
 
+use cause::Scope;
 use client::{Event, EventKinds, History, ObservedEvent, for_each_record};
 use coordinator_replay::CoordinatorReplay;
 use model::{ClusterModel, QuorumModel, ReplicaChanges};
@@ -349,6 +353,7 @@ impl Checkers {
 
     /// Checks a client event and adds it to the history.
     pub fn client_event(&mut self, at: Time, event: &ClientEvent) {
+        self.history.now = at;
         let slot = self.history.slot_of(event);
         let current = !self.history.is_earlier_poll(slot, event);
         if self.above_high_watermark && current {
@@ -430,6 +435,44 @@ impl Checkers {
         self.findings.causes.iter()
     }
 
+    /// Returns the links between clients and partitions, which decide what a cause can explain.
+    pub fn links(&self) -> &Links {
+        &self.findings.causes.links
+    }
+
+    /// Mutable version of [`Checkers::links`].
+    #[inline]
+    pub fn links_mut(&mut self) -> &mut Links {
+        &mut self.findings.causes.links
+    }
+
+    /// Returns the cause that would be blamed if the run ended with this stall.
+    pub fn cause_of(&self, stall: &Stall) -> Option<CauseKind> {
+        self.findings.causes.likeliest(Property::Liveness, stall.scope(), stall.since).map(|(kind, _)| *kind)
+    }
+
+    /// Returns true if a known cause can explain that `parts` have done no work, given that they were stuck by `since`.
+    pub fn explains_idleness(&self, parts: &[Part], since: Time) -> bool {
+        let explains =
+            |property| self.findings.causes.likeliest(property, Scope::Work(parts), since).is_some();
+        explains(Property::Liveness) || explains(Property::UnseenAfterHeal)
+    }
+
+    /// Lists the partitions that lost committed records although only one of their brokers lost power.
+    pub fn lost_to_one_power_cut(&self) -> &SortedSet<TopicPartition> {
+        &self.data_loss.lost_to_one_cut
+    }
+
+    /// Describes the checks that could not be made.
+    pub fn unjudged(&self) -> &[String] {
+        &self.findings.unjudged
+    }
+
+    /// Records the time at which a broker lost power.
+    pub fn power_cut(&mut self, at: Time, node: NodeId) {
+        self.data_loss.power_cuts.insert(node, at);
+    }
+
     /// Records that a broker stopped. If `lost_power` is set, unsynced data may be lost.
     pub fn broker_down(&mut self, node: NodeId, lost_power: bool) {
         if let Some(fault) = self.stranded.remove(&node)
@@ -477,6 +520,7 @@ impl Checkers {
     /// the topic that exists now, but not of a later one.
     pub fn topic_deletion_requested(&mut self, name: Option<&TopicName>, id: Uuid) {
         self.history.topic_deletion_requested(name, id);
+        self.findings.causes.deleted.extend(name.cloned());
     }
 
     /// Records that a client outside the group sent a commit for it. The group may resume at exactly that offset.
@@ -573,7 +617,11 @@ impl Checkers {
     #[inline]
     pub fn received(&mut self, at: Time, broker: NodeId, conn: ConnId, request: &Request) {
         self.resignation.received(broker, &request.body);
-        if let Some(what) = self.late_end_txn.received(broker, conn, request) {
+        if let Some(id) = self.late_end_txn.received(broker, conn, request) {
+            let what = format!(
+                "an EndTxn of {id} arrived after its next transaction began; transaction.version=2 prevents that"
+            );
+            self.findings.causes.ended_late.insert(id);
             self.findings.causes.add(at, CauseKind::LateEndTxn, None, what);
         }
     }
@@ -640,23 +688,18 @@ impl Checkers {
         pipelines.map(|pipeline| client::exactly_once::count(pipeline, &self.history)).collect()
     }
 
-    /// Records a violation that a service found of one of its own properties.
-    pub fn service_violated(&mut self, at: Time, property: Property, evidence: Vec<String>) {
-        self.findings.of(property);
-        self.findings.report(at, evidence);
-    }
+    /// Records a violation that a service found of one of its own properties. Only a cause that touched one of the
+    /// `parts` can explain it.
+    pub fn service_violated(&mut self, at: Time, property: Property, parts: &[Part], evidence: Vec<String>) {
+        // A failure or a duplicate happens at `at`. For a missing record, that may be the time of its write.
+        let is_dated = matches!(property, Property::Service(it) if matches!(it.caused_like, Property::Liveness | Property::ExactlyOnce));
+        if let [Part::Partition(tp), ..] = parts {
+            self.findings.about(tp, None);
+        }
 
-    /// Like [`Checkers::service_violated`], for a violation that only a cause in the partition `origin` or in the
-    /// coordinators' topics can explain. Without a partition, none can.
-    pub fn service_violated_through(
-        &mut self,
-        origin: Option<&TopicPartition>,
-        at: Time,
-        property: Property,
-        evidence: Vec<String>,
-    ) {
+        let scope = if parts.is_empty() { Scope::Processes } else { Scope::Work(parts) };
         self.findings.of(property);
-        self.findings.report_in(origin.map_or(cause::Scope::Processes, cause::Scope::Clients), at, evidence);
+        self.findings.done_by(if is_dated { at } else { Time::MAX }).report_in(scope, at, evidence);
     }
 
     /// Returns true if retention, compaction or a request may have removed the record.
@@ -676,7 +719,7 @@ impl Checkers {
 
     /// Runs the end-of-run checks. `state` lists everything that has not recovered, as returned by
     /// [`pending`].
-    pub fn finish(&mut self, at: Time, state: &[Pending]) {
+    pub fn finish(&mut self, at: Time, state: &[Stall]) {
         for (property, _, checker) in self.client.iter_mut().filter(|(it, ..)| !self.excused.contains(it)) {
             self.findings.of(*property);
             checker.finish(at, &self.history, &mut self.findings);
@@ -686,11 +729,11 @@ impl Checkers {
     }
 
     /// Reports each entry of `state` as a violation of `liveness`. It is part of [`Checkers::finish`].
-    pub fn check_liveness(&mut self, at: Time, state: &[Pending]) {
+    pub fn check_liveness(&mut self, at: Time, state: &[Stall]) {
         if self.liveness && !self.excused.contains(&liveness::INFO.property) {
             self.findings.of(liveness::INFO.property);
-            for pending in state {
-                liveness::report(at, pending, self.last_heal, &mut self.findings);
+            for stall in state {
+                liveness::report(at, stall, self.last_heal, &mut self.findings);
             }
         }
     }

@@ -6,6 +6,7 @@ use trial_node::{LeaderEpoch, NodeId, Offset, Pending, Symptom, Time, TopicIdPar
 use trial_sorted::SortedMap;
 
 use crate::cause::Scope;
+use crate::links::Part;
 use crate::violation::Findings;
 use crate::{Property, PropertyInfo};
 
@@ -37,12 +38,14 @@ pub struct ClusterState<'a> {
     pub assignments: SortedMap<TopicPartition, Vec<Vec<NodeId>>>,
     /// Records that were handed to a producer and are neither acknowledged nor failed.
     pub outstanding: u64,
+    /// The hosts of those producers.
+    pub senders: Vec<Part>,
     /// The metadata offset every broker should have applied: the committed offset as of one or two polls ago.
     /// Brokers never all catch up fully, because the controller writes a record every
     /// `metadata.max.idle.interval.ms` and a broker learns of its commit one fetch later.
     pub metadata_due: Offset,
-    /// Lagging consumers, with the partition and a description of the position and log end.
-    pub behind: Vec<(u32, TopicPartition, String)>,
+    /// The partitions in which consumers lag.
+    pub behind: Vec<Stall>,
     /// The groups whose members also produce, as those members see them.
     pub writing_groups: SortedMap<String, GroupSize>,
 }
@@ -62,36 +65,70 @@ impl ClusterState<'_> {
     }
 }
 
-/// Reports something that had not recovered when the run ended.
-pub(crate) fn report(at: Time, pending: &Pending, last_heal: Option<Time>, out: &mut Findings) {
-    let scope = match (pending.symptom, &pending.partition) {
-        (Symptom::BrokerDown | Symptom::ClientDown | Symptom::NoQuorumLeader, _) => Scope::Processes,
-        (Symptom::ShareGroupBehind, Some(tp)) => Scope::Backlog(tp),
-        (_, Some(tp)) => Scope::Replicas(tp),
-        (_, None) => Scope::Cluster,
-    };
+/// Something that has not recovered, with the facts that decide which cause can explain it.
+#[derive(Clone, Debug)]
+pub struct Stall {
+    /// The symptom.
+    pub pending: Pending,
+    /// The parts that it involves. Without any, it concerns only the brokers, or the partition of `pending`.
+    pub parts: Vec<Part>,
+    /// A time by which it had begun, or `Time::MAX`.
+    pub since: Time,
+}
 
-    let mut evidence = vec![pending.to_string()];
+impl Stall {
+    /// Describes a stall of unknown age.
+    pub fn new(pending: Pending, parts: Vec<Part>) -> Stall {
+        Stall { pending, parts, since: Time::MAX }
+    }
+
+    /// Describes a stall that an open transaction in the partition can cause.
+    pub fn in_log(pending: Pending, tp: TopicPartition) -> Stall {
+        Stall::new(pending, vec![Part::Partition(tp.clone()), Part::Transactions(tp)])
+    }
+
+    pub(crate) fn scope(&self) -> Scope<'_> {
+        match (self.pending.symptom, &self.pending.partition) {
+            (Symptom::BrokerDown | Symptom::ClientDown | Symptom::NoQuorumLeader, _) => Scope::Processes,
+            _ if !self.parts.is_empty() => Scope::Work(&self.parts),
+            (Symptom::ShareGroupBehind, Some(tp)) => Scope::Backlog(tp),
+            (_, Some(tp)) => Scope::Replicas(tp),
+            (_, None) => Scope::Brokers,
+        }
+    }
+}
+
+impl From<Pending> for Stall {
+    fn from(pending: Pending) -> Stall {
+        Stall::new(pending, Vec::new())
+    }
+}
+
+/// Reports something that had not recovered when the run ended.
+pub(crate) fn report(at: Time, stall: &Stall, last_heal: Option<Time>, out: &mut Findings) {
+    let mut evidence = vec![stall.pending.to_string()];
     evidence.extend(last_heal.map(|healed| format!("the last fault ended at {}", healed.in_words())));
-    out.add(scope, at, evidence, Some(pending));
+    out.done_by(stall.since).add(stall.scope(), at, evidence, Some(&stall.pending));
 }
 
 /// Lists everything that has not recovered yet.
-pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
+pub fn pending(state: &ClusterState<'_>) -> Vec<Stall> {
     let mut pending = Vec::new();
     for (id, why) in &state.down {
         let summary = format!("{} is not running", state.name(*id));
-        pending.push(Pending::new(Symptom::BrokerDown, summary).because(why));
+        pending.push(Pending::new(Symptom::BrokerDown, summary).because(why).into());
     }
     for (name, why) in &state.clients_down {
-        pending.push(Pending::new(Symptom::ClientDown, format!("client {name} is not running")).because(why));
+        pending.push(
+            Pending::new(Symptom::ClientDown, format!("client {name} is not running")).because(why).into(),
+        );
     }
 
     // The rest is measured against the quorum leader's metadata.
     let newest = state.brokers.iter().max_by_key(|b| (b.quorum().epoch, b.quorum().is_leader));
     let newest = newest.filter(|b| b.quorum().is_leader);
     if newest.is_none() && state.surveyed.is_none() {
-        pending.push(Pending::new(Symptom::NoQuorumLeader, "the metadata quorum has no leader"));
+        pending.push(Pending::new(Symptom::NoQuorumLeader, "the metadata quorum has no leader").into());
         return pending;
     }
 
@@ -102,7 +139,8 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
     let mut check = |p: PartitionView<'_>| {
         let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
         let found = pending_in(state, &tp, p, holders.get(&p.id).map_or(&[], Vec::as_slice));
-        pending.extend(found.into_iter().map(|it| Pending { partition: Some(tp.clone()), ..it }));
+        pending
+            .extend(found.into_iter().map(|it| Stall::from(Pending { partition: Some(tp.clone()), ..it })));
     };
     match newest {
         Some(newest) => newest.partitions(&mut check),
@@ -111,17 +149,16 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
 
     for broker in &state.brokers {
         pending_at(state, *broker, &mut pending);
-        pending.extend(newest.and_then(|newest| stale_metadata(state, *broker, newest.quorum().epoch)));
+        pending.extend(
+            newest.and_then(|newest| stale_metadata(state, *broker, newest.quorum().epoch)).map(Stall::from),
+        );
     }
 
     if state.outstanding > 0 {
         let summary = format!("{} records are neither acknowledged nor failed", state.outstanding);
-        pending.push(Pending::new(Symptom::RecordsOutstanding, summary));
+        pending.push(Stall::new(Pending::new(Symptom::RecordsOutstanding, summary), state.senders.clone()));
     }
-    for (id, tp, position) in &state.behind {
-        let summary = format!("consumer {id} is behind in {tp}");
-        pending.push(Pending::new(Symptom::ConsumerBehind, summary).because(position));
-    }
+    pending.extend_from_slice(&state.behind);
     pending
 }
 
@@ -201,10 +238,10 @@ fn ids(ids: &[NodeId]) -> String {
 }
 
 /// Lists one broker's open transactions, rebalances and unloaded coordinators.
-fn pending_at(state: &ClusterState<'_>, broker: &dyn BrokerView, pending: &mut Vec<Pending>) {
+fn pending_at(state: &ClusterState<'_>, broker: &dyn BrokerView, pending: &mut Vec<Stall>) {
     let id = broker.node_id();
     broker.hosted(&mut |p, replica| {
-        let name = || format!("{}-{}", p.topic.as_str(), p.id.partition);
+        let name = || TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
         broker.open_transactions(p.id, &mut |open| {
             let summary = format!(
                 "broker {id} has a transaction of producer {} open in {} since offset {}",
@@ -212,7 +249,7 @@ fn pending_at(state: &ClusterState<'_>, broker: &dyn BrokerView, pending: &mut V
                 name(),
                 open.first_offset
             );
-            pending.push(Pending::new(Symptom::TransactionOpenInLog, summary));
+            pending.push(Stall::in_log(Pending::new(Symptom::TransactionOpenInLog, summary), name()));
         });
 
         let internal = matches!(p.topic.as_str(), CONSUMER_OFFSETS | TRANSACTION_STATE);
@@ -222,7 +259,10 @@ fn pending_at(state: &ClusterState<'_>, broker: &dyn BrokerView, pending: &mut V
 
         if broker.coordinator(p.id).is_none() {
             let summary = format!("broker {id} leads {} and has not loaded its coordinator", name());
-            pending.push(Pending::new(Symptom::CoordinatorNotLoaded, summary));
+            pending.push(Stall::new(
+                Pending::new(Symptom::CoordinatorNotLoaded, summary),
+                vec![Part::Partition(name())],
+            ));
         }
         broker.coordinator_entries(p.id, &mut |entry| pending.extend(unfinished(broker, p.id, &entry)));
         pending.extend(assignments_under_way(state, broker, p.id));
@@ -235,7 +275,7 @@ fn assignments_under_way(
     state: &ClusterState<'_>,
     broker: &dyn BrokerView,
     tp: TopicIdPartition,
-) -> Vec<Pending> {
+) -> Vec<Stall> {
     let mut pending = Vec::new();
     for (name, held) in &state.writing_groups {
         let mut assigned = GroupSize::default();
@@ -249,17 +289,16 @@ fn assignments_under_way(
 
         if assigned.members == held.members && assigned.partitions > held.partitions {
             let summary = format!("group {name} has a member that has not taken up its partitions");
-            pending.push(Pending::new(Symptom::GroupRebalancing, summary));
+            pending.push(Stall::new(
+                Pending::new(Symptom::GroupRebalancing, summary),
+                vec![Part::Group(name.clone())],
+            ));
         }
     }
     pending
 }
 
-fn unfinished(
-    broker: &dyn BrokerView,
-    tp: TopicIdPartition,
-    entry: &CoordinatorEntry<'_>,
-) -> Option<Pending> {
+fn unfinished(broker: &dyn BrokerView, tp: TopicIdPartition, entry: &CoordinatorEntry<'_>) -> Option<Stall> {
     use TransactionState::{CompleteAbort, CompleteCommit, Dead, Empty};
 
     match entry {
@@ -271,11 +310,15 @@ fn unfinished(
                     "{partition} refused its marker with {error:?}, and the coordinator does not try again"
                 )
             });
-            Some(Pending { reason, ..Pending::new(Symptom::TransactionOpenAtCoordinator, summary) })
+            let pending = Pending { reason, ..Pending::new(Symptom::TransactionOpenAtCoordinator, summary) };
+            Some(Stall::new(pending, vec![Part::TransactionalId((*transactional_id).to_owned())]))
         }
         CoordinatorEntry::Group { group, rebalancing: true, epoch, .. } => {
             let summary = format!("group {group} is rebalancing after epoch {epoch}");
-            Some(Pending::new(Symptom::GroupRebalancing, summary))
+            Some(Stall::new(
+                Pending::new(Symptom::GroupRebalancing, summary),
+                vec![Part::Group((*group).to_owned())],
+            ))
         }
         _ => None,
     }

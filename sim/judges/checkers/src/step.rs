@@ -201,6 +201,7 @@ impl Checkers {
         let kinds = change.change_kinds();
         let mut election = Election::default();
         if kinds.intersects(ReplicaChanges::BECAME_LEADER) {
+            self.findings.causes.links.led(change.name);
             let replicas = self.model.replicas(change.slot);
             election = self.data_loss.new_leader(at, broker, (&change, replicas), &mut self.findings.causes);
         }

@@ -13,6 +13,8 @@ use trial_wire::messages::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatRe
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
 
 use crate::Property;
+use crate::cause::Scope;
+use crate::links::Part;
 use crate::model::ClusterModel;
 use crate::violation::Findings;
 
@@ -255,6 +257,6 @@ impl Judgement<'_> {
 
     fn report(&mut self, property: Property, what: String) {
         self.out.of(property);
-        self.out.report(self.at, vec![what]);
+        self.out.report_in(Scope::Work(&[Part::Group(self.id.to_string())]), self.at, vec![what]);
     }
 }

@@ -5,6 +5,7 @@ use trial_sorted::SortedMap;
 
 use crate::cause::{Causes, Scope};
 use crate::forgotten::ForgottenBatches;
+use crate::links::Part;
 
 /// A violation of a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +40,11 @@ pub(crate) struct Findings {
     property: Option<Property>,
     /// The place that the next report is about.
     subject: Option<(TopicPartition, Option<Offset>)>,
+    /// The time by which the harm of the next report was done, if that is not the time of the report.
+    done_by: Option<Time>,
     violations: Vec<Violation>,
+    /// The checks that could not be made.
+    pub(crate) unjudged: Vec<String>,
     counts: SortedMap<&'static str, u64>,
     /// The same counts, split by cause.
     counts_by_cause: SortedMap<(&'static str, Option<CauseKind>), u64>,
@@ -72,8 +77,48 @@ impl Findings {
         self
     }
 
+    /// Dates the harm of the next report. A cause that struck later does not explain it.
+    pub(crate) fn done_by(&mut self, at: Time) -> &mut Findings {
+        self.done_by = Some(at);
+        self
+    }
+
+    /// Dates the harm of the next report by the write of a record.
+    pub(crate) fn done_by_write(&mut self, tp: &TopicPartition, offset: Offset) -> &mut Findings {
+        self.done_by(self.causes.written_by(tp, offset))
+    }
+
+    /// Dates a reader's jump to `end`. A later loss can put records at the offsets that it passed.
+    pub(crate) fn done_by_jump(&mut self, at: Time, tp: &TopicPartition, end: Offset) -> &mut Findings {
+        self.done_by(at.max(self.causes.rewritten_at(tp, end + -1)))
+    }
+
+    /// Records that a check could not be made, which is no violation.
+    pub(crate) fn cannot_judge(&mut self, why: String) {
+        self.unjudged.push(why);
+    }
+
+    /// Reports a violation in the partition that it is [about](Findings::about), or else in the brokers' own state.
     pub(crate) fn report(&mut self, at: Time, evidence: Vec<String>) {
-        self.report_in(Scope::Cluster, at, evidence);
+        match self.subject.clone() {
+            Some((tp, _)) => self.report_in(Scope::Work(&[Part::Partition(tp)]), at, evidence),
+            None => self.report_in(Scope::Brokers, at, evidence),
+        }
+    }
+
+    /// Reports a violation by one group in one partition.
+    pub(crate) fn report_of_group(
+        &mut self,
+        (group, tp): (&str, &TopicPartition),
+        at: Time,
+        evidence: Vec<String>,
+    ) {
+        self.subject.get_or_insert_with(|| (tp.clone(), None));
+        self.report_in(
+            Scope::Work(&[Part::Partition(tp.clone()), Part::Commits(group.to_owned())]),
+            at,
+            evidence,
+        );
     }
 
     /// Reports a violation that only causes within `scope` can explain.
@@ -91,12 +136,13 @@ impl Findings {
     ) {
         let property = self.property.expect("a property is named before it is checked");
         let subject = self.subject.take();
+        let done_by = self.done_by.take().unwrap_or(at);
         if !self.wants(property) {
             return;
         }
 
         *self.counts.entry(property.name()).or_default() += 1;
-        let cause = self.causes.blame(property, scope);
+        let cause = self.causes.blame(property, scope, done_by);
         *self.counts_by_cause.entry((property.name(), cause)).or_default() += 1;
 
         // Limit each cause separately, so that explained violations never crowd out an unexplained one.
@@ -108,8 +154,7 @@ impl Findings {
         let (partition, offset) = match (subject, scope) {
             (Some((tp, offset)), _) => (Some(tp), offset),
             (None, Scope::Missing(tp, offset)) => (Some(tp.clone()), Some(offset)),
-            (None, Scope::Replicas(tp) | Scope::Clients(tp) | Scope::Backlog(tp)) => (Some(tp.clone()), None),
-            (None, Scope::Cluster | Scope::Processes) => (None, None),
+            (None, _) => (scope.partition().cloned(), None),
         };
         let pending = pending.cloned();
         self.violations.push(Violation { property, at, evidence, cause, partition, offset, pending });

@@ -79,7 +79,7 @@ impl Across {
                 Effect::Close { conn } => _ = self.foreign.remove(&(step.host, *conn)),
                 Effect::Send { conn, message: Message::Request(request) } => {
                     let cluster = self.foreign.get(&(step.host, *conn)).unwrap_or(&row.cluster);
-                    clusters[cluster.0 as usize].service_request(&request.body, is_outside);
+                    clusters[cluster.0 as usize].service_request(step.host, &request.body, is_outside);
                 }
                 _ => {}
             }

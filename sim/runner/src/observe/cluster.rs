@@ -28,6 +28,7 @@ use crate::producer_ids::ProducerIdSamples;
 use crate::real::RealWatch;
 use crate::run::Supervision;
 use crate::services::show_step;
+use crate::stuck::StuckClients;
 
 /// The number of trace lines kept with each violation.
 const TRACE_LINES: usize = 12;
@@ -48,6 +49,7 @@ pub struct ClusterWatch {
     pub(crate) outside: OutsideCoordination,
     pub(crate) producer_ids: ProducerIdSamples,
     pub(crate) lag: LagSamples,
+    pub(crate) stuck: StuckClients,
     /// Set if the scenario has a supervisor. The run acts on it; here it only follows the servers.
     pub(crate) supervision: Option<Supervision>,
     /// The timeline.
@@ -117,6 +119,7 @@ impl ClusterWatch {
             outside: OutsideCoordination::default(),
             producer_ids: ProducerIdSamples::default(),
             lag: LagSamples::default(),
+            stuck: StuckClients::default(),
             supervision: scenario.cluster.supervisor.map(Supervision::new),
             timeline: TimelineBuilder::new(table, id),
             services: services.collect(),
@@ -142,7 +145,8 @@ impl ClusterWatch {
     }
 
     /// Sees a request that an external client sends.
-    pub(crate) fn outside_request(&mut self, request: &RequestKind) {
+    pub(crate) fn outside_request(&mut self, host: HostId, request: &RequestKind) {
+        self.checkers.links_mut().requested(host.0, request);
         tell_checkers(request, &mut self.checkers);
         self.outside.requested(request);
         if let RequestKind::Produce(produce) = request {
@@ -155,10 +159,16 @@ impl ClusterWatch {
     }
 
     /// Sees a request that a service sends to this cluster.
-    pub(super) fn service_request(&mut self, request: &RequestKind, is_for_outside_clients: bool) {
+    pub(super) fn service_request(
+        &mut self,
+        host: HostId,
+        request: &RequestKind,
+        is_for_outside_clients: bool,
+    ) {
         if is_for_outside_clients {
-            self.outside_request(request);
+            self.outside_request(host, request);
         } else {
+            self.checkers.links_mut().requested(host.0, request);
             tell_checkers(request, &mut self.checkers);
         }
     }
@@ -232,7 +242,7 @@ impl ClusterWatch {
 
         let row = &table[step.host];
         for effect in step.effects {
-            self.effect(row, step, effect);
+            self.effect(table, row, step, effect);
         }
 
         match (node, row.role) {
@@ -274,6 +284,9 @@ impl ClusterWatch {
         match (event, row.role) {
             (Lifecycle::Killed | Lifecycle::Halted(_) | Lifecycle::PoweredOff, Role::Server(server)) => {
                 self.checkers.broker_down(server.node, *event == Lifecycle::PoweredOff);
+                if *event == Lifecycle::PoweredOff {
+                    self.checkers.power_cut(at, server.node);
+                }
                 self.checkers.connections_closed(at, server.node);
                 if let Some(contracts) = &mut self.contracts {
                     contracts.down(server.node, *event == Lifecycle::PoweredOff);
@@ -291,10 +304,11 @@ impl ClusterWatch {
     }
 
     #[inline]
-    fn effect(&mut self, row: &HostRow, step: &StepFacts<'_>, effect: &Effect) {
+    fn effect(&mut self, table: &HostTable, row: &HostRow, step: &StepFacts<'_>, effect: &Effect) {
         match (effect, row.role) {
             (Effect::History(event), _) => {
                 self.checkers.client_event(step.at, event);
+                self.stuck.client_event(step.host, event);
                 if let Some(history) = &mut self.history {
                     trial_memory::push(history, (step.at, event.clone()));
                 }
@@ -315,10 +329,22 @@ impl ClusterWatch {
             // It may be for another cluster, so `Across` passes it on.
             (Effect::Send { .. }, Role::Service(_)) if self.scenario.has_several_clusters() => {}
             (Effect::Send { message: Message::Request(request), .. }, Role::Service(index)) => {
-                self.service_request(&request.body, self.writes_for_outside_clients(index))
+                self.service_request(step.host, &request.body, self.writes_for_outside_clients(index))
             }
-            (Effect::Send { message: Message::Request(request), .. }, _) => {
+            (Effect::Send { message: Message::Request(request), .. }, role) => {
+                // The operator and the auditor visit every topic, which links none of them.
+                if matches!(role, Role::Workload(_)) {
+                    self.checkers.links_mut().requested(step.host.0, &request.body);
+                }
                 tell_checkers(&request.body, &mut self.checkers)
+            }
+            (Effect::Connect { to, .. }, Role::Workload(_) | Role::Service(_))
+                if !self.services.is_empty() =>
+            {
+                let mut services = table.all().filter(|(_, peer)| matches!(peer.role, Role::Service(_)));
+                if let Some((service, _)) = services.find(|(_, peer)| peer.name == to.host.as_str()) {
+                    self.checkers.links_mut().connected(step.host.0, service.0);
+                }
             }
             _ => {}
         }
@@ -344,7 +370,7 @@ impl ClusterWatch {
         self.checkers.broker_acted(step.at, (broker, disk), occasion, step.effects);
         if let Some(contracts) = &mut self.contracts {
             for (property, evidence) in contracts.after(step, broker, disk) {
-                self.checkers.service_violated(step.at, property, vec![evidence]);
+                self.checkers.service_violated(step.at, property, &[], vec![evidence]);
             }
         }
         Ok(())

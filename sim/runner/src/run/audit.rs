@@ -1,5 +1,6 @@
 //! Reads topics, offsets and logs once more at the end of a run, for the checkers.
 
+use trial_checkers::{Part, Stall};
 use trial_node::view::BrokerView;
 use trial_node::{Pending, Symptom, Time, TopicPartition};
 use trial_scenarios::plan;
@@ -17,7 +18,7 @@ use crate::view::ClusterView;
 #[derive(Default)]
 struct Progress {
     done: Vec<TopicPartition>,
-    behind: Vec<Pending>,
+    behind: Vec<Stall>,
 }
 
 impl AnyRun {
@@ -25,7 +26,7 @@ impl AnyRun {
     pub(super) fn audit_and_finish(
         &mut self,
         cluster: ClusterId,
-        mut pending: Vec<Pending>,
+        mut pending: Vec<Stall>,
         progress: &mut dyn FnMut(Time),
     ) -> Result<(), RunError> {
         if self.cluster(cluster).lost_at().is_some() {
@@ -33,7 +34,7 @@ impl AnyRun {
             return Ok(());
         }
 
-        pending.extend(self.cluster(cluster).abandoned_reads());
+        pending.extend(self.cluster(cluster).abandoned_reads().into_iter().map(Stall::from));
 
         // Leader balancing may be moving a coordinator when the audit ends.
         let mut committed = self.cluster(cluster).committed_offsets();
@@ -41,7 +42,7 @@ impl AnyRun {
         committed.extend(self.cluster(cluster).committed_offsets());
         self.watch.of_mut(cluster).checkers.committed_offsets(committed);
 
-        self.watch.of_mut(cluster).unrecovered = pending.first().cloned();
+        self.watch.of_mut(cluster).unrecovered = pending.first().map(|stall| stall.pending.clone());
         self.open_logs_again(cluster);
         self.compare_segments()?;
         self.watch.of_mut(cluster).checkers.finish(self.world.now(), &pending);
@@ -61,11 +62,7 @@ impl AnyRun {
 
     /// Rereads every topic from the start with a fresh consumer, to catch records that were lost after being
     /// read. Returns the reads that did not finish.
-    fn audit(
-        &mut self,
-        cluster: ClusterId,
-        progress: &mut dyn FnMut(Time),
-    ) -> Result<Vec<Pending>, RunError> {
+    fn audit(&mut self, cluster: ClusterId, progress: &mut dyn FnMut(Time)) -> Result<Vec<Stall>, RunError> {
         let view = self.cluster(cluster);
         let topics = view.topics_at_the_end();
         if topics.is_empty() {
@@ -78,7 +75,7 @@ impl AnyRun {
         loop {
             self.advance(self.world.now() + self.drain_step(), progress)?;
             let Some(auditor) = self.world.node(host).and_then(Member::client) else {
-                return Ok(vec![Pending::new(Symptom::AuditDown, "the audit client is not running")]);
+                return Ok(vec![Pending::new(Symptom::AuditDown, "the audit client is not running").into()]);
             };
 
             let Progress { done, behind } = self.cluster(cluster).progress_of(auditor);
@@ -149,7 +146,10 @@ impl ClusterView<'_> {
         for consumer in auditor.view().consumers {
             if consumer.partitions.is_empty() {
                 let summary = "the audit found no partitions for a topic";
-                progress.behind.push(Pending::new(Symptom::AuditWithoutPartitions, summary));
+                let parts = Vec::from_iter(consumer.awaited.map(|tp| Part::Topic(tp.topic)));
+                progress
+                    .behind
+                    .push(Stall::new(Pending::new(Symptom::AuditWithoutPartitions, summary), parts));
             }
 
             for p in consumer.partitions.into_iter().filter(|p| !is_gone(&p.tp)) {
@@ -161,7 +161,7 @@ impl ClusterView<'_> {
                     progress.done.push(p.tp);
                 } else {
                     let summary = format!("the audit cannot read {} to its end", p.tp);
-                    progress.behind.push(Pending::new(Symptom::AuditBehind, summary));
+                    progress.behind.push(Stall::in_log(Pending::new(Symptom::AuditBehind, summary), p.tp));
                 }
             }
         }

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use trial_checkers::{ClusterState, Violation};
+use trial_checkers::{CauseKind, ClusterState, Part, Stall};
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Offset, Pending, Property, Span, Symptom, Time, TopicPartition};
 use trial_service::LogEnds;
@@ -48,7 +48,7 @@ impl MetadataSamples {
 impl AnyRun {
     /// Runs to the planned end, and on until all clusters have recovered or `settle` is over. Returns what is
     /// still pending in each.
-    pub(super) fn drain(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Vec<Vec<Pending>>, RunError> {
+    pub(super) fn drain(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Vec<Vec<Stall>>, RunError> {
         let end = self.planned();
         self.advance(Time(end.0.saturating_sub(METADATA_PROPAGATION.0)), progress)?;
         let mut samples = Vec::from_iter(self.watch.cluster_ids().map(|id| self.cluster(id).first_sample()));
@@ -93,7 +93,7 @@ impl AnyRun {
                 }
             };
             let waited = self.world.now().since(end);
-            if !is_over && waited >= SETTLE_AFTER_LOSS && self.may_give_up() {
+            if !is_over && waited >= SETTLE_AFTER_LOSS && self.may_give_up(&pending[0]) {
                 // The audit goes by the scenario's `settle` too.
                 self.watch.first_mut().scenario.settle = Some(waited);
                 self.shortened_settle = Some(waited);
@@ -101,7 +101,7 @@ impl AnyRun {
             }
             if is_over || self.world.now() >= deadline {
                 for (id, pending) in self.watch.cluster_ids().zip(&mut pending).filter(|_| !is_drained) {
-                    pending.splice(..0, self.running_in_crash_loop(id, end));
+                    pending.splice(..0, self.running_in_crash_loop(id, end).into_iter().map(Stall::from));
                 }
                 return Ok(pending);
             }
@@ -110,7 +110,7 @@ impl AnyRun {
     }
 
     /// Returns true if [`RunOptions::gives_up_after_loss`](super::RunOptions::gives_up_after_loss) applies.
-    fn may_give_up(&self) -> bool {
+    fn may_give_up(&self, pending: &[Stall]) -> bool {
         // The run must be the one that a file with the shorter `settle` gives, and a roll has used the longer one.
         let [cluster] = &self.watch.clusters[..] else { return false };
         if !self.gives_up_after_loss || cluster.scenario.settle.is_some() || !self.rolls.is_empty() {
@@ -119,10 +119,12 @@ impl AnyRun {
 
         // A red run waits in full, because all its findings are reported.
         let violations = cluster.checkers.violations();
-        let is_allowed =
-            |it: &Violation| it.cause.is_some_and(|cause| causes::is_allowed(&cluster.scenario, cause));
+        let is_allowed = |cause: Option<CauseKind>| {
+            cause.is_some_and(|cause| causes::is_allowed(&cluster.scenario, cause))
+        };
         violations.iter().any(|it| it.property == Property::LeaderCompleteness)
-            && violations.iter().all(is_allowed)
+            && violations.iter().all(|it| is_allowed(it.cause))
+            && pending.iter().all(|stall| is_allowed(cluster.checkers.cause_of(stall)))
     }
 
     /// Returns the time between two checks for recovery. Each visits every partition, so a very large cluster
@@ -155,7 +157,7 @@ impl ClusterView<'_> {
     }
 
     /// Lists everything that has not recovered yet.
-    pub(crate) fn pending(&self, samples: &mut MetadataSamples) -> Vec<Pending> {
+    pub(crate) fn pending(&self, samples: &mut MetadataSamples) -> Vec<Stall> {
         let mut unfinished = self.pending_of_services();
         if self.lost_at().is_some() {
             return unfinished;
@@ -188,7 +190,9 @@ impl ClusterView<'_> {
                 (Some(Member::Broker(broker)), _) => state.brokers.push(&**broker as &dyn BrokerView),
                 (Some(Member::Client(client)), _) => {
                     let view = client.view();
-                    unfinished.extend(self.note_client(&view, &ends, &mut state));
+                    let of_client = self.note_client((host, &view), &ends, &mut state);
+                    unfinished
+                        .extend(of_client.into_iter().map(|it| Stall::new(it, vec![Part::Host(host.0)])));
                     workers.extend(view.workers);
                 }
                 (Some(Member::Service(_)), _) | (None, Role::Outside | Role::App(_)) => {}
@@ -206,16 +210,18 @@ impl ClusterView<'_> {
         let loading =
             self.running().filter(|(host, broker)| broker.is_loading_logs() && !run.is_struck(*host));
         let mut pending = Vec::from_iter(loading.map(|(host, _)| {
-            Pending::new(Symptom::BrokerDown, format!("{} is still loading its logs", run.world.name(host)))
+            let summary = format!("{} is still loading its logs", run.world.name(host));
+            Stall::from(Pending::new(Symptom::BrokerDown, summary))
         }));
         pending.extend(trial_checkers::pending(&state));
-        pending.extend(self.pending_in_survey());
+        pending.extend(self.pending_in_survey().into_iter().map(Stall::from));
         pending.extend(unfinished);
         // A service that has failed says why, and its group only waits for it.
-        if pending.iter().any(|it| matches!(it.symptom, Symptom::ServiceFailed)) {
-            pending.stable_sort_by_key(|it| matches!(it.symptom, Symptom::GroupRebalancing));
+        if pending.iter().any(|it| matches!(it.pending.symptom, Symptom::ServiceFailed)) {
+            pending.stable_sort_by_key(|it| matches!(it.pending.symptom, Symptom::GroupRebalancing));
         }
         pending.extend(crate::share_groups::pending(run.world.now(), &workers, &self.watch.checkers));
+        self.date(&mut pending);
         pending
     }
 
@@ -261,12 +267,23 @@ impl ClusterView<'_> {
     /// Adds a client's unanswered records and unread partitions to `state`. Returns the rest that it waits for.
     fn note_client(
         &self,
-        client: &ClientView,
+        (host, client): (HostId, &ClientView),
         ends: &SortedMap<TopicPartition, LogEnds>,
         state: &mut ClusterState<'_>,
     ) -> Vec<Pending> {
         let checkers = &self.watch.checkers;
-        state.outstanding += client.producers.iter().map(|producer| producer.outstanding).sum::<u64>();
+        let outstanding: u64 = client.producers.iter().map(|producer| producer.outstanding).sum();
+        state.outstanding += outstanding;
+        state.senders.extend((outstanding > 0).then_some(Part::Host(host.0)));
+
+        let behind = |consumer: u32, tp: &TopicPartition, why: String| {
+            let pending =
+                Pending::new(Symptom::ConsumerBehind, format!("consumer {consumer} is behind in {tp}"));
+            // A client that writes too can be held up by any of its partitions.
+            let reader =
+                if client.producers.is_empty() { Part::Membership(host.0) } else { Part::Host(host.0) };
+            Stall::new(pending.because(why), vec![reader, Part::Partition(tp.clone())])
+        };
 
         let mut unfinished = unfinished_at(client);
         for consumer in &client.consumers {
@@ -291,7 +308,7 @@ impl ClusterView<'_> {
                 .filter(|tp| ends.contains_key(*tp) && !checkers.is_deleted(&tp.topic))
             {
                 let what = format!("it has no metadata for the topic{}", consumer.holdup);
-                state.behind.push((consumer.number, tp.clone(), what));
+                state.behind.push(behind(consumer.number, tp, what));
             }
             for p in consumer.partitions.iter().filter(|p| !checkers.is_deleted(&p.tp.topic)) {
                 // The consumer's own end offset is stale if it has stopped fetching.
@@ -305,7 +322,7 @@ impl ClusterView<'_> {
                         text(end),
                         consumer.holdup
                     );
-                    state.behind.push((consumer.number, p.tp.clone(), what));
+                    state.behind.push(behind(consumer.number, &p.tp, what));
                 }
             }
         }

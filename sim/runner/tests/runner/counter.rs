@@ -242,7 +242,7 @@ impl Watcher for CounterWatcher {
                 property: UNIQUE,
                 at,
                 evidence,
-                causes: CauseScope::Cluster,
+                causes: CauseScope::Service,
             });
         }
     }

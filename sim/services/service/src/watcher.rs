@@ -53,6 +53,7 @@ pub trait Watcher: Send {
 
     /// Lists what has not recovered since the last fault. The run goes on until nothing is left or `settle` is
     /// over; what remains then violates `liveness`. Work stays on the list even if no process is left to do it.
+    /// An entry with a partition is put down only to causes that touched it, or the hosts that use its topic.
     ///
     /// In a cluster that is lost, this and `violations` are called only if the watcher follows all clusters.
     fn pending(&self, _run: &dyn RunView) -> Vec<Pending> {
@@ -127,8 +128,8 @@ pub trait RunView {
     fn has_outside_clients(&self) -> bool;
     /// Returns true if the run has any faults.
     fn has_faults(&self) -> bool;
-    /// Returns true if any property was violated so far.
-    fn has_violations(&self) -> bool;
+    /// Returns true if a known cause can explain that these hosts have done no work.
+    fn is_held_up(&self, hosts: &[String]) -> bool;
 
     /// Says that none of the service's `hosts` has a process that can work, if that is so.
     fn absence(&self, hosts: &[String]) -> Option<String> {
@@ -183,9 +184,11 @@ pub struct ServiceViolation {
 /// The place in which a known cause, such as an unclean election, must have struck to be blamed for a violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CauseScope {
-    /// Anywhere in the cluster.
-    Cluster,
-    /// In this partition, or in the topics of the coordinators.
+    /// In the topics that the service uses, or at its coordinators.
+    Service,
+    /// The same for the members of this group.
+    Group(String),
+    /// In this partition, or at the coordinators of its readers and writers.
     Partition(TopicPartition),
     /// Nowhere: it would happen on a flawless cluster too.
     Nowhere,

@@ -256,7 +256,12 @@ impl Watcher for StoreWatcher {
             ledgers.filter(|(tp, (_, ledger))| ledger.is_behind(self.judge.copies.get(tp).unwrap_or(&none)));
         let pending =
             |name| format!("the object store is behind in {name}, which has closed segments to upload");
-        behind.map(|(_, (name, _))| Pending::new(Symptom::ServiceBehind, pending(name))).collect()
+        behind
+            .map(|(_, (name, _))| Pending {
+                partition: Some(name.clone()),
+                ..Pending::new(Symptom::ServiceBehind, pending(name))
+            })
+            .collect()
     }
 
     fn violations(&mut self, _: &dyn RunView, _: bool) -> Vec<ServiceViolation> {

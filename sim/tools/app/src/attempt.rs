@@ -250,7 +250,10 @@ fn reservations(cluster: &RunRecord, script: &Script) -> Vec<Reservation> {
     let relevant = cluster.reservations.iter().filter(|it| match it.kind {
         ReservationKind::FaultSkipped | ReservationKind::FaultMissed => *script == Script::AsWritten,
         ReservationKind::SettingIgnored | ReservationKind::KnownDifference => true,
-        ReservationKind::NotJudged | ReservationKind::UnlikeObserved | ReservationKind::BoundDropped => false,
+        ReservationKind::NotJudged
+        | ReservationKind::UnlikeObserved
+        | ReservationKind::BoundDropped
+        | ReservationKind::LossAllowed => false,
     });
     relevant.cloned().collect()
 }

@@ -156,7 +156,7 @@ impl GuestRun<'_> {
     fn judge(&mut self, pending: Vec<String>, quota: Option<&str>) -> Result<(), EarlyEnd> {
         let unfinished = pending.first().cloned().unwrap_or_default();
         let blamed = pending.into_iter().filter(|_| quota.is_none() && self.refusal.is_none());
-        let blamed: Vec<_> = blamed.map(|line| Pending::new(Symptom::Other, line)).collect();
+        let blamed: Vec<_> = blamed.map(|line| Pending::new(Symptom::Other, line).into()).collect();
         self.run.watch.first_mut().checkers.finish(self.run.world.now(), &blamed);
         self.run.watch.keep_traces();
 

@@ -2,7 +2,6 @@
 
 use trial_node::{Offset, RecordId, Time, TopicPartition};
 
-use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
@@ -56,8 +55,7 @@ fn check(
 ) {
     if acked.1 != Offset::UNKNOWN && !(acked.0 == read.0 && out.forgotten.excuse(id, read.0, read.1, acked.1))
     {
-        out.about(acked.0, Some(acked.1)).report_in(
-            Scope::Clients(read.0),
+        out.about(acked.0, Some(acked.1)).done_by_write(read.0, read.1.max(acked.1)).report(
             at,
             vec![format!(
                 "record {} of producer {} was acknowledged at {} offset {} and read at {} offset {}",

@@ -1,9 +1,10 @@
 //! Checks that bank transfers neither create nor destroy money.
 
 use trial_node::{Content, RecordId, Time};
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 
-use crate::client::{EventKinds, History};
+use crate::cause::Scope;
+use crate::client::{EventKinds, History, harm};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
 
@@ -41,26 +42,36 @@ impl ClientProperty for Conservation {
         for topic in topics {
             if !history.is_topic_audited(topic) {
                 let what = format!("{topic} could not be read to the end, so its balance cannot be checked");
-                out.report(at, vec![what]);
+                out.cannot_judge(what);
                 continue;
             }
 
             // A debit or credit that appears twice in the log counts twice.
-            let there = history.partitions_of(topic).flat_map(|(_, _, known)| known.audited.iter());
+            let partitions = Vec::from_iter(history.partitions_of(topic));
+            let there = partitions.iter().flat_map(|(_, _, known)| known.audited.iter());
             let amounts =
                 there.filter_map(|(_, id)| match history.contents().get(&id.filter(is_whole)?)? {
-                    Content::Transfer { amount, .. } => Some(*amount),
+                    Content::Transfer { amount, .. } => Some((history.sent((*id)?)?.transaction(), *amount)),
                     _ => None,
                 });
             let mut sum = 0;
             let mut sides = 0;
-            for amount in amounts {
+            for (_, amount) in amounts.clone() {
                 sum += amount;
                 sides += 1;
             }
 
             if sum != 0 {
-                out.report(
+                // The first transfer that does not add up decides the cause.
+                let mut sums = SortedMap::new();
+                for (transaction, amount) in amounts {
+                    *sums.entry(transaction).or_insert(0) += amount;
+                }
+                let first = sums.into_iter().find_map(|(transaction, sum)| transaction.filter(|_| sum != 0));
+                let records = first.map_or(&[][..], |index| &history.transactions().get(index).sent);
+                let (parts, done_by) = harm::of_records(records, history, &out.causes);
+                out.done_by(done_by).report_in(
+                    Scope::Work(&parts),
                     at,
                     vec![format!("the {sides} debits and credits in {topic} sum to {sum}, expected 0")],
                 );

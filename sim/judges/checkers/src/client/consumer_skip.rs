@@ -79,7 +79,7 @@ impl ClientProperty for ConsumerSkip {
                 .map(|(offset, _)| offset.0);
 
             if let Some(offset) = read.or(acked) {
-                out.report_in(
+                out.done_by_jump(gap.at, name, gap.to).report_in(
                     Scope::Clients(name),
                     gap.at,
                     vec![
@@ -123,6 +123,6 @@ fn report_unprocessed(history: &History, out: &mut Findings) {
                 gap.end
             ),
         ];
-        out.report_in(Scope::Clients(name), at, evidence);
+        out.done_by_jump(at, name, gap.end).report_of_group((group, name), at, evidence);
     }
 }

@@ -1,6 +1,5 @@
 //! Checks that idempotent producers never write a record twice.
 
-use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
@@ -32,8 +31,7 @@ impl ClientProperty for Duplicate {
             && !(first_slot == slot && out.forgotten.excuse(id, tp, first, offset))
         {
             let (first_tp, _) = history.partition(first_slot);
-            out.about(tp, Some(offset)).report_in(
-                Scope::Clients(tp),
+            out.about(tp, Some(offset)).done_by_write(tp, offset.max(first)).report(
                 at,
                 vec![format!(
                     "record {} of producer {} was read at {first_tp} offset {first}, and again at {tp} offset {offset} by \

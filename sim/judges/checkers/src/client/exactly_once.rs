@@ -1,12 +1,14 @@
 //! Checks that each consume-transform-produce pipeline meets its delivery guarantee.
 
-use trial_node::{Content, Offset, Promise, Time};
+use trial_node::{ClientEvent, Content, GroupEvent, Offset, Promise, RecordId, Time, TopicPartition};
 use trial_sorted::{Sort, SortedMap};
 
+use crate::cause::{Causes, Scope};
 use crate::client::readers::Jump;
 use crate::client::transactions::{State, Transaction};
-use crate::client::{EventKinds, History};
+use crate::client::{Event, EventKinds, History, ObservedEvent, harm};
 use crate::forgotten::ForgottenBatches;
+use crate::links::Part;
 use crate::load::{DeclaredPipeline, PipelineCounts};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
@@ -20,7 +22,25 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[derive(Clone, Default)]
-pub(crate) struct ExactlyOnce;
+pub(crate) struct ExactlyOnce {
+    /// The pipelines' commits outside transactions.
+    commits: Vec<Commit>,
+}
+
+/// A commit of one partition's offset.
+#[derive(Clone)]
+struct Commit {
+    /// The consumer and its number for the commit.
+    id: (u32, u64),
+    /// The index of the pipeline, and the slot of the partition.
+    place: (usize, u32),
+    offset: Offset,
+    /// `Time::MAX` until it is acknowledged.
+    acked_at: Time,
+}
+
+/// The records that were sent for each input, whatever became of them.
+type Outputs<'a> = SortedMap<(&'a TopicPartition, Offset), Vec<RecordId>>;
 
 /// One record that a pipeline read or should have read.
 #[derive(Clone, Copy, Debug, Default)]
@@ -195,13 +215,94 @@ pub(crate) fn count(pipeline: &DeclaredPipeline, history: &History) -> PipelineC
     counts
 }
 
+fn outputs<'a>(pipeline: &DeclaredPipeline, history: &'a History) -> Outputs<'a> {
+    let mut outputs = Outputs::new();
+    for (id, content) in history.contents().iter() {
+        let place = history.sent(id).and_then(|sent| sent.audited().or(sent.acked()));
+        if let Content::Copy { source, offset } = content
+            && place.is_none_or(|(slot, _)| history.partition(slot).0.topic == pipeline.to)
+        {
+            outputs.entry((source, *offset)).or_default().push(id);
+        }
+    }
+    outputs
+}
+
+/// Finds the partitions in which the outputs of one input did not end up as their producers were told. Also returns
+/// the time by which their fate was settled.
+fn fate_of(
+    pipeline: &DeclaredPipeline,
+    (input, outputs): (Input, &[RecordId]),
+    history: &History,
+    causes: &Causes,
+) -> (Vec<Part>, Time) {
+    let outputs = outputs.iter().filter_map(|id| Some((*id, history.sent(*id)?)));
+    let has_retries =
+        (outputs.clone().filter(|(_, sent)| sent.audited().is_some()).count() as u64) < input.outputs;
+
+    let mut parts = Vec::new();
+    let mut done_by = Time::ZERO;
+    for (id, sent) in outputs {
+        let transaction = history.transaction_of(sent);
+        let settled_at = match (sent.audited(), transaction.map(|it| it.state)) {
+            (None, Some(State::Aborted)) => Time::ZERO,
+            (None, _) if sent.acked().is_none() => {
+                parts.extend((input.outputs == 0).then(|| Part::Topic(pipeline.to.clone())));
+                Time::ZERO
+            }
+            (Some(_), None | Some(State::Committed)) if !has_retries => {
+                transaction.map_or(Time::MAX, |it| it.committed_at)
+            }
+            _ => {
+                let (partitions, at) = harm::of_records(&[id], history, causes);
+                parts.extend(partitions);
+                at
+            }
+        };
+        done_by = done_by.max(settled_at);
+    }
+    (parts, done_by)
+}
+
+impl ExactlyOnce {
+    /// Returns the time by which a group had passed an offset for good, or `Time::MAX`.
+    fn passed_at(&self, place: (usize, u32), offset: Offset) -> Time {
+        let latest_first = self.commits.iter().rev().filter(|commit| commit.place == place);
+        latest_first
+            .take_while(|commit| commit.offset > offset)
+            .fold(Time::MAX, |at, commit| at.min(commit.acked_at))
+    }
+}
+
 impl ClientProperty for ExactlyOnce {
     fn concerns(&self) -> EventKinds {
-        EventKinds::NONE
+        EventKinds::OTHER
+    }
+
+    fn event(&mut self, seen: &ObservedEvent<'_>, history: &History, _: &mut Findings) {
+        let Event::Single(ClientEvent::Group(event)) = seen.event else { return };
+        match event {
+            GroupEvent::CommitInvoked { consumer, group, commit, offsets, transaction: None, .. } => {
+                let Some(pipeline) =
+                    history.load().pipelines.iter().position(|it| it.group == group.as_str())
+                else {
+                    return;
+                };
+                self.commits.extend(offsets.iter().filter_map(|(tp, offset)| {
+                    let place = (pipeline, history.slot(tp)?);
+                    Some(Commit { id: (*consumer, *commit), place, offset: *offset, acked_at: Time::MAX })
+                }));
+            }
+            GroupEvent::CommitAcked { consumer, commit } => {
+                let unanswered = self.commits.iter_mut().rev().take_while(|it| it.acked_at == Time::MAX);
+                unanswered.filter(|it| it.id == (*consumer, *commit)).for_each(|it| it.acked_at = seen.at);
+            }
+            _ => {}
+        }
     }
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
-        for pipeline in &history.load().pipelines {
+        for (index, pipeline) in history.load().pipelines.iter().enumerate() {
             // Outputs name their inputs by offset, which is ambiguous once a name is reused.
             if history.was_deleted(&pipeline.from) {
                 continue;
@@ -212,10 +313,11 @@ impl ClientProperty for ExactlyOnce {
                     "{topic} could not be read to the end, so the output of group {} cannot be checked",
                     pipeline.group
                 );
-                out.report(at, vec![what]);
+                out.cannot_judge(what);
                 continue;
             }
 
+            let mut all_outputs = None;
             let readers = &history.readers;
             let member = history.readers.member_of(&pipeline.group);
             let mut inputs = inputs(pipeline, history);
@@ -266,7 +368,21 @@ impl ClientProperty for ExactlyOnce {
                     _ => continue,
                 };
 
-                out.about(tp, Some(offset)).report(
+                let sent = all_outputs.get_or_insert_with(|| outputs(pipeline, history)).get(&(tp, offset));
+                let (mut parts, settled_at) =
+                    fate_of(pipeline, (input, sent.map_or(&[], Vec::as_slice)), history, &out.causes);
+                parts.extend([Part::Input(tp.clone()), Part::Commits(pipeline.group.clone())]);
+                let rewritten_at = out.causes.rewritten_at(tp, offset);
+                let done_by = match input.outputs {
+                    0 if input.missing > 0 => settled_at.max(rewritten_at),
+                    0 => settled_at.max(self.passed_at((index, slot), offset)).max(rewritten_at),
+                    2.. if may_have_existed => settled_at,
+                    // The input or its commit has gone, which can happen at any time.
+                    _ => at,
+                };
+
+                out.about(tp, Some(offset)).done_by(done_by).report_in(
+                    Scope::Work(&parts),
                     at,
                     vec![
                         format!("{tp} offset {offset} {what} in {}", pipeline.to.as_str()),

@@ -6,7 +6,6 @@ use trial_node::{ClientEvent, GroupEvent, Offset, Time, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
-use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
@@ -123,8 +122,8 @@ impl ClientProperty for GroupPosition {
                 };
 
                 let group = group.as_str();
-                out.about(tp, Some(*to)).report_in(
-                    Scope::Clients(tp),
+                out.about(tp, Some(*to)).report_of_group(
+                    (group, tp),
                     at,
                     vec![format!("consumer {consumer} resumed at {tp} offset {to} for group {group}"), why],
                 );
@@ -145,7 +144,7 @@ impl ClientProperty for GroupPosition {
                     group.as_str(),
                     gap.end
                 );
-                out.report_in(Scope::Clients(tp), *at, vec![what]);
+                out.done_by_jump(*at, tp, gap.end).report_of_group((group, tp), *at, vec![what]);
             }
         }
     }

@@ -235,6 +235,8 @@ pub(crate) fn for_each_record<'a>(event: &'a ClientEvent, mut each: impl FnMut(E
 /// State accumulated from all client events.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
+    /// The time of the latest event.
+    pub(crate) now: Time,
     sent: Vec<Chunked<SentRecord>>,
     slots: SortedMap<TopicPartition, u32>,
     names: Vec<TopicPartition>,
@@ -645,7 +647,7 @@ impl History {
                     self.consumed.entry(tp.topic.clone()).or_default().insert(*consumer);
                 }
             }
-            Event::Single(ClientEvent::Transaction(event)) => self.transactions.apply(event),
+            Event::Single(ClientEvent::Transaction(event)) => self.transactions.apply(self.now, event),
             Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) => {
                 self.positions.restarted(*first..first + count);
             }

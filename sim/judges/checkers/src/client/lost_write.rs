@@ -3,7 +3,7 @@
 use trial_node::{Offset, Time};
 
 use crate::cause::Scope;
-use crate::client::{EventKinds, History};
+use crate::client::{EventKinds, History, harm};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
 
@@ -56,9 +56,14 @@ impl ClientProperty for LostWrite {
             let evidence = [missing].into_iter().chain(seen).collect();
 
             // A coordinator that has lost records can abort a committed transaction, but cannot reach other records.
-            let is_transactional = sent.transaction().is_some();
-            let scope = if is_transactional { Scope::Clients(name) } else { Scope::Missing(name, offset) };
-            out.about(name, Some(offset)).report_in(scope, at, evidence);
+            let missing = Scope::Missing(name, offset);
+            out.about(name, Some(offset));
+            if sent.transaction().is_some() && out.causes.loss_of(missing).is_none() {
+                let (parts, done_by) = harm::of_records(&[id], history, &out.causes);
+                out.done_by(done_by).report_in(Scope::Work(&parts), at, evidence);
+            } else {
+                out.report_in(missing, at, evidence);
+            }
         }
     }
 }

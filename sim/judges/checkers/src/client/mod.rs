@@ -10,6 +10,7 @@ pub(crate) mod duplicate;
 pub(crate) mod exactly_once;
 mod group_epochs;
 pub(crate) mod group_position;
+mod harm;
 mod history;
 pub(crate) mod lost_write;
 pub(crate) mod one_owner;

@@ -4,7 +4,9 @@ use trial_node::{ClientEvent, GroupEvent, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::StrBytes;
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
+use crate::links::Part;
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
 
@@ -130,7 +132,7 @@ impl OneOwner {
             .find(|(other, claim)| **other != consumer && claim.epoch == epoch && !claim.superseded)
             && !(may_be_old(*other) || may_be_old(consumer))
         {
-            out.about(tp, None).report(
+            out.about(tp, None).report_in(Scope::Work(&[Part::Commits(group.to_string())]),
                 at,
                 vec![format!(
                     "{tp} was assigned to consumer {consumer} in epoch {epoch} of group {}; consumer {other} has it in the \

@@ -2,7 +2,6 @@
 
 use trial_node::{ClientEvent, Offset, RecordId};
 
-use crate::cause::Scope;
 use crate::client::position::PerReader;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
@@ -70,8 +69,7 @@ impl ClientProperty for ProducerOrder {
                     && before > sequence
                     && !out.forgotten.has(tp, earlier)
                 {
-                    out.report_in(
-                        Scope::Clients(tp),
+                    out.about(tp, None).done_by_write(tp, offset.max(earlier)).report(
                         at,
                         vec![format!(
                             "consumer {consumer} read record {sequence} of producer {producer} at {tp} offset {offset}, after \

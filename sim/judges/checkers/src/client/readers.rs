@@ -8,6 +8,7 @@ use trial_sorted::SortedMap;
 
 use crate::allowed::Allowed;
 use crate::client::History;
+use crate::client::transactions::State;
 use crate::deletion::RemovableRecords;
 use crate::load::DeclaredReader;
 
@@ -54,6 +55,31 @@ struct Progress {
     offered: Offset,
     /// Offsets that were committed and never processed, each with the time at which the group resumed behind them.
     unprocessed: Vec<(Time, Range<Offset>)>,
+}
+
+impl Progress {
+    fn has_read(&self, offset: Offset) -> bool {
+        let mut skips = self.jumps.iter().filter(|(_, jump)| !matches!(jump, Jump::Back | Jump::ResetBack));
+        offset < self.furthest && !skips.any(|(range, _)| range.contains(&offset))
+    }
+}
+
+/// Lists the offsets of the aborted records that some consumer has read, by partition slot.
+fn aborted_reads(history: &History) -> SortedMap<u32, Vec<Offset>> {
+    let mut reads = SortedMap::<_, Vec<_>>::new();
+    for transaction in history.transactions().all().iter().filter(|it| !it.is_committed()) {
+        for sent in transaction.sent.iter().filter_map(|id| history.sent(*id)) {
+            let Some((slot, offset)) = sent.read() else { continue };
+            let (tp, known) = history.partition(slot);
+            // The audit shows the outcome that a producer never learned.
+            let is_hidden =
+                history.is_audited(tp) && sent.audited().is_none() && !known.removable.has(offset);
+            if transaction.state == State::Aborted || is_hidden {
+                reads.entry(slot).or_default().push(offset);
+            }
+        }
+    }
+    reads
 }
 
 #[derive(Clone, Debug, Default)]
@@ -240,11 +266,21 @@ impl Readers {
     }
 
     pub(crate) fn explain(&self, history: &History, allowed: &mut Allowed) {
+        let aborted = aborted_reads(history);
         for ((index, slot), progress) in &self.progress {
             let DeclaredReader { group, consumers, resets_by_duration, .. } = &self.readers[*index];
             let name = group
                 .as_ref()
                 .map_or_else(|| format!("consumer {}", consumers[0]), |group| format!("group {group}"));
+
+            if consumers.iter().any(|consumer| !history.reads_committed(*consumer)) {
+                let read =
+                    aborted.get(slot).into_iter().flatten().filter(|offset| progress.has_read(**offset));
+                allowed.add(
+                    read.count(),
+                    format!("of aborted transactions reached {name} (isolation.level=read_uncommitted)"),
+                );
+            }
 
             for (range, jump) in &progress.jumps {
                 let explanation = match jump {

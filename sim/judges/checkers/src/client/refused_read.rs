@@ -1,6 +1,5 @@
 //! Checks that consumers never see a record that was rejected or never sent.
 
-use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
@@ -34,8 +33,7 @@ impl ClientProperty for RefusedRead {
                     Some(_) => return,
                 };
 
-                out.report_in(
-                    Scope::Clients(tp),
+                out.about(tp, None).report(
                     at,
                     vec![format!(
                         "record {} of producer {} {what}; consumer {consumer} read it at {tp} offset {offset}",
@@ -47,8 +45,7 @@ impl ClientProperty for RefusedRead {
                 let Some((slot, offset)) = sent.and_then(SentRecord::read) else { return };
                 let (tp, _) = history.partition(slot);
 
-                out.report_in(
-                    Scope::Clients(tp),
+                out.about(tp, None).report(
                     at,
                     vec![format!(
                         "record {} of producer {} definitely failed ({error}), but had already been read at \

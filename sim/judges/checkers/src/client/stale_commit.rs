@@ -30,6 +30,7 @@ struct Owner {
 /// A commit sent after the partition was reassigned.
 #[derive(Clone)]
 struct Stale {
+    group: StrBytes,
     tp: TopicPartition,
     epoch: i32,
     owner: u32,
@@ -86,6 +87,7 @@ impl ClientProperty for StaleCommit {
                         let owner = self.owners.get(&(group.clone(), tp.clone()))?;
                         let is_rival = owner.rivals.get(consumer).is_some_and(|since| epoch >= since);
                         (owner.consumer != *consumer && !is_rival).then(|| Stale {
+                            group: group.clone(),
                             tp: tp.clone(),
                             epoch: *epoch,
                             owner: owner.consumer,
@@ -100,8 +102,8 @@ impl ClientProperty for StaleCommit {
             }
             GroupEvent::CommitAcked { consumer, commit } => {
                 let Some(stale) = self.pending.remove(&(*consumer, *commit)) else { return };
-                let Stale { tp, epoch, owner, since, owner_epoch } = stale;
-                out.about(&tp, None).report(
+                let Stale { group, tp, epoch, owner, since, owner_epoch } = stale;
+                out.report_of_group((&group, &tp),
                     at,
                     vec![
                         format!("a stale offset commit for {tp} by consumer {consumer} with epoch {epoch} was accepted"),

@@ -329,7 +329,7 @@ fn liveness_reports_what_is_pending() {
     use trial_node::{LeaderEpoch, NodeId};
 
     let pending = |state: &ClusterState<'_>| {
-        crate::pending(state).into_iter().map(|p| p.to_string()).collect::<Vec<_>>()
+        crate::pending(state).into_iter().map(|p| p.pending.to_string()).collect::<Vec<_>>()
     };
     let mut one = FakeBroker::new(1);
     let mut checkers = only(Property::Liveness);
@@ -374,7 +374,7 @@ fn liveness_reports_what_is_pending() {
         due(28),
         ["broker 2 has metadata up to 27 but should have reached 28, which was committed a while ago"]
     );
-    checkers.finish(Time(9), &[Pending::new(Symptom::NoLeader, "orders-0 has no leader")]);
+    checkers.finish(Time(9), &[Pending::new(Symptom::NoLeader, "orders-0 has no leader").into()]);
     assert_eq!(evidence(&checkers), ["orders-0 has no leader"]);
 }
 
@@ -414,7 +414,8 @@ fn an_interrupted_run_skips_recovery_checks() {
         if interrupted {
             checkers.interrupted();
         }
-        checkers.finish(Time(2), &[Pending::new(Symptom::TransactionOpenInLog, "a transaction is open")]);
+        checkers
+            .finish(Time(2), &[Pending::new(Symptom::TransactionOpenInLog, "a transaction is open").into()]);
         assert_eq!(checkers.violations().len(), violated);
     }
 }

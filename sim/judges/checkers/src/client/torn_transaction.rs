@@ -2,8 +2,9 @@
 
 use trial_node::Time;
 
+use crate::cause::Scope;
 use crate::client::transactions::State;
-use crate::client::{EventKinds, History};
+use crate::client::{EventKinds, History, harm};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
 
@@ -40,7 +41,7 @@ impl ClientProperty for TornTransaction {
                     (None, Some((slot, offset))) if audited(slot) => {
                         // Compaction may have legitimately removed the record.
                         if !history.partition(slot).1.removable.has(offset) {
-                            missing.push(id);
+                            missing.push(*id);
                         }
                     }
                     (None, _) => {}
@@ -48,7 +49,11 @@ impl ClientProperty for TornTransaction {
             }
 
             if let (Some(first), Some(absent)) = (there.first(), missing.first()) {
-                out.report(
+                // Without a known outcome, the visible records may be the wrong ones.
+                let wrong = if transaction.is_committed() { &missing } else { &transaction.sent };
+                let (parts, done_by) = harm::of_records(wrong, history, &out.causes);
+                out.done_by(done_by).report_in(
+                    Scope::Work(&parts),
                     at,
                     vec![
                         format!(

@@ -204,12 +204,13 @@ fn detects_unbalanced_transfers() {
     let twice = [both[0].clone(), both[1].clone(), polled(AUDITOR, 1, 1, 0, 1)];
     let what = "the 3 debits and credits in lists sum to -5, expected 0";
     fires(Property::Conservation, &committed, &twice, what);
-    // A topic that was not audited fails the check.
+    // A topic that was not audited is not judged.
     let mut checkers = only(Property::Conservation);
     committed.iter().for_each(|event| checkers.client_event(Time(1), event));
     checkers.finish(Time(3), &[]);
     let what = "lists could not be read to the end, so its balance cannot be checked";
-    assert_eq!(evidence(&checkers), [what]);
+    assert_eq!(checkers.unjudged(), [what]);
+    assert_eq!(checkers.violations(), []);
 }
 
 /// Checks a pipeline from `orders` to `lists` that read orders 0 and 1 and wrote order `i` `written[i]`
@@ -318,7 +319,8 @@ fn an_unaudited_pipeline_fails() {
     checkers.client_event(Time(1), &acked(8, 0, 0, 0));
     checkers.finish(Time(3), &[]);
     let what = "lists could not be read to the end, so the output of group billing cannot be checked";
-    assert_eq!(evidence(&checkers), [what]);
+    assert_eq!(checkers.unjudged(), [what]);
+    assert_eq!(checkers.violations(), []);
 }
 
 fn assigned(consumer: u32, epoch: i32) -> ClientEvent {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use trial_node::{RecordId, TransactionEvent, TransactionId, TransactionOutcome};
+use trial_node::{RecordId, Time, TransactionEvent, TransactionId, TransactionOutcome};
 use trial_sorted::SortedMap;
 
 /// A transaction's state, as known to its client.
@@ -26,6 +26,8 @@ pub(crate) struct Transaction {
     /// The consumer whose reads are part of the transaction.
     pub(crate) consumer: Option<u32>,
     pub(crate) state: State,
+    /// The time at which its commit was acknowledged, or `Time::MAX`.
+    pub(crate) committed_at: Time,
     /// The records sent in the transaction.
     pub(crate) sent: Vec<RecordId>,
 }
@@ -55,6 +57,13 @@ impl Transactions {
         &self.list
     }
 
+    /// Returns a time by which a transaction had all its markers: its producer's next commit, or else `Time::MAX`.
+    pub(crate) fn marked_by(&self, index: u32) -> Time {
+        let producer = self.get(index).id.producer;
+        let mut later = self.list[index as usize + 1..].iter().filter(|it| it.id.producer == producer);
+        later.find(|it| it.is_committed() && !it.sent.is_empty()).map_or(Time::MAX, |it| it.committed_at)
+    }
+
     /// Returns the consumer's current transaction.
     pub(crate) fn reading(&self, consumer: u32) -> Option<u32> {
         self.reading.get(&consumer).copied()
@@ -67,7 +76,7 @@ impl Transactions {
         Some(index)
     }
 
-    pub(crate) fn apply(&mut self, event: &TransactionEvent) {
+    pub(crate) fn apply(&mut self, at: Time, event: &TransactionEvent) {
         match event {
             TransactionEvent::Begun { id, consumer } => {
                 let index = self.list.len() as u32;
@@ -76,7 +85,13 @@ impl Transactions {
                     self.reading.insert(*consumer, index);
                 }
                 let consumer = *consumer;
-                self.list.push(Transaction { id: *id, consumer, state: State::Open, sent: Vec::new() });
+                self.list.push(Transaction {
+                    id: *id,
+                    consumer,
+                    state: State::Open,
+                    committed_at: Time::MAX,
+                    sent: Vec::new(),
+                });
             }
             TransactionEvent::Ending { id, commit } => {
                 let Some(&index) = self.open.get(&id.producer) else { return };
@@ -94,6 +109,9 @@ impl Transactions {
                     TransactionOutcome::Aborted => State::Aborted,
                     TransactionOutcome::Unknown { .. } => State::Unknown,
                 };
+                if let (State::Committed, Some(index)) = (state, self.open.get(&id.producer)) {
+                    self.list[*index as usize].committed_at = at;
+                }
                 self.end(id.producer, state);
             }
         }

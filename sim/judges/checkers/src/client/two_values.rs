@@ -1,6 +1,5 @@
 //! Checks that every read of an offset returns the same record.
 
-use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
@@ -28,8 +27,7 @@ impl ClientProperty for TwoValues {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let (_, partition) = history.partition(slot);
         if let Some(known) = partition.value(offset).filter(|known| *known != id) {
-            out.about(tp, Some(offset)).report_in(
-                Scope::Clients(tp),
+            out.about(tp, Some(offset)).report(
                 at,
                 vec![
                     format!(

@@ -3,6 +3,8 @@
 use trial_node::Time;
 use trial_sorted::{SortedMap, SortedSet};
 
+use crate::cause::Scope;
+use crate::client::harm;
 use crate::client::transactions::State;
 use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
@@ -56,7 +58,10 @@ impl ClientProperty for WriteReadCycle {
                     reader.number, reader.producer, writer.number, writer.producer
                 ));
             }
-            out.report(at, evidence);
+            let records =
+                Vec::from_iter(cycle.iter().flat_map(|index| transactions.get(*index).sent.clone()));
+            let (parts, done_by) = harm::of_records(&records, history, &out.causes);
+            out.done_by(done_by).report_in(Scope::Work(&parts), at, evidence);
         }
     }
 }

@@ -432,8 +432,14 @@ fn a_service_reports_a_property_that_the_checkers_do_not_know() {
     });
     let causes = |selected| {
         let mut checkers = only(selected);
-        checkers.traced(Time(0), NodeId(1), &KafkaFault::SixthBatch.met(None, ""));
-        checkers.service_violated(Time(1), SCHEMA_IDS, vec!["id 4 is taken".to_owned()]);
+        let tp = trial_node::TopicPartition::new("_schemas", 0);
+        checkers.traced(Time(0), NodeId(1), &KafkaFault::SixthBatch.met(Some(tp.clone()), ""));
+        checkers.service_violated(
+            Time(1),
+            SCHEMA_IDS,
+            &[crate::Part::Partition(tp)],
+            vec!["id 4 is taken".to_owned()],
+        );
         Vec::from_iter(checkers.violations().iter().map(|violation| violation.cause))
     };
 
@@ -472,14 +478,15 @@ fn a_replica_that_comes_back_empty_has_no_earlier_sequences() {
 
 #[test]
 fn a_stranded_broker_explains_neither_a_dead_quorum_nor_anything_after_its_restart() {
-    let is_explained = |restarts: bool, pending: Vec<crate::Pending>| {
+    let is_explained = |restarts: bool, pending: Vec<crate::Stall>| {
         let mut checkers = only(Property::Liveness);
         checkers.traced(Time(0), NodeId(3), &KafkaFault::UnregisteredAlive.met(None, ""));
         checkers.broker_down(NodeId(if restarts { 3 } else { 2 }), false);
         checkers.finish(Time(9), &pending);
         checkers.violations()[0].cause.is_some()
     };
-    let behind = || vec![crate::Pending::new(trial_node::Symptom::ConsumerBehind, "consumer 0 is behind")];
+    let behind =
+        || vec![crate::Pending::new(trial_node::Symptom::ConsumerBehind, "consumer 0 is behind").into()];
     assert!(is_explained(false, behind()));
     assert!(!is_explained(true, behind()));
     assert!(!is_explained(false, crate::pending(&crate::ClusterState::default())));

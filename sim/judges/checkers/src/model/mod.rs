@@ -191,6 +191,10 @@ impl Replicas {
         self.0.iter().map(|(_, replica)| end(&replica.head)).max().unwrap_or(Offset::ZERO)
     }
 
+    pub(crate) fn holders(&self) -> impl Iterator<Item = NodeId> {
+        self.0.iter().map(|(id, _)| *id)
+    }
+
     /// Lists the brokers that lost the partition's files and have not caught up since.
     pub(crate) fn destroyed(&self) -> impl Iterator<Item = NodeId> {
         self.0.iter().filter(|(_, replica)| replica.head.before_destruction.is_some()).map(|(id, _)| *id)

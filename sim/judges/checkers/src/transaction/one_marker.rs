@@ -71,7 +71,7 @@ pub(crate) fn check_completed(
             if let Some(open) =
                 folds.find_map(|fold| fold.open(*producer_id).filter(|_| fold.exists(coordinator)))
             {
-                out.report(
+                out.about(tp, None).report(
                     at,
                     vec![
                         format!("the coordinator of producer {producer_id} marked its transaction complete"),

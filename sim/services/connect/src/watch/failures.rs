@@ -84,7 +84,7 @@ impl LastFailure {
             settings: Vec::new(),
             hindered: Vec::from_iter(hindered),
         };
-        let causes = if self.is_tolerable { CauseScope::Nowhere } else { CauseScope::Cluster };
+        let causes = if self.is_tolerable { CauseScope::Nowhere } else { CauseScope::Service };
         let violation = ServiceViolation { property: FAILED_TASK, at: *at, evidence, causes };
         LastingFailure { job: job.clone(), is_tolerable: self.is_tolerable, violation, account }
     }

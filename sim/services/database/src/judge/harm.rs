@@ -95,7 +95,7 @@ impl Narrator<'_> {
             property,
             summary,
             steps,
-            causes: CauseScope::Cluster,
+            causes: CauseScope::Service,
             suspects: deployment.suspects_of_route(source.route),
             hosts: deployment.pipeline.worker_hosts.iter().cloned().chain([database]).collect(),
         }
@@ -251,7 +251,7 @@ pub(super) fn skipped(
             counted(skipped.len() as u64, "record")
         ),
         steps: vec![(record.at, format!("the first of them was at {origin}"))],
-        causes: CauseScope::Cluster,
+        causes: CauseScope::Service,
         suspects: deployment.suspects_of_sink(sink),
         hosts: deployment.pipeline.worker_hosts.clone(),
     })

@@ -224,7 +224,7 @@ impl Watcher for FailoverWatcher {
             }
 
             let settings = self.suspected(step, property);
-            let causes = if settings.is_empty() { CauseScope::Cluster } else { CauseScope::Nowhere };
+            let causes = if settings.is_empty() { CauseScope::Service } else { CauseScope::Nowhere };
 
             violations.push(ServiceViolation { property, at, evidence, causes });
             let hindered = self.mirror_hosts(step, at);

@@ -168,7 +168,7 @@ impl FlowWatch {
             self.place(pair, first.offset),
             pair.copy
         );
-        let causes = if self.flow.reads_committed { CauseScope::Cluster } else { CauseScope::Nowhere };
+        let causes = if self.flow.reads_committed { CauseScope::Service } else { CauseScope::Nowhere };
         Some(Verdict {
             steps: vec![(first.at, step)],
             causes,

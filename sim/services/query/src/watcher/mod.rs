@@ -102,7 +102,7 @@ impl Watcher for QueryWatcher {
         let mut violations = Vec::new();
         for outcome in self.audit.outcomes() {
             violations.extend(outcome.violations.iter().map(|(property, what)| ServiceViolation {
-                causes: CauseScope::Cluster,
+                causes: CauseScope::Group(outcome.application.clone()),
                 property: (*property).into(),
                 at: run.now(),
                 evidence: vec![format!("query {}: {what}", outcome.application)],

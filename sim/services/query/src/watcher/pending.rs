@@ -24,7 +24,9 @@ pub(super) fn of_application(
     let failure = views.iter().find(|view| matches!(view.state, InstanceState::Failed(_)));
     let busy = failure.into_iter().chain(&views).find_map(|view| of_instance(view, ends));
     let pending = busy.or_else(|| unread_partition(application, &views, ends))?;
-    Some(Pending { summary: format!("query {id} {}", pending.summary), ..pending })
+    // An input tells the hosts of this query from those of the others.
+    let partition = sources(application).first().map(|topic| TopicPartition::new((*topic).to_owned(), 0));
+    Some(Pending { summary: format!("query {id} {}", pending.summary), partition, ..pending })
 }
 
 /// Names an input that waits for a query whose instances are all out of service.

@@ -14,7 +14,7 @@ use trial_text::quantity::format_span;
 use super::mishandled::subject;
 use super::rows::Content;
 use super::suspects::{Miss, Suspects, weak_settings};
-use super::{QueryWatcher, differences, pull_stats};
+use super::{QueryWatcher, differences, healthy_instances, pending, pull_stats};
 use crate::audit::{Differences, Outcome};
 use crate::service::{ExpectedQuery, QueryEntry};
 use crate::{PullStats, Settings};
@@ -52,6 +52,13 @@ impl QueryWatcher {
                         .unchecked
                         .map(|why| NotJudged.because(format!("query {id} was not checked, because {why}"))),
                 );
+
+                if outcome.outputs == 0 && outcome.counts.undecodable > 0 {
+                    let skipped = counted(outcome.counts.undecodable, "record");
+                    list.push(
+                        NotJudged.because(format!("query {id} could not decode {skipped} and wrote nothing")),
+                    );
+                }
 
                 let expected = self.queries.expected.iter().filter(|expected| expected.name == query.name);
                 let found = SortedSet::from_iter(
@@ -128,7 +135,19 @@ fn some_work(run: &dyn RunView, suspects: &Suspects<'_>) -> Option<Expectation> 
     let skips_old_input =
         |it: &crate::service::Application| it.settings.consumer.reset_policy != ResetPolicy::Earliest;
     let may_miss_input = query.stop.is_some() || query.program.applications.iter().any(skips_old_input);
-    if run.has_violations() || run.has_outside_clients() || (may_miss_input && run.has_faults()) {
+    if run.has_outside_clients()
+        || (may_miss_input && run.has_faults())
+        || run.is_held_up(&Vec::from_iter(query.servers()))
+    {
+        return None;
+    }
+
+    // A query that has failed or is stuck violates `liveness`, which says more.
+    let instances = healthy_instances(run);
+    let ends = run.log_ends();
+    let mut stalls =
+        query.program.applications.iter().map(|it| pending::of_application(it, &instances, &ends));
+    if stalls.any(|it| it.is_some()) || pending::abandoned(query, run).is_some() {
         return None;
     }
 
