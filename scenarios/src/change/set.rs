@@ -279,7 +279,12 @@ impl Setting {
         for (entry, number) in entries(file, list).zip(1_usize..) {
             let own_names =
                 ["name", "kind"].into_iter().filter_map(|key| Some(entry.get(key)?.as_str()?.to_owned()));
+            // A query without a name is called `query`.
+            let default_name = service
+                .filter(|it| it.script.is_some() && !entry.contains_key("name"))
+                .map(|_| list.to_owned());
             let own = own_names
+                .chain(default_name)
                 .chain([number.to_string()])
                 .find_map(|name| path.strip_prefix(&name)?.strip_prefix('.'));
             let Some(path) = own.or(is_for_all.then_some(path)) else { continue };

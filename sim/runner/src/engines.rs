@@ -8,6 +8,7 @@ use bytes::Bytes;
 #[cfg(not(target_family = "wasm"))]
 use trial_net::engine::{Driver, Tcp, Turmoil};
 use trial_node::Time;
+use trial_records::Verdict;
 use trial_scenarios::Scenario;
 use trial_world::Engine;
 
@@ -107,11 +108,14 @@ impl PreparedRun {
     /// # Errors
     /// [`RunError`]. A real cluster is refused, because the runner reaches none.
     pub fn run(self, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
-        let again =
-            (self.scenario.has_promise && !self.scenario.expect.fail_on_kafka_bugs).then(|| self.clone());
+        let Scenario { has_promise, expect, .. } = &self.scenario;
+        let again = (*has_promise || !expect.allow.is_empty()).then(|| self.clone());
         let mut finished = self.run_once(progress)?;
-        if let Some(again) = again {
-            again.excuse_kafka_bugs(&mut finished.record);
+
+        match (again, finished.record.verdict) {
+            (Some(again), Verdict::Pass) => again.check_excuses(&mut finished.record, progress),
+            (Some(again), Verdict::Fail) => again.excuse_kafka_bugs(&mut finished.record, progress),
+            (None, _) => {}
         }
         Ok(finished)
     }

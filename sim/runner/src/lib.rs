@@ -16,6 +16,7 @@ mod causes;
 pub mod cluster;
 mod data_dir;
 mod engines;
+mod excuses;
 mod expectations;
 mod hidden_configs;
 pub mod hosts;

@@ -31,6 +31,7 @@ mod output;
 mod own_app;
 mod pods;
 mod ports;
+mod promise;
 mod proof;
 mod queries;
 mod query_results;

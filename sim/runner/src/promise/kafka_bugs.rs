@@ -1,16 +1,16 @@
 //! Finds out whether known bugs of Kafka alone broke a promise.
 
 use trial_explain::Detail;
-use trial_node::KafkaFault;
+use trial_node::{KafkaFault, Time};
 use trial_records::{RunRecord, Subject, Verdict};
 
 use crate::PreparedRun;
 
 impl PreparedRun {
     /// Makes a red `record` of this run pass if the same faults do no harm with the bugs mended.
-    pub(crate) fn excuse_kafka_bugs(mut self, record: &mut RunRecord) {
+    pub(crate) fn excuse_kafka_bugs(mut self, record: &mut RunRecord, progress: &mut dyn FnMut(Time, Time)) {
         let bugs = suspects(record);
-        if record.verdict == Verdict::Pass || bugs.is_empty() {
+        if self.scenario.expect.fail_on_kafka_bugs || bugs.is_empty() {
             return;
         }
         if let Some((bug, setting)) = bugs.iter().find_map(|bug| Some((bug.name(), way_around(*bug)?))) {
@@ -21,7 +21,7 @@ impl PreparedRun {
         self.scenario = self.scenario.pinned(record.drawn_scenario.as_deref());
         self.scenario.cluster.mend.extend(&bugs);
         self.options.detail = Detail::default();
-        if self.run_once(&mut |_, _| ()).is_ok_and(|mended| mended.record.verdict == Verdict::Pass) {
+        if self.run_once(progress).is_ok_and(|mended| mended.record.verdict == Verdict::Pass) {
             excuse(record);
             record
                 .promise
@@ -55,6 +55,7 @@ fn way_around(bug: KafkaFault) -> Option<&'static str> {
         DowngradeForgetsPartitions | EarlyUpgradeKillsConsumer | MigrationPause => {
             "one group.protocol for all members"
         }
+        RestartDuplicates => "max.in.flight.requests.per.connection=1",
         ProducerForgotten => "a longer producer.id.expiration.ms",
         CompactionDuplicates => "a min.compaction.lag.ms above delivery.timeout.ms",
         LatestNotStored => "share.auto.offset.reset=earliest",

@@ -65,6 +65,8 @@ impl AnyRun {
 /// own properties needs a known cause for that, since it may otherwise be a bug of Trial.
 fn tolerate_unpromised(record: &mut RunRecord, counted: &[Property]) {
     let is_weighed = |it: &ViolationRecord| match it.kafka_property() {
+        // No stage accounts for the offsets and the transactions that a coordinator has lost.
+        _ if it.facts.topic.as_deref().is_some_and(trial_coordinator::is_of_brokers) => false,
         Some(property) => {
             it.cause.is_some() && !property.is_about_recovery() && !ATOMICITY.contains(&property)
         }

@@ -262,7 +262,10 @@ impl Flow {
     pub(super) fn actor(&self) -> Actor {
         let set = |setting: &str| format!("mirror.config.{setting}");
         let (kind, removal) = match self.is_exactly_once {
-            true => (SafeguardKind::Transaction, [suspects::AT_LEAST_ONCE, "exactly.once.support=unset"]),
+            true => (
+                SafeguardKind::Transaction,
+                ["exactly.once.source.support=disabled", "exactly.once.support=unset"],
+            ),
             false => (
                 SafeguardKind::Acks,
                 ["producer.override.acks=1", "producer.override.enable.idempotence=false"],

@@ -6,7 +6,7 @@ use trial_service::{Remedy, ScenarioView, ServiceSuspect};
 use super::Flow;
 use crate::watcher::properties::{ABORTED, GAP, OFFSET, ORDER};
 
-pub(crate) const AT_LEAST_ONCE: &str = "exactly.once.source.support=disabled";
+pub(crate) const EXACTLY_ONCE: &str = "exactly.once.source.support";
 
 /// The start of each suspect that is a limit of the source's retention.
 pub(crate) const OF_TOPIC: &str = "topic.";
@@ -51,7 +51,7 @@ pub(super) fn of(flow: &Flow, [source, target]: [&dyn ScenarioView; 2]) -> Vec<S
         );
     }
     if !flow.is_exactly_once {
-        let setting = AT_LEAST_ONCE.split_once('=').unwrap_or_default();
+        let setting = (EXACTLY_ONCE, flow.config.get(EXACTLY_ONCE).map_or("disabled", String::as_str));
         let effect = "let the mirror copy records again after a restart or a retry";
         add(setting, "enabled", OFFSET, effect, "each batch of copies takes a transaction");
     }

@@ -8,7 +8,7 @@ use trial_text::format::listed;
 use super::flow::{FlowWatch, Pair};
 use super::ledger::Ledger;
 use crate::record::{CopyFigures, GroupRecord, MirrorRecord, TopicRecord};
-use crate::service::suspects::AT_LEAST_ONCE;
+use crate::service::suspects::EXACTLY_ONCE;
 
 const NAMES_MAX: usize = 5;
 
@@ -53,7 +53,7 @@ impl FlowWatch {
     /// Describes the duplicates that an at-least-once mirror is allowed, so that `trial why` can explain them.
     pub fn duplicates(&self, count: u64) -> Option<Mishandled> {
         let (_, at, place) = self.first(|pair| pair.ledger.first_duplicate)?;
-        let suspect = self.flow.suspects.iter().filter(|it| it.setting.ends_with(AT_LEAST_ONCE));
+        let suspect = self.flow.suspects.iter().filter(|it| it.setting.contains(EXACTLY_ONCE));
         Some(Mishandled {
             example: Some(format!("{place} was copied again")),
             settings: suspect

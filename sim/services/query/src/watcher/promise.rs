@@ -20,7 +20,7 @@ pub(super) fn stage(
     let prefix = format!("query.{}.", query.name);
     let names = |topics: Vec<&str>| topics.into_iter().map(str::to_owned).collect();
     let mut stage = Stage {
-        name: format!("query {}", query.name),
+        name: title(query),
         promise: query.promise,
         reads: names(plan.input_topics()),
         writes: names(plan.output_topics()),
@@ -72,6 +72,10 @@ pub(super) fn stage(
     stage
 }
 
+fn title(query: &QueryEntry) -> String {
+    if query.name == "query" { "the query".to_owned() } else { format!("query {}", query.name) }
+}
+
 /// Returns true if a statement calls an aggregate whose result a repeat changes, unlike `MAX` or `LATEST_BY_OFFSET`.
 fn adds_up(sql: &str) -> bool {
     const SUMS: [&str; 9] = [
@@ -105,8 +109,8 @@ impl QueryWatcher {
         let queries = self.queries.entries().filter(|_| self.queries.has_kinder_replicas && run.has_faults());
         let sentence = |query: &QueryEntry| {
             format!(
-                "query {} got replicated changelogs; Kafka's default replication.factor gives one replica",
-                query.name
+                "{} got replicated changelogs; Kafka's default replication.factor gives one replica",
+                title(query)
             )
         };
         queries.filter(relies_on_it).map(sentence).collect()

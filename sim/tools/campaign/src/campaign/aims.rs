@@ -305,5 +305,30 @@ fn victims(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
     });
 
     // In a small cluster, the sets cover every role.
-    of_topics.take(if sets.len() > VICTIMS_MAX { VICTIMS_MAX } else { 1 }).chain(by_name).collect()
+    of_topics
+        .take(if sets.len() > VICTIMS_MAX { VICTIMS_MAX } else { 1 })
+        .chain(lone_coordinators(cluster, survive))
+        .chain(by_name)
+        .collect()
+}
+
+/// Finds a coordinator of each kind whose topic has only one replica.
+fn lone_coordinators(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
+    let roles = cluster
+        .nemesis_config()
+        .filter(|_| survive != Survive::Brokers(0))
+        .map(|it| it.roles)
+        .unwrap_or_default();
+    let kinds = [
+        (
+            "offsets.topic.replication.factor",
+            roles.iter().find(|it| matches!(it, Target::GroupCoordinatorOf(_))),
+        ),
+        (
+            "transaction.state.log.replication.factor",
+            roles.iter().find(|it| matches!(it, Target::TransactionCoordinatorOf(_))),
+        ),
+    ];
+    let lone = kinds.into_iter().filter_map(|(replicas, role)| role.filter(|_| cluster.limit(replicas) == 1));
+    lone.map(|role| Victims { name: role.to_string(), on: role.clone(), peers: None }).collect()
 }

@@ -1,0 +1,163 @@
+//! Tests `promise` and `survive`: a sound design is green, and each kind of mistake is red.
+
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::Value;
+
+use crate::harness::{folder, text, trial_in};
+
+const CLUSTER: &str = r#"
+duration = "15s"
+cluster = { nodes = 3, config = { "min.insync.replicas" = 2, "offsets.topic.num.partitions" = 1, "transaction.state.log.num.partitions" = 1 } }
+topic = [{ name = "in", partitions = 1, replication_factor = 3 }, { name = "out", partitions = 1, replication_factor = 3 }]
+[[workload]]
+kind = "produce"
+topic = "in"
+rate = "10/s"
+"#;
+const PIPELINE: &str =
+    "[[workload]]\nkind = 'pipeline'\nfrom = 'in'\nto = 'out'\ngroup = 'g'\nsemantics = 'exactly-once'\n";
+const LATE_READER: &str = "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup = 'late'\nstart = '8s'\n";
+const CAMPAIGN: &str = "campaign s.toml --fresh --no-shrink --no-reruns --report c --seeds";
+
+/// A folder with the scenario `s.toml`.
+struct Design(PathBuf);
+
+impl Design {
+    fn new(test: &str, parts: &[&str]) -> Design {
+        let folder = folder(&format!("promise-{test}"));
+        fs::write(folder.join("s.toml"), parts.concat()).unwrap();
+        Design(folder)
+    }
+
+    /// Runs a line of arguments, which must end with this exit code and print all of `phrases`.
+    #[track_caller]
+    fn expect(&self, line: &str, code: i32, phrases: &[&str]) -> String {
+        let output = trial_in(&self.0).args(line.split(' ')).output().unwrap();
+        let printed = text(&output.stdout) + &text(&output.stderr);
+        assert_eq!(output.status.code(), Some(code), "{line}\n{printed}");
+        for phrase in phrases {
+            assert!(printed.contains(phrase), "{line} lacks {phrase:?}\n{printed}");
+        }
+        printed
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.0.join(file)).unwrap()
+    }
+}
+
+#[test]
+fn a_sound_design_passes_and_shows_why_that_counts() {
+    let design = Design::new("sound", &["name = '<b>'\npromise = 'exactly-once'", CLUSTER, PIPELINE]);
+    let margins = [
+        "acks=1: caught",
+        "no idempotence: caught",
+        "no transaction: caught",
+        "one replica: caught",
+        "without 2 brokers, it breaks",
+    ];
+    design.expect(&format!("{CAMPAIGN} 40 --strict --beyond"), 0, &margins);
+
+    for line in design.read("c/runs.ndjson").lines() {
+        let run: Value = serde_json::from_str(line).unwrap();
+        assert_eq!(run["facts"]["evidence"]["lost_several"], false, "seed {}", run["seed"]);
+    }
+    let page = design.read("c/campaign.html");
+    assert!(
+        page.contains("a kill before EndTxn") && page.contains("at worst") && page.contains("<h1>&lt;b&gt;")
+    );
+
+    design.expect(&format!("{CAMPAIGN} 2 --strict"), 2, &["2 runs are too few"]);
+}
+
+#[test]
+fn aimed_faults_find_each_mistake() {
+    let design = Design::new("mistakes", &["promise = 'exactly-once'", CLUSTER, PIPELINE]);
+    for (flags, found) in [
+        ("--set workload.1.acks=1", "after the acknowledgement, with acks=1"),
+        ("--set workload.2.semantics=at-least-once", "twice, with semantics=at-least-once"),
+        ("--set min.insync.replicas=3", "not met: writes go on"),
+        ("--set offsets.topic.replication.factor=1", "with offsets.topic.replication.factor=1"),
+        ("--survive zone --set cluster.racks=['a','a','b']", "not met: writes go on"),
+        ("--promise exactly-once,recover-in-2s", "not met: recovery takes at most 2 s"),
+    ] {
+        design.expect(&format!("{CAMPAIGN} 11 {flags}"), 1, &[found]);
+    }
+}
+
+#[test]
+fn services_account_for_their_records() {
+    let sql = Design::new("sql", &[include_str!("../../../../scenarios/designs/sql.toml")]);
+    sql.expect(&format!("{CAMPAIGN} 2"), 0, &["no transaction: caught"]);
+    sql.expect(
+        &format!("{CAMPAIGN} 2 --set processing.guarantee=at_least_once"),
+        1,
+        &["no record comes twice"],
+    );
+
+    let cdc = Design::new("cdc", &[include_str!("../../../../scenarios/designs/cdc.toml")]);
+    cdc.expect("run s.toml --strict", 0, &["exactly-once, up to connector sink"]);
+    cdc.expect(
+        "run s.toml --no-reruns --set connector.sink.config.delete.enabled=false",
+        1,
+        &["missed the deletion"],
+    );
+}
+
+#[test]
+fn a_promise_brings_kafkas_defaults_and_a_reader_can_have_its_own() {
+    let design = Design::new("defaults", &[CLUSTER, LATE_READER]);
+    design.expect("run s.toml", 0, &["Kafka's auto.offset.reset=latest skips those"]);
+
+    let promised = "run s.toml --no-reruns --promise at-least-once";
+    design.expect(promised, 1, &["group late never got", "auto.offset.reset=latest"]);
+    design.expect(&format!("{promised} --set auto.offset.reset=earliest"), 0, &[]);
+    design.expect(
+        &format!("{promised} --set workload.2.promise=at-most-once"),
+        0,
+        &["at-most-once, up to group late"],
+    );
+}
+
+#[test]
+fn a_bug_of_kafka_is_named_and_is_red_only_on_request_or_if_a_setting_avoids_it() {
+    let with_bug = |name: &str| {
+        let (_, story) = trial_scenarios::catalog::FILES.iter().find(|(own, _)| *own == name).unwrap();
+        Design::new(name, &["promise = 'exactly-once'\n", story.split("[expect]").next().unwrap()])
+    };
+
+    let unavoidable = with_bug("kafka-sixth-batch");
+    let printed = unavoidable.expect("run s.toml --no-reruns --strict", 0, &[]);
+    assert!(printed.lines().next().unwrap().contains("a known bug of Kafka broke the promise (sixth-batch)"));
+    unavoidable.expect("run s.toml --no-reruns --fail-on-kafka-bugs", 1, &[]);
+    unavoidable.expect("run s.toml --no-reruns --set expect.acked_min=1000000", 1, &[]);
+    with_bug("kafka-producer-forgotten").expect("run s.toml --no-reruns", 1, &["is no excuse"]);
+}
+
+#[test]
+fn random_faults_keep_bounds_on_correctness_and_name_the_others() {
+    let design = Design::new(
+        "bounds",
+        &[CLUSTER, "[expect]\nlost_max = 0\noutage_max = '1ms'\n[nemesis]\nkinds = ['pause']"],
+    );
+    design.expect("run s.toml --nemesis --strict --report r", 2, &["expect.outage_max was not judged"]);
+    assert!(design.read("r/scenario.toml").contains("lost_max = 0"));
+}
+
+#[test]
+fn a_campaign_that_is_red_only_after_a_blackout_shows_the_two_lines() {
+    let blackout = "[nemesis]\nkinds = ['pause']\nlasts_max = '100ms'\nvary = []\n[[fault]]\nat = '9s'\npower_off = 'all_brokers'\nfor = '1s'";
+    Design::new("hint", &[CLUSTER, blackout]).expect(&format!("{CAMPAIGN} 3"), 1, &["survive = \"broker\""]);
+}
+
+#[test]
+fn a_time_limit_ends_an_endless_campaign_without_a_plain_pass() {
+    let design = Design::new("limit", &["promise = 'at-least-once'", CLUSTER]);
+    design.expect(
+        &format!("{CAMPAIGN} 100000000 --time-limit 2s --strict"),
+        2,
+        &["--time-limit left time for"],
+    );
+}
