@@ -20,10 +20,14 @@ const JOINING: Span = Span::from_secs(7);
 const HEAD_START: Span = Span::from_secs(2);
 /// The zones of a cluster without racks, as in `trial size`.
 const ZONES: u32 = 3;
-/// Two request timeouts: one for the dead leader, and one for asking it for metadata.
-const CLIENT_FAILOVER: Span = Span::from_secs(60);
+/// The longest wait for a part to store its first position.
+const STARTUP_MAX: Span = Span::from_secs(600);
 
 impl Scenario {
+    /// The time by which writes must go on without a dead broker: Kafka's default session, and two default request
+    /// timeouts. If it followed the scenario's timeouts, raising one would pass for a cure.
+    pub const FAILOVER_MAX: Span = Span::from_secs(69);
+
     /// Returns the failure within which random faults must stay, if there is such a limit.
     pub fn must_survive(&self) -> Option<Survive> {
         match self.has_promise {
@@ -57,26 +61,17 @@ impl Scenario {
                 failed.iter().all(|it| self.failing_with(*first, failure).contains(it))
             }
             (Survive::Brokers(count), _) => {
-                // Nobody who speaks of brokers means a majority of dedicated controllers.
+                // Nobody who speaks of brokers means two of three dedicated controllers.
                 let controllers = failed.iter().filter(|it| **it >= self.cluster.nodes).count() as u32;
-                failed.len() as u32 <= count && controllers <= self.cluster.controllers.saturating_sub(1) / 2
+                failed.len() as u32 <= count
+                    && controllers <= (self.cluster.controllers.saturating_sub(1) / 2).max(1)
             }
         }
     }
 
-    /// The time by which producers have got over a dead broker, unless they need it.
-    pub fn failover_max(&self) -> Span {
-        let sessions = self.each_cluster().map(|it| it.limit("broker.session.timeout.ms"));
-        let producers =
-            self.each_cluster().flat_map(Scenario::enabled_workloads).filter_map(|it| it.producer());
-        let timeouts = producers.filter_map(|it| number(it.config, "request.timeout.ms"));
-        let clients = timeouts.map(|ms| Span::from_millis(ms).times(2)).fold(CLIENT_FAILOVER, Span::max);
-        Span::from_millis(sessions.max().unwrap_or(0)) + clients
-    }
-
     /// The time from which an actor may crash, because it has started properly.
     pub fn ready_at(&self, actor: &Actor) -> Span {
-        (actor.start + JOINING + actor.startup).max(self.warmup + HEAD_START)
+        (actor.start + JOINING + actor.startup.min(STARTUP_MAX)).max(self.warmup + HEAD_START)
     }
 
     /// The time at which all actors are ready that start with the load.
@@ -196,4 +191,24 @@ fn safeguards_of(workload: &Workload, prefix: &str) -> Vec<Safeguard> {
     acks.into_iter()
         .chain(config.idempotence.then(|| safeguard(SafeguardKind::Idempotence, &[no_idempotence])))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn servers_count_by_their_number_or_their_zone() {
+        let text = "duration = '9s'\ncluster = { nodes = 4, controllers = 3, racks = ['a', 'a', 'b', 'c'] }\n\
+            topic = [{ name = 't', partitions = 1, replication_factor = 3 }]";
+        let scenario = Scenario::from_toml("s", text).unwrap();
+        let within = |failed: &[u32]| {
+            [Survive::BROKER, Survive::Brokers(2), Survive::Zone].map(|it| scenario.is_within(failed, it))
+        };
+
+        assert_eq!(within(&[4]), [true, true, true]);
+        assert_eq!(within(&[1, 2]), [false, true, false]);
+        assert_eq!(within(&[0, 1, 4]), [false, false, true]);
+        assert_eq!(within(&[4, 5]), [false, false, false]);
+    }
 }

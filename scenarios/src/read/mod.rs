@@ -179,6 +179,7 @@ fn read_tree(
     if let Some(misplaced) = clusters::child(&mut root, "kafka").filter(|it| it.text().is_some()) {
         findings.reject(misplaced, "kafka belongs under [cluster]; move it there".to_owned());
     }
+    reject_misplaced_question(&mut root, &mut findings);
     for service in known.manifests() {
         if let ServiceKind::Jobs { workers } = service.kind {
             jobs::complete(&mut root, service.table, workers, &mut findings);
@@ -288,6 +289,28 @@ fn syntax_problem(text: &str, error: &toml::de::Error) -> (usize, String) {
         message => message,
     };
     (at, what.to_owned())
+}
+
+/// Lines that were added at the end of a file land in its last table.
+fn reject_misplaced_question(root: &mut Node, findings: &mut Findings) {
+    let Content::Table(parts) = &mut root.content else { return };
+    for part in parts {
+        let has_no_promise = ["cluster", "topic", "fault", "nemesis", "expect"].contains(&part.key.as_str());
+        let tables = match part {
+            Node { content: Content::List(entries), .. } => &mut entries[..],
+            one => std::slice::from_mut(one),
+        };
+        for table in tables {
+            for key in ["survive"].into_iter().chain(has_no_promise.then_some("promise")) {
+                if let Some(misplaced) = clusters::child(table, key) {
+                    findings.reject(
+                        misplaced,
+                        format!("{key} belongs at the top of the file; move it above the first table"),
+                    );
+                }
+            }
+        }
+    }
 }
 
 /// Services need the answer before they are deployed, so it comes from the tree. `trial test` judges an `[[app]]`.

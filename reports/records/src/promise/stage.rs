@@ -30,8 +30,10 @@ pub struct Stage {
     pub expired: u64,
     /// The setting that lets it see aborted records, if it has one.
     pub reads_uncommitted: Option<Weakness>,
-    /// True if it makes its records itself, so that one which is refused or aborted does not come again.
+    /// True if it makes its records itself.
     pub is_origin: bool,
+    /// True if it aborts transactions and does not write their records again.
+    pub drops_aborted: bool,
     /// True if a repeated input changes nothing, as with an upsert.
     pub merges_repeats: bool,
     /// True if a repeated input changes its later results, as with a sum.

@@ -95,6 +95,15 @@ fn a_later_loss_in_its_own_input_does_not_excuse_a_dead_pipeline() {
     let scenario = format!("{CLUSTER}{pipeline}{CANNOT_WRITE}{}", power_cut("broker-4", 42_000));
     let (code, output) = run("own-input", &scenario, ALLOW);
     assert!(code == 1 && output.contains("leads debug-"), "{output}");
+    assert!(violation(&output, "liveness").is_some_and(|line| !line.contains("power-loss")), "{output}");
+}
+
+#[test]
+fn an_excuse_is_withdrawn_if_the_harm_stays_without_its_cause() {
+    let pipeline = PIPELINE.replace("orders", "debug");
+    let scenario = format!("{CLUSTER}{pipeline}{CANNOT_WRITE}{}", power_cut("broker-4", 9_000));
+    let (code, output) = run("rerun", &scenario, ALLOW);
+    assert!(code == 1 && output.contains("it also fails in a rerun"), "{output}");
 }
 
 #[test]

@@ -69,7 +69,7 @@ fn a_sound_design_passes_and_shows_why_that_counts() {
         page.contains("a kill before EndTxn") && page.contains("at worst") && page.contains("<h1>&lt;b&gt;")
     );
 
-    design.expect(&format!("{CAMPAIGN} 2 --strict"), 2, &["2 runs are too few"]);
+    design.expect(&format!("{CAMPAIGN} 2 --strict"), 2, &["the aimed faults alone take"]);
 }
 
 #[test]
@@ -78,12 +78,18 @@ fn aimed_faults_find_each_mistake() {
     for (flags, found) in [
         ("--set workload.1.acks=1", "after the acknowledgement, with acks=1"),
         ("--set workload.2.semantics=at-least-once", "twice, with semantics=at-least-once"),
-        ("--set min.insync.replicas=3", "not met: writes go on"),
+        ("--set min.insync.replicas=3", "not met: writes continue"),
+        ("--set topic.out.min.insync.replicas=3", "pipeline g could not write"),
+        (
+            "--set workload.1.acks=1 --set workload.1.keys=3 --set topic.in.cleanup.policy=compact",
+            "after the acknowledgement",
+        ),
+        ("--set topic.in.retention.ms=20000 --set topic.in.segment.ms=1000", "with retention.ms=20000"),
         ("--set offsets.topic.replication.factor=1", "with offsets.topic.replication.factor=1"),
-        ("--survive zone --set cluster.racks=['a','a','b']", "not met: writes go on"),
+        ("--survive zone --set cluster.racks=['a','a','b']", "not met: writes continue"),
         ("--promise exactly-once,recover-in-2s", "not met: recovery takes at most 2 s"),
     ] {
-        design.expect(&format!("{CAMPAIGN} 11 {flags}"), 1, &[found]);
+        design.expect(&format!("{CAMPAIGN} 12 {flags}"), 1, &[found]);
     }
 }
 
@@ -110,6 +116,12 @@ fn services_account_for_their_records() {
 fn a_promise_brings_kafkas_defaults_and_a_reader_can_have_its_own() {
     let design = Design::new("defaults", &[CLUSTER, LATE_READER]);
     design.expect("run s.toml", 0, &["Kafka's auto.offset.reset=latest skips those"]);
+
+    Design::new("misplaced", &[CLUSTER, "survive = 'zone'"]).expect(
+        "run s.toml",
+        2,
+        &["above the first table"],
+    );
 
     let promised = "run s.toml --no-reruns --promise at-least-once";
     design.expect(promised, 1, &["group late never got", "auto.offset.reset=latest"]);

@@ -83,6 +83,16 @@ impl Checkers {
             ..Written::default()
         };
 
+        // Compaction or retention may remove an offset, but of two records that were acknowledged there, one was lost.
+        let own = history
+            .all_sent()
+            .filter(|(id, _)| producers.contains(&id.producer) && !history.may_be_hidden(*id));
+        let mut places = Vec::from_iter(
+            own.filter_map(|(_, sent)| sent.acked()).filter(|(_, offset)| *offset >= Offset::ZERO),
+        );
+        places.stable_sort();
+        written.lost = written.lost.max(places.windows(2).filter(|pair| pair[0] == pair[1]).count() as u64);
+
         for (slot, _, partition) in history.partitions_of(topic) {
             let copies = partition.audited.iter().filter(|(offset, id)| {
                 let sent = id.filter(|id| producers.contains(&id.producer)).and_then(|id| history.sent(id));

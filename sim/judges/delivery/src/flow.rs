@@ -34,6 +34,8 @@ pub struct PlacedStage {
     pub source_cluster: usize,
     /// The records of aborted transactions in the topics that it reads.
     pub aborted_inputs: u64,
+    /// The periods in which a topic that it needs took no writes: (from, to), in ns.
+    pub blocked: Vec<(u64, u64)>,
 }
 
 /// All stages of a run.
@@ -112,7 +114,7 @@ impl Flow {
 
     /// An aborted record is a duplicate if its writer tries again, and otherwise one that should not exist.
     fn add_aborted_inputs(&mut self, index: usize) {
-        let is_dropped = self.writers[index].iter().any(|writer| self.stages[*writer].stage.is_origin);
+        let is_dropped = self.writers[index].iter().any(|writer| self.stages[*writer].stage.drops_aborted);
         let PlacedStage { stage, aborted_inputs, .. } = &mut self.stages[index];
         let Some(weakness) = stage.reads_uncommitted.clone().filter(|_| is_dropped || !stage.merges_repeats)
         else {
@@ -142,12 +144,17 @@ impl Flow {
     }
 
     fn ends(&self) -> Vec<usize> {
+        // The stages before an exempt one are still judged.
+        let is_exempt = |it: &PlacedStage| it.stage.promise.is_some_and(|terms| terms.delivery.is_none());
         let is_end = |it: &PlacedStage| {
-            let is_unread = |topic| self.stages.iter().all(|reader| !reader.reads(it, topic));
+            let is_unread =
+                |topic| self.stages.iter().all(|reader| is_exempt(reader) || !reader.reads(it, topic));
             it.stage.promise.is_some() || it.stage.writes.is_empty() || it.stage.writes.iter().any(is_unread)
         };
         let all = 0..self.stages.len();
-        let mut ends = Vec::from_iter(all.clone().filter(|index| is_end(&self.stages[*index])));
+        let mut ends = Vec::from_iter(
+            all.clone().filter(|index| is_end(&self.stages[*index]) && !is_exempt(&self.stages[*index])),
+        );
 
         // A loop has no last stage.
         let covered = SortedSet::from_iter(ends.iter().flat_map(|end| self.way_to(*end, HarmKind::Lost)));
@@ -212,15 +219,18 @@ impl Flow {
     fn judge_waits(&self, end: usize, terms: Terms, faults: &Disturbances, judgement: &mut Judgement) {
         let way = || self.stages_to(end, HarmKind::Lost);
 
-        // Any other stage can catch up later, but a refused write is gone.
-        let stopped = way().filter(|it| it.stage.is_origin).find_map(|by| {
-            let what = format!(
-                "could not write for {} while brokers were down",
-                span(faults.standstill_ns(&by.stage.waits)?)
-            );
-            Some(Breach { by, what, subject: Subject::WriteOutage })
+        // The waits of other stages may come from their own pace.
+        let stopped = way().find_map(|by| {
+            let waits = if by.stage.is_origin { &by.stage.waits } else { &by.blocked };
+            let what =
+                format!("could not write for {} while brokers were down", span(faults.standstill_ns(waits)?));
+            Some(Breach {
+                by,
+                what,
+                subject: if by.stage.is_origin { Subject::WriteOutage } else { Subject::LongestOutage },
+            })
         });
-        judgement.add("writes go on", &self.stages[end], stopped, "no standstill".to_owned());
+        judgement.add("writes continue", &self.stages[end], stopped, "no standstill".to_owned());
 
         let Some((ns, by)) =
             way().map(|it| (faults.recovery_ns(&it.stage.waits), it)).max_by_key(|(ns, _)| *ns)
@@ -266,7 +276,7 @@ impl Judgement {
 
     /// Adds a claim about the way to `end`. Stages with one name share it, and their first breach counts.
     fn add(&mut self, claim: &str, end: &PlacedStage, breach: Option<Breach<'_>>, found: String) {
-        let what = format!("{claim} up to {}", end.stage.name);
+        let what = format!("{claim} on the way to {}", end.stage.name);
         if self.claims.iter().any(|(_, known)| known.what == what && (!known.met || breach.is_none())) {
             return;
         }

@@ -55,7 +55,8 @@ fn way_around(bug: KafkaFault) -> Option<&'static str> {
         DowngradeForgetsPartitions | EarlyUpgradeKillsConsumer | MigrationPause => {
             "one group.protocol for all members"
         }
-        RestartDuplicates => "max.in.flight.requests.per.connection=1",
+        SilentCoordinator => "group.protocol=consumer, or a lower max.poll.interval.ms,",
+        RestartDuplicates | FirstBatchOvertaken => "max.in.flight.requests.per.connection=1",
         ProducerForgotten => "a longer producer.id.expiration.ms",
         CompactionDuplicates => "a min.compaction.lag.ms above delivery.timeout.ms",
         LatestNotStored => "share.auto.offset.reset=earliest",

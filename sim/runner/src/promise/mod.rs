@@ -6,8 +6,9 @@ mod survive;
 
 use trial_delivery::{Flow, Judgement};
 use trial_node::Property;
-use trial_records::promise::PromiseRecord;
+use trial_records::promise::{HarmKind, PromiseRecord};
 use trial_records::{ReservationKind, RunRecord, ViolationRecord};
+use trial_scenarios::Scenario;
 
 pub(crate) use self::survive::Limits;
 use crate::run::AnyRun;
@@ -33,7 +34,9 @@ impl AnyRun {
             self.watch.cluster_ids().zip(&*records).flat_map(|(id, record)| self.cluster(id).stages(record));
         let judgement = Flow::new(stages.collect()).judge(self.scenario.promise, &self.disturbances());
         if judgement.is_kept() && self.scenario.promise.is_some_and(|it| it.delivery.is_some()) {
-            records.iter_mut().for_each(|record| tolerate_unpromised(record, &judgement.counted));
+            records
+                .iter_mut()
+                .for_each(|record| tolerate_unpromised(&self.scenario, record, &judgement.counted));
         }
 
         let Judgement { ends, claims, weaknesses, recovery, unjudged, .. } = judgement;
@@ -63,10 +66,16 @@ impl AnyRun {
 
 /// Lets the violations pass whose harm a kept promise has weighed, such as a loss under at-most-once. One of Kafka's
 /// own properties needs a known cause for that, since it may otherwise be a bug of Trial.
-fn tolerate_unpromised(record: &mut RunRecord, counted: &[Property]) {
+fn tolerate_unpromised(scenario: &Scenario, record: &mut RunRecord, counted: &[Property]) {
+    // No stage accounts for the offsets or the state that an internal topic has lost.
+    let is_internal = |name: &str| {
+        let is_declared =
+            scenario.each_cluster().flat_map(|it| &it.topics).any(|it| it.get_ref().name == name);
+        trial_coordinator::is_of_brokers(name)
+            || (!is_declared && scenario.promise.is_some_and(|it| it.forbid(HarmKind::Lost)))
+    };
     let is_weighed = |it: &ViolationRecord| match it.kafka_property() {
-        // No stage accounts for the offsets and the transactions that a coordinator has lost.
-        _ if it.facts.topic.as_deref().is_some_and(trial_coordinator::is_of_brokers) => false,
+        Some(_) if it.facts.topic.as_deref().is_some_and(is_internal) => false,
         Some(property) => {
             it.cause.is_some() && !property.is_about_recovery() && !ATOMICITY.contains(&property)
         }

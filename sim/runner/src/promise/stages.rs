@@ -6,7 +6,7 @@ use trial_delivery::PlacedStage;
 use trial_node::Promise;
 use trial_node::config::{Value, properties};
 use trial_records::promise::{HarmKind, Stage, Weakness};
-use trial_records::{GroupFigures, RunRecord, ShareGroupRecord, Subject};
+use trial_records::{GroupFigures, OutageKind, RunRecord, ShareGroupRecord, Subject};
 use trial_scenarios::plan::ClientNumbers;
 
 use trial_workloads::Workload;
@@ -47,7 +47,7 @@ impl ClusterView<'_> {
             }
             stages.extend(own);
         }
-        stages.into_iter().map(|stage| self.placed(stage)).collect()
+        stages.into_iter().map(|stage| self.placed(stage, record)).collect()
     }
 
     /// Names the workloads that read records only because they start earlier than Kafka's clients would.
@@ -77,7 +77,7 @@ impl ClusterView<'_> {
             .collect()
     }
 
-    fn placed(&self, mut stage: Stage) -> PlacedStage {
+    fn placed(&self, mut stage: Stage, record: &RunRecord) -> PlacedStage {
         let index = |cluster: &ClusterView<'_>| {
             self.run.watch.cluster_ids().take_while(|id| *id != cluster.watch.id).count()
         };
@@ -92,7 +92,13 @@ impl ClusterView<'_> {
 
         let exposed = stage.reads.iter().filter(|_| stage.reads_uncommitted.is_some());
         let aborted_inputs = exposed.map(|topic| source.watch.checkers.aborted_records(topic)).sum();
-        PlacedStage { cluster: index(self), source_cluster: index(source), aborted_inputs, stage }
+
+        let needs = |topic: &String| {
+            stage.writes.contains(topic) || (stage.group.is_some() && trial_coordinator::is_of_brokers(topic))
+        };
+        let outages = record.outages.iter().filter(|it| it.kind == OutageKind::Topic && needs(&it.name));
+        let blocked = outages.map(|it| (it.from_ns, it.to_ns.unwrap_or(record.simulated_ns))).collect();
+        PlacedStage { cluster: index(self), blocked, source_cluster: index(source), aborted_inputs, stage }
     }
 
     fn retention_limits(&self, names: &[String]) -> Vec<Weakness> {
@@ -192,6 +198,7 @@ impl ClusterView<'_> {
             .iter()
             .filter(|it| it.partition.rsplit_once('-').is_some_and(|(own, _)| own == topic));
         stage.is_origin = true;
+        stage.drops_aborted = team.members[0].0.transacts();
         stage.delivered = written.acked;
         stage.waits = gaps.map(|it| (it.from_ns, it.to_ns.unwrap_or(record.simulated_ns))).collect();
 

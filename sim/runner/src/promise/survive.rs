@@ -80,7 +80,7 @@ impl AnyRun {
 
     pub(super) fn disturbances(&self) -> Disturbances {
         let mut faults =
-            Disturbances { failover_max_ns: self.scenario.failover_max().0, ..Disturbances::default() };
+            Disturbances { failover_max_ns: Scenario::FAILOVER_MAX.0, ..Disturbances::default() };
         for FaultEntry { at, lasts, fault, .. } in self.faults_with_effect().entries {
             let is_over =
                 fault.is_instant() || fault.kind().needs_trigger() || matches!(fault, Fault::Restart(_));

@@ -55,7 +55,11 @@ pub(super) fn fit_to_random_faults(scenario: &Scenario, file: &mut Table) -> Sor
     let mut sift = |table: &mut Table, path: &str, lasting: Option<&str>| {
         has_lower_bound |= lasting.is_some_and(|key| table.contains_key(key));
         table.retain(|key, _| {
-            let stays = Some(key) == lasting || !(key.ends_with("_min") || OF_WRITTEN_FAULTS.contains(&key));
+            // A promise says nothing about sends that fail, so this bound completes it.
+            let completes_promise = scenario.has_promise && (path, key) == ("expect", "failed_max");
+            let stays = Some(key) == lasting
+                || completes_promise
+                || !(key.ends_with("_min") || OF_WRITTEN_FAULTS.contains(&key));
             dropped.extend((!stays).then(|| format!("{path}.{key}")));
             stays
         });

@@ -6,7 +6,7 @@ fn chain() -> Vec<PlacedStage> {
         name: name.to_owned(),
         reads: Vec::from_iter(reads.map(str::to_owned)),
         writes: Vec::from_iter(writes.map(str::to_owned)),
-        is_origin: reads.is_none(),
+        drops_aborted: reads.is_none(),
         delivered: 9,
         ..Stage::default()
     };
@@ -32,15 +32,26 @@ fn the_last_reader_answers_for_the_harm_that_its_promise_forbids() {
         stages[0].stage.harmed(harm, 1, "harmed {}");
     }
 
-    assert_eq!(broken(&stages, "at-least-once"), "no record is lost up to reader");
+    assert_eq!(broken(&stages, "at-least-once"), "no record is lost on the way to reader");
     assert_eq!(
         broken(&stages, "at-most-once, ordered"),
-        "no record comes twice up to reader; records stay in order up to reader"
+        "no record comes twice on the way to reader; records stay in order on the way to reader"
     );
 
     stages[1].stage.promise = "at-most-once".parse().ok();
     stages[2].stage.promise = "none".parse().ok();
-    assert_eq!(broken(&stages, "exactly-once"), "no record comes twice up to middle");
+    assert_eq!(broken(&stages, "exactly-once"), "no record comes twice on the way to middle");
+}
+
+#[test]
+fn an_exempt_reader_exempts_nothing_before_it() {
+    let mut stages = chain();
+    stages[2].stage.promise = "none".parse().ok();
+    stages[2].stage.harmed(HarmKind::Lost, 1, "lost {}");
+    assert_eq!(broken(&stages, "exactly-once"), "");
+
+    stages[0].stage.harmed(HarmKind::Lost, 1, "lost {}");
+    assert_eq!(broken(&stages, "exactly-once"), "no record is lost on the way to middle");
 }
 
 #[test]
@@ -50,7 +61,7 @@ fn an_upsert_undoes_repeats_but_no_loss() {
     stages[1].stage.harmed(HarmKind::Lost, 1, "lost {}");
     stages[2].stage.merges_repeats = true;
 
-    assert_eq!(broken(&stages, "exactly-once"), "no record is lost up to reader");
+    assert_eq!(broken(&stages, "exactly-once"), "no record is lost on the way to reader");
 }
 
 #[test]
@@ -60,7 +71,7 @@ fn an_upsert_does_not_mend_a_sum() {
     stages[1].stage.adds_up = true;
     stages[2].stage.merges_repeats = true;
 
-    assert_eq!(broken(&stages, "exactly-once"), "no result changes up to reader");
+    assert_eq!(broken(&stages, "exactly-once"), "no result changes on the way to reader");
 }
 
 #[test]
@@ -73,8 +84,11 @@ fn an_aborted_record_is_a_mere_duplicate_only_if_it_is_written_again() {
     };
 
     assert_eq!(broken(&with_uncommitted(2), "at-least-once"), "");
-    assert_eq!(broken(&with_uncommitted(2), "exactly-once"), "no record comes twice up to reader");
-    assert_eq!(broken(&with_uncommitted(1), "at-least-once"), "no aborted record is delivered up to reader");
+    assert_eq!(broken(&with_uncommitted(2), "exactly-once"), "no record comes twice on the way to reader");
+    assert_eq!(
+        broken(&with_uncommitted(1), "at-least-once"),
+        "no aborted record is delivered on the way to reader"
+    );
 }
 
 #[test]
@@ -82,7 +96,7 @@ fn only_a_reader_of_dead_letters_may_do_nothing() {
     let mut stages = chain();
     stages[2].stage.delivered = 0;
     stages[2].stage.reads = vec!["letters".to_owned()];
-    assert_eq!(broken(&stages, "at-most-once"), "records get through up to reader");
+    assert_eq!(broken(&stages, "at-most-once"), "records get through on the way to reader");
 
     stages[1].stage.dead_letters = Some("letters".to_owned());
     assert_eq!(broken(&stages, "at-most-once"), "");
@@ -94,7 +108,7 @@ fn a_topic_of_the_same_name_in_another_cluster_is_no_link() {
     stages[0].stage.harmed(HarmKind::Lost, 1, "lost {}");
     stages[0].cluster = 1;
 
-    assert_eq!(broken(&stages, "exactly-once"), "no record is lost up to source");
+    assert_eq!(broken(&stages, "exactly-once"), "no record is lost on the way to source");
 }
 
 #[test]
@@ -103,5 +117,5 @@ fn a_loop_is_judged() {
     stages[2].stage.writes = vec!["a".to_owned()];
     stages[2].stage.harmed(HarmKind::Lost, 1, "lost {}");
 
-    assert!(broken(&stages, "exactly-once").contains("no record is lost up to reader"));
+    assert!(broken(&stages, "exactly-once").contains("no record is lost on the way to reader"));
 }

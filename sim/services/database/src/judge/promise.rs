@@ -3,7 +3,7 @@
 use trial_node::{Offset, TopicPartition};
 use trial_records::promise::{HarmKind, Stage, Weakness};
 use trial_service::RunView;
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::{CopyFigures, Figures, MISSED_ROW, TableWatcher, WRONG_COPY};
 use crate::plugins::polling::Mode;
@@ -27,7 +27,7 @@ impl TableWatcher {
 
         stage.writes = vec![own.topic.clone()];
         stage.delivered = own.delivered;
-        stage.waits = self.waits_of(route, &own.topic);
+        self.add_timing(&mut stage, route, &own.topic);
         stage.violated(MISSED_ROW, HarmKind::Lost, own.missed, "missed {}");
 
         // A log reader leaves out only what its config asks for.
@@ -62,16 +62,24 @@ impl TableWatcher {
         stage
     }
 
-    /// Lists the time from the commit of each change to its first record.
-    fn waits_of(&self, route: &Route, topic: &str) -> Vec<(u64, u64)> {
+    /// Notes the time from the commit of each change to its first record, and the changes that overtook one of their row.
+    fn add_timing(&self, stage: &mut Stage, route: &Route, topic: &str) {
         let source = self.source(route);
         let store = &source.database.store;
-        let copies = source.delivered(topic).copies.into_iter();
-        let waits = copies.filter_map(|(position, copies)| {
-            let (written, _) = copies.first()?;
-            Some((store.times(store.change_at(position)?).committed.0, written.0))
-        });
-        waits.collect()
+        let mut latest = SortedMap::new();
+        let mut overtaking = 0;
+
+        for (position, copies) in source.delivered(topic).copies {
+            let (Some(change), Some((written, first))) = (store.change_at(position), copies.first()) else {
+                continue;
+            };
+            stage.waits.push((store.times(change).committed.0, written.0));
+            let earlier = latest.insert((change.row.id, first.partition), first.offset);
+            overtaking += u64::from(
+                copies.iter().all(|(_, it)| it.partition == first.partition && Some(it.offset) < earlier),
+            );
+        }
+        stage.harmed(HarmKind::OutOfOrder, overtaking, "wrote {} out of order");
     }
 
     pub(super) fn stage_of_sink(&self, sink: &Sink, figures: &[Figures], run: &dyn RunView) -> Stage {

@@ -76,6 +76,10 @@ pub struct Outcome {
     pub processed_again: u64,
     /// The differences from processing each record once.
     pub differences: Differences,
+    /// The missing records that no repeat or setting accounts for.
+    pub lost: u64,
+    /// The keys that have all their records, but not in order.
+    pub reordered_keys: u64,
     /// The session and sliding windows that got a second final result, as they do in Kafka Streams.
     pub reopened_windows: u64,
     /// True if it left committed input unread, as a query may that stops early.

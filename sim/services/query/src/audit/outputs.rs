@@ -52,6 +52,7 @@ fn compare_topic(fold: &Fold<'_>, id: TopicId, outcome: &mut Outcome) {
         for ((value, _), Copies { written, folded, promised }) in history.copies(!is_sink) {
             outcome.differences.missing += folded.saturating_sub(written);
             outcome.differences.surplus += written.saturating_sub(folded);
+            outcome.lost += promised.saturating_sub(written);
             if written < promised || (is_exact && written > folded) {
                 let what = format!("the log has {written} of {}, but the input gives {folded}", shown(value));
                 report(Property::Result, what);
@@ -69,7 +70,9 @@ fn compare_topic(fold: &Fold<'_>, id: TopicId, outcome: &mut Outcome) {
             }
         }
 
-        if is_exact && outcome.differences == differences && history.is_reordered() {
+        let is_reordered = outcome.differences.missing == differences.missing && history.is_reordered();
+        outcome.reordered_keys += u64::from(is_reordered);
+        if is_exact && outcome.differences == differences && is_reordered {
             report(Property::Result, "the records are in another order than the input gives".to_owned());
         }
 
@@ -111,15 +114,12 @@ impl KeyHistory<'_> {
         all
     }
 
-    /// Order is only defined from one task to one partition.
+    /// Order is only defined from one task to one partition. Repeats may stand anywhere.
     fn is_reordered(&self) -> bool {
+        let mut written = self.written.iter();
         self.folded.is_sorted_by(|a, b| a.task == b.task)
             && self.written.is_sorted_by(|a, b| a.0 == b.0)
-            && self
-                .written
-                .iter()
-                .map(|(_, record)| &record.value)
-                .ne(self.folded.iter().map(|it| &it.record.value))
+            && !self.folded.iter().all(|it| written.any(|(_, record)| record.value == it.record.value))
     }
 
     fn wrong_partition(&self, partitions: usize) -> Option<i32> {

@@ -40,7 +40,8 @@ pub(super) fn stage(
     let Differences { missing, surplus, entries } = outcome.differences;
     let is_repeated =
         (outcome.processed_again > 0 || !settings.producer.idempotence) && !settings.exactly_once;
-    let is_changed = is_repeated && settings.producer.acks == -1 && !plan.stores().is_empty();
+    let is_changed =
+        is_repeated && outcome.lost == 0 && settings.producer.acks == -1 && !plan.stores().is_empty();
     let suspects = Vec::from_iter(lax_settings(outcome, settings).into_iter().map(|(setting, _)| setting));
     let with = if suspects.is_empty() { String::new() } else { format!(", with {}", suspects.join(" and ")) };
     let unusable = outcome.counts.undecodable + outcome.counts.unencodable;
@@ -60,6 +61,18 @@ pub(super) fn stage(
         if let Some(damage) = stage.harmed(kind, count, &what) {
             damage.subject = subject(query, ways);
         }
+    }
+
+    if let Some(damage) =
+        stage.harmed(HarmKind::OutOfOrder, outcome.reordered_keys, "wrote at least {} out of order")
+    {
+        let retries = Weakness::new(
+            &prefix,
+            ("producer.enable.idempotence", "false"),
+            "true",
+            "let batches overtake a retry",
+        );
+        damage.weaknesses.extend((!settings.producer.idempotence).then_some(retries));
     }
 
     let passed =

@@ -22,8 +22,8 @@ const REBOOT: Span = Span::from_secs(12);
 const FREEZE: Span = Span::from_secs(75);
 /// The load after a fault.
 const AFTERMATH: Span = Span::from_secs(5);
-/// The longest wait for a commit.
-const COMMIT_WAIT_MAX: Span = Span::from_secs(600);
+/// The longest wait for a commit, or for a check of retention.
+const WAIT_MAX: Span = Span::from_secs(600);
 /// The most hosts of one actor, and the most sets of servers of one kind, that are struck.
 const VICTIMS_MAX: usize = 3;
 
@@ -112,13 +112,16 @@ impl Clients<'_> {
                 .max()
                 .unwrap_or_default();
             for (point, word) in [(Point::Before, "before"), (Point::After, "after")] {
+                if (point, api) == (Point::Before, ApiKey::Produce) {
+                    continue;
+                }
                 let kills =
                     self.strike(&commits, VICTIMS_MAX, Some((point, api)), &Fault::Kill, Some(RESTART));
                 aims.push(Aim::new(
                     format!("a kill {word} {api:?}"),
                     AimedAt::Processes,
                     kills,
-                    wait.min(COMMIT_WAIT_MAX),
+                    wait.min(WAIT_MAX),
                 ));
             }
         }
@@ -156,6 +159,14 @@ impl Clients<'_> {
         let pauses = self.strike(&reads, 1, None, &Fault::Pause, Some(FREEZE));
         let kills = self.strike(&reads, usize::MAX, None, &Fault::Kill, Some(REBOOT));
         let restarts = self.strike(&reads, usize::MAX, None, &Fault::Restart, Some(REBOOT));
+        let only_reads = |actor: &Actor| actor.commit.is_none() && !actor.writes;
+        let deaf = self.strike(
+            &only_reads,
+            VICTIMS_MAX,
+            None,
+            &|on| Fault::Partition(Links::Into(on)),
+            Some(REBOOT),
+        );
         let external = self.scenario.external_hosts().into_iter();
         let blips =
             external.map(|host| FaultEntry::once(self.from, Fault::Kill(Target::Host(host)), Some(RESTART)));
@@ -167,6 +178,8 @@ impl Clients<'_> {
                 pauses,
                 REBOOT,
             ),
+            self.at_retention(self.strike(&reads, usize::MAX, None, &Fault::Pause, Some(FREEZE))),
+            Aim::new("lost answers to readers without offsets".to_owned(), AimedAt::Processes, deaf, REBOOT),
             Aim::new("a kill of all readers".to_owned(), AimedAt::Processes, kills, REBOOT),
             Aim::new("a restart of all readers".to_owned(), AimedAt::Processes, restarts, REBOOT),
             Aim::new(
@@ -176,6 +189,26 @@ impl Clients<'_> {
                 Span::ZERO,
             ),
         ]
+    }
+
+    /// Moves `pauses` to a time at which brokers delete old segments, if records can expire during them.
+    fn at_retention(&self, mut pauses: Vec<FaultEntry>) -> Option<Aim> {
+        let keeps_briefly = |cluster: &&Scenario| {
+            let of_topics = cluster.topics.iter().map(|it| it.get_ref().config.get("retention.ms"));
+            let mut limits = of_topics.chain([cluster.cluster.config.get("log.retention.ms")]).flatten();
+            limits.any(|ms| ms.text().parse().is_ok_and(|ms: u64| ms < FREEZE.as_millis()))
+        };
+        let check_ms =
+            self.scenario.each_cluster().find(keeps_briefly)?.limit("log.retention.check.interval.ms");
+        let start_ms = check_ms.min(WAIT_MAX.as_millis()).saturating_sub((FREEZE - AFTERMATH).as_millis());
+
+        pauses.iter_mut().for_each(|pause| pause.at = pause.at.max(Span::from_millis(start_ms)));
+        Aim::new(
+            "a pause of all readers while retention deletes records".to_owned(),
+            AimedAt::Processes,
+            pauses,
+            FREEZE,
+        )
     }
 
     /// Writes a fault for the first hosts of each chosen actor, once all that runs there has started properly.
@@ -209,7 +242,8 @@ fn at_servers(scenario: &Scenario, survive: Survive) -> Vec<Option<Aim>> {
         .map(|it| scenario.ready_at(it))
         .fold(scenario.faults_from(), Span::max);
     let bounds = scenario.promises().into_iter().filter_map(|terms| terms.recovery_max);
-    let outage = bounds.fold(scenario.failover_max(), Span::max) + AFTERMATH;
+    // A partition may miss a follower only once its session has ended.
+    let outage = bounds.fold(Scenario::FAILOVER_MAX, Span::max) + REBOOT + AFTERMATH;
     let clusters =
         Vec::from_iter(scenario.each_cluster().map(|cluster| (cluster, victims(cluster, survive))));
 
@@ -244,7 +278,7 @@ fn at_servers(scenario: &Scenario, survive: Survive) -> Vec<Option<Aim>> {
             Span::ZERO,
         ));
         // One broker's outage hurts only through a topic, and the weakest comes first.
-        if turn == 0 || survive != Survive::BROKER {
+        if turn == 0 || (survive != Survive::BROKER && turn < VICTIMS_MAX) {
             outages.push(Aim::new(
                 format!("{} without {names}", outage.in_words()),
                 AimedAt::Servers,
@@ -280,6 +314,9 @@ fn victims(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
                 let on = Target::Many([leader].into_iter().chain(followers).collect());
                 Some(Victims { name: format!("all replicas of {tp}"), on, peers: None })
             }
+            Survive::Brokers(count) if count + 1 == topic.replication_factor => {
+                Some(Victims { name: format!("the followers of {tp}"), on: followers?, peers: None })
+            }
             _ => None,
         }
     });
@@ -290,7 +327,13 @@ fn victims(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
         set.stable_sort();
         sets.extend((!set.is_empty() && !sets.contains(&set)).then_some(set));
     }
-    let by_name = sets.iter().take(VICTIMS_MAX).map(|set| {
+    // In a small cluster, single brokers can cover every role.
+    let (of_topics_max, sets_max) = match survive {
+        Survive::BROKER if sets.len() <= 2 * VICTIMS_MAX => (1, sets.len()),
+        Survive::BROKER => (VICTIMS_MAX, VICTIMS_MAX),
+        _ => (1, VICTIMS_MAX),
+    };
+    let by_name = sets.iter().take(sets_max).map(|set| {
         let names = |is_victim| {
             (0..cluster.cluster.servers())
                 .filter(move |it| set.contains(it) == is_victim)
@@ -304,12 +347,7 @@ fn victims(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
         }
     });
 
-    // In a small cluster, the sets cover every role.
-    of_topics
-        .take(if sets.len() > VICTIMS_MAX { VICTIMS_MAX } else { 1 })
-        .chain(lone_coordinators(cluster, survive))
-        .chain(by_name)
-        .collect()
+    of_topics.take(of_topics_max).chain(lone_coordinators(cluster, survive)).chain(by_name).collect()
 }
 
 /// Finds a coordinator of each kind whose topic has only one replica.

@@ -20,7 +20,7 @@ use crate::{Breakdown, CampaignError, Job, Pool};
 pub struct Margin {
     /// The change, such as `acks=1` or `2 brokers`.
     pub name: String,
-    /// The number of runs made.
+    /// The number of runs made; zero if the scenario refuses the change.
     pub runs: u64,
     /// The harm in the first red run, if there was one.
     pub found: Option<String>,
@@ -85,7 +85,7 @@ impl Campaign {
         Ok(())
     }
 
-    /// Runs aims of one kind until one is red. Returns `None` if the settings or the aims do not apply.
+    /// Runs aims of one kind until one is red. Returns `None` if there is no such aim.
     fn margin(
         &self,
         name: String,
@@ -93,13 +93,13 @@ impl Campaign {
         at: AimedAt,
         pool: &mut Pool,
     ) -> Result<Option<Margin>, CampaignError> {
+        let mut margin = Margin { name, runs: 0, found: None, repeat: None };
         let settings: Result<Vec<Setting>, _> = settings.iter().map(|it| it.parse()).collect();
         let Ok(changed) = settings.and_then(|it| self.planner.scenario.with_settings(&it)) else {
-            return Ok(None);
+            return Ok(Some(margin));
         };
         let planner = Planner::new(changed, false);
 
-        let mut margin = Margin { name, runs: 0, found: None, repeat: None };
         for aim in planner.aims.iter().filter(|aim| aim.at == at) {
             let plan =
                 SeedPlan { seed: self.setup.first_seed, aim: Some(aim.clone()), ..SeedPlan::default() };

@@ -54,6 +54,7 @@ pub use results::ResultTotals;
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
 pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup, ProvedRun};
 use trial_reports::ReservationKind;
+use trial_reports::promise::Survive;
 use trial_runner::spec::Build;
 use trial_runner::{ReadScenario, RunSpec};
 use trial_scenarios::Scenario;
@@ -231,10 +232,15 @@ impl Campaign {
         if runs <= aims && self.summary.passed() && self.setup.shard.is_none_or(|shard| shard == Shard::WHOLE)
         {
             let what = format!(
-                "{} are too few: the aimed faults take {aims}, and random ones follow",
+                "the campaign ended after {}, and the aimed faults alone take {aims}",
                 counted(runs, "run")
             );
             self.summary.reservations.push(ReservationKind::FaultSkipped.because(what));
+        }
+
+        if aims == 0 && self.planner.scenario.must_survive().is_some_and(|it| it != Survive::Brokers(0)) {
+            let what = "only the failover was rehearsed; try `survive` with --nemesis, or set it to \"none\"";
+            self.summary.reservations.push(ReservationKind::FaultSkipped.because(what.to_owned()));
         }
 
         self.summary.out_of_time |= is_hurried;
@@ -373,7 +379,10 @@ impl Campaign {
         let seed = self.setup.seed_at(position).filter(|seed| *seed <= last_seed)?;
         let aim =
             usize::try_from(seed - self.setup.first_seed).ok().and_then(|index| self.planner.aims.get(index));
-        Some((seed, SeedPlan { aim: aim.cloned(), ..self.planner.draw(position, seed)? }))
+        // Without keys, a producer writes to one broker at a time. With one seed for all servers, it cannot dodge them all.
+        let is_at_servers = aim.is_some_and(|aim| aim.at == aims::AimedAt::Servers);
+        let plan = self.planner.draw(position, if is_at_servers { self.setup.first_seed } else { seed })?;
+        Some((seed, SeedPlan { aim: aim.cloned(), ..plan }))
     }
 
     /// Writes a run to the journal, and counts it.

@@ -137,6 +137,9 @@ impl Planner {
         }
 
         if let Some(rehearsal) = Rehearsal::of(&self.scenario) {
+            if self.scenario.has_promise && plan.seed.is_multiple_of(2) {
+                Rehearsal::pause_copiers(&self.scenario, &mut file);
+            }
             rehearsal.delay(&mut file, plan.seed);
         }
         if let Some(settle) = plan.settle {

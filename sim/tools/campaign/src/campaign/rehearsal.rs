@@ -34,6 +34,20 @@ impl Rehearsal {
         render(&file, &FaultPlan::default())
     }
 
+    /// Pauses the parts that copy records just before the first fault. Under a promise they may always pause, and a
+    /// mirror that is never behind would hide that it is asynchronous.
+    pub(super) fn pause_copiers(scenario: &Scenario, file: &mut Table) {
+        const PAUSE: Span = Span::from_secs(2);
+        let first = scenario.faults.iter().map(|it| it.get_ref().at).min().unwrap_or_default().max(PAUSE);
+        let copiers = scenario.actors().into_iter().filter(|it| it.writes && it.commit.is_some());
+
+        let Some(toml::Value::Array(faults)) = file.get_mut("fault") else { return };
+        for host in trial_sorted::SortedSet::from_iter(copiers.flat_map(|it| it.hosts)) {
+            let pause = [("at", format_span(first - PAUSE)), ("pause", host), ("for", format_span(PAUSE))];
+            faults.push(Table::from_iter(pause.map(|(key, value)| (key.to_owned(), value.into()))).into());
+        }
+    }
+
     /// Puts off the faults, the failovers and the end of the load by the same time.
     pub(super) fn delay(self, file: &mut Table, seed: u64) {
         let delay = Span::from_millis(Rng::named(seed, "rehearsal").between(0, self.spread.as_millis()));

@@ -74,13 +74,16 @@ impl CampaignSummary {
         if let Some(promise) = &evidence.promise {
             let aimed = evidence.aimed.len() as u64;
             let runs =
-                format!("{} and {}", counted(aimed, "aimed run"), counted(self.runs - aimed, "random run"));
+                format!("{} and {}", counted(aimed, "aimed run"), counted(self.runs - aimed, "other run"));
             totals.push(total("promise", promise.clone(), None));
             totals.push(total("tried", format!("{} in {runs}", counted(evidence.faults, "fault")), None));
         }
 
         for Margin { name, runs, found, .. } in &self.weakened {
             let missed = || {
+                if *runs == 0 {
+                    return "not tried, because other settings rule it out".to_owned();
+                }
                 format!(
                     "NOT caught in {}; the design does not need this, or the load is too thin",
                     counted(*runs, "run")
@@ -114,7 +117,11 @@ impl CampaignSummary {
         if let Some(worst) = &evidence.worst_recovery {
             totals.push(total(
                 "recovery",
-                format!("at worst {}", worst.recovery.in_words()),
+                format!(
+                    "at worst {}{}",
+                    worst.recovery.in_words(),
+                    if self.failed > 0 { ", in the runs that passed" } else { "" }
+                ),
                 Some(&worst.repeat),
             ));
         }
