@@ -340,9 +340,11 @@ fn victims(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
                 .map(|it| cluster.cluster.host_name(it))
         };
         let hosts = |is_victim| Target::Many(names(is_victim).map(Target::Host).collect());
+        // A proof may move servers to other racks, and the fault must then stay with its zone.
+        let rack = cluster.cluster.rack(set[0]).filter(|_| survive == Survive::Zone).cloned();
         Victims {
             name: Vec::from_iter(names(true)).join(", "),
-            on: hosts(true),
+            on: rack.map_or_else(|| hosts(true), Target::Rack),
             peers: names(false).next().map(|_| hosts(false)),
         }
     });
