@@ -193,8 +193,7 @@ impl<C> NetworkClient<C> {
     /// Returns true if a request can be sent to `node` now. If disconnected, starts connecting or makes
     /// [`NetworkClient::deadline`] expire by the end of the reconnect backoff.
     pub fn ready(&mut self, now: Now, io: &mut Io<'_>, node: NodeId) -> bool {
-        let endpoint = self.metadata.nodes().get(&node).or_else(|| self.dedicated.get(&node));
-        let Some(endpoint) = endpoint else { return false };
+        // As in Java, an open connection serves even if the metadata lacks its broker, which may just be fenced.
         if let Some(connection) = self.connections.get(node).filter(|c| c.can_send(&self.config)) {
             if connection.reauthenticate_at > now.mono {
                 return true;
@@ -202,6 +201,9 @@ impl<C> NetworkClient<C> {
             self.log_in(now, node, true, io);
             return false;
         }
+
+        let endpoint = self.metadata.nodes().get(&node).or_else(|| self.dedicated.get(&node));
+        let Some(endpoint) = endpoint else { return false };
         let connection = self.connections.get_or_new(node, endpoint);
         if matches!(connection.state, State::Disconnected { .. }) {
             if connection.endpoint != *endpoint {
