@@ -166,12 +166,15 @@ impl RunFailure {
     /// Lists the settings that set this failure apart from others of its kind: a power failure that loses records
     /// with any settings must not hide one that needs `min.insync.replicas=1`.
     pub(crate) fn settings(&self, answer: &JobResult) -> SortedSet<String> {
-        self.chain(answer)
-            .filter(|_| self.depends_on_settings())
-            .iter()
-            .flat_map(|chain| &chain.settings)
-            .cloned()
-            .collect()
+        let chain = self.chain(answer).filter(|_| self.depends_on_settings());
+        let mut settings = SortedSet::from_iter(chain.iter().flat_map(|chain| &chain.settings).cloned());
+
+        // Where the chain ends early, the stage that broke a promise may still know its weakness.
+        if let (RunFailure::Expectation(_), Ok(run), true) = (self, answer, settings.is_empty()) {
+            settings
+                .extend(run.record.promise.iter().flat_map(|it| &it.weaknesses).map(|it| it.setting.clone()));
+        }
+        settings
     }
 
     /// Returns false for a bug in Kafka or in Trial, which is the same with any settings.

@@ -144,7 +144,13 @@ impl Clients<'_> {
         // On a slow link, later batches are under way when one is refused.
         let slow = |on| Fault::LinkDelay { on: Links::Around(on), add: RESTART, jitter: Span::ZERO };
         let mut overtaken = self.strike(&writes, VICTIMS_MAX, None, &slow, Some(AFTERMATH));
-        overtaken.extend(mishap(Point::Before, RequestFault::AnswerError(ErrorCode::NotEnoughReplicas)));
+        for refusal in mishap(Point::Before, RequestFault::AnswerError(ErrorCode::NotEnoughReplicas)) {
+            let of = |nth| FaultEntry {
+                when: refusal.when.clone().map(|when| Trigger { nth, ..when }),
+                ..refusal.clone()
+            };
+            overtaken.extend([1, 5, 9].map(of));
+        }
         let is_ordered = self.scenario.promises().iter().any(|terms| terms.ordered);
 
         vec![

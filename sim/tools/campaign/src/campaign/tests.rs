@@ -58,6 +58,19 @@ fn an_earlier_campaign_is_continued_and_each_run_keeps_its_version() {
 }
 
 #[test]
+fn only_an_earlier_release_may_have_kept_fewer_bounds() {
+    let with_bound = |version, max: u32| {
+        let mut file: toml::Table = setup_of(version).scenario.parse().unwrap();
+        trial_scenarios::write::section(&mut file, "expect").insert("read_again_max".to_owned(), max.into());
+        CampaignSetup { scenario: file.to_string(), ..setup_of(version) }
+    };
+
+    assert_eq!(setup_of("0.4.0").unlike(&with_bound("0.5.0", 0)), None);
+    assert!(setup_of("0.5.0").unlike(&with_bound("0.5.0", 0)).is_some());
+    assert!(with_bound("0.4.0", 1).unlike(&with_bound("0.5.0", 0)).is_some());
+}
+
+#[test]
 fn a_campaign_that_only_other_builds_have_run_gives_no_verdict() {
     let folder = old_folder();
     let opened = Campaign::open(folder.path(), setup_of("0.3.0"), 3, None, false);
