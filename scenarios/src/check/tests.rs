@@ -181,7 +181,7 @@ fn errors_name_the_line_and_the_fix() {
         "duration",
         "durration",
         expect![[
-            r#"s.toml:4: unknown field `durration`, expected one of `name`, `about`, `duration`, `warmup`, `settle`, `cluster`, `region`, `link`, `machine`, `network`, `topic`, `acl`, `workload`, `share_group`, `app`, `fault`, `nemesis`, `admin`, `observed`, `variants`, `expect`, `not_obeyed`; did you mean "duration"?"#
+            r#"s.toml:4: unknown field `durration`, expected one of `name`, `about`, `promise`, `survive`, `duration`, `warmup`, `settle`, `cluster`, `region`, `link`, `machine`, `network`, `topic`, `acl`, `workload`, `share_group`, `app`, `fault`, `nemesis`, `admin`, `observed`, `variants`, `expect`, `not_obeyed`; did you mean "duration"?"#
         ]],
     );
     refused(r#""20s""#, r#""5s""#, expect![["s.toml:4: duration 5.000s must be longer than warmup 5.000s"]]);
@@ -342,8 +342,8 @@ fn workload_errors_point_at_the_right_workload() {
         "checkers = [\"lost-write\"]",
         second,
         expect![[r#"
-            s.toml:26: unknown field `grup`, expected one of `topic`, `more_topics`, `group`, `clients`, `processing_time`, `processing_time_changes`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `bootstrap`, `dns_ttl`, `config`; did you mean "group"?
-                   s.toml:27: unknown field `reached`, expected one of `topic`, `more_topics`, `group`, `clients`, `processing_time`, `processing_time_changes`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `bootstrap`, `dns_ttl`, `config`"#]],
+            s.toml:26: unknown field `grup`, expected one of `topic`, `more_topics`, `group`, `clients`, `processing_time`, `processing_time_changes`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `bootstrap`, `dns_ttl`, `promise`, `config`; did you mean "group"?
+                   s.toml:27: unknown field `reached`, expected one of `topic`, `more_topics`, `group`, `clients`, `processing_time`, `processing_time_changes`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `bootstrap`, `dns_ttl`, `promise`, `config`"#]],
     );
 }
 

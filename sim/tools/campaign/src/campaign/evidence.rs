@@ -69,7 +69,10 @@ pub struct WorstRecovery {
     /// Its length and its place.
     #[serde(flatten)]
     pub recovery: Recovery,
-    /// The command that repeats its run.
+    /// The seed of its run.
+    pub seed: u64,
+    /// The command that repeats that run. The JSON form leaves it out, so that a merge equals the whole campaign.
+    #[serde(skip)]
     pub repeat: String,
 }
 
@@ -149,7 +152,8 @@ impl Evidence {
 
         let worst = self.worst_recovery.as_ref().map_or(0, |it| it.recovery.ns);
         if let Some(recovery) = run.recovery.clone().filter(|it| it.ns > worst) {
-            self.worst_recovery = Some(WorstRecovery { recovery, repeat: repeat.to_owned() });
+            self.worst_recovery =
+                Some(WorstRecovery { recovery, seed: entry.seed, repeat: repeat.to_owned() });
             return true;
         }
         is_cited

@@ -182,7 +182,7 @@ expect.pipelines = [{ group = "g", outputs_min = 5, duplicated_min = 1, lost_max
             let scenario = Scenario::from_toml("s", &format!("{text}{nemesis}")).unwrap();
             let (file, _) = with_random_faults(scenario, Variant::default());
             assert_eq!(
-                ["duplicated_min", "outputs_min", "lost_max"].map(|key| file.contains(key)),
+                ["duplicated_min", "outputs_min", "lost_max"].map(|key| file.contains(&format!("{key} ="))),
                 [is_kept, true, true]
             );
         }

@@ -269,8 +269,10 @@ impl FailureGroup {
         self.seeds.extend((self.seeds.len() < SEEDS_LISTED).then_some(entry.seed));
         // Variations of one plan tend to shrink to the same case.
         if self.examples.iter().all(|(_, plan)| plan.seed != entry.plan.seed) {
-            let place = self.examples.partition_point(|(faults, _)| *faults <= entry.facts.faults);
-            self.examples.insert(place, (entry.facts.faults, entry.plan.clone()));
+            // The earliest aim makes the plainest story, however many hosts it strikes.
+            let own = if entry.plan.aim.is_some() { 0 } else { entry.facts.faults };
+            let place = self.examples.partition_point(|(faults, _)| *faults <= own);
+            self.examples.insert(place, (own, entry.plan.clone()));
             self.examples.truncate(EXAMPLES);
         }
     }
