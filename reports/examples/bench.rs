@@ -14,10 +14,9 @@ fn main() -> ExitCode {
         [("sweep", bench::sweep()), ("simulated", bench::simulated()), ("interrupted", bench::interrupted())];
     for (name, record) in all {
         let folder = Path::new(&folder).join(name);
-        let written =
-            std::fs::create_dir_all(&folder).is_ok() && trial_reports::write_bench(&record, &folder).is_ok();
-        let said = std::fs::write(folder.join("summary.txt"), trial_reports::to_text(&record)).is_ok();
-        if !written || !said {
+        let mut files = trial_reports::bench_files(&record);
+        files.push(("summary.txt".to_owned(), trial_reports::to_text(&record)));
+        if trial_files::OutputFolder::at(&folder).put_all(&files).is_err() {
             return ExitCode::FAILURE;
         }
     }

@@ -20,9 +20,7 @@ fn main() -> ExitCode {
     ];
     for (name, record) in all {
         let folder = Path::new(&folder).join(name);
-        let written =
-            std::fs::create_dir_all(&folder).is_ok() && trial_reports::write(&record, &folder).is_ok();
-        if !written {
+        if trial_files::OutputFolder::at(&folder).put_all(&trial_reports::run_files(&record)).is_err() {
             return ExitCode::FAILURE;
         }
     }

@@ -1,7 +1,7 @@
 //! Turns a run's record into HTML, CSV and JSON reports.
 //!
-//! [`RunRecord`] holds all results of a run; `docs/reference/formats.md` describes its JSON form. [`write`] saves it to a
-//! folder as `report.html` (self-contained), `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
+//! [`RunRecord`] holds all results of a run; `docs/reference/formats.md` describes its JSON form. [`run_files`] renders
+//! it as `report.html` (self-contained), `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
 //! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
 //! or the environment.
 //!
@@ -10,7 +10,7 @@
 pub mod app;
 mod bench;
 pub mod draw;
-mod file;
+
 pub mod layout;
 pub mod live;
 mod run;
@@ -18,6 +18,12 @@ mod spreadsheet;
 pub mod words;
 
 pub use bench::*;
-pub use file::{ReportError, put};
+
 pub use run::*;
 pub use trial_records::*;
+
+/// The page of every report. It comes last among the files, so if it exists, the others do too.
+pub const PAGE_FILE: &str = "report.html";
+
+/// The names and texts of a report's files, in the order in which to write them.
+pub type ReportFiles = Vec<(String, String)>;

@@ -1,9 +1,7 @@
 //! Renders a comparison of queues for the terminal, and as a page.
 
-use std::path::{Path, PathBuf};
-
 use trial_reports::layout::{Block, Column, Grid, PAGE_END, Section, Table, ToHtml, esc, strip, unbroken};
-use trial_reports::{ReportError, head, latency_chart, put, settings_section};
+use trial_reports::{PAGE_FILE, ReportFiles, head, latency_chart, settings_section};
 use trial_text::format::{count, precise_span};
 
 use super::record::{Contender, QUEUE_FILE, QueueRecord};
@@ -58,14 +56,10 @@ impl QueueRecord {
         format!("{out}\n{}", self.answer).chars().filter(is_shown).collect()
     }
 
-    /// Writes the record and the page to an existing folder, and returns the page's path.
-    ///
-    /// # Errors
-    /// [`ReportError`] for the first file that cannot be written.
-    pub fn write(&self, folder: &Path) -> Result<PathBuf, ReportError> {
+    /// Renders the record and its page.
+    pub fn files(&self) -> ReportFiles {
         let json = serde_json::to_string_pretty(self).expect("a record has string keys only");
-        put(folder, QUEUE_FILE, &(json + "\n"))?;
-        put(folder, "report.html", &self.to_html())
+        vec![(QUEUE_FILE.to_owned(), json + "\n"), (PAGE_FILE.to_owned(), self.to_html())]
     }
 
     fn to_html(&self) -> String {

@@ -13,7 +13,7 @@ mod text;
 mod words;
 
 pub use opening::Returning;
-pub use page::{STRIMZI_FILE, to_html, write};
+pub use page::{SIZE_FILE, STRIMZI_FILE, files, to_html};
 pub use plans::*;
 pub use record::*;
 pub use strimzi::to_strimzi;

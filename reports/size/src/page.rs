@@ -1,27 +1,24 @@
 //! Renders a sizing record as a self-contained HTML page without scripts.
 
-use std::path::{Path, PathBuf};
-
 use crate::outline::sections;
 use crate::summary::key_figures;
 use crate::{SizeRecord, opening, to_strimzi};
 use trial_reports::layout::{PAGE_END, ToHtml, esc, page_start, tiles, unbroken};
-use trial_reports::{ReportError, put};
+use trial_reports::{PAGE_FILE, ReportFiles};
 
 /// The file with the node pools, which only some answers have.
 pub const STRIMZI_FILE: &str = "node-pools.yaml";
 
-/// Writes `size.json`, `report.html` and any [`STRIMZI_FILE`] to an existing folder. Returns the path of the page.
-///
-/// # Errors
-/// [`ReportError`] for the first file that cannot be written.
-pub fn write(record: &SizeRecord, folder: &Path) -> Result<PathBuf, ReportError> {
+/// The main file of the report.
+pub const SIZE_FILE: &str = "size.json";
+
+/// Renders the record, any [`STRIMZI_FILE`] and the page.
+pub fn files(record: &SizeRecord) -> ReportFiles {
     let json = serde_json::to_string_pretty(record).expect("a record has string keys only");
-    put(folder, "size.json", &(json + "\n"))?;
-    if let Some(yaml) = to_strimzi(record.shown()) {
-        put(folder, STRIMZI_FILE, &yaml)?;
-    }
-    put(folder, "report.html", &to_html(record))
+    let mut files = vec![(SIZE_FILE.to_owned(), json + "\n")];
+    files.extend(to_strimzi(record.shown()).map(|yaml| (STRIMZI_FILE.to_owned(), yaml)));
+    files.push((PAGE_FILE.to_owned(), to_html(record)));
+    files
 }
 
 /// Renders the answer as a page.

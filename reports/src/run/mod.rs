@@ -2,6 +2,7 @@
 
 mod alerts;
 mod clusters;
+mod files;
 mod findings;
 mod guest;
 mod history;
@@ -17,12 +18,11 @@ mod share_groups;
 mod summary;
 mod tables;
 mod why;
-mod write;
 
+pub use files::{RUN_FILES, run_files, to_json};
 pub use history::{history_edn, history_ndjson};
 pub(crate) use junit::CaseResult;
 pub use junit::{CaseFailure, Junit, JunitCase};
 pub use page::to_html;
 pub use summary::{failure_summary, run_summary};
 pub use tables::{latency_csv, series_csv, timeline_csv};
-pub use write::{to_json, write};

@@ -1,12 +1,11 @@
 //! Tests benchmark reports against sample records.
 
-use std::path::Path;
 use std::sync::LazyLock;
 
 use expect_test::{expect, expect_file};
 use trial_reports::{
-    BenchRecord, bench_html, bench_json, bench_latency_csv, bench_series_csv, groups_csv, runs_csv, to_text,
-    write_bench,
+    BenchRecord, bench_files, bench_html, bench_json, bench_latency_csv, bench_series_csv, groups_csv,
+    runs_csv, to_text,
 };
 use trial_sorted::Sort;
 
@@ -116,24 +115,22 @@ fn json_reads_back_as_the_same_record() {
 }
 
 #[test]
-fn writes_all_files_and_removes_stale_logs() {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("bench");
-    std::fs::create_dir_all(&folder).unwrap();
-    let names = |folder: &Path| {
-        let entries = std::fs::read_dir(folder).unwrap();
-        let mut names: Vec<String> =
-            entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
-        names.stable_sort();
-        names
-    };
-    write_bench(&SWEEP, &folder).unwrap();
-    assert_eq!(names(&folder.join("hlog")).len(), 6);
-    let page = write_bench(&SIMULATED, &folder).unwrap();
-    assert_eq!(page, folder.join("report.html"));
-    assert_eq!(std::fs::read_to_string(&page).unwrap(), bench_html(&SIMULATED));
-    let all = ["bench.json", "groups.csv", "hlog", "latency.csv", "report.html", "runs.csv", "series.csv"];
-    assert_eq!(names(&folder), all);
-    let logs =
-        ["run-1-clicks__b_-2-produce.hlog", "run-1-orders-1-end-to-end.hlog", "run-1-orders-1-produce.hlog"];
-    assert_eq!(names(&folder.join("hlog")), logs);
+fn each_file_has_its_name_and_the_page_comes_last() {
+    let mut files = bench_files(&SIMULATED);
+    assert_eq!(files.pop(), Some(("report.html".to_owned(), bench_html(&SIMULATED))));
+    assert!(files.contains(&("groups.csv".to_owned(), groups_csv(&SIMULATED))));
+
+    let mut names = Vec::from_iter(files.into_iter().map(|(name, _)| name));
+    names.stable_sort();
+    let expected = [
+        "bench.json",
+        "groups.csv",
+        "hlog/run-1-clicks__b_-2-produce.hlog",
+        "hlog/run-1-orders-1-end-to-end.hlog",
+        "hlog/run-1-orders-1-produce.hlog",
+        "latency.csv",
+        "runs.csv",
+        "series.csv",
+    ];
+    assert_eq!(names, expected);
 }

@@ -3,9 +3,9 @@
 use expect_test::expect_file;
 use trial_reports::{
     Anomaly, FaultSpan, Junit, JunitCase, RunRecord, ViolationCount, ViolationRecord, history_edn,
-    history_ndjson, latency_csv, series_csv, timeline_csv, to_html, to_json, write,
+    history_ndjson, latency_csv, run_files, series_csv, timeline_csv, to_html, to_json,
 };
-use trial_sorted::{Sort, SortedSet};
+use trial_sorted::SortedSet;
 
 use crate::{history, markup, run_records as records};
 
@@ -161,30 +161,17 @@ fn the_verdict_and_its_reason_come_before_the_timeline_and_the_details_after() {
 }
 
 #[test]
-fn all_files_are_written_whole() {
-    let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("report");
-    std::fs::create_dir_all(&folder).unwrap();
+fn each_file_has_its_name_and_the_page_comes_last() {
     let record = records::small();
-    let page = write(&record, &folder).unwrap();
-    assert_eq!(page, folder.join("report.html"));
-    let read = |name: &str| std::fs::read_to_string(folder.join(name)).unwrap();
-    assert_eq!(read("report.html"), to_html(&record));
-    assert_eq!(read("record.json"), to_json(&record));
-    assert_eq!(read("fault-plan.toml"), record.fault_plan);
-    let mut names: Vec<String> = std::fs::read_dir(&folder)
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
-        .collect();
-    names.stable_sort();
-    let all = ["fault-plan.toml", "latency.csv", "record.json", "report.html", "series.csv", "timeline.csv"];
-    assert_eq!(names, all);
-}
-
-#[test]
-fn a_missing_folder_is_an_error_that_names_it() {
-    let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("nowhere");
-    let error = write(&records::small(), &folder).unwrap_err();
-    assert!(error.to_string().contains("nowhere"), "{error}");
+    let expected = [
+        ("record.json", to_json(&record)),
+        ("series.csv", series_csv(&record)),
+        ("latency.csv", latency_csv(&record)),
+        ("timeline.csv", timeline_csv(&record)),
+        ("fault-plan.toml", record.fault_plan.clone()),
+        ("report.html", to_html(&record)),
+    ];
+    assert_eq!(run_files(&record), expected.map(|(name, text)| (name.to_owned(), text)));
 }
 
 #[test]

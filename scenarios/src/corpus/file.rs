@@ -1,6 +1,6 @@
 //! Reads record values from files and folders.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
@@ -326,7 +326,7 @@ fn open(path: &Path) -> Result<Source, CorpusError> {
     if !fs::metadata(path).map_err(cannot)?.is_file() {
         return Err(wrong(path, "is a device or a pipe; save its data to a regular file first"));
     }
-    Ok(Box::new(BufReader::with_capacity(BUFFER, File::open(path).map_err(cannot)?)))
+    Ok(Box::new(BufReader::with_capacity(BUFFER, trial_files::input::open(path).map_err(cannot)?)))
 }
 
 fn missing(path: &Path) -> CorpusError {

@@ -67,7 +67,8 @@ pub(super) fn read(path: &Path) -> Result<String, ReadError> {
         return Err(invalid(format!("is not a file of at most {} MiB", BYTES_MAX >> 20)));
     }
 
-    let bytes = std::fs::read(path).map_err(|error| invalid(format!("cannot be read: {error}")))?;
+    let bytes =
+        trial_files::input::read(path).map_err(|error| invalid(format!("cannot be read: {error}")))?;
     Ok(decode_text(&bytes))
 }
 

@@ -160,7 +160,9 @@ impl Arguments {
         if std::env::args_os().take_while(|word| word != "--" && word != "--help").any(|word| word == "-h") {
             trial = help::brief(trial);
         }
-        Arguments::from_arg_matches(&trial.try_get_matches()?)
+        let matches = trial.try_get_matches()?;
+        protect_inputs(&matches);
+        Arguments::from_arg_matches(&matches)
     }
 }
 
@@ -168,6 +170,20 @@ impl Arguments {
 fn ignoring_case(command: clap::Command) -> clap::Command {
     let relax = |arg: clap::Arg| if arg.get_action().takes_values() { arg.ignore_case(true) } else { arg };
     command.mut_args(relax).mut_subcommands(ignoring_case)
+}
+
+/// Keeps outputs away from the files that other flags name, since some of those are read late or by other programs.
+fn protect_inputs(matches: &clap::ArgMatches) {
+    const OUTPUTS: [&str; 7] = ["history", "html", "junit", "metrics", "out", "output", "record"];
+
+    for id in matches.ids().map(clap::Id::as_str).filter(|id| !OUTPUTS.contains(id)) {
+        for path in matches.try_get_many::<std::path::PathBuf>(id).into_iter().flatten().flatten() {
+            crate::input::protect(path);
+        }
+    }
+    if let Some((_, inner)) = matches.subcommand() {
+        protect_inputs(inner);
+    }
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
 use serde_json::json;
 use trial_confirm::{Experiment, Failure, Fitting, RealError};
+use trial_files::OutputFolder;
 use trial_node::Span;
 use trial_reports::layout::Summary;
 use trial_reports::{CauseRecord, Cure, RunRecord, Verdict};
@@ -17,7 +18,7 @@ use trial_text::format::{counted, listed};
 use crate::flags::{PastRunArgs, ProofArgs};
 use crate::input::past_run::PastRun;
 use crate::input::{self, recipe};
-use crate::out::{complain, report, say, stale};
+use crate::out::{complain, report, say};
 use crate::proof::Proving;
 use crate::real::{self, BrokerArgs};
 use crate::rerun;
@@ -81,7 +82,8 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
     let folder = args.report.clone().unwrap_or_else(default);
     // Earlier tries cannot be repeated, so they stay if Java or Kafka is missing.
     args.brokers.launcher(Some(&experiment.scenario), None)?;
-    remove_earlier(&folder);
+    report::check_run(&folder.join("try-1"), &experiment.scenario, false)?;
+    remove_earlier(&folder)?;
 
     let mut tries: Vec<Tried> = Vec::new();
     while tries.len() < usize::from(args.tries) && tries.last().is_none_or(|it| it.shared.is_empty()) {
@@ -122,15 +124,14 @@ impl Tried {
     }
 }
 
-fn remove_earlier(folder: &Path) {
+fn remove_earlier(folder: &Path) -> Result<()> {
     for kind in ["try", "cure"] {
         for report in (1..).map(|number| folder.join(format!("{kind}-{number}"))).take_while(|it| it.is_dir())
         {
-            stale::remove_report(&report, report::RECORD);
-            real::remove_logs(&report);
-            std::fs::remove_dir(report).ok();
+            OutputFolder::at(&report).discard(&["*", report::BROKERS])?;
         }
     }
+    Ok(())
 }
 
 fn experiment(args: &ConfirmArgs, spec: &RunSpec) -> Result<Experiment> {
@@ -199,7 +200,8 @@ fn attempt(
 ) -> Result<Tried> {
     let mut launcher = args.brokers.launcher(Some(&experiment.scenario), Some(folder))?;
     launcher.lead = lead(number);
-    report::prepare(folder)?;
+    report::check_run(folder, &experiment.scenario, false)?;
+    report::begin(folder)?;
     complain!("note: starting {}", folder.file_name().unwrap_or_default().display());
     let mut record = real::run(experiment, &launcher)?.record;
     record.repeat = Some(real::this_command());

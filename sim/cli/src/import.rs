@@ -10,6 +10,7 @@ use trial_import::{FailingPart, ImportOptions, Imported, PARTITIONS_DEFAULT};
 use trial_sorted::SortedMap;
 
 use crate::input;
+use crate::out::file::FlagFile;
 use crate::out::{complain, say};
 use crate::remote::RemoteArgs;
 
@@ -91,11 +92,8 @@ impl ImportArgs {
             return Ok(());
         };
 
-        let named = self.files.iter().chain(&self.remote.command_config).map(PathBuf::as_path);
-        let mut inputs = named.chain(self.workload.inputs()).flat_map(Path::canonicalize);
-        let is_input = file.canonicalize().is_ok_and(|file| inputs.any(|input| input == file));
-        ensure!(!is_input, "--output {}: this is one of the inputs; choose another name", file.display());
-        input::write("--output", file, text)
+        self.workload.inputs().for_each(input::protect);
+        FlagFile::check("--output", file)?.write(text)
     }
 }
 

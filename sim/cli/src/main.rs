@@ -93,7 +93,7 @@ fn refuse(error: &clap::Error) -> ! {
     if error.use_stderr() {
         let message = error.to_string();
         let words = Vec::from_iter(std::env::args_os());
-        out::stale::report_bad_flags(&words, &message);
+        out::junit::report_bad_flags(&words, &message);
         if error.kind() == ErrorKind::UnknownArgument && test::lacks_separator(&words) {
             complain!("{message}note: {}", test::SEPARATOR_ADVICE);
             std::process::exit(BAD_INPUT.into());

@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::{Arg, Command, CommandFactory, Subcommand};
 use clap_complete::Shell;
 use trial_faults::{AIMED_APIS, FaultKind, Point, error_name, possible_errors};
+use trial_files::OutputFolder;
 use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_monitoring::prometheus::Metric;
 use trial_runner::built_in;
@@ -43,9 +44,13 @@ pub fn manual(part: &Manual) -> Result<bool> {
     let mut command = Arguments::command().disable_help_subcommand(true);
 
     match part {
-        Manual::Pages { folder } => std::fs::create_dir_all(folder)
-            .and_then(|()| clap_mangen::generate_to(command, folder))
-            .with_context(|| format!("cannot write man pages to {}", folder.display()))?,
+        Manual::Pages { folder } => {
+            command.build();
+            let pages = man_pages(&command)?;
+            let out = OutputFolder::at(folder);
+            out.check(&Vec::from_iter(pages.iter().map(|(name, _)| name.as_str())))?;
+            out.put_all(&pages)?;
+        }
         Manual::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut command, "trial", &mut script);
@@ -94,6 +99,19 @@ pub fn manual(part: &Manual) -> Result<bool> {
         Manual::TopicConfigs => configs(TOPIC_CONFIGS, "broker default"),
     }
     Ok(true)
+}
+
+/// Returns the names and texts of the pages for a command and its subcommands.
+fn man_pages(command: &Command) -> Result<Vec<(String, String)>> {
+    let page = clap_mangen::Man::new(command.clone());
+    let mut text = Vec::new();
+    page.render(&mut text)?;
+
+    let mut pages = vec![(page.get_filename(), String::from_utf8(text)?)];
+    for inner in command.get_subcommands().filter(|it| !it.is_hide_set()) {
+        pages.extend(man_pages(inner)?);
+    }
+    Ok(pages)
 }
 
 fn flags(command: &Command) {

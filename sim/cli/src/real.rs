@@ -7,6 +7,7 @@ use anyhow::{Context, Result, ensure};
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use trial_campaign::command::absolute;
 use trial_confirm::{Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software};
+use trial_files::OutputFolder;
 use trial_node::{KafkaVersion, Span};
 use trial_reports::words::shell_word;
 use trial_runner::{Finished, RunOptions};
@@ -17,8 +18,6 @@ use crate::out::complain;
 use crate::out::status::Status;
 use crate::version::BUILD;
 
-/// The folder in a report that has the brokers' logs.
-const LOGS: &str = "brokers";
 const HEADING: &str = "Real brokers";
 
 /// The choice of real brokers.
@@ -149,29 +148,14 @@ pub fn release(version: KafkaVersion, typed: Option<&str>) -> Result<Kafka> {
 }
 
 pub fn launcher(software: Software, report: Option<&Path>) -> Result<Launcher> {
-    let logs = report.map(|folder| folder.join(LOGS));
-    report.into_iter().for_each(remove_logs);
     Ok(Launcher {
         software,
         upgrade: None,
         has_real_clock: false,
         lead: Span::ZERO,
         keeper: crate::test::keeper()?,
-        logs,
+        report: report.map(OutputFolder::at),
     })
-}
-
-/// Removes the logs and configs of an earlier run's servers.
-pub fn remove_logs(report: &Path) {
-    for file in std::fs::read_dir(report.join(LOGS)).into_iter().flatten().flatten() {
-        let name = file.file_name().to_string_lossy().into_owned();
-        if (name.contains("broker-") || name.contains("controller-"))
-            && (name.ends_with(".log") || name.ends_with(".properties"))
-        {
-            std::fs::remove_file(file.path()).ok();
-        }
-    }
-    std::fs::remove_dir(report.join(LOGS)).ok();
 }
 
 /// Runs the simulations that real brokers are compared with.

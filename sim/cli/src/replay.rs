@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 use clap::Args;
+use trial_files::OutputFolder;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::Build;
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
@@ -14,7 +15,7 @@ use trial_server::session::{ReplayError, Replayed, SessionEnding, SessionFile};
 
 use crate::flags::{ProofArgs, ReplayFlags, strict};
 use crate::out::report::{self, HistoryFile};
-use crate::out::{complain, say, stale};
+use crate::out::{complain, say};
 use crate::version::BUILD;
 use crate::{input, rerun};
 
@@ -49,9 +50,6 @@ pub struct ReplayArgs {
 
 /// Replays a session. Returns true if the run passed and did not diverge.
 pub fn replay(args: &ReplayArgs) -> Result<bool> {
-    if let Some(folder) = &args.report {
-        stale::remove_report(folder, report::RECORD);
-    }
     let session = SessionFile::open(&args.session)?;
     let recorded = RunSpec { strict: args.options.strict, ..session.spec()? };
     let capture = Capture { detail: Detail::Samples, history: args.history.is_some(), ..Capture::default() };
@@ -66,9 +64,14 @@ pub fn replay(args: &ReplayArgs) -> Result<bool> {
         (!args.json).then(|| format!("trial-report/{name}-replayed-{}{suffix}", spec.seed).into())
     });
     if let Some(folder) = &folder {
-        report::prepare(folder)?;
+        report::check_run(folder, &prepared.scenario, true)?;
+        // The history may lie in it.
+        OutputFolder::at(folder).create()?;
     }
-    let history = args.history.as_deref().map(HistoryFile::create).transpose()?;
+    let history = args.history.as_deref().map(HistoryFile::check).transpose()?;
+    history.as_ref().map(|it| it.file.empty()).transpose()?;
+    folder.as_deref().map(report::begin).transpose()?;
+
     let results = Results { args, spec: &spec, folder: folder.as_deref(), history };
 
     // A changed run has nothing to match.

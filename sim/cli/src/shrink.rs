@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use trial_campaign::shrink::{Case, SCENARIO, SESSION, Shrinker};
+use trial_campaign::shrink::{Case, Shrinker, case_files};
 use trial_runner::RunSpec;
 use trial_scenarios::Variant;
 use trial_server::session::{InputRef, SessionFile, list_inputs};
@@ -55,7 +55,7 @@ pub fn shrink(args: &ShrinkArgs) -> Result<bool> {
     let name = input::report_name(&args.scenario, &scenario.name);
     let folder =
         args.report.clone().unwrap_or_else(|| format!("trial-report/{name}-shrunk-{}", spec.seed).into());
-    check_folder(&folder, &args.scenario)?;
+    out::report::check(&folder, &case_files(spec.session.is_some()))?;
 
     let mut pool = args.effort.pool()?;
     let mut status = Status::new();
@@ -95,18 +95,4 @@ fn load(args: &ShrinkArgs) -> Result<(RunSpec, Vec<InputRef>)> {
     let session = SessionFile::open(file)?;
     let spec = RunSpec { changes: args.choices.options.changes.clone(), ..session.spec()? };
     Ok((spec, list_inputs(session.entries)))
-}
-
-/// Checks that the folder is writable, and that its results would not replace the `named` input.
-fn check_folder(folder: &Path, named: &str) -> Result<()> {
-    let original = Path::new(named).canonicalize().ok();
-    ensure!(
-        original.is_none()
-            || [SCENARIO, SESSION].iter().all(|name| folder.join(name).canonicalize().ok() != original),
-        "the result would overwrite {named}; choose another folder with --report"
-    );
-
-    // The folder is not kept for now, because the run may not fail.
-    input::report_folder(folder)?.iter().try_for_each(std::fs::remove_dir).ok();
-    Ok(())
 }

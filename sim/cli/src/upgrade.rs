@@ -102,7 +102,8 @@ fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
     let first = real::of_scenario(Some(&experiment.scenario), args.typed.from.clone())?;
     let upgrade = Some(real::release(args.to, args.typed.to.as_deref())?);
     let launcher = Launcher { upgrade, ..real::launcher(Software::Kafka(first), Some(&folder))? };
-    report::prepare(&folder)?;
+    report::check_run(&folder, &experiment.scenario, false)?;
+    report::begin(&folder)?;
     let mut record = real::run(&experiment, &launcher)?.record;
 
     record.repeat = Some(real::this_command());

@@ -110,7 +110,8 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
     let folder = args.report.as_deref();
     let proving = Proving { stored: &run.spec, named: &run.named, folder, limit: args.proof };
     if let Some(folder) = folder {
-        report::prepare(folder)?;
+        report::check_run(folder, &run.spec.scenario()?, true)?;
+        report::begin(folder)?;
         record.repeat = proving.repeat_command()?;
         let links = record.why.iter().flat_map(|why| &why.chains).flat_map(|chain| &chain.steps);
         let frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));

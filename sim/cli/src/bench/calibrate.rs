@@ -20,7 +20,7 @@ use trial_world::Hardware;
 
 use super::machine::MachineFlags;
 use super::progress::TerminalProgress;
-use crate::input;
+use crate::out::file::FlagFile;
 use crate::out::say;
 use crate::remote::RemoteArgs;
 
@@ -87,7 +87,7 @@ pub fn calibrate(args: &Calibrate) -> Result<bool> {
     let source =
         format!("trial calibrate of {}, {}", base.name, humantime::format_rfc3339_seconds(SystemTime::now()));
     let machine = calibration.machine(&base, args.name.clone(), source);
-    input::write("--out", &args.out, &machine.to_csv())?;
+    FlagFile::check("--out", &args.out)?.write(&machine.to_csv())?;
 
     summarize(&base.name, &fleet.brokers, &calibration);
     if let Some(failure) = &machine.failed_check {

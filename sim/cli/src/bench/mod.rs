@@ -17,14 +17,17 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::plan::BenchPlan;
 use trial_bench::question::{BenchAnswer, BenchQuestion};
+use trial_bench::queue::QUEUE_FILE;
 use trial_bench::session::Timing;
 use trial_bench::simulated::Setup;
 use trial_bench::{band, settings, simulated};
 use trial_node::Span;
-use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchTarget, RunState, TargetKind, words};
+use trial_reports::{
+    BENCH_FILES, BENCH_SCHEMA, BenchRecord, BenchTarget, INTERVAL_LOGS, PAGE_FILE, RunState, TargetKind,
+    words,
+};
 
-use crate::input;
-use crate::out::{complain, say};
+use crate::out::{complain, report, say};
 use served::Served;
 
 pub use args::{Bench, setting, sweep};
@@ -44,7 +47,9 @@ pub fn bench(bench: &Bench) -> Result<bool> {
     if let Some((first, parts)) = bench.files.split_first()
         && first.as_os_str() == "merge"
     {
-        return finish(bench, &merge(parts)?, None);
+        let record = merge(parts)?;
+        report_folder(bench).map(|folder| report::check(&folder, &BENCH_FILES)).transpose()?;
+        return finish(bench, &record, None);
     }
 
     if bench.rabbitmq.is_some() && !bench.jobs.queue {
@@ -60,13 +65,6 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         "--machines, --machine-config, --zones and --miniature only apply to a simulated cluster; remove them"
     );
 
-    // A follower may share its leader's folder, and printing manifests measures nothing.
-    if let Some(folder) =
-        bench.report.as_ref().filter(|_| !bench.kubernetes.manifests && real::follower_index(bench).is_none())
-    {
-        crate::out::stale::remove_report(folder, "bench.json");
-        crate::out::stale::remove_report(folder, trial_bench::queue::QUEUE_FILE);
-    }
     if bench.jobs.queue {
         return queue::compare(bench);
     }
@@ -105,10 +103,9 @@ fn preflight(bench: &Bench, plan: &BenchPlan) -> Result<()> {
     for note in unheeded::notes(bench, plan) {
         complain!("note: {note}");
     }
-    if let Some(folder) = report_folder(bench) {
-        // Leave no empty folder if the run fails.
-        let mut existing = folder.ancestors().filter(|folder| folder.exists());
-        input::report_folder(existing.next().unwrap_or(Path::new(".")))?;
+    // A follower writes no report.
+    if let Some(folder) = report_folder(bench).filter(|_| real::follower_index(bench).is_none()) {
+        report::check(&folder, if bench.jobs.queue { &[QUEUE_FILE, PAGE_FILE] } else { &BENCH_FILES })?;
     }
     Ok(())
 }
@@ -239,21 +236,14 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
     if record.runs.iter().all(|run| run.measured_ns == 0) && !trial_memory::is_spent() {
         bail!("interrupted before anything was measured");
     }
-    let page = match &report_folder(bench) {
-        None => None,
-        Some(folder) => {
-            input::report_folder(folder)?;
-            let page =
-                trial_reports::write_bench(record, folder).with_context(|| folder.display().to_string())?;
-            // The OpenMessaging scripts expect a folder that holds only result files.
-            let results = folder.join("openmessaging");
-            std::fs::create_dir_all(&results).with_context(|| results.display().to_string())?;
-            for (name, text) in trial_openmessaging::results(record, driver.unwrap_or("Kafka")) {
-                input::write("--report", &results.join(&name), &text)?;
-            }
-            Some(page)
-        }
+    let write = |folder: PathBuf| {
+        // The OpenMessaging scripts expect a folder that holds only result files.
+        let results = trial_openmessaging::results(record, driver.unwrap_or("Kafka")).into_iter();
+        let mut files = trial_reports::bench_files(record);
+        files.extend(results.map(|(name, text)| (format!("openmessaging/{name}"), text)));
+        report::replace(&folder, &[PAGE_FILE, QUEUE_FILE, INTERVAL_LOGS], &files)
     };
+    let page = report_folder(bench).map(write).transpose()?;
     if bench.json {
         say!("{}", serde_json::to_string(record).context("cannot serialize the results")?);
     } else {

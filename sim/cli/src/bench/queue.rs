@@ -10,7 +10,7 @@ use trial_bench::simulated::{self, Setup};
 use trial_bench::{amounts, settings};
 use trial_node::Span;
 use trial_rabbitmq::Address;
-use trial_reports::{BenchSetting, BenchTarget, TargetKind};
+use trial_reports::{BENCH_FILES, BenchSetting, BenchTarget, INTERVAL_LOGS, TargetKind};
 use trial_runner::Member;
 use trial_scenarios::Machine;
 use trial_workloads::Rate;
@@ -20,8 +20,7 @@ use super::args::Bench;
 use super::progress::TerminalProgress;
 use super::served::Served;
 use super::{preflight, real, report_folder, request};
-use crate::input;
-use crate::out::say;
+use crate::out::{report, say};
 use crate::remote::RemoteArgs;
 
 /// The default rate keeps the workers busy for this part of the time.
@@ -244,8 +243,10 @@ fn finish(bench: &Bench, record: &QueueRecord) -> Result<()> {
 
     let mut page = None;
     if let Some(folder) = report_folder(bench) {
-        input::report_folder(&folder)?;
-        page = Some(record.write(&folder).with_context(|| folder.display().to_string())?);
+        // `trial compare` would take an earlier benchmark for this one.
+        let has_earlier = folder.join(BENCH_FILES[0]).exists();
+        let earlier = if has_earlier { [&BENCH_FILES[..], &[INTERVAL_LOGS]].concat() } else { Vec::new() };
+        page = Some(report::replace(&folder, &earlier, &record.files())?);
     }
 
     if bench.json {

@@ -7,7 +7,6 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use anyhow::{Context, Result, ensure};
 use trial_scenarios::write::ClusterSpec;
 
-use crate::input;
 use crate::remote::RemoteArgs;
 
 /// A `trial serve` child process, killed on drop.
@@ -30,7 +29,8 @@ impl Served {
     pub fn start(cluster: &ClusterSpec) -> Result<Served> {
         let folder = tempfile::tempdir().context("cannot create a temporary folder")?;
         let file = folder.path().join("serve.toml");
-        input::write("--serve", &file, &serve_scenario(cluster)?)?;
+        std::fs::write(&file, serve_scenario(cluster)?)
+            .context("cannot write a temporary file; check TMPDIR")?;
 
         let program = std::env::current_exe().context("cannot locate the trial binary")?;
         let mut command = Command::new(program);

@@ -26,7 +26,7 @@ pub use self::pods::{CampaignWork, run_in_pod};
 use crate::flags::strict;
 use crate::input;
 use crate::out::status::Status;
-use crate::out::{complain, say, stale};
+use crate::out::{complain, say};
 use crate::version::BUILD;
 
 /// Runs or merges a campaign. Returns true if every run passed and none is missing.
@@ -200,7 +200,7 @@ fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
 /// Keeps CI from publishing stale results if a step before the first run has failed.
 fn checked<T>(results: &ResultArgs, step: Result<T>) -> Result<T> {
     if let (Some(junit), Err(error)) = (&results.junit, &step) {
-        stale::report_bad_input(junit, "campaign", &format!("{error:#}"));
+        crate::out::junit::report_bad_input(junit, "campaign", &format!("{error:#}"));
     }
     step
 }

@@ -105,7 +105,7 @@ pub fn run(args: &CampaignArgs) -> Result<Campaign> {
     if let Some(junit) = &results.junit {
         // A wrong path must not show only after a night's work. It may lie in the campaign's folder.
         if junit.starts_with(&folder) {
-            crate::input::report_folder(&folder)?;
+            trial_files::OutputFolder::at(&folder).create()?;
         }
         JunitFile::create(junit, "campaign").with_context(|| format!("--junit {}", junit.display()))?;
     }
@@ -113,7 +113,10 @@ pub fn run(args: &CampaignArgs) -> Result<Campaign> {
         // An expired login must not cost the earlier results.
         checked(results, args.kubernetes.check(&spec))?;
     }
-    let mut inbox = checked(results, Inbox::reserve(&folder, &setup, args.fresh).map_err(Into::into))?;
+    let mut inbox = checked(
+        results,
+        Inbox::reserve(&folder, &setup, results.junit.as_deref(), args.fresh).map_err(Into::into),
+    )?;
 
     let outcome = match args.kubernetes.run(&spec, &mut inbox) {
         Err(error) if inbox.runs > 0 => {

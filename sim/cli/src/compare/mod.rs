@@ -10,7 +10,7 @@ use trial_reports::{Checked, Comparison, Side, check, compare_html, compare_text
 
 pub use self::args::CompareArgs;
 use self::runs::{are_repeatable, needs_running, runs};
-use crate::input;
+use crate::out::file::FlagFile;
 use crate::out::{complain, say};
 
 /// The `--json` output.
@@ -30,9 +30,7 @@ pub fn compare(args: &CompareArgs) -> Result<bool> {
         args.reports.len() > 1 || !args.fail_if.is_empty() || needs_running(args),
         "nothing to compare; pass a second report, or a condition such as --fail-if 'p99 > 20ms'"
     );
-    if let Some(file) = &args.html {
-        input::writable("--html", file)?;
-    }
+    let html = args.html.as_deref().map(|file| FlagFile::check("--html", file)).transpose()?;
 
     let (sides, parting) = sides(args)?;
     let comparison = match (trial_reports::compare(&sides), &parting) {
@@ -45,8 +43,8 @@ pub fn compare(args: &CompareArgs) -> Result<bool> {
         (comparison, _) => comparison?,
     };
     let Checked { holds, undecided } = check(&sides, &args.fail_if)?;
-    if let Some(file) = &args.html {
-        input::write("--html", file, &compare_html(&comparison))?;
+    if let Some(file) = html {
+        file.write(&compare_html(&comparison))?;
     }
 
     if args.json {

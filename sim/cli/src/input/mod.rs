@@ -1,15 +1,15 @@
-//! Loads the scenarios and files named on the command line, and checks output paths.
+//! Loads the scenarios and files named on the command line.
 
 pub mod duration;
 pub mod past_run;
 pub mod recipe;
 
 use std::io::Read;
-use std::os::unix::fs::MetadataExt;
+
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use trial_import::ImportOptions;
 use trial_node::KafkaVersion;
@@ -198,6 +198,7 @@ fn read(path: &Path, mib_max: u64) -> Result<Bytes> {
         Ok(Bytes::from(bytes))
     };
 
+    protect(path);
     let is_stdin = path == Path::new(STDIN);
     let bytes = if is_stdin { all(&mut std::io::stdin()) } else { all(&mut std::fs::File::open(path)?) }?;
     let is_descriptor = ["/dev/stdin", "/dev/fd", "/proc/self"].iter().any(|start| path.starts_with(start));
@@ -278,41 +279,7 @@ pub fn corpus_copy(text: &[u8]) -> Result<tempfile::NamedTempFile> {
     copy.context("--corpus: cannot write a temporary copy; check TMPDIR")
 }
 
-/// Creates the report folder and checks that it is writable before the run starts. Returns the folders it
-/// created, innermost first.
-pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
-    let unwritable = |error| {
-        anyhow!(
-            "cannot write the report to {}: {error}; choose another folder with --report DIR",
-            folder.display()
-        )
-    };
-    let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
-    let missing = folder.ancestors().take_while(is_missing).map(Path::to_owned).collect();
-    std::fs::create_dir_all(folder).map_err(unwritable)?;
-    tempfile::tempfile_in(folder).map_err(unwritable)?;
-    Ok(missing)
-}
-
-/// Checks that a file is writable before the run starts, and empties it so that no earlier result stays.
-pub fn writable(flag: &str, file: &Path) -> Result<()> {
-    let probe = std::fs::OpenOptions::new().create(true).write(true).truncate(true).open(file);
-    probe.map(drop).with_context(|| format!("{flag} {}: cannot be written", file.display()))
-}
-
-/// Refuses an output file that is one of the `inputs`, under any name.
-pub fn not_among<'a>(flag: &str, file: &Path, mut inputs: impl Iterator<Item = &'a PathBuf>) -> Result<()> {
-    let identity = |path: &Path| path.metadata().ok().map(|found| (found.dev(), found.ino()));
-    let Some(output) = identity(file) else { return Ok(()) };
-    ensure!(
-        !inputs.any(|input| identity(input) == Some(output)),
-        "{flag} {}: would overwrite an input of this run; choose another file",
-        file.display()
-    );
-    Ok(())
-}
-
-/// Writes an output file, naming `flag` in any error.
-pub fn write(flag: &str, file: &Path, text: &str) -> Result<()> {
-    std::fs::write(file, text).with_context(|| format!("{flag} {}: cannot be written", file.display()))
+/// Keeps every output away from a file, or from the one behind standard input.
+pub fn protect(path: &Path) {
+    trial_files::input::protect(if path == Path::new(STDIN) { Path::new("/dev/stdin") } else { path });
 }

@@ -8,6 +8,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
 use trial_explain::{Archive, Recording};
+use trial_files::OutputFolder;
 use trial_reports::RunRecord;
 use trial_runner::spec::{Changes, ScenarioSource};
 use trial_runner::{Detail, RunSpec};
@@ -167,17 +168,19 @@ impl PastRun {
 fn save(path: &Path, recording: &Recording, record: &RunRecord) -> Result<Archive<File>> {
     let write = |file| Archive::create(file, recording, record);
     let keep = || {
-        fs::create_dir_all(RECORDINGS)?;
+        let reports = OutputFolder::at(Path::new(REPORTS));
+        let name = |path: &Path| path.strip_prefix(REPORTS).unwrap_or(path).to_string_lossy().into_owned();
         for old in newest_first(RECORDINGS, "").iter().skip(RECORDINGS_MAX - 1) {
-            // Another process may have removed it already.
-            fs::remove_file(old).ok();
+            reports.clear(&[&name(old)])?;
         }
+
+        reports.reserve(&name(path))?;
         let (file, temporary) = tempfile::NamedTempFile::new_in(RECORDINGS)?.into_parts();
         let archive = write(file)?;
         temporary.persist(path)?;
         Ok(archive)
     };
-    keep().or_else(|error: io::Error| {
+    keep().or_else(|error: anyhow::Error| {
         complain!("note: {RECORDINGS}: {error}; the next look will repeat the run again");
         tempfile::tempfile().and_then(write).context("cannot write the recording")
     })

@@ -1,10 +1,11 @@
 //! The output that several commands share. This file writes to stdout and stderr without panicking on a closed
 //! pipe (`trial list | head -1`).
 
+pub mod file;
+pub mod junit;
 pub mod repeat;
 pub mod report;
 pub mod shrunk;
-pub mod stale;
 pub mod status;
 
 use std::fmt::Arguments;

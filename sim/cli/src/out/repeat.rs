@@ -1,11 +1,12 @@
 //! Prints the command that repeats a run, also if one of its inputs was a pipe.
 
 use std::hash::{DefaultHasher, Hasher};
-use std::io::Write;
+
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use trial_campaign::command::{absolute, repeat_command};
+use trial_files::{OutputError, OutputFolder};
 use trial_runner::RunSpec;
 use trial_runner::spec::ScenarioSource;
 use trial_scenarios::secret::Mask;
@@ -43,20 +44,22 @@ fn piped(spec: &RunSpec, path: &Path) -> Option<Bytes> {
 }
 
 /// Saves `bytes` under a name that depends on them, so that later runs leave the copy alone.
-pub fn keep(bytes: &[u8], folder: &Path) -> std::io::Result<PathBuf> {
+pub fn keep(bytes: &[u8], folder: &Path) -> Result<PathBuf, OutputError> {
     keep_as(bytes, folder, "piped", "txt")
 }
 
 /// Like [`keep`], with the start and the extension of the name.
-pub fn keep_as(bytes: &[u8], folder: &Path, stem: &str, extension: &str) -> std::io::Result<PathBuf> {
+pub fn keep_as(bytes: &[u8], folder: &Path, stem: &str, extension: &str) -> Result<PathBuf, OutputError> {
     let mut hasher = DefaultHasher::new();
-    hasher.write(bytes);
-    let copy = folder.join(format!("{stem}-{:016x}.{extension}", hasher.finish()));
-    if !copy.exists() {
-        std::fs::create_dir_all(folder)?;
-        let mut part = tempfile::NamedTempFile::new_in(folder)?;
-        part.write_all(bytes)?;
-        part.persist(&copy)?;
+    loop {
+        // If the user has edited the copy, hashing once more gives another name.
+        hasher.write(bytes);
+        let name = format!("{stem}-{:016x}.{extension}", hasher.finish());
+        match OutputFolder::at(folder).put(&name, bytes) {
+            Err(OutputError::Foreign(file) | OutputError::Input(file)) if file.ends_with(&name) => {
+                hasher.write_u8(0)
+            }
+            kept => return kept,
+        }
     }
-    Ok(copy)
 }

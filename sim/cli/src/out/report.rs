@@ -2,37 +2,70 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
-use trial_reports::RunRecord;
+use anyhow::{Result, anyhow, bail};
+use trial_files::OutputFolder;
+use trial_reports::{PAGE_FILE, RUN_FILES, RunRecord};
 use trial_runner::{Finished, RunSpec};
+use trial_scenarios::Scenario;
 
-use super::{say, stale};
-use crate::input::{self, recipe};
+use super::say;
+use crate::input::recipe;
+use crate::out::file::FlagFile;
 
 /// The main file of a run's report.
 pub const RECORD: &str = "record.json";
 
-/// Creates the folder before the run starts, and removes any earlier report from it. Returns the folders that it
-/// created, innermost first.
-pub fn prepare(folder: &Path) -> Result<Vec<PathBuf>> {
-    let created = input::report_folder(folder)?;
-    stale::remove_report(folder, RECORD);
-    Ok(created)
+/// The logs and configs of real brokers.
+pub const BROKERS: &str = "brokers/*";
+
+/// Checks that the folder can be written and that no file is in the way of `names`. It changes nothing.
+pub fn check(folder: &Path, names: &[&str]) -> Result<()> {
+    let out = OutputFolder::at(folder);
+    out.check_writable().map_err(|error| {
+        anyhow!(
+            "cannot write the report to {}: {error}; choose another folder with --report DIR",
+            folder.display()
+        )
+    })?;
+    Ok(out.check(names)?)
+}
+
+/// Like [`check`], for the report of a run. Only a run that can be repeated has a recipe.
+pub fn check_run(folder: &Path, scenario: &Scenario, has_recipe: bool) -> Result<()> {
+    let optional = [has_recipe.then_some(recipe::FILE), scenario.nemesis.as_ref().map(|_| "scenario.toml")];
+    check(folder, &Vec::from_iter(RUN_FILES.into_iter().chain(optional.into_iter().flatten())))
+}
+
+/// Removes the report of an earlier run, so that a run that is killed does not leave it as its own. Another command's
+/// report stays for now, since it may be all that is left of a long measurement.
+pub fn begin(folder: &Path) -> Result<()> {
+    let out = OutputFolder::at(folder);
+    if folder.join(RECORD).exists() {
+        out.clear(&RUN_FILES)?;
+    }
+    Ok(out.clear(&[recipe::FILE, BROKERS])?)
 }
 
 /// Puts a run's recipe into its report folder. A run that cannot be repeated has no `spec`.
 pub fn attach(spec: Option<&RunSpec>, folder: Option<&Path>) -> Result<()> {
-    match (spec, folder.map(|folder| folder.join(recipe::FILE))) {
-        (Some(spec), Some(file)) => input::write("--report", &file, &recipe::to_json(spec)?),
-        (None, Some(stale)) if stale.exists() => Ok(std::fs::remove_file(stale)?),
-        _ => Ok(()),
+    if let Some((spec, folder)) = spec.zip(folder) {
+        OutputFolder::at(folder).put(recipe::FILE, recipe::to_json(spec)?.as_bytes())?;
     }
+    Ok(())
 }
 
-/// Writes a report, and returns the path of its page.
+/// Writes a run's report, and returns the path of its page.
 pub fn write(record: &RunRecord, folder: &Path) -> Result<PathBuf> {
-    trial_reports::write(record, folder)
-        .with_context(|| format!("--report {}: cannot be written", folder.display()))
+    OutputFolder::at(folder).seal(&[BROKERS])?;
+    replace(folder, &[], &trial_reports::run_files(record))
+}
+
+/// Writes any report in place of the `earlier` files, and returns the path of its page.
+pub fn replace(folder: &Path, earlier: &[&str], files: &[(String, String)]) -> Result<PathBuf> {
+    let out = OutputFolder::at(folder);
+    out.clear(earlier)?;
+    out.put_all(files)?;
+    Ok(folder.join(PAGE_FILE))
 }
 
 /// Prints a record as one line of JSON.
@@ -43,13 +76,13 @@ pub fn print_json(record: &RunRecord) -> Result<()> {
 
 /// The file of `--history`.
 pub struct HistoryFile<'a> {
-    file: &'a Path,
+    pub file: FlagFile<'a>,
     format: fn(&Finished) -> String,
 }
 
 impl HistoryFile<'_> {
     /// Picks the format from the file's extension and checks that the file is writable.
-    pub fn create(file: &Path) -> Result<HistoryFile<'_>> {
+    pub fn check(file: &Path) -> Result<HistoryFile<'_>> {
         let extension = file.extension().and_then(|extension| extension.to_str()).map(str::to_lowercase);
         let format: fn(&Finished) -> String = match extension.as_deref() {
             Some("ndjson") => |run| trial_reports::history_ndjson(&run.history),
@@ -60,12 +93,11 @@ impl HistoryFile<'_> {
             ),
         };
 
-        input::writable("--history", file)?;
-        Ok(HistoryFile { file, format })
+        Ok(HistoryFile { file: FlagFile::check("--history", file)?, format })
     }
 
     /// Writes the clients' history.
     pub fn write(&self, finished: &Finished) -> Result<()> {
-        input::write("--history", self.file, &(self.format)(finished))
+        self.file.write(&(self.format)(finished))
     }
 }

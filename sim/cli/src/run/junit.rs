@@ -1,6 +1,6 @@
 //! The `--junit` file of `trial run`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use trial_campaign::JunitFile;
@@ -10,6 +10,7 @@ use trial_scenarios::Scenario;
 use trial_scenarios::secret::Mask;
 
 use super::RunArgs;
+use crate::out::junit::unwritten;
 use crate::out::repeat;
 
 /// Writes each result to the JUnit file, if there is one.
@@ -28,7 +29,7 @@ struct UnderWay {
 }
 
 impl Suites<'_> {
-    /// Replaces the file with one that has no results.
+    /// Takes any earlier results out of the file.
     pub fn create(args: &RunArgs) -> Result<Suites<'_>> {
         let create =
             |path: &PathBuf| JunitFile::create(path, &args.scenario).with_context(|| unwritten(path));
@@ -51,10 +52,22 @@ impl Suites<'_> {
         self.add(&JunitCase::ended(format!("seed {}", record.seed), record))
     }
 
-    /// Writes an error: that of the run in progress, or else of the input.
+    /// Writes the error of the run in progress.
     pub fn abort(&mut self, error: &str) -> Result<()> {
+        self.add(&self.error_case(error))
+    }
+
+    /// Ends the file with the error that ends the command.
+    pub fn fail(mut self, error: &str) {
+        if let Some(file) = self.file.take() {
+            file.abort(&self.error_case(error), self.repeat().as_deref());
+        }
+    }
+
+    /// An error belongs to the run in progress, or else to the input.
+    fn error_case(&self, error: &str) -> JunitCase {
         let error = &crate::out::masked(error);
-        self.add(&match &self.under_way {
+        match &self.under_way {
             Some(UnderWay { scenario_name, spec, .. }) => JunitCase::aborted(
                 format!("seed {}", spec.seed),
                 scenario_name,
@@ -62,7 +75,7 @@ impl Suites<'_> {
                 error,
             ),
             None => JunitCase::aborted("input".to_owned(), &self.args.scenario, "", error),
-        })
+        }
     }
 
     /// Writes the results so far, however many there are.
@@ -81,8 +94,4 @@ impl Suites<'_> {
         let Some(file) = &mut self.file else { return Ok(()) };
         file.add(case, repeat.as_deref()).and_then(|()| file.update()).with_context(|| unwritten(file.path()))
     }
-}
-
-fn unwritten(path: &Path) -> String {
-    format!("--junit {}: cannot be written", path.display())
 }

@@ -1,14 +1,13 @@
 //! The `--metrics` file of `trial run`.
 
-use std::fs::File;
-use std::io::BufWriter;
-use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use trial_monitoring::prometheus::Samples;
 use trial_text::format::counted;
 use trial_text::quantity::format_span;
+
+use crate::out::file::FlagFile;
 
 /// Parses `--metrics-end` into ms since the Unix epoch.
 pub fn end(text: &str) -> Result<i64, &'static str> {
@@ -24,13 +23,18 @@ pub fn end(text: &str) -> Result<i64, &'static str> {
 }
 
 /// Writes the OpenMetrics file. Returns a description for the summary.
-pub fn export(mut samples: Samples, file: &Path, end_ms: Option<i64>, may_thin: bool) -> Result<String> {
+pub fn export(
+    mut samples: Samples,
+    file: FlagFile<'_>,
+    end_ms: Option<i64>,
+    may_thin: bool,
+) -> Result<String> {
     if let Some(end_ms) = end_ms {
         samples.end_at(end_ms);
     }
-    let written = File::create(file)
-        .and_then(|file| samples.write_open_metrics(&mut BufWriter::with_capacity(1 << 18, file), may_thin));
-    let exported = written.with_context(|| format!("--metrics {}: cannot be written", file.display()))?;
+    let mut exported = None;
+    file.fill(&mut |mut out| samples.write_open_metrics(&mut out, may_thin).map(|it| exported = Some(it)))?;
+    let exported = exported.expect("the file was filled");
 
     let start = humantime::format_rfc3339_seconds(
         UNIX_EPOCH + std::time::Duration::from_millis(samples.wall_start_ms.max(0) as u64),
@@ -40,7 +44,7 @@ pub fn export(mut samples: Samples, file: &Path, end_ms: Option<i64>, may_thin: 
     });
     Ok(format!(
         "{}: {} of {} series, from {start}{thinned}",
-        file.display(),
+        file.path.display(),
         counted(exported.samples, "sample"),
         exported.series
     ))

@@ -5,6 +5,7 @@ mod junit;
 mod link;
 mod metrics;
 mod one;
+mod outputs;
 mod seeds;
 
 use anyhow::{Result, ensure};
@@ -14,8 +15,8 @@ use trial_scenarios::footprint::Footprint;
 pub use self::args::RunArgs;
 use self::junit::Suites;
 use crate::input;
-use crate::out::report::{self, HistoryFile};
-use crate::out::{complain, stale};
+use crate::out::complain;
+use crate::out::file::FlagFile;
 
 /// Runs the scenario. Returns true if every run passed.
 pub fn run(mut args: RunArgs) -> Result<bool> {
@@ -26,9 +27,6 @@ pub fn run(mut args: RunArgs) -> Result<bool> {
         return crate::test::test_for(args.as_test(), args.junit.as_deref());
     }
 
-    if let Some(folder) = &args.report {
-        stale::remove_report(folder, report::RECORD);
-    }
     let mut suites = Suites::create(args)?;
     let error = match opened.and_then(|()| run_scenario(args, &mut suites)) {
         Ok(passed) => return suites.finish().map(|()| passed),
@@ -37,8 +35,7 @@ pub fn run(mut args: RunArgs) -> Result<bool> {
 
     // Among many seeds, the error must say which one it belongs to.
     let repeat = suites.repeat().filter(|_| args.seeds.is_some());
-    // If this fails too, the first error is the one to show.
-    suites.abort(&format!("{error:#}")).and_then(|()| suites.finish()).ok();
+    suites.fail(&format!("{error:#}"));
     Err(match repeat {
         Some(repeat) => error.context(format!("repeat: {repeat}")),
         None => error,
@@ -51,9 +48,8 @@ fn run_scenario(args: &RunArgs, suites: &mut Suites<'_>) -> Result<bool> {
     // Printed commands name the variant even if it is the default.
     let spec = RunSpec { variant: prepared.scenario.variant(), ..spec };
 
-    // An output that cannot be written should not cost a whole run.
-    check_metrics_file(args, &prepared)?;
-    let history = args.history.as_deref().map(HistoryFile::create).transpose()?;
+    // Only now are all inputs known.
+    args.junit.as_deref().map(|file| FlagFile::check("--junit", file)).transpose()?;
 
     if spec.engine.is_real() {
         // The cluster holds the partitions and their logs.
@@ -65,7 +61,7 @@ fn run_scenario(args: &RunArgs, suites: &mut Suites<'_>) -> Result<bool> {
 
     match args.seeds {
         Some(seeds) => seeds::run(args, &spec, &prepared, seeds, suites),
-        None => one::run(args, &spec, prepared, history, suites),
+        None => one::run(args, &spec, prepared, suites),
     }
 }
 
@@ -84,15 +80,4 @@ fn prepare(args: &RunArgs, spec: &RunSpec) -> Result<PreparedRun> {
         "--metrics and --alerts need a simulated cluster; remove them or --bootstrap"
     );
     Ok(prepared)
-}
-
-/// Checks that the `--metrics` file is writable and none of the run's inputs.
-fn check_metrics_file(args: &RunArgs, prepared: &PreparedRun) -> Result<()> {
-    let (Some(file), Some(monitoring)) = (&args.metrics, &prepared.options.monitoring) else { return Ok(()) };
-    let rules = monitoring.rules.iter().flat_map(|rules| rules.files());
-    let exporter = monitoring.exporter.iter().filter_map(|exporter| exporter.file());
-    let scenario = input::is_file(&args.scenario).then(|| args.scenario.as_str().into());
-
-    input::not_among("--metrics", file, rules.chain(exporter).chain(&scenario).chain(&args.corpus))?;
-    input::writable("--metrics", file)
 }

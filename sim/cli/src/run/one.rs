@@ -1,6 +1,6 @@
 //! `trial run` with one seed: runs it in this process, and writes its report.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::Result;
@@ -12,10 +12,11 @@ use trial_runner::{Detail, Finished, PreparedRun, RunSpec};
 use trial_scenarios::Scenario;
 
 use super::junit::Suites;
+use super::outputs::Outputs;
 use super::{RunArgs, metrics};
 use crate::flags::strict;
 use crate::input::{self, recipe};
-use crate::out::report::{self, HistoryFile};
+use crate::out::report;
 use crate::out::status::Status;
 use crate::out::{repeat, say};
 use crate::proof::Proving;
@@ -28,7 +29,7 @@ pub fn run(
     args: &RunArgs,
     spec: &RunSpec,
     mut prepared: PreparedRun,
-    history: Option<HistoryFile<'_>>,
+
     suites: &mut Suites<'_>,
 ) -> Result<bool> {
     let link = args.link.prepare(spec)?;
@@ -37,17 +38,18 @@ pub fn run(
     let folder =
         args.report.clone().or_else(|| prints_summary.then(|| default_folder(args, spec, &scenario)));
     let folder = folder.as_deref();
-    let created = folder.map(report::prepare).transpose()?.unwrap_or_default();
+    let is_repeatable = spec.engine.is_repeatable() && !args.real.is_wanted;
+    let outputs = Outputs::check(args, folder, &scenario, is_repeatable)?;
 
     suites.begin(&scenario, spec.clone());
     prepared.options.detail = if folder.is_some() { Detail::Samples } else { Detail::Off };
-    let mut finished = execute(args, prepared, folder).inspect_err(|_| remove_if_empty(&created))?;
+    let mut finished = execute(args, prepared, &outputs)?;
+    outputs.begin()?;
 
     if scenario.plan().entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_))) {
         finished.record = without_secrets(&finished.record)?;
     }
-    let stored =
-        (spec.engine.is_repeatable() && !args.real.is_wanted).then(|| recipe::stored(spec, &scenario));
+    let stored = is_repeatable.then(|| recipe::stored(spec, &scenario));
     report::attach(stored.as_ref(), folder)?;
 
     // This may save a copy of a piped input, so it is called only if the command is shown.
@@ -60,11 +62,11 @@ pub fn run(
     finished.record.confirm = folder.filter(|_| can_be_confirmed).map(real::confirm_command);
 
     let may_thin = args.alerts.scrape_interval.is_none();
-    let exported = finished.samples.take().zip(args.metrics.as_deref());
+    let exported = finished.samples.take().zip(outputs.metrics);
     let exported = exported
         .map(|(samples, file)| metrics::export(samples, file, args.metrics_end, may_thin))
         .transpose()?;
-    if let Some(history) = history {
+    if let Some(history) = &outputs.history {
         history.write(&finished)?;
     }
     let Finished { mut record, recorded: events, .. } = finished;
@@ -116,10 +118,12 @@ fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> String
 }
 
 /// Runs to the end, with a progress bar on a terminal.
-fn execute(args: &RunArgs, prepared: PreparedRun, folder: Option<&Path>) -> Result<Finished> {
+fn execute(args: &RunArgs, prepared: PreparedRun, outputs: &Outputs<'_>) -> Result<Finished> {
     if args.real.is_wanted {
         let experiment = real::experiment(prepared.scenario, prepared.options, args.real.brokers.fitting())?;
-        return real::run(&experiment, &args.real.brokers.launcher(Some(&experiment.scenario), folder)?);
+        let launcher = args.real.brokers.launcher(Some(&experiment.scenario), outputs.folder)?;
+        outputs.begin()?;
+        return real::run(&experiment, &launcher);
     }
     if prepared.engine.is_real() {
         return crate::guest::execute(args, prepared.scenario, prepared.options.corpus);
@@ -129,7 +133,11 @@ fn execute(args: &RunArgs, prepared: PreparedRun, folder: Option<&Path>) -> Resu
     let status = Status::unless(args.json);
     status.say(&prepared.scenario.name);
 
-    let mut finished = prepared.run(&mut |now, planned| status.advance(now, planned))?;
+    let mut finished = prepared.run(&mut |now, planned| {
+        // An error comes up again after the run.
+        outputs.begin().ok();
+        status.advance(now, planned);
+    })?;
     BUILD.stamp(&mut finished.record, began.elapsed());
     Ok(finished)
 }
@@ -152,15 +160,6 @@ fn default_folder(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> PathBu
         name += "-changed";
     }
     PathBuf::from("trial-report").join(name)
-}
-
-/// Removes the folders that this run created, innermost first, unless another run has written to them.
-fn remove_if_empty(folders: &[PathBuf]) {
-    for folder in folders {
-        if std::fs::remove_dir(folder).is_err() {
-            break;
-        }
-    }
 }
 
 /// Masks every text of a record. Shell commands and their output show up in many of its parts.

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, Result, ensure};
+use trial_files::OutputFolder;
 use trial_monitoring::prometheus::Monitoring;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
@@ -26,6 +27,7 @@ pub use self::args::ServeArgs;
 use self::ports::Ports;
 use crate::flags::strict;
 use crate::input::ServedText;
+use crate::out::file::FlagFile;
 use crate::out::{complain, repeat, report, say};
 use crate::version::BUILD;
 use crate::{input, rerun};
@@ -49,6 +51,8 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
         prepared.scenario.cluster.users.clone_from(&written.cluster.users);
     }
     let scenario = prepared.scenario.clone();
+    let folder = args.report.clone().unwrap_or_else(|| default_folder(args, &scenario));
+    report::check_run(&folder, &scenario, args.record.is_some())?;
 
     let mut served = ServedRun::new(prepared, header.wall_start_ms)?;
     served.report_hints(print_hint);
@@ -59,9 +63,9 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     let mut ports = Ports::bind(args, &served.run, source.ports.unwrap_or_default())?;
 
     // Earlier results are replaced only once the cluster can be served.
-    let folder = args.report.clone().unwrap_or_else(|| default_folder(args, &scenario));
-    report::prepare(&folder)?;
+    OutputFolder::at(&folder).create()?;
     let journal = args.record.as_deref().map(|file| create_journal(file, &header)).transpose()?;
+    report::begin(&folder)?;
 
     // Form the cluster and create its topics at full speed.
     let warm = served.run.warm();
@@ -269,7 +273,7 @@ fn run_server(
 }
 
 fn create_journal(file: &Path, header: &SessionHeader) -> Result<Journal> {
-    let journal = Journal::create(file, header.to_json());
+    let journal = Journal::create(FlagFile::check("--record", file)?.path, header.to_json());
     let journal = journal.with_context(|| format!("--record {}: cannot be written", file.display()))?;
     flush_journal_on_panic();
     Ok(journal)

@@ -6,20 +6,19 @@ mod question;
 mod topics;
 
 use std::num::NonZero;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use trial_bench::session::ProgressListener;
 use trial_node::Span;
 use trial_remote::{ClusterAdmin, LogExtents};
+use trial_reports::PAGE_FILE;
 use trial_scenarios::machines::MachineCatalog;
-use trial_size_report::{STRIMZI_FILE, to_text, write};
+use trial_size_report::{SIZE_FILE, STRIMZI_FILE, files, to_text};
 use trial_sizing::{Existing, Supervisor, answer};
 
 use crate::bench::{TerminalProgress, free_folder};
-use crate::input;
-use crate::out::say;
+use crate::out::{report, say};
 use args::RunningFlags;
 
 pub use args::Size;
@@ -34,10 +33,6 @@ struct Terminal {
 
 /// Answers the question. Returns true if the goal is met.
 pub fn size(flags: &Size) -> Result<bool> {
-    if let Some(folder) = &flags.report {
-        crate::out::stale::remove_report(folder, "size.json");
-    }
-
     let mut catalog = MachineCatalog::built_in();
     flags.cluster.machines.iter().try_for_each(|file| catalog.add_file(file)).context("--machines")?;
     for note in catalog.notes() {
@@ -52,7 +47,8 @@ pub fn size(flags: &Size) -> Result<bool> {
 
     let folder = flags.report.clone().or_else(|| (!flags.json).then(|| free_folder("size")));
     if let Some(folder) = &folder {
-        input::report_folder(folder.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new(".")))?;
+        let pools = planning.kubernetes.as_ref().map(|_| STRIMZI_FILE);
+        report::check(folder, &Vec::from_iter([SIZE_FILE, PAGE_FILE].into_iter().chain(pools)))?;
     }
 
     let cores = || std::thread::available_parallelism().map_or(1, NonZero::get);
@@ -75,8 +71,8 @@ pub fn size(flags: &Size) -> Result<bool> {
 
     let mut summary = to_text(&record);
     if let Some(folder) = &folder {
-        input::report_folder(folder)?;
-        summary += &format!("\n  report  {}", write(&record, folder)?.display());
+        let page = report::replace(folder, &[PAGE_FILE, STRIMZI_FILE], &files(&record))?;
+        summary += &format!("\n  report  {}", page.display());
         if record.kubernetes.is_some() {
             summary += &format!("\n  pools   {}", folder.join(STRIMZI_FILE).display());
         }

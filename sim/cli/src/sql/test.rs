@@ -15,6 +15,7 @@ use trial_text::format::{count, counted};
 
 use crate::flags::{self, Range};
 use crate::input;
+use crate::out::junit::unwritten;
 use crate::out::{self, masked, say};
 
 const SUITE: &str = "trial sql --test";
@@ -68,10 +69,10 @@ pub fn run(args: &SqlTestArgs, seed: Option<u64>) -> Result<bool> {
     let (plan, files) = input.inspect_err(|error| {
         // A forgotten file name may have put a test after the flag.
         if let Some(junit) = args.junit.as_ref().filter(|junit| !is_sql(junit)) {
-            out::stale::report_bad_input(junit, SUITE, &format!("{error:#}"));
+            out::junit::report_bad_input(junit, SUITE, &format!("{error:#}"));
         }
     })?;
-    let unwritten = |path: &Path| format!("--junit {}: cannot be written", path.display());
+
     let create = |path: &PathBuf| JunitFile::create(path, SUITE).with_context(|| unwritten(path));
     let mut junit = args.junit.as_ref().map(create).transpose()?;
 

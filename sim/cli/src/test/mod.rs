@@ -19,8 +19,9 @@ use trial_text::format::count;
 
 pub use self::args::{Caller, TestArgs};
 use self::results::{Folder, Suite};
+use crate::out::file::FlagFile;
 use crate::out::status::Status;
-use crate::out::{complain, say, stale, try_complaint};
+use crate::out::{complain, say, try_complaint};
 use crate::version::BUILD;
 
 /// The advice for a command line in which the application's command may stand among Trial's arguments.
@@ -39,6 +40,7 @@ pub fn test(mut args: TestArgs) -> Result<bool> {
     if args.scenario.is_none() && args.command.is_empty() && Path::new(SETTINGS_FILE).exists() {
         args.scenario = Some(SETTINGS_FILE.to_owned());
     }
+    protect_files_in(&args.command, None);
     let mut suite = Suite::create(&args)?;
     let subject = prepare(&mut args).inspect_err(|error| suite.abort(error))?;
     if args.list {
@@ -75,7 +77,7 @@ pub fn test(mut args: TestArgs) -> Result<bool> {
 /// Makes the test that `run` or `campaign` has described, or reports in `junit` why it could not.
 pub fn test_for(args: Result<TestArgs>, junit: Option<&Path>) -> Result<bool> {
     if let (Err(error), Some(junit)) = (&args, junit) {
-        stale::report_bad_input(junit, "trial test", &format!("{error:#}"));
+        crate::out::junit::report_bad_input(junit, "trial test", &format!("{error:#}"));
     }
     test(args?)
 }
@@ -104,13 +106,17 @@ pub fn lacks_separator(words: &[OsString]) -> bool {
     words.get(1).is_some_and(|word| word == "test") && words.iter().all(|word| word != "--")
 }
 
-/// Reads what to test. No earlier report may outlive a failure of that.
+/// Reads what to test. No earlier JUnit file may outlive a failure of that.
 fn prepare(args: &mut TestArgs) -> Result<Subject> {
-    if let Some(folder) = &args.report {
-        results::remove_earlier(folder);
-    }
     args.real.brokers.adopt_version(&mut args.options.0.changes.kafka)?;
     plan::subject(args).inspect_err(|error| results::spoil_written(args, error))
+}
+
+/// Keeps outputs away from the files that only the application reads, such as its script.
+fn protect_files_in(words: &[String], folder: Option<&Path>) {
+    for part in words.iter().flat_map(|word| word.split([' ', '=']).chain([word.as_str()])) {
+        trial_files::input::protect(&folder.unwrap_or(Path::new("")).join(part));
+    }
 }
 
 /// Prints the tries that a test would make.
@@ -137,12 +143,17 @@ fn judge(args: &TestArgs, subject: &Subject, suite: &mut Suite) -> Result<TestRe
     suite.name.clone_from(&name);
 
     let mut plan = plan::plan(subject, args, keeper()?)?;
-    let folder = Folder::prepare(args, &name)?;
+    plan.apps.iter().for_each(|app| protect_files_in(&app.command, plan.folder.as_deref()));
+    args.junit.as_deref().map(|file| FlagFile::check("--junit", file)).transpose()?;
+    let folder = Folder::check(args, &name)?;
     plan.sessions = folder.as_ref().map(Folder::sessions);
 
     let secrets = Secrets::of(&plan);
     ctrlc::set_handler(interrupt).context("cannot install the signal handler")?;
-    let sweep = |plan: &TestPlan| with_progress(&name, &secrets, |show| trial_app::test(plan, &STOP, show));
+    let sweep = |plan: &TestPlan| {
+        folder.as_ref().map(Folder::begin).transpose()?;
+        with_progress(&name, &secrets, |show| trial_app::test(plan, &STOP, show))
+    };
     let mut record = match args.real.is_wanted {
         false => sweep(&plan)?,
         true => real::repeat(&args.real.brokers, plan.clone(), folder.as_ref().map(Folder::path), &sweep)?,

@@ -171,7 +171,8 @@ fn merged_shards_equal_the_whole_and_a_gap_is_red() {
     assert_eq!(junit(&folder.join("trial-report/merged/junit.xml")).1, 3);
 
     trial(&folder, &format!("{line} --shard 5/5 --mend all --report c"), 0);
-    fs::create_dir_all(folder.join("mine/plans")).unwrap();
+    fs::create_dir(folder.join("mine")).unwrap();
+    fs::write(folder.join("mine/setup.json"), "{}").unwrap();
     let refusals = [
         "campaign merge a c",
         "campaign merge a b --report a",
@@ -185,7 +186,7 @@ fn merged_shards_equal_the_whole_and_a_gap_is_red() {
         error: a holds a campaign of its own; merge into another folder with --report
         error: mine holds no campaign; pass the folders that `trial campaign` wrote, each with its setup.json
         error: a holds a campaign with another scenario or other flags; start over with --fresh, or choose another folder with --report
-        error: mine/plans is in the way and belongs to no campaign; choose another folder with --report
+        error: mine/setup.json is in the way: Trial did not write it, or it has changed since; move it, or choose another folder for the results
         error: there are more shards than seeds; raise --seeds
     "#]].assert_eq(&refusals.map(|line| trial(&folder, line, 2)).concat());
 }

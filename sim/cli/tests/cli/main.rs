@@ -52,6 +52,7 @@ mod size;
 mod sql_prompt;
 mod sql_tests;
 mod suspects;
+mod users_files;
 mod verdicts;
 mod versions;
 mod wording;

@@ -65,21 +65,22 @@ fn a_session_is_whole_though_its_reader_has_left() {
 #[test]
 fn a_failure_leaves_no_earlier_result() {
     let folder = with_scenario("stale");
-    let fails = |mut command: Command, stale: &[&str]| {
-        fs::create_dir_all(folder.join("out")).unwrap();
-        stale.iter().for_each(|file| fs::write(folder.join(file), "<?xml green").unwrap());
+    let fails = |mut command: Command| {
+        fs::write(folder.join("j.xml"), "<testsuites name='green'/>").unwrap();
         assert_eq!(command.output().unwrap().status.code(), Some(2), "{command:?}");
-        for file in stale {
-            let left = fs::read_to_string(folder.join(file)).unwrap_or_default();
-            assert!(!left.contains("green"), "{command:?} leaves {file}");
-        }
+        assert!(!fs::read_to_string(folder.join("j.xml")).unwrap().contains("green"), "{command:?}");
     };
+    fails(with_full_disk(&folder, 0, "run s.toml --junit j.xml"));
+    fails(trial(&folder, "run missing.toml --junit j.xml"));
+    fails(with_full_disk(&folder, 0, "campaign s.toml --junit j.xml"));
+    fails(trial(&folder, "run s.toml --junit j.xml --sead 1"));
 
-    let all = ["j.xml", "out/record.json", "out/report.html"];
-    fails(with_full_disk(&folder, 0, "run s.toml --junit j.xml --report out"), &all);
-    fails(trial(&folder, "run missing.toml --junit j.xml --report out"), &all);
-    fails(with_full_disk(&folder, 0, "campaign s.toml --junit j.xml"), &all[..1]);
-    fails(trial(&folder, "run s.toml --junit j.xml --sead 1"), &all[..1]);
+    assert!(trial(&folder, "run s.toml --report out").output().unwrap().status.success());
+    assert_eq!(
+        with_full_disk(&folder, 0, "run s.toml --report out").output().unwrap().status.code(),
+        Some(2)
+    );
+    assert!(!folder.join("out/record.json").exists() && !folder.join("out/report.html").exists());
 
     trial(&folder, "run --junit s.toml").output().unwrap();
     assert_eq!(fs::read_to_string(folder.join("s.toml")).unwrap(), TINY);

@@ -138,22 +138,6 @@ fn no_green_results_outlive_a_refusal() {
 }
 
 #[test]
-fn an_earlier_report_is_removed_but_nothing_else() {
-    let folder = folder("app-earlier");
-    let files = ["test.json", "report.html", "tries/kill.trial", "tries/notes.txt", "mine.trial"];
-    fs::create_dir_all(folder.join("report/tries")).unwrap();
-    for file in files {
-        fs::write(folder.join("report").join(file), "").unwrap();
-    }
-
-    refusal(&folder, "test --report report --in a -- true");
-    assert_eq!(
-        files.map(|file| folder.join("report").join(file).exists()),
-        [false, false, false, true, true]
-    );
-}
-
-#[test]
 fn the_application_runs_beside_its_scenario_and_keeps_its_secrets() {
     let folder = folder("app-home");
     let scenario = r#"

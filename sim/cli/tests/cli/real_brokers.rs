@@ -16,11 +16,11 @@ topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
 workload = [{ kind = "produce", topic = "orders", rate = "20/s", config = { "enable.idempotence" = false } }]
 "#;
 
-const SERVE: &str =
+pub const SERVE: &str =
     r#"exec "$TRIAL" serve "$HERE/node.toml" --listen 127.0.0.1:{port} --advertise {advertised}"#;
 
 /// Writes the scenario with `more`, and the file of a broker that runs `script`.
-fn prepare(test: &str, more: &str, script: &str) -> PathBuf {
+pub fn prepare(test: &str, more: &str, script: &str) -> PathBuf {
     let folder = folder(test);
     fs::create_dir(folder.join("tmp")).unwrap();
     fs::write(folder.join("small.toml"), format!("{SCENARIO}{more}")).unwrap();

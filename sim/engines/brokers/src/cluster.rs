@@ -56,7 +56,6 @@ impl Cluster {
     /// Starts the servers, and returns at time zero, when the cluster has formed.
     pub fn start(launcher: Launcher, plan: ClusterPlan) -> Result<Cluster> {
         let scratch = Scratch::create()?;
-        launcher.logs.iter().try_for_each(fs::create_dir_all)?;
 
         let mut sockets = Sockets::new()?;
         let mut relay = Relay::default();
@@ -68,7 +67,7 @@ impl Cluster {
                 relay.add_listener(sockets.listen(listener)?, node, port);
             }
             let site = Site { plan: server.clone(), home: scratch.path().join(node.to_string()), ports };
-            servers.insert(node, Server::new(site, plan.seed, launcher.logs.as_deref())?);
+            servers.insert(node, Server::new(site, plan.seed, launcher.report.as_ref())?);
         }
 
         let mut cluster = Cluster {
@@ -119,17 +118,15 @@ impl Cluster {
             return Ok(());
         }
 
-        let Launcher { software, upgrade, keeper, logs, .. } = &self.launcher;
+        let Launcher { software, upgrade, keeper, report, .. } = &self.launcher;
         let mut launch = match software {
             Software::Other(other) => other.prepare(&self.sites(), &server.site, keeper)?,
             Software::Kafka(first) => {
                 let kafka = upgrade.as_ref().filter(|_| server.has_shut_down).unwrap_or(first);
                 let launch = kafka.prepare(&self.plan, &self.sites(), &server.site, keeper)?;
-                if let Some(logs) = logs {
-                    fs::copy(
-                        server.site.home.join("server.properties"),
-                        logs.join(server.host() + ".properties"),
-                    )?;
+                if let Some(report) = report {
+                    let config = fs::read(server.site.home.join("server.properties"))?;
+                    report.put(&format!("brokers/{}.properties", server.host()), &config)?;
                 }
                 launch
             }

@@ -1,9 +1,8 @@
 //! The description of a cluster to start.
 
-use std::path::PathBuf;
-
 use trial_disk::DiskFault;
 use trial_faults::{Commands, Fault, Leadership};
+use trial_files::OutputFolder;
 use trial_node::{NodeId, Span};
 use trial_process::{CAN_PRELOAD, Keeper};
 use trial_sorted::SortedMap;
@@ -33,8 +32,8 @@ pub struct Launcher {
     pub lead: Span,
     /// Ends the processes when Trial ends.
     pub keeper: Keeper,
-    /// The folder for the servers' output and configs, if they are to be kept.
-    pub logs: Option<PathBuf>,
+    /// The report that gets the servers' output and configs, if they are to be kept.
+    pub report: Option<OutputFolder>,
 }
 
 /// The servers of a cluster and their settings.

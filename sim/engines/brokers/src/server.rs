@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 use std::fs::{self, File};
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
+use trial_files::OutputFolder;
 use trial_node::{HaltReason, Time};
 use trial_process::{Exit, Keeper, Launch, Process, run_to_end};
 
@@ -52,13 +53,10 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub fn new(site: Site, seed: u64, logs: Option<&Path>) -> Result<Server> {
+    pub fn new(site: Site, seed: u64, report: Option<&OutputFolder>) -> Result<Server> {
         fs::create_dir_all(site.disk())?;
-        let log = logs
-            .map(|folder| {
-                File::options().create(true).append(true).open(folder.join(format!("{}.log", site.plan.host)))
-            })
-            .transpose()?;
+        let log = report.map(|it| it.reserve(&format!("brokers/{}.log", site.plan.host))).transpose()?;
+        let log = log.map(|path| File::options().create(true).append(true).open(path)).transpose()?;
         Ok(Server {
             disk: Disk::new(&site, seed)?,
             site,

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use trial_delivery::{Comparison, IdSource, Promise};
+use trial_files::OutputFolder;
 use trial_node::Span;
 use trial_process::Keeper;
 use trial_runner::spec::Build;
@@ -58,8 +59,8 @@ pub struct TestPlan {
     pub jobs: Option<NonZeroUsize>,
     /// The highest speed of the application's clock, from 1 (the real clock) to [`SPEED_MAX`](crate::SPEED_MAX).
     pub speed: u32,
-    /// An existing folder for the recordings. Without it, none is kept.
-    pub sessions: Option<PathBuf>,
+    /// The report that gets the recordings. Without it, none is kept.
+    pub sessions: Option<OutputFolder>,
     /// The way to start the process that ends the application if Trial dies.
     pub keeper: Keeper,
     /// The real brokers that take the place of the simulated ones.

@@ -1,7 +1,6 @@
 //! Makes the runs without faults, and then all tries.
 
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use trial_process::WriteKind;
@@ -265,16 +264,13 @@ impl<'a> Sweep<'a> {
         jobs: usize,
         mut take: impl FnMut(&mut Self, usize, Result<Attempt, Halt>),
     ) {
-        let sessions = Vec::from_iter(tries.iter().map(|it| self.session_file(it)));
+        let sessions = Vec::from_iter(tries.iter().map(|it| self.session_name(it)));
         let plan = self.plan;
         let input = self.input.clone();
         let job = |index: usize, oversight: rig::Oversight<'_>| {
-            attempt(
-                Shared { plan, input: &input, oversight },
-                &tries[index],
-                baseline,
-                sessions[index].as_deref(),
-            )
+            let session = plan.sessions.as_ref().map(|report| report.reserve(&sessions[index]));
+            let session = session.transpose().map_err(Halt::because)?;
+            attempt(Shared { plan, input: &input, oversight }, &tries[index], baseline, session.as_deref())
         };
 
         pool::run(tries.len(), jobs, self.brakes, &job, &mut |news| {
@@ -297,10 +293,9 @@ impl<'a> Sweep<'a> {
         });
     }
 
-    fn session_file(&mut self, it: &Try) -> Option<PathBuf> {
+    fn session_name(&mut self, it: &Try) -> String {
         self.numbered += 1;
-        let name = format!("{:02}-{}.trial", self.numbered, it.name.replace([':', '/'], "-"));
-        self.plan.sessions.as_ref().map(|folder| folder.join(name))
+        format!("tries/{:02}-{}.trial", self.numbered, it.name.replace([':', '/'], "-"))
     }
 
     fn keep(&mut self, record: TryRecord) {

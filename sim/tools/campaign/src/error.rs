@@ -27,9 +27,9 @@ pub enum CampaignError {
     /// Another process has locked the folder.
     #[error("{0}: another campaign is running here; wait for it, or choose another folder with --report")]
     Busy(PathBuf),
-    /// The folder holds files that a campaign would overwrite.
-    #[error("{0} is in the way and belongs to no campaign; choose another folder with --report")]
-    Occupied(PathBuf),
+    /// A result cannot be written.
+    #[error(transparent)]
+    Output(#[from] trial_files::OutputError),
     /// The folder holds a campaign that differs in the named way.
     #[error("{0} holds a campaign with {1}; start over with --fresh, or choose another folder with --report")]
     OtherCampaign(PathBuf, &'static str),

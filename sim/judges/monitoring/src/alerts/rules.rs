@@ -21,7 +21,6 @@ const KEYS: [&str; 7] = ["alert", "record", "expr", "for", "keep_firing_for", "l
 pub struct Rules {
     pub(super) all: Vec<Rule>,
     has_resources: bool,
-    files: Vec<PathBuf>,
 }
 
 #[derive(Debug)]
@@ -53,7 +52,6 @@ impl Rules {
             {
                 let text = read_text(&file).map_err(|error| wrong(error.file, error.what))?;
                 rules.add_file(&file.display().to_string(), &text)?;
-                rules.files.push(file);
             }
             if rules.all.len() == before
                 || (number == paths.len() && !rules.all.iter().any(|rule| rule.is_alert))
@@ -64,11 +62,6 @@ impl Rules {
         }
         promtool::check(&rules)?;
         Ok(rules)
-    }
-
-    /// Returns the files that were read.
-    pub fn files(&self) -> &[PathBuf] {
-        &self.files
     }
 
     /// Returns true if the rules are Kubernetes resources, or use its labels or series.

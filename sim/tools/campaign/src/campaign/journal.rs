@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use trial_failover::Cost;
+use trial_files::OutputFolder;
 use trial_impact::coverage::Reached;
 use trial_reports::{JunitCase, Reservation};
 use trial_runner::spec::Build;
@@ -116,8 +117,7 @@ pub(super) struct Journal {
 
 impl Journal {
     pub(super) fn lock(folder: &Path) -> Result<Journal, CampaignError> {
-        let path = folder.join(JOURNAL);
-        std::fs::create_dir_all(folder).map_err(at(folder))?;
+        let path = OutputFolder::at(folder).reserve(JOURNAL)?;
         let file = File::options().create(true).append(true).open(&path).map_err(at(&path))?;
         match file.try_lock() {
             Err(TryLockError::WouldBlock) => Err(CampaignError::Busy(folder.to_owned())),

@@ -8,11 +8,11 @@ use trial_scenarios::Setting;
 use trial_service::{Safeguard, SafeguardKind};
 use trial_sorted::SortedMap;
 
+use super::Campaign;
 use super::aims::AimedAt;
 use super::plans::{Planner, SeedPlan};
-use super::{Campaign, PLANS};
 use crate::command::run_command;
-use crate::files::put;
+
 use crate::{Breakdown, CampaignError, Job, Pool};
 
 /// The result of the aimed faults on a changed scenario.
@@ -113,9 +113,8 @@ impl Campaign {
             let violated = record.violations.into_iter().filter(|it| !it.expected).map(|it| it.facts.harm);
             let unmet = record.expectations.into_iter().filter(|it| !it.met).map(|it| it.found);
             if let Some(found) = unmet.chain(violated).next() {
-                let file =
-                    self.folder.join(PLANS).join(format!("{}.toml", margin.name.replace([' ', '='], "-")));
-                put(&file, &format!("# Run with --seed {}\n{}", plan.seed, planner.text(&plan)))?;
+                let text = format!("# Run with --seed {}\n{}", plan.seed, planner.text(&plan));
+                let file = self.folder.put_plan(&margin.name.replace([' ', '=', '/'], "-"), &text)?;
                 margin.found = Some(found);
                 margin.repeat = Some(run_command(&file, plan.seed, &Default::default()));
                 break;

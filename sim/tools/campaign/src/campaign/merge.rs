@@ -10,7 +10,7 @@ use super::journal::Reader;
 use super::plans::SeedPlan;
 use super::{Campaign, CampaignSetup, SETUP, SUMMARY, Shard, refuse_newer};
 use crate::CampaignError;
-use crate::files::get_json;
+use crate::json::get_json;
 
 /// A folder to merge.
 struct Part<'a> {
@@ -64,6 +64,12 @@ impl Campaign {
         }
         for part in &parts {
             refuse_newer(part.folder, &part.setup.build, build)?;
+            // Shards that pods have sent are removed after the merge.
+            if !part.folder.starts_with(folder.join(super::parcel::SHARDS)) {
+                for name in [SETUP, SUMMARY, super::journal::JOURNAL] {
+                    trial_files::input::protect(&part.folder.join(name));
+                }
+            }
         }
 
         let setup = CampaignSetup { build: build.clone(), shard: None, ..first.setup.clone() };

@@ -23,6 +23,7 @@
 mod aims;
 mod alerts;
 mod evidence;
+mod folder;
 mod journal;
 mod margins;
 mod merge;
@@ -45,7 +46,7 @@ use std::time::{Duration, Instant};
 
 pub use alerts::{AlertTotals, RuleTotals};
 pub use evidence::{AimedRun, Evidence, WorstRecovery};
-use journal::{Entry, JOURNAL, Journal, Reader};
+use journal::{Entry, Journal, Reader};
 pub use margins::Margin;
 pub use parcel::{Inbox, Outbox};
 use plans::{Planner, SeedPlan};
@@ -53,6 +54,7 @@ pub use rehearsal::{Rehearsal, WorstCase};
 pub use results::ResultTotals;
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
 pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup, ProvedRun};
+use trial_files::OutputFolder;
 use trial_reports::ReservationKind;
 use trial_reports::promise::Survive;
 use trial_runner::spec::Build;
@@ -61,9 +63,10 @@ use trial_scenarios::Scenario;
 use trial_text::format::counted;
 pub use words::Total;
 
+use self::folder::{CampaignFolder, claim, refuse_newer};
 use crate::command::run_command;
 use crate::error::{CampaignError, at};
-use crate::files::{get_json, put, put_json, remove};
+use crate::json::{get_json, put_json, to_json};
 use crate::shrink::{Case, SCENARIO, Saved, Shrinker, Shrunk};
 use crate::{Breakdown, Finding, Job, JobResult, JunitFile, Pool};
 
@@ -72,8 +75,7 @@ const SUMMARY: &str = "campaign.json";
 /// The name of the page in a campaign's folder.
 pub const PAGE: &str = "campaign.html";
 const JUNIT: &str = "junit.xml";
-const PLANS: &str = "plans";
-const FAILURES: &str = "failures";
+
 /// The description of a group's folder, which is written last.
 const SHRUNK: &str = "shrunk.json";
 /// The run of a group whose causes were proved, if the group was not shrunk.
@@ -81,7 +83,7 @@ const EXAMPLE: &str = "example.toml";
 
 /// A campaign and its folder.
 pub struct Campaign {
-    folder: PathBuf,
+    folder: CampaignFolder,
     /// The build that is running.
     build: Build,
     setup: CampaignSetup,
@@ -105,13 +107,18 @@ impl Campaign {
         fresh: bool,
     ) -> Result<Campaign, CampaignError> {
         let scenario = Scenario::from_toml(SCENARIO, &setup.scenario)?;
+        let is_junit_named = folder::check(folder, junit)?;
         let (journal, began_by) = claim(folder, &setup, fresh)?;
         let build = std::mem::replace(&mut setup.build, began_by);
 
-        let own_junit = folder.join(JUNIT);
-        let junit = junit.into_iter().chain([own_junit.as_path()]);
+        let out = OutputFolder::at(folder);
+        let own_junit = match out.reserve(JUNIT) {
+            _ if is_junit_named => None,
+            reserved => Some(reserved?),
+        };
+        let junit = junit.into_iter().chain(own_junit.as_deref());
         let mut campaign = Campaign {
-            folder: folder.to_owned(),
+            folder: CampaignFolder::open(folder)?,
             build,
             journal,
             junit: junit.map(|path| JunitFile::new(path, &scenario.name)).collect(),
@@ -140,13 +147,13 @@ impl Campaign {
 
         campaign.journal.truncate(intact)?;
         // If this campaign is killed, no earlier verdict may stand for it.
-        remove(&folder.join(PAGE))?;
+        out.clear(&[PAGE])?;
         campaign.publish().map(|()| campaign)
     }
 
     /// The campaign's folder.
     pub fn folder(&self) -> &Path {
-        &self.folder
+        self.folder.out.path()
     }
 
     /// The choices that define the campaign.
@@ -161,7 +168,7 @@ impl Campaign {
 
     /// The folder with a group's small case.
     pub fn folder_of(&self, group: &FailureGroup) -> PathBuf {
-        self.folder.join(FAILURES).join(&group.name)
+        self.folder.of_failure(&group.name)
     }
 
     /// Runs the remaining seeds up to `last_seed`, or until the first result after `time`. `progress` is called
@@ -245,7 +252,8 @@ impl Campaign {
 
         self.summary.out_of_time |= is_hurried;
         self.write_summary()?;
-        put(&self.folder.join(PAGE), &page::of(&self.summary))
+        self.folder.out.put(PAGE, page::of(&self.summary).as_bytes())?;
+        Ok(())
     }
 
     fn note_early_end(&mut self, last_seed: u64) -> Result<(), CampaignError> {
@@ -316,8 +324,8 @@ impl Campaign {
         let Some(case) = random.written_out(pool)? else { return Ok(None) };
         let Some(why) = case.prove(&group.failure, pool, true)? else { return Ok(None) };
 
-        let file = self.folder_of(group).join(EXAMPLE);
-        put(&file, &format!("# Run with --seed {}\n{}", plan.seed, case.text()))?;
+        let text = format!("# Run with --seed {}\n{}", plan.seed, case.text());
+        let file = OutputFolder::at(&self.folder_of(group)).put(EXAMPLE, text.as_bytes())?;
         let repeat = run_command(&file, plan.seed, &self.setup.alerts);
         Ok(Some(ProvedRun { finding: Finding::new(why, &repeat), repeat }))
     }
@@ -336,10 +344,11 @@ impl Campaign {
             return Ok(Some(saved));
         }
         let Some(shrunk) = self.smallest(group, shrinker)? else { return Ok(None) };
-        remove(&folder.join(SHRUNK))?;
+        let out = OutputFolder::at(&folder);
+        out.clear(&[SHRUNK])?;
         let saved = shrunk.save(shrinker.pool, &folder)?;
         if !saved.out_of_time {
-            put_json(&folder.join(SHRUNK), &(inputs, &saved))?;
+            out.put(SHRUNK, to_json(&(inputs, &saved)).as_bytes())?;
         }
         Ok(Some(saved))
     }
@@ -419,8 +428,7 @@ impl Campaign {
     }
 
     fn plan_file(&self, seed: u64, plan: &SeedPlan) -> PathBuf {
-        let origin = if plan.seed == seed { String::new() } else { format!("-from-{}", plan.seed) };
-        self.folder.join(PLANS).join(format!("seed-{seed}{origin}.toml"))
+        self.folder().join(self.folder.plan_name(&plan.stem(seed)))
     }
 
     fn save_plan(&self, seed: u64, plan: &SeedPlan) -> Result<(), CampaignError> {
@@ -428,7 +436,7 @@ impl Campaign {
         if plan.settle.is_some() {
             head += "# The campaign set `settle` after an allowed loss. Remove it to see if the run recovers later.\n";
         }
-        put(&self.plan_file(seed, plan), &(head + &self.planner.text(plan)))
+        self.folder.put_plan(&plan.stem(seed), &(head + &self.planner.text(plan))).map(drop)
     }
 
     /// Adds an error to the JUnit files of a campaign that has ended, but whose pass the caller does not accept.
@@ -461,52 +469,10 @@ impl Campaign {
 
     fn write_summary(&mut self) -> Result<(), CampaignError> {
         self.summary.set_coverage(&self.planner.counts);
-        put_json(&self.folder.join(SUMMARY), &self.summary)
+        put_json(&self.folder().join(SUMMARY), &self.summary)
     }
 
     fn each_junit(&mut self, act: &dyn Fn(&mut JunitFile) -> io::Result<()>) -> Result<(), CampaignError> {
         self.junit.iter_mut().try_for_each(|file| act(file).map_err(at(file.path())))
     }
-}
-
-/// Locks a folder for `setup`, and returns the build that began the campaign there. Only files of an earlier
-/// campaign are ever removed.
-fn claim(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<(Journal, Build), CampaignError> {
-    let earlier: Option<CampaignSetup> = get_json(&folder.join(SETUP));
-    let owned = [SUMMARY, PAGE, PLANS, FAILURES, SETUP].map(|name| folder.join(name));
-    // A campaign that was killed at its very start leaves an empty journal.
-    let filled_journal =
-        Some(folder.join(JOURNAL)).filter(|path| path.metadata().is_ok_and(|it| it.len() > 0));
-    if earlier.is_none()
-        && let Some(path) = owned.iter().chain(&filled_journal).find(|path| path.exists())
-    {
-        return Err(CampaignError::Occupied(path.clone()));
-    }
-
-    let mut journal = Journal::lock(folder)?;
-    let has_runs = Reader::open(folder)?.read()?.is_some();
-    if let Some(earlier) = earlier.filter(|_| !fresh) {
-        // This comes first, because this build may take a later one's journal for an empty one.
-        refuse_newer(folder, &earlier.build, &setup.build)?;
-        if has_runs {
-            return match earlier.cannot_continue(setup) {
-                Some(difference) => Err(CampaignError::OtherCampaign(folder.to_owned(), difference)),
-                None => Ok((journal, earlier.build)),
-            };
-        }
-    }
-
-    journal.truncate(0)?;
-    for path in owned.iter().chain([&folder.join(JUNIT)]) {
-        remove(path)?;
-    }
-    put_json(&folder.join(SETUP), setup)?;
-    Ok((journal, setup.build.clone()))
-}
-
-fn refuse_newer(folder: &Path, written_by: &Build, current: &Build) -> Result<(), CampaignError> {
-    if written_by.is_newer_than(current) {
-        return Err(CampaignError::NewerBuild(folder.to_owned(), written_by.clone()));
-    }
-    Ok(())
 }

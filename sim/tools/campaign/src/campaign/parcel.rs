@@ -5,16 +5,17 @@
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use trial_files::OutputFolder;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::journal::{Entry, Journal, Reader};
 use super::merge::Progress;
 use super::{Campaign, CampaignSetup, SETUP, SUMMARY, Shard, claim};
 use crate::CampaignError;
-use crate::files::{put_json, remove};
+use crate::json::put_json;
 
 /// The folder for the shards' folders, until they are merged whole.
-const SHARDS: &str = "received-shards";
+pub(super) const SHARDS: &str = "received-shards";
 
 /// Consecutive runs of one shard. Each parcel can be read without the others.
 #[derive(Serialize, Deserialize)]
@@ -36,7 +37,7 @@ pub struct Outbox {
 impl Outbox {
     /// Follows `campaign`. `setup` is its setup with the paths that hold on the receiving machine.
     pub fn new(campaign: &Campaign, setup: CampaignSetup) -> Result<Outbox, CampaignError> {
-        Ok(Outbox { setup, journal: Reader::open(&campaign.folder)?, position: 0 })
+        Ok(Outbox { setup, journal: Reader::open(campaign.folder())?, position: 0 })
     }
 
     /// Packs the runs since the last call.
@@ -78,19 +79,26 @@ impl Inbox {
     }
 
     /// Makes sure that `folder` can take the merge of a new campaign, before any machine works on it.
-    pub fn reserve(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<Inbox, CampaignError> {
+    pub fn reserve(
+        folder: &Path,
+        setup: &CampaignSetup,
+        junit: Option<&Path>,
+        fresh: bool,
+    ) -> Result<Inbox, CampaignError> {
         let has_runs =
             Reader::open(folder).and_then(|mut journal| journal.read()).is_ok_and(|first| first.is_some());
         if !fresh && (has_runs || folder.join(SHARDS).exists()) {
             return Err(CampaignError::NotContinued(folder.to_owned()));
         }
 
+        super::folder::check(folder, junit)?;
         claim(folder, setup, true)?;
-        for name in [SHARDS, SETUP, super::JOURNAL] {
-            remove(&folder.join(name))?;
+        let out = OutputFolder::at(folder);
+        for shard in out.subfolders(&[&format!("{SHARDS}/*")]) {
+            shard.discard(&["*"])?;
         }
-        // This fails if the user keeps other files there.
-        std::fs::remove_dir(folder).ok();
+        std::fs::remove_dir(folder.join(SHARDS)).ok();
+        out.discard(&[SETUP, super::journal::JOURNAL])?;
         Ok(Inbox::new(folder))
     }
 
@@ -155,7 +163,7 @@ impl Inbox {
     /// Removes the shards' folders, unless the `merged` campaign has gaps that someone may want to fill.
     pub fn close(self, merged: &Campaign) -> Result<(), CampaignError> {
         if merged.summary.gaps.is_empty() {
-            self.folders().iter().try_for_each(|folder| remove(folder))?;
+            self.folders().iter().try_for_each(|folder| OutputFolder::at(folder).discard(&["*"]))?;
             std::fs::remove_dir(&self.folder).ok();
         }
         Ok(())

@@ -159,6 +159,13 @@ impl Planner {
     }
 }
 
+impl SeedPlan {
+    /// The start of the name of its file, if it is the plan of the run `seed`.
+    pub(super) fn stem(&self, seed: u64) -> String {
+        if self.seed == seed { format!("seed-{seed}") } else { format!("seed-{seed}-from-{}", self.seed) }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use trial_node::Time;

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use trial_files::OutputFolder;
 use trial_reports::{Explanation, RunRecord};
 use trial_runner::RunSpec;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
@@ -10,11 +11,19 @@ use trial_scenarios::secret::Mask;
 
 use super::{Case, CaseSize, SCENARIO, SESSION, Shrunk};
 use crate::command::{absolute, repeat_command, run_command};
-use crate::files::{get_json, put, remove};
+use crate::json::get_json;
 use crate::{CampaignError, Finding, Job, Pool, RunFailure};
 
 /// The smallest scenario so far, while shrinking is under way.
 const UNFINISHED: &str = "unfinished.toml";
+const COMMAND: &str = "command.txt";
+const SUMMARY: &str = "summary.txt";
+
+/// Lists the files that the folder of a shrunk case gets.
+pub fn case_files(is_session: bool) -> Vec<&'static str> {
+    let own = [SCENARIO, COMMAND, SUMMARY, "recipe.json"].into_iter().chain(is_session.then_some(SESSION));
+    own.chain(trial_reports::RUN_FILES).collect()
+}
 
 /// The description of a folder with a shrunk case.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -58,21 +67,24 @@ impl Shrunk {
         let readable = self.stand_in.as_ref().unwrap_or(&self.case);
         let scenario = readable.text();
         let seed = readable.seed;
-        let file = folder.join(SCENARIO);
-        let save = |heading: &str| put(&file, &format!("{heading}# Run with --seed {seed}\n{scenario}"));
-        save("")?;
+        let out = OutputFolder::at(folder);
+        let save = |heading: &str| {
+            out.put(SCENARIO, format!("{heading}# Run with --seed {seed}\n{scenario}").as_bytes())
+        };
+        let file = save("")?;
 
         let mut spec = self.case.spec();
         if spec.session.is_some() {
-            let session = folder.join(SESSION);
+            let session = out.reserve(SESSION)?;
             record_session(&self.case, pool, &session)?;
+            out.seal(&[SESSION])?;
             spec.session = Some(session);
         } else {
             spec.source = ScenarioSource::File { path: file.display().to_string(), text: scenario.clone() };
         }
 
         let repeat = repeat_command(&spec, &Mask::default(), &absolute);
-        put(&folder.join("command.txt"), &format!("{repeat}\n"))?;
+        out.put(COMMAND, format!("{repeat}\n").as_bytes())?;
         let why = if self.failure.has_verdict() && !pool.is_overdue() {
             report(&spec, pool, folder)?
         } else {
@@ -92,7 +104,7 @@ impl Shrunk {
         if let Some(cause) = finding.why.first().filter(|_| self.stand_in.is_none()) {
             save(&format!("# {cause}\n"))?;
         }
-        remove(&folder.join(UNFINISHED))?;
+        out.clear(&[UNFINISHED])?;
 
         let out_of_time = self.is_hurried || pool.is_overdue();
         let Shrunk { failure, before, after, runs, exhausted, stand_in, .. } = self;
@@ -116,9 +128,9 @@ impl Shrunk {
 /// Saves a case that may still get smaller. A session's scenario would not fail on its own.
 pub(super) fn save_unfinished(case: &Case, folder: &Path) {
     if case.session.is_none() {
+        let text = format!("# Run or shrink with --seed {}\n{}", case.seed, case.text());
         // `Shrunk::save` reports a folder that cannot be written.
-        put(&folder.join(UNFINISHED), &format!("# Run or shrink with --seed {}\n{}", case.seed, case.text()))
-            .ok();
+        OutputFolder::at(folder).put(UNFINISHED, text.as_bytes()).ok();
     }
 }
 
@@ -141,7 +153,7 @@ fn report(spec: &RunSpec, pool: &Pool, folder: &Path) -> Result<Option<Explanati
     // Only a proof on the pool keeps to its deadline.
     command.args(pool.deadline.map(|_| "--no-reruns"));
     let output = command.arg("--report").arg(folder).output().map_err(CampaignError::Spawn)?;
-    put(&folder.join("summary.txt"), &String::from_utf8_lossy(&[output.stdout, output.stderr].concat()))?;
+    OutputFolder::at(folder).put(SUMMARY, &[output.stdout, output.stderr].concat())?;
     Ok(get_json::<RunRecord>(&folder.join("record.json"))
         .and_then(|record| record.why)
         .filter(|_| pool.deadline.is_none()))

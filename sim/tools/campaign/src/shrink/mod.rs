@@ -37,7 +37,7 @@ mod undo;
 use std::path::Path;
 
 pub use case::{Case, CaseSize};
-pub use folder::Saved;
+pub use folder::{Saved, case_files};
 use goal::Goal;
 use search::Search;
 

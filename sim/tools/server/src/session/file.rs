@@ -46,7 +46,8 @@ impl SessionFile {
     /// # Errors
     /// [`SessionOpenError`].
     pub fn open(path: &Path) -> Result<SessionFile, SessionOpenError> {
-        let file = File::open(path).map_err(|error| SessionOpenError::Unreadable(path.into(), error))?;
+        let file = trial_files::input::open(path)
+            .map_err(|error| SessionOpenError::Unreadable(path.into(), error))?;
         let entries = SessionReader::open(BufReader::new(file))
             .map_err(|error| SessionOpenError::Format(path.into(), error))?;
         let header = serde_json::from_str(entries.header())

@@ -162,11 +162,6 @@ impl Exporter {
         Exporter { name: name.to_owned(), ..Exporter::preset(rules, Generation::One) }.with(options)
     }
 
-    /// Returns the file that was read, if any.
-    pub fn file(&self) -> Option<&PathBuf> {
-        self.file.as_ref()
-    }
-
     /// Returns the text that names the same exporter from any folder.
     pub fn argument(&self) -> String {
         let absolute = self.file.as_ref().and_then(|file| std::path::absolute(file).ok());

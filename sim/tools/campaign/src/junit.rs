@@ -1,15 +1,12 @@
-//! Writes files that are whole whenever the process is killed.
+//! A JUnit file that is whole, and never wrongly green, whenever the process is killed.
 
-use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
+use std::fs::File;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use trial_files::named::{self, is_stream, replace};
 use trial_reports::{Junit, JunitCase};
-
-use crate::error::{CampaignError, at};
 
 /// A JUnit file with up to this many cases is rewritten after each one.
 const FEW_CASES: u64 = 500;
@@ -30,17 +27,29 @@ pub struct JunitFile {
 }
 
 impl JunitFile {
-    /// Replaces the file at once, so that CI never publishes stale results.
+    /// Replaces earlier results at once, so that CI never publishes them. Any other file stays until the first case.
     ///
     /// # Errors
     /// Any I/O error.
     pub fn create(path: &Path, scenario: &str) -> io::Result<JunitFile> {
+        named::check(path)?;
         let mut file = JunitFile::new(path, scenario);
-        file.update().map(|()| file)
+        if is_expendable(path) {
+            file.update()?;
+        }
+        Ok(file)
+    }
+
+    /// Ends the file with the error of a command. A file that holds no test results stays as it is. Nothing is returned,
+    /// because that first error is the one to show.
+    pub fn abort(mut self, error: &JunitCase, repeat: Option<&str>) {
+        if self.is_own || is_expendable(&self.path) {
+            self.add(error, repeat).and_then(|()| self.finish()).ok();
+        }
     }
 
     /// Leaves the file as it is until the first update.
-    pub(crate) fn new(path: &Path, scenario: &str) -> JunitFile {
+    pub fn new(path: &Path, scenario: &str) -> JunitFile {
         JunitFile {
             path: path.to_owned(),
             document: Junit::default(),
@@ -110,60 +119,21 @@ impl JunitFile {
 
     /// Empties the file of an earlier command, which works even on a full disk.
     fn disown_earlier(&mut self) {
-        if !std::mem::replace(&mut self.is_own, true) && !is_stream(&self.path) {
-            // There may be none. Any other error comes up again when the file is written.
-            File::options().write(true).truncate(true).open(&self.path).ok();
+        if !std::mem::replace(&mut self.is_own, true) {
+            // Any error comes up again when the file is written.
+            named::empty(&self.path).ok();
         }
     }
 }
 
-/// Returns true for a pipe or a device, which can take only one document.
-fn is_stream(path: &Path) -> bool {
-    ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|stream| path.starts_with(stream))
-        || fs::metadata(path).is_ok_and(|file| !file.is_file() && !file.is_dir())
-}
-
-/// Replaces a file in one step. One that cannot be replaced, such as a file mounted into a container, is
-/// overwritten.
-fn replace(path: &Path, fill: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
-    let mut write = |file: File| {
-        let mut out = BufWriter::new(file);
-        fill(&mut out).and_then(|()| out.flush())
-    };
-    if is_stream(path) {
-        return write(File::options().append(true).open(path)?);
+/// Returns true unless the file has contents other than test results. Until the input has been read, it may be one.
+fn is_expendable(path: &Path) -> bool {
+    if is_stream(path) || !path.is_file() {
+        return true;
     }
-    let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let part = target.with_added_extension("part");
-    if let Ok(file) = File::create(&part) {
-        write(file).inspect_err(|_| drop(fs::remove_file(&part)))?;
-        if fs::rename(&part, &target).is_ok() {
-            return Ok(());
-        }
-        fs::remove_file(&part)?;
-    }
-    write(File::create(path)?)
-}
 
-/// Writes a text file, and creates its folder if needed.
-pub(crate) fn put(path: &Path, text: &str) -> Result<(), CampaignError> {
-    path.parent().map_or(Ok(()), fs::create_dir_all).map_err(at(path))?;
-    replace(path, &mut |out| out.write_all(text.as_bytes())).map_err(at(path))
-}
-
-pub(crate) fn put_json(path: &Path, value: &impl Serialize) -> Result<(), CampaignError> {
-    put(path, &(serde_json::to_string_pretty(value).map_err(|error| at(path)(error.into()))? + "\n"))
-}
-
-/// Reads a JSON file, if it exists and is intact.
-pub(crate) fn get_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
-    serde_json::from_str(&fs::read_to_string(path).ok()?).ok()
-}
-
-/// Removes a file or folder, if it exists.
-pub(crate) fn remove(path: &Path) -> Result<(), CampaignError> {
-    match if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(at(path)(error)),
-        _ => Ok(()),
-    }
+    let mut head = Vec::new();
+    let is_read = File::open(path).and_then(|file| file.take(512).read_to_end(&mut head)).is_ok();
+    let head = String::from_utf8_lossy(&head);
+    is_read && (head.is_empty() || (head.starts_with('<') && head.contains("<testsuite")))
 }

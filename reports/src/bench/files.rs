@@ -1,0 +1,30 @@
+//! The files of a benchmark's report.
+
+use super::{
+    BenchRecord, bench_html, bench_latency_csv, bench_series_csv, groups_csv, interval_logs, runs_csv,
+};
+use crate::{PAGE_FILE, ReportFiles};
+
+/// The files that every report of a benchmark has.
+pub const BENCH_FILES: [&str; 6] =
+    ["bench.json", "runs.csv", "groups.csv", "series.csv", "latency.csv", PAGE_FILE];
+
+/// The pattern for the names of its interval logs.
+pub const INTERVAL_LOGS: &str = "hlog/*";
+
+/// Renders [`BENCH_FILES`] and [`INTERVAL_LOGS`].
+pub fn bench_files(record: &BenchRecord) -> ReportFiles {
+    let texts = [bench_json, runs_csv, groups_csv, bench_series_csv, bench_latency_csv, bench_html]
+        .map(|render| render(record));
+    let mut files = Vec::from_iter(BENCH_FILES.map(String::from).into_iter().zip(texts));
+    let logs = interval_logs(record).into_iter().map(|(name, log)| (INTERVAL_LOGS.replace('*', &name), log));
+    files.splice(1..1, logs);
+    files
+}
+
+/// The record as `trial bench --json` prints it: one object, indented, ending in a newline.
+pub fn bench_json(record: &BenchRecord) -> String {
+    let mut text = serde_json::to_string_pretty(record).expect("a record has string keys only");
+    text.push('\n');
+    text
+}

@@ -1,0 +1,38 @@
+//! An output file that a flag names.
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use trial_files::named::{self, Fill};
+
+/// A file that is no input, and that can be written.
+#[derive(Clone, Copy)]
+pub struct FlagFile<'a> {
+    flag: &'static str,
+    pub path: &'a Path,
+}
+
+impl<'a> FlagFile<'a> {
+    /// Checks the file, and changes nothing. Call it once the input is read, and before long work.
+    pub fn check(flag: &'static str, path: &'a Path) -> Result<FlagFile<'a>> {
+        named::check(path).map(|()| FlagFile { flag, path }).with_context(|| unwritten(flag, path))
+    }
+
+    /// Takes an earlier result out of the file.
+    pub fn empty(self) -> Result<()> {
+        named::empty(self.path).with_context(|| unwritten(self.flag, self.path))
+    }
+
+    pub fn write(self, text: &str) -> Result<()> {
+        self.fill(&mut |out| out.write_all(text.as_bytes()))
+    }
+
+    pub fn fill(self, fill: Fill<'_>) -> Result<()> {
+        named::replace(self.path, fill).with_context(|| unwritten(self.flag, self.path))
+    }
+}
+
+/// The start of the error for such a file.
+pub fn unwritten(flag: &str, path: &Path) -> String {
+    format!("{flag} {}: cannot be written", path.display())
+}

@@ -1,0 +1,113 @@
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
+
+use tempfile::TempDir;
+
+use crate::ledger::LEDGER;
+use crate::{OutputError, OutputFolder, input, named};
+
+fn folder() -> (TempDir, OutputFolder) {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = OutputFolder::at(temporary.path());
+    (temporary, folder)
+}
+
+fn read(folder: &OutputFolder, name: &str) -> Option<String> {
+    fs::read_to_string(folder.path().join(name)).ok()
+}
+
+#[test]
+fn an_edited_file_is_the_users() {
+    let (_keep, folder) = folder();
+    folder.put("a/kept", b"first").unwrap();
+    let edited = folder.put("a/kept", b"second").unwrap();
+    folder.put("a/gone", b"first").unwrap();
+    fs::write(edited, "edited").unwrap();
+
+    assert!(matches!(folder.put("a/kept", b"third"), Err(OutputError::Foreign(_))));
+    folder.discard(&["a/*"]).unwrap();
+    assert_eq!([read(&folder, "a/kept"), read(&folder, "a/gone")], [Some("edited".to_owned()), None]);
+}
+
+#[test]
+fn a_file_in_the_way_does_not_cost_the_others() {
+    let (_keep, folder) = folder();
+    fs::write(folder.path().join("a"), "mine").unwrap();
+
+    assert!(folder.put_all(&["a", "b"].map(|name| (name.to_owned(), "new".to_owned()))).is_err());
+    assert_eq!(["a", "b"].map(|name| read(&folder, name).unwrap()), ["mine", "new"]);
+}
+
+#[test]
+fn an_input_stays_under_every_name_though_trial_wrote_it() {
+    let (_keep, folder) = folder();
+    let file = folder.put("plan", b"input").unwrap();
+    let [hard, soft] = ["hard", "soft"].map(|name| folder.path().join(name));
+    fs::hard_link(&file, &hard).unwrap();
+    symlink(&file, &soft).unwrap();
+    input::read(&soft).unwrap();
+
+    assert!(matches!(folder.check(&["plan"]), Err(OutputError::Input(_))));
+    for path in [file, hard, soft] {
+        assert!(named::empty(&path).is_err() && named::replace(&path, &mut |_| Ok(())).is_err());
+    }
+    folder.clear(&["*"]).unwrap();
+    assert_eq!(read(&folder, "plan").unwrap(), "input");
+}
+
+#[test]
+fn a_growing_file_is_known_by_its_start_until_it_is_sealed() {
+    let (_keep, folder) = folder();
+    let log = folder.reserve("brokers/a.log").unwrap();
+    let is_own = |text: &str| {
+        fs::write(&log, text).unwrap();
+        folder.check(&["brokers/a.log"]).is_ok()
+    };
+    assert_eq!(["", "[2026-01-01] INFO", "   0.25 INFO"].map(is_own), [true, false, true]);
+
+    folder.seal(&["brokers/*"]).unwrap();
+    assert_eq!(["   0.25 INFO", "   0.25 INFO, look here"].map(is_own), [true, false]);
+}
+
+#[test]
+fn a_link_or_a_strange_ledger_is_in_the_way() {
+    let (_keep, folder) = folder();
+    let (link, target) = (folder.put("a", b"same").unwrap(), folder.path().join("moved"));
+    fs::rename(&link, &target).unwrap();
+    symlink(&target, &link).unwrap();
+    assert!(matches!(folder.put("a", b"new"), Err(OutputError::Foreign(_))));
+
+    fs::write(folder.path().join(LEDGER), "mine").unwrap();
+    assert!(matches!(folder.put("b", b"new"), Err(OutputError::Foreign(_))));
+    assert_eq!([LEDGER, "moved"].map(|name| read(&folder, name).unwrap()), ["mine", "same"]);
+}
+
+#[test]
+fn a_named_file_keeps_its_link_and_its_permissions() {
+    let (_keep, folder) = folder();
+    let [file, link] = ["file", "link"].map(|name| folder.path().join(name));
+    symlink(&file, &link).unwrap();
+    named::replace(&link, &mut |out| out.write_all(b"first")).unwrap();
+    fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
+    named::replace(&link, &mut |out| out.write_all(b"second")).unwrap();
+
+    assert_eq!(read(&folder, "file").unwrap(), "second");
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+}
+
+#[test]
+fn commands_at_once_do_not_take_each_others_files_for_the_users() {
+    let (_keep, folder) = folder();
+    let folder = &folder;
+    std::thread::scope(|scope| {
+        for writer in 0..4 {
+            scope.spawn(move || {
+                for round in 0..100 {
+                    folder.check(&["a"]).and_then(|()| folder.clear(&["a"])).unwrap();
+                    folder.put("a", &[writer, round]).unwrap();
+                }
+            });
+        }
+    });
+    assert_eq!(folder.list(&["a"]).unwrap().0, ["a"]);
+}
