@@ -1,5 +1,7 @@
 //! The flags that choose the part of a Compose project to start.
 
+use std::path::PathBuf;
+
 use clap::Args;
 use trial_import::{ImportOptions, ServeOptions};
 
@@ -12,6 +14,9 @@ pub struct ProjectArgs {
     /// The cluster to take if a Compose file has several. [default: the first]
     #[arg(long, value_name = "SERVICE", requires = "scenario")]
     pub cluster: Option<String>,
+    /// Take a Compose file's variables from this file instead of .env; can be repeated. [default: COMPOSE_ENV_FILES]
+    #[arg(long, value_name = "FILE", requires = "scenario")]
+    pub env_file: Vec<PathBuf>,
 }
 
 impl ProjectArgs {
@@ -21,6 +26,7 @@ impl ProjectArgs {
             serve,
             profiles: self.profile.clone(),
             cluster: self.cluster.clone(),
+            env_files: self.env_file.clone(),
             ..ImportOptions::default()
         }
     }

@@ -123,6 +123,11 @@ impl<'a> Image<'a> {
                 (
                     "KAFKA_LISTENERS",
                     "listeners",
+                    Some("PLAINTEXT://localhost:29092,PLAINTEXT_HOST://0.0.0.0:9092"),
+                ),
+                (
+                    "KAFKA_ADVERTISED_LISTENERS",
+                    "advertised.listeners",
                     Some("PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092"),
                 ),
                 (
@@ -130,6 +135,8 @@ impl<'a> Image<'a> {
                     "listener.security.protocol.map",
                     Some("PLAINTEXT_HOST:PLAINTEXT"),
                 ),
+                ("KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS", "group.initial.rebalance.delay.ms", Some("0")),
+                ("KAFKA_PROCESS_ROLES", "process.roles", Some("broker,controller")),
             ]
         } else {
             &[]

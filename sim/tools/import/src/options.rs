@@ -1,6 +1,7 @@
 //! The choices that an import leaves to the user.
 
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::str::FromStr;
 
 use trial_sorted::SortedMap;
@@ -38,6 +39,19 @@ pub struct ImportOptions {
     pub profiles: Vec<String>,
     /// The shell's variables, for `${NAME}` in compose files and for Terraform's `TF_VAR_name`.
     pub variables: SortedMap<String, String>,
+    /// The files that replace a Compose project's `.env`. Defaults to `COMPOSE_ENV_FILES`.
+    pub env_files: Vec<PathBuf>,
+    /// The folder in which `docker compose` would run, if the user named one in place of its files.
+    pub working_folder: Option<PathBuf>,
+}
+
+impl ImportOptions {
+    /// Takes the first folder among `paths` as the working folder, unless there is one.
+    #[must_use]
+    pub fn for_paths(&self, paths: &[PathBuf]) -> ImportOptions {
+        let folder = self.working_folder.as_ref().or_else(|| paths.iter().find(|path| path.is_dir()));
+        ImportOptions { working_folder: folder.cloned(), ..self.clone() }
+    }
 }
 
 /// The user's changes to a Compose project that is served.

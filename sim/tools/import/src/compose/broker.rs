@@ -183,6 +183,7 @@ impl Container {
         }
         config.extend(translation.config);
         config.extend(overrides(arguments));
+        cluster.notes.extend(super::startup::note(self, &config));
 
         // Other sources have hundreds of these, so later notes do not name them. Some change what is delivered.
         let may_decide = |name: &str| name.contains(".validation") || name.contains(".placement.");

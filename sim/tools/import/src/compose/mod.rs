@@ -1,7 +1,7 @@
 //! Reads docker-compose files. Later files override earlier ones, as with `docker compose -f A -f B`.
 //!
 //! It follows `include`, `extends`, `!reset`, `!override`, `.env` and `env_file`. A folder gives the files
-//! that Compose would pick in it. A variable that is not set is empty, with a note. `--profile` or
+//! that Compose would pick in it. A variable that is not set is empty, with a note, unless it is required. `--profile` or
 //! `COMPOSE_PROFILES` switches profiles on. A `server.properties` from `volumes`, `configs` or `secrets`
 //! counts where the image reads it, and so does `--override`. Apache's and Confluent's images ignore
 //! `KAFKA_CFG_` variables. Bitnami's needs that prefix, except for about 30 older names.
@@ -12,6 +12,7 @@
 
 mod broker;
 mod companions;
+mod environment;
 mod listeners;
 mod ports;
 mod project;
@@ -19,10 +20,10 @@ mod restart;
 mod security;
 mod served;
 mod service;
+mod startup;
 mod uploads;
 mod variables;
 
-use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
@@ -34,17 +35,12 @@ use crate::files::{self, Document};
 use crate::properties::{self, QUORUM_LISTS};
 use crate::{ImportError, ImportOptions, tools};
 use broker::Container;
+use environment::{OVERRIDE_NAMES, USUAL_NAMES};
 use project::Project;
 use service::Context;
 
-/// The files that Compose looks for, in its order.
-const USUAL_NAMES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
-const OVERRIDE_NAMES: [&str; 4] = [
-    "compose.override.yml",
-    "compose.override.yaml",
-    "docker-compose.override.yml",
-    "docker-compose.override.yaml",
-];
+pub(crate) use environment::default_files;
+
 /// Fields that Helm values have beside an `image`, and services do not.
 const OF_CHARTS: [&str; 8] =
     ["brokers", "enabled", "imageTag", "persistence", "replicaCount", "replicas", "resources", "tag"];
@@ -77,18 +73,6 @@ fn services(file: &Yaml) -> Yaml {
     }
 }
 
-/// The files that `docker compose` reads when it runs in `folder`.
-pub(crate) fn default_files(folder: &Path, options: &ImportOptions) -> Result<Vec<PathBuf>, ImportError> {
-    let first =
-        |names: [&str; 4]| names.iter().map(|name| folder.join(name)).find(|path| files::exists(path));
-    let variables = project::variables(&options.variables, &[folder.join(".env")], &mut SortedSet::new())?;
-    if let Some(list) = variables.get("COMPOSE_FILE") {
-        return Ok(list.split([':', ';']).map(|name| folder.join(name)).collect());
-    }
-    Ok(first(USUAL_NAMES)
-        .map_or(Vec::new(), |main| [main].into_iter().chain(first(OVERRIDE_NAMES)).collect()))
-}
-
 pub(crate) fn read(
     files: &[Document],
     options: &ImportOptions,
@@ -96,7 +80,9 @@ pub(crate) fn read(
 ) -> Result<(), ImportError> {
     let Some(first) = files.first() else { return Ok(()) };
     let mut project = Project::default();
-    let variables = project::variables(&options.variables, &[first.beside(".env")], &mut project.unset)?;
+    let mut usage = variables::Usage::default();
+    let variables = environment::of_project(files, options, &mut usage)?;
+    project.usage.unset = usage.unset;
     let context = Context { folder: first.beside(""), variables: Rc::new(variables) };
     for file in files {
         project.add(file, &context, 0)?;
@@ -162,9 +148,9 @@ pub(crate) fn read(
 
     let relevant =
         family.into_iter().chain(others.iter().filter(|other| servers.is_empty() || may_set_up_kafka(other)));
-    project.unset.extend(relevant.flat_map(|container| container.service.unset.clone()));
-    if !project.unset.is_empty() {
-        let names = Vec::from_iter(project.unset).join(", ");
+    project.usage.unset.extend(relevant.flat_map(|container| container.service.usage.unset.clone()));
+    if !project.usage.unset.is_empty() {
+        let names = Vec::from_iter(project.usage.unset).join(", ");
         cluster.notes.push(format!("not set in the shell or in .env, and therefore empty: {names}"));
     }
     Ok(())

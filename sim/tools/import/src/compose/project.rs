@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::yaml::Yaml;
 
-use super::service::{Context, Service, cleared, is_reset, kept, replaces, short_or};
-use super::variables::Scope;
+use super::environment;
+use super::service::{Context, Service, cleared, host_path, is_reset, kept, replaces, short_or};
+use super::variables::{Scope, Usage};
 use crate::ImportError;
 use crate::files::{self, Document};
 
@@ -23,8 +23,8 @@ pub(super) struct Project {
     pub services: Vec<Service>,
     configs: SortedMap<String, Content>,
     secrets: SortedMap<String, Content>,
-    /// The variables that are not set, outside of services.
-    pub unset: SortedSet<String>,
+    /// The usage outside of services.
+    pub usage: Usage,
     /// The included files that do not exist.
     pub missing: Vec<String>,
     included: usize,
@@ -39,29 +39,15 @@ pub(super) enum Content {
     External,
 }
 
-/// The shell's variables, and below them those of environment files.
-pub(super) fn variables(
-    shell: &Configs,
-    env_files: &[PathBuf],
-    unset: &mut SortedSet<String>,
-) -> Result<Configs, ImportError> {
-    let mut variables = Configs::new();
-    for path in env_files.iter().filter(|path| files::exists(path)) {
-        Scope { layers: &[shell], unset }.read_file(path, &mut variables)?;
-    }
-
-    variables.extend(shell.clone());
-    Ok(variables)
-}
-
 impl Project {
     /// Applies a file on top of the earlier ones.
     pub fn add(&mut self, file: &Document, context: &Context, depth: u32) -> Result<(), ImportError> {
+        Scope { layers: &[&context.variables], usage: &mut self.usage }.admit(file)?;
         for entry in kept(&file.yaml.at(&["include"])).items() {
             self.include(file, entry, context, depth)?;
         }
 
-        let scope = &mut Scope { layers: &[&context.variables], unset: &mut self.unset };
+        let scope = &mut Scope { layers: &[&context.variables], usage: &mut self.usage };
         for (field, contents) in [("configs", &mut self.configs), ("secrets", &mut self.secrets)] {
             for (name, source) in file.yaml.at(&[field]).fields() {
                 contents.insert(name.to_owned(), content(&kept(source), context, scope));
@@ -104,7 +90,7 @@ impl Project {
             return Err(ImportError::new(file.place(entry), "`include` goes in a circle; remove one"));
         }
 
-        let mut scope = Scope { layers: &[&context.variables], unset: &mut self.unset };
+        let mut scope = Scope { layers: &[&context.variables], usage: &mut self.usage };
         let mut paths = |value: &Yaml| -> Vec<PathBuf> {
             value.texts().iter().map(|path| context.folder.join(scope.substitute(path))).collect()
         };
@@ -119,7 +105,7 @@ impl Project {
             env_files.push(folder.join(".env"));
         }
 
-        let variables = Rc::new(variables(&context.variables, &env_files, &mut self.unset)?);
+        let variables = Rc::new(environment::with_files(&context.variables, &env_files, &mut self.usage)?);
         let context = Context { folder, variables };
         for path in files.iter().filter(|path| files::exists(path)) {
             for document in files::documents(path, &files::read(path)?)? {
@@ -205,10 +191,11 @@ impl Mounts {
 fn content(source: &Yaml, context: &Context, scope: &mut Scope) -> Content {
     let mut field = |name| source.at(&[name]).text().map(|text| scope.substitute(&text));
     if let Some(path) = field("file") {
-        return Content::File(context.folder.join(path));
+        return Content::File(host_path(&context.folder, &path, scope));
     }
 
-    let text = field("content").or_else(|| context.variables.get(&field("environment")?).cloned());
+    let variable = field("environment");
+    let text = field("content").or_else(|| scope.get(&variable?));
     text.map_or(Content::External, Content::Text)
 }
 
@@ -221,7 +208,7 @@ fn apply(
     depth: u32,
 ) -> Result<(), ImportError> {
     let extends = kept(&definition.at(&["extends"]));
-    let mut scope = Scope { layers: &[&context.variables], unset: &mut service.unset };
+    let mut scope = Scope { layers: &[&context.variables], usage: &mut service.usage };
     let base = short_or(&extends, "service").map(|name| scope.substitute(&name));
     let path = extends.at(&["file"]).text().map(|path| context.folder.join(scope.substitute(&path)));
 
@@ -250,6 +237,9 @@ fn apply(
                     format!("`extends`: there is no service {base}"),
                 ));
             };
+            if other.path != file.path {
+                Scope { layers: &[&context.variables], usage: &mut service.usage }.admit(other)?;
+            }
             apply(service, other, &definition, &context, depth + 1)?;
         }
     }

@@ -5,9 +5,9 @@ use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
-use trial_text::yaml::Yaml;
+use trial_text::yaml::{Yaml, YamlValue};
 
-use super::variables::Scope;
+use super::variables::{Scope, Usage};
 use crate::fields::scalar;
 use crate::{ImportError, files};
 
@@ -47,13 +47,14 @@ pub(super) struct Service {
     pub hooks: Vec<Vec<String>>,
     /// A name without a value removes that of an environment file.
     environment: SortedMap<String, Option<String>>,
+    /// `None` before the first `environment`. Compose merges two of them into a list, and cannot reset a list's entry.
+    is_environment_a_list: Option<bool>,
     env_files: Vec<EnvFile>,
     /// The sources of mounts, by their paths in the container.
     pub volumes: SortedMap<String, PathBuf>,
     pub configs: SortedMap<String, String>,
     pub secrets: SortedMap<String, String>,
-    /// The variables that the definitions use but that are not set.
-    pub unset: SortedSet<String>,
+    pub usage: Usage,
     /// The files that the service names but that do not exist.
     pub missing: Vec<String>,
 }
@@ -61,14 +62,15 @@ pub(super) struct Service {
 struct EnvFile {
     path: PathBuf,
     is_required: bool,
+    is_raw: bool,
     variables: Rc<Configs>,
 }
 
 impl Service {
     /// Applies a definition on top of the earlier ones.
     pub fn apply(&mut self, definition: &Yaml, context: &Context) {
-        let mut unset = std::mem::take(&mut self.unset);
-        let scope = &mut Scope { layers: &[&context.variables], unset: &mut unset };
+        let mut usage = std::mem::take(&mut self.usage);
+        let scope = &mut Scope { layers: &[&context.variables], usage: &mut usage };
 
         for (field, value) in definition.fields() {
             match field {
@@ -113,12 +115,12 @@ impl Service {
             }
         }
 
-        self.unset = unset;
+        self.usage = usage;
     }
 
     /// Describes a mistake in the service. A variable that is not set is its most likely cause.
     pub fn error(&self, what: &str) -> ImportError {
-        let unset = Vec::from_iter(self.unset.iter().cloned()).join(", ");
+        let unset = Vec::from_iter(self.usage.unset.iter().cloned()).join(", ");
         let hint =
             if unset.is_empty() { unset } else { format!("; not set in the shell or in .env: {unset}") };
         ImportError::new(&self.name, format!("{what}{hint}"))
@@ -140,9 +142,11 @@ impl Service {
 
     fn merge_health_check(&mut self, value: &Yaml, scope: &mut Scope) {
         let command = cleared(&mut self.health_check, value);
-        let test: Vec<String> =
-            kept(value).at(&["test"]).texts().iter().map(|word| scope.substitute(word)).collect();
+        let test = kept(value).at(&["test"]);
+        let command = cleared(command, &test);
+        let test = Vec::from_iter(kept(&test).texts().iter().map(|word| scope.substitute(word)));
         match &test[..] {
+            _ if flag(&kept(value).at(&["disable"]), scope) == Some(true) => command.clear(),
             [] => {}
             [kind, words @ ..] if kind == "CMD" => *command = words.to_vec(),
             [.., script] => *command = vec!["sh".to_owned(), "-c".to_owned(), script.clone()],
@@ -153,19 +157,26 @@ impl Service {
     fn merge_environment(&mut self, value: &Yaml, scope: &mut Scope) {
         let environment = cleared(&mut self.environment, value);
         let given = kept(value);
+        let was_list = *cleared(&mut self.is_environment_a_list, value);
+        if given.is_set() {
+            self.is_environment_a_list =
+                Some(was_list.is_some() || matches!(given.content, YamlValue::List(_)));
+        }
+
         for entry in given.texts() {
             let entry = scope.substitute(&entry);
             match entry.split_once('=') {
                 Some((name, value)) => environment.insert(name.trim().to_owned(), Some(value.to_owned())),
-                None => environment.insert(entry.clone(), scope.get(&entry).cloned()),
+                None => environment.insert(entry.clone(), scope.get(&entry)),
             };
         }
 
         for (name, value) in given.fields() {
             match scalar(value) {
+                _ if is_reset(value) && was_list == Some(true) => None,
                 _ if is_reset(value) => environment.remove(name),
                 Some(text) => environment.insert(name.to_owned(), Some(scope.substitute(&text))),
-                None => environment.insert(name.to_owned(), scope.get(name).cloned()),
+                None => environment.insert(name.to_owned(), scope.get(name)),
             };
         }
     }
@@ -174,10 +185,15 @@ impl Service {
         let env_files = cleared(&mut self.env_files, value);
         for entry in kept(value).items() {
             let Some(path) = short_or(entry, "path") else { continue };
-            let path = context.folder.join(scope.substitute(&path));
-            let is_required = entry.at(&["required"]).text().is_none_or(|text| text != "false");
-            if env_files.iter().all(|known| known.path != path) {
-                env_files.push(EnvFile { path, is_required, variables: context.variables.clone() });
+            let path = host_path(&context.folder, &scope.substitute(&path), scope);
+            let is_required = flag(&entry.at(&["required"]), scope) != Some(false);
+            let is_raw =
+                entry.at(&["format"]).text().is_some_and(|format| scope.substitute(&format) == "raw");
+
+            let file = EnvFile { path, is_required, is_raw, variables: context.variables.clone() };
+            match env_files.iter_mut().find(|known| known.path == file.path) {
+                Some(known) => *known = file,
+                None => env_files.push(file),
             }
         }
     }
@@ -192,8 +208,12 @@ impl Service {
         let mut all = Configs::new();
         for file in &self.env_files {
             if files::exists(&file.path) {
-                Scope { layers: &[&file.variables, &own], unset: &mut self.unset }
-                    .read_file(&file.path, &mut all)?;
+                let read = if file.is_raw { Scope::read_raw_file } else { Scope::read_file };
+                read(
+                    &mut Scope { layers: &[&file.variables, &own], usage: &mut self.usage },
+                    &file.path,
+                    &mut all,
+                )?;
             } else if file.is_required {
                 self.missing.push(file.path.display().to_string());
             }
@@ -214,9 +234,24 @@ pub(super) fn replaces(value: &Yaml) -> bool {
     is_reset(value) || value.tag() == Some("override")
 }
 
-/// The value, or nothing if it only follows `!reset`.
+/// The value, or nothing if it only follows `!reset`. A list loses such items.
 pub(super) fn kept(value: &Yaml) -> Yaml {
-    if is_reset(value) { Yaml::default() } else { value.clone() }
+    let mut kept = if is_reset(value) { Yaml::default() } else { value.clone() };
+    if let YamlValue::List(items) = &mut kept.content {
+        *items = items.iter().filter(|item| !is_reset(item)).cloned().collect();
+    }
+    kept
+}
+
+fn flag(value: &Yaml, scope: &mut Scope) -> Option<bool> {
+    let text = scope.substitute(&kept(value).text()?).to_ascii_lowercase();
+    Some(["true", "yes", "on", "y"].contains(&text.as_str()))
+}
+
+/// Resolves a path on the user's machine.
+pub(super) fn host_path(folder: &Path, path: &str, scope: &mut Scope) -> PathBuf {
+    let in_home = path.strip_prefix("~/").and_then(|rest| Some(Path::new(&scope.get("HOME")?).join(rest)));
+    in_home.unwrap_or_else(|| folder.join(path.trim_start_matches("./")))
 }
 
 pub(super) fn cleared<'a, T: Default>(field: &'a mut T, value: &Yaml) -> &'a mut T {
@@ -267,7 +302,7 @@ fn volume(entry: &Yaml, folder: &Path, scope: &mut Scope) -> Option<(String, Pat
     let is_bind = source.contains(['/', '\\'])
         || source.starts_with('.')
         || entry.at(&["type"]).text().is_some_and(|kind| kind == "bind");
-    Some((target, if is_bind { folder.join(source.trim_start_matches("./")) } else { PathBuf::new() }))
+    Some((target, if is_bind { host_path(folder, source, scope) } else { PathBuf::new() }))
 }
 
 /// Reads a command in either syntax.

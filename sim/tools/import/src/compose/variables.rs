@@ -1,10 +1,13 @@
 //! Substitutes `$NAME` and `${NAME:-default}` as Docker Compose does, and reads `.env` files.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
+use trial_text::yaml::YamlValue;
 
+use super::service::is_reset;
+use crate::files::Document;
 use crate::shell::name_length;
 use crate::{ImportError, files};
 
@@ -12,16 +15,62 @@ use crate::{ImportError, files};
 const NESTING_MAX: u32 = 16;
 /// The longest value of a variable, which Linux limits too. Lines that refer to each other can double it.
 const VALUE_MAX: usize = 128 << 10;
+/// The most values of one file that are searched for variables. Aliases can multiply them without end.
+const VALUES_MAX: usize = 100_000;
 
-/// Variables in order of precedence, and the names that were asked for in vain.
+/// The things from outside that a part of a project has asked for.
+#[derive(Default)]
+pub(super) struct Usage {
+    pub variables: SortedSet<String>,
+    /// The variables that had neither a value nor a default.
+    pub unset: SortedSet<String>,
+    /// Such a variable in the form `${NAME:?}`.
+    required: Option<String>,
+    pub files: SortedSet<PathBuf>,
+}
+
+impl Usage {
+    fn check_required(&mut self, place: impl FnOnce() -> String) -> Result<(), ImportError> {
+        let Some(name) = self.required.take() else { return Ok(()) };
+        let what = format!("{name} needs a value, so Compose would stop too; set it in the shell or in .env");
+        Err(ImportError::new(place(), what))
+    }
+}
+
+/// Variables in order of precedence.
 pub(super) struct Scope<'a> {
     pub layers: &'a [&'a Configs],
-    pub unset: &'a mut SortedSet<String>,
+    pub usage: &'a mut Usage,
 }
 
 impl Scope<'_> {
-    pub fn get(&self, name: &str) -> Option<&String> {
-        self.layers.iter().find_map(|layer| layer.get(name))
+    pub fn get(&mut self, name: &str) -> Option<String> {
+        self.usage.variables.insert(name.to_owned());
+        self.layers.iter().find_map(|layer| layer.get(name)).cloned()
+    }
+
+    /// Counts a file as read, and refuses it if any of its values lacks a required variable.
+    pub fn admit(&mut self, file: &Document) -> Result<(), ImportError> {
+        let mut usage = Usage::default();
+        let mut values = vec![&file.yaml];
+        let mut next = 0;
+        while let Some(&value) = values.get(next) {
+            next += 1;
+            match &value.content {
+                _ if is_reset(value) => {}
+                YamlValue::Scalar { text, .. } => {
+                    Scope { layers: self.layers, usage: &mut usage }.substitute(text);
+                    usage.check_required(|| file.place(value))?;
+                }
+                _ if values.len() > VALUES_MAX => {}
+                YamlValue::List(items) => values.extend(items.iter()),
+                _ => values.extend(value.fields().map(|(_, value)| value)),
+            }
+        }
+
+        self.usage.variables.extend(usage.variables);
+        self.usage.files.insert(file.path.clone());
+        Ok(())
     }
 
     /// Substitutes the variables in `text`. Those that are not set are empty.
@@ -55,14 +104,23 @@ impl Scope<'_> {
     /// Evaluates the text between the braces. With a colon, an empty variable counts as unset.
     fn evaluate(&mut self, expression: &str, depth: u32) -> String {
         let (name, rule) = expression.split_at(name_length(expression));
-        let value = self.get(name).filter(|value| !(rule.starts_with(':') && value.is_empty())).cloned();
+        let value = self.get(name).filter(|value| !(rule.starts_with(':') && value.is_empty()));
         let (operator, operand) = rule.trim_start_matches(':').split_at_checked(1).unwrap_or_default();
+
+        // In another shell, the operand may count.
+        let nested = operand.split('$').skip(1).map(|rest| rest.trim_start_matches('{'));
+        self.usage.variables.extend(nested.map(|rest| rest[..name_length(rest)].to_owned()));
+
         match (operator, value) {
             ("-", None) | ("+", Some(_)) => self.substitute_at(operand, depth + 1),
             ("+", None) => String::new(),
             ("" | "-" | "?", Some(value)) => value,
-            ("" | "?", None) => {
-                self.unset.insert(name.to_owned());
+            ("?", None) => {
+                self.usage.required = Some(name.to_owned());
+                String::new()
+            }
+            ("", None) => {
+                self.usage.unset.insert(name.to_owned());
                 String::new()
             }
             // Compose refuses other operators, so the text is probably meant for a shell.
@@ -73,11 +131,25 @@ impl Scope<'_> {
     /// Adds the entries of an environment file to `entries`, to which its values may refer.
     pub fn read_file(&mut self, path: &Path, entries: &mut Configs) -> Result<(), ImportError> {
         let text = files::read(path)?;
+        self.usage.files.insert(path.to_owned());
         self.parse(&text, entries).map_err(|rest| {
             let line = 1 + text[..text.len() - rest.len()].matches('\n').count();
             let what = "expected NAME=value, with closed quotes and at most 128 KiB";
             ImportError::new(format!("{}:{line}", path.display()), what)
-        })
+        })?;
+        self.usage.check_required(|| files::shown(path))
+    }
+
+    /// Adds the entries of a file with `format: raw`, whose values are taken as they are written.
+    pub fn read_raw_file(&mut self, path: &Path, entries: &mut Configs) -> Result<(), ImportError> {
+        self.usage.files.insert(path.to_owned());
+        for line in files::read(path)?.lines().map(str::trim_start).filter(|line| !line.starts_with('#')) {
+            entries.extend(match line.split_once('=') {
+                Some((name, value)) => Some((name.to_owned(), value.to_owned())),
+                None => self.get(line).map(|value| (line.to_owned(), value)),
+            });
+        }
+        Ok(())
     }
 
     /// The error is the text from the faulty entry on.
@@ -99,7 +171,7 @@ impl Scope<'_> {
                 return Err(text);
             }
             if end == line.len() {
-                entries.extend(self.get(name).map(|value| (name.to_owned(), value.clone())));
+                entries.extend(self.get(name).map(|value| (name.to_owned(), value)));
                 text = next_lines;
                 continue;
             }
@@ -107,7 +179,7 @@ impl Scope<'_> {
             let (template, rest) =
                 value_template(text[end + 1..].trim_start_matches([' ', '\t'])).ok_or(text)?;
             let layers = [self.layers, &[&*entries]].concat();
-            let value = Scope { layers: &layers, unset: self.unset }.substitute(&template);
+            let value = Scope { layers: &layers, usage: self.usage }.substitute(&template);
             if value.len() > VALUE_MAX {
                 return Err(text);
             }
@@ -161,10 +233,10 @@ mod tests {
         let file = "# A=0\nexport A = 1 # one\nB='x # $A'\nEMPTY=\r\nC: \"${A}\\$\n2\" # two\nS=file\nD=$S${NO:-7}\n";
         let shell = Configs::from([("S".to_owned(), "shell".to_owned())]);
         let mut entries = Configs::new();
-        let mut unset = SortedSet::new();
-        Scope { layers: &[&shell], unset: &mut unset }.parse(file, &mut entries).unwrap();
+        let mut usage = Usage::default();
+        Scope { layers: &[&shell], usage: &mut usage }.parse(file, &mut entries).unwrap();
 
-        let mut scope = Scope { layers: &[&entries], unset: &mut unset };
+        let mut scope = Scope { layers: &[&entries], usage: &mut usage };
         for (text, expected) in [
             ("$A.${A}$B", "1.1x # $A"),
             ("$C $D", "1$\n2 shell7"),
@@ -175,6 +247,6 @@ mod tests {
         ] {
             assert_eq!(scope.substitute(text), expected);
         }
-        assert_eq!(Vec::from_iter(unset), ["NONE"]);
+        assert_eq!(Vec::from_iter(usage.unset), ["NONE"]);
     }
 }
