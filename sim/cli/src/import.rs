@@ -78,6 +78,9 @@ pub struct ImportArgs {
     /// The profiles to switch on in compose files; * stands for all. [default: COMPOSE_PROFILES]
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', conflicts_with_all = ["bootstrap", "command_config"])]
     profile: Vec<String>,
+    /// Take compose files' variables from this file instead of .env; can be repeated. [default: COMPOSE_ENV_FILES]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["bootstrap", "command_config"])]
+    env_file: Vec<PathBuf>,
     /// Add no producers or consumers, as for `trial serve`.
     #[arg(long)]
     no_load: bool,
@@ -117,6 +120,8 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
         serve: None,
         profiles: import.profile.clone(),
         variables: shell_variables(),
+        env_files: import.env_file.clone(),
+        working_folder: None,
     };
     let imported = if import.files.is_empty() {
         trial_import::from_survey(import.remote.connect()?.admin().survey(), &options)?
@@ -136,6 +141,7 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
 pub fn in_place_of_scenario(named: &str, options: ImportOptions) -> Result<Option<Imported>> {
     let options = ImportOptions { prefers_plain_cluster: true, variables: shell_variables(), ..options };
     let path = Path::new(named);
+    let options = options.for_paths(&[path.to_owned()]);
     let extension = path.extension().unwrap_or_default();
     let is_scenario =
         |text: &str| text.parse::<toml::Table>().is_ok_and(|file| file.contains_key("duration"));

@@ -140,13 +140,14 @@ pub struct ServedText {
 
 /// Like [`text`], for real clients: a file that is imported gets no load.
 pub fn served_text(named: &str, options: ImportOptions) -> Result<ServedText> {
-    let has_choice = options.cluster.is_some() || !options.profiles.is_empty();
+    let has_choice =
+        options.cluster.is_some() || !options.profiles.is_empty() || !options.env_files.is_empty();
     match import::in_place_of_scenario(named, ImportOptions { no_load: true, ..options })? {
         Some(imported) => {
             Ok(ServedText { file: named.to_owned(), text: imported.toml, ports: imported.ports })
         }
         None if has_choice => {
-            bail!("--profile and --cluster choose in a Compose file, and {named} is a scenario")
+            bail!("--env-file, --profile and --cluster choose in a Compose file, and {named} is a scenario")
         }
         None => text(named).map(|(file, text)| ServedText { file, text, ports: None }),
     }

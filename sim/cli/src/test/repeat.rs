@@ -73,6 +73,7 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.switch("ksql", args.ksql);
     words.switch("connect", args.connect);
     words.value("profile", &args.project.profile);
+    words.value("env-file", args.project.env_file.iter().map(|file| file.display()));
     words.value("cluster", args.project.cluster.as_ref());
     words.value("input", args.input.iter().map(|file| lasting(file, folder)));
     words.value("records", args.records);

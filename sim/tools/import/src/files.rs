@@ -113,6 +113,9 @@ impl Sources {
         if let Some(profile) = options.profiles.first().filter(|_| sources.compose.is_empty()) {
             return Err(ImportError::new(format!("--profile {profile}"), "applies only to compose files"));
         }
+        if !options.env_files.is_empty() && sources.compose.is_empty() {
+            return Err(ImportError::new("--env-file", "applies only to compose files"));
+        }
         Ok(Sources { start, ..sources })
     }
 
@@ -308,7 +311,10 @@ impl Sources {
         self.has_named_evidence |= !has_configs && self.evidence.files.len() > known_evidence;
 
         let found = self.compose.split_off(known_compose);
-        if !found.is_empty() {
+        // COMPOSE_FILE may lead to a hidden folder, or out of this one.
+        if !found.is_empty()
+            || compose::default_files(folder, options).iter().flatten().any(|path| exists(path))
+        {
             self.add_project(folder, found, options, cluster)?;
         }
 

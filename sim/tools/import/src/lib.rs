@@ -113,6 +113,7 @@ pub fn compose_files(folder: &Path, options: &ImportOptions) -> Result<Vec<PathB
 /// # Errors
 /// [`ImportError`].
 pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported, ImportError> {
+    let options = &options.for_paths(paths);
     let mut sources = Sources::gather(paths, options)?;
     if sources.evidence.is_empty() {
         return from_configs(sources, options);
