@@ -41,7 +41,8 @@ pub struct ServeArgs {
     /// Replaces the listeners of a Compose file. [default: 127.0.0.1:9092]
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
     listen: Option<SocketAddr>,
-    /// Open the published ports of a Compose file at this address, such as 0.0.0.0. [default: 127.0.0.1]
+    /// Open the ports of a Compose file at this address, such as 0.0.0.0, also those that it does not publish.
+    /// [default: 127.0.0.1]
     #[arg(long, value_name = "ADDRESS")]
     pub bind: Option<IpAddr>,
     #[command(flatten)]

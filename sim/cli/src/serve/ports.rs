@@ -1,7 +1,7 @@
 //! Opens the ports of `trial serve`, and prints their addresses.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr, TcpListener};
 
 use anyhow::{Context, Result, anyhow};
 use trial_runner::{OutsideHost, Run};
@@ -55,6 +55,9 @@ impl Ports {
         for service in known.iter().filter(|it| args.flag(**it).is_some() || args.listen().port() == 0) {
             plan.services.retain(|port| port.service != service.name);
             plan.reserved.extend(args.flag(*service).map(|address| address.port()));
+        }
+        if let Some(ip) = args.bind {
+            open_inner_ports(&mut plan, ip);
         }
         let planned = server.bind_plan(OutsideHost::Shared, &plan, &run.scenario).map_err(|error| match error {
             ListenError::Bind { .. } => anyhow!(
@@ -135,6 +138,28 @@ impl Ports {
             say!("Open http://{control} in a browser to watch the cluster and break it.");
         }
         say!("Ctrl-C stops the cluster and writes the report.");
+    }
+}
+
+/// Opens at `ip` the ports that only a project's containers would reach. One whose number is taken gets a free one.
+fn open_inner_ports(plan: &mut PortPlan, ip: IpAddr) {
+    let published = plan.places().filter(|place| matches!(place, Place::Published(_))).map(Place::port);
+    let mut taken = Vec::from_iter(published.chain(plan.reserved.iter().copied()));
+    let known = taken.len();
+
+    let of_brokers = plan.listeners.iter_mut().flat_map(|listener| &mut listener.ports);
+    let of_brokers = of_brokers.filter(|port| !port.advertises_loopback()).map(|port| &mut port.place);
+    for place in of_brokers.chain(plan.services.iter_mut().map(|port| &mut port.place)) {
+        let Place::Internal(number) = *place else { continue };
+        let is_free = !taken.contains(&number) && TcpListener::bind((ip, number)).is_ok();
+        *place = Place::Published(SocketAddr::new(ip, if is_free { number } else { 0 }));
+        taken.push(number);
+    }
+
+    if taken.len() > known && !ip.is_loopback() {
+        complain!(
+            "note: --bind also opens the ports that the file does not publish, to anyone who can reach {ip}"
+        );
     }
 }
 

@@ -134,6 +134,9 @@ impl Wiring {
                     why + "; --listen 127.0.0.1:9092 serves them without security",
                 ));
             }
+            Some(best) if matches!(best.ports[0].place, Place::Internal(_)) && options.bind.is_none() => {
+                open_usual_ports(&mut listeners, options, notes);
+            }
             Some(best) if !works_here(best) && options.advertised_host.is_none() => {
                 listeners.insert(0, added_listener(best, notes));
             }
@@ -216,8 +219,37 @@ fn added_listener(model: &NamedListener, notes: &mut Vec<String>) -> NamedListen
         advertised_port.unwrap_or(place.port())
     ));
 
-    let mut ports =
-        Vec::from_iter(model.ports.iter().map(|port| port.for_this_machine(9092 + port.broker as u16)));
+    on_usual_ports(model)
+}
+
+/// Serves a file that publishes no listener at the ports that `trial serve` has without a file.
+fn open_usual_ports(listeners: &mut Vec<NamedListener>, options: &ServeOptions, notes: &mut Vec<String>) {
+    listeners.stable_sort_by_key(|it| (it.ports[0].tls.is_some(), !it.ports[0].mechanisms.is_empty()));
+    let simplest = &listeners[0];
+    let is_usual = simplest.ports.iter().all(|port| port.place.port() == usual_port(port));
+    if is_usual && (works_here(simplest) || options.advertised_host.is_some()) {
+        return;
+    }
+
+    let mut added = on_usual_ports(simplest);
+    if let Some(host) = &options.advertised_host {
+        for port in &mut added.ports {
+            port.advertised_host.clone_from(host);
+        }
+    }
+    listeners.insert(0, added);
+    notes.push(format!(
+        "added the listener {ADDED_LISTENER}, since the file publishes none; for clients in the project's other \
+         containers, see `trial compose --help`"
+));
+}
+
+fn usual_port(port: &BrokerPort) -> u16 {
+    9092 + port.broker as u16
+}
+
+fn on_usual_ports(model: &NamedListener) -> NamedListener {
+    let mut ports = Vec::from_iter(model.ports.iter().map(|port| port.for_this_machine(usual_port(port))));
     ports.dedup_by_key(|port| port.broker);
     NamedListener { name: ADDED_LISTENER.to_owned(), ports }
 }
