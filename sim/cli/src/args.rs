@@ -3,8 +3,8 @@
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::{
-    bench, campaign, compare, confirm, debug, help, import, inspect, list, log, manual, pod, replay, run,
-    serve, shrink, size, sql, test, upgrade, verify, why,
+    bench, campaign, compare, compose, confirm, debug, help, import, inspect, list, log, manual, pod, replay,
+    run, serve, shrink, size, sql, test, upgrade, verify, why,
 };
 
 /// Puts a Kafka cluster on trial.
@@ -71,6 +71,11 @@ pub enum Command {
     List(list::ListArgs),
     /// Run a simulated cluster in real time for real Kafka clients to connect to.
     Serve(serve::ServeArgs),
+    /// Print an override file that puts Trial in place of a Compose project's Kafka.
+    Compose(compose::ComposeArgs),
+    /// Pass a container's connections on to the one that runs the cluster.
+    #[command(hide = true)]
+    Relay(compose::relay::RelayArgs),
     /// Query a simulated or real cluster in ksqlDB's SQL.
     Sql(sql::Sql),
     /// Replay a recorded `trial serve` session without its clients.
@@ -108,6 +113,8 @@ impl Command {
             Command::Import(args) => import::import(&args),
             Command::List(args) => list::list(&args),
             Command::Serve(args) => serve::serve(&args),
+            Command::Compose(args) => compose::compose(&args),
+            Command::Relay(args) => compose::relay::relay(&args),
             Command::Sql(args) => sql::sql(&args),
             Command::Replay(args) => replay::replay(&args),
             Command::Why(args) => why::why(&args),

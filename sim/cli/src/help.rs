@@ -12,6 +12,7 @@ const GROUPS: [(&str, &[Listed]); 5] = [
         &[
             ("test", "in http out result promise instances input schema id list strict junit real"),
             ("serve", "listen all control record data-dir kafka exit-when-idle"),
+            ("compose", ""),
             ("replay", ""),
             ("sql", "execute file format bootstrap command-config test"),
         ],

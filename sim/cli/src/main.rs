@@ -31,6 +31,7 @@ mod version;
 mod bench;
 mod campaign;
 mod compare;
+mod compose;
 mod confirm;
 mod debug;
 mod import;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use trial_import::{ImportOptions, ServeOptions};
 
-/// The flags that `serve` and `test` share.
+/// The flags that `serve`, `test` and `compose` share.
 #[derive(Clone, Debug, Default, Args)]
 pub struct ProjectArgs {
     /// The profiles to switch on in a Compose file; * stands for all. [default: COMPOSE_PROFILES]

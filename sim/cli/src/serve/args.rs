@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use trial_import::{ImportOptions, ServeOptions};
+use trial_import::{ContainerOptions, ImportOptions, ServeOptions};
 use trial_registry::RegistryVersion;
 use trial_runner::DataDir;
 use trial_scenarios::HttpService;
@@ -20,6 +20,7 @@ Examples:
   trial serve                                    three brokers at 127.0.0.1:9092, 9093 and 9094; topics are auto-created
   kcat -b 127.0.0.1:9092 -L                      list their metadata
   trial serve compose.yml                        the file's brokers, listeners and services, without Docker
+  trial compose > compose.trial.yaml             an override file, for clients in the project's other containers
   trial serve leader-crash                       with the scenario's topics, load and faults, in real time
   trial serve --time-scale 0.1                   run ten times slower than real time
   trial serve --record session.trial             record all input, then: trial replay session.trial
@@ -47,6 +48,13 @@ pub struct ServeArgs {
     pub bind: Option<IpAddr>,
     #[command(flatten)]
     project: flags::ProjectArgs,
+    /// Run in a container of the project, in place of these services. `trial compose` writes this flag.
+    #[arg(long, hide = true, value_name = "SERVICES", requires = "scenario")]
+    #[arg(conflicts_with_all = ["listen", "bind", "advertise", "tls_cert", "registry", "rest"])]
+    in_place_of: Option<String>,
+    /// As in `trial compose`.
+    #[arg(long, hide = true, requires = "in_place_of")]
+    brokers_only: bool,
     /// The name or address that brokers tell clients to connect to, behind a proxy or in a container. PORT is
     /// the first broker's, and the others follow; without it, each gives the port that it listens on.
     #[arg(long, value_name = "HOST[:PORT]")]
@@ -141,6 +149,10 @@ impl ServeArgs {
             has_listeners: self.replacer_of_listeners().is_none(),
             // Earlier versions gave every cluster their own ids, and its data is tied to them.
             has_ids: !self.data_dir.as_deref().is_some_and(DataDir::has_default_ids),
+            containers: self.in_place_of.is_some().then(|| ContainerOptions {
+                brokers_only: self.brokers_only,
+                signature: self.in_place_of.clone(),
+            }),
         };
         self.project.options(Some(serve))
     }

@@ -66,8 +66,9 @@ use description::Description;
 use files::Sources;
 use layout::Layout;
 
+pub use compose::{OVERRIDE_MARK, ReplacedService, Replacement, ServiceRole};
 pub use dropped::from_contents;
-pub use options::{FailingPart, ImportOptions, PARTITIONS_DEFAULT, ServeOptions};
+pub use options::{ContainerOptions, FailingPart, ImportOptions, PARTITIONS_DEFAULT, ServeOptions};
 
 /// A scenario that has been checked.
 #[derive(Clone, Debug)]
@@ -82,6 +83,8 @@ pub struct Imported {
     pub timeline: Vec<String>,
     /// The ports of a Compose project, if [`ImportOptions::serve`] is set.
     pub ports: Option<PortPlan>,
+    /// The plan of an override file, if [`ServeOptions::containers`] is set.
+    pub replacement: Option<Replacement>,
 }
 
 /// The reason why there is no scenario.
@@ -193,6 +196,7 @@ fn convert(
 
     wiring.apply_to(&mut layout, serve);
     let mut imported = with_services(cluster, connect, &layout, options, left_out)?;
+    imported.replacement.clone_from(&wiring.replacement);
     imported.ports = Some(wiring.into_plan(&layout, &read(&imported)?, serve, &mut imported.notes)?);
     Ok(imported)
 }

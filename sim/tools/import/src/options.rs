@@ -65,11 +65,28 @@ pub struct ServeOptions {
     pub has_listeners: bool,
     /// Leaves out the ids of the nodes and of the cluster if false.
     pub has_ids: bool,
+    /// Set if Trial runs among the project's other containers.
+    pub containers: Option<ContainerOptions>,
+}
+
+/// The choices for Trial's image in a Compose project.
+#[derive(Clone, Debug, Default)]
+pub struct ContainerOptions {
+    /// Keeps the real registry and REST proxy if true.
+    pub brokers_only: bool,
+    /// The [signature](crate::Replacement::signature) of the override that started this process.
+    pub signature: Option<String>,
 }
 
 impl Default for ServeOptions {
     fn default() -> ServeOptions {
-        ServeOptions { bind: None, advertised_host: None, has_listeners: true, has_ids: true }
+        ServeOptions {
+            bind: None,
+            advertised_host: None,
+            has_listeners: true,
+            has_ids: true,
+            containers: None,
+        }
     }
 }
 

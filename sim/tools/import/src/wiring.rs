@@ -13,7 +13,7 @@ use trial_sorted::{Sort, SortedSet};
 use crate::description::settings_note;
 use crate::layout::Layout;
 use crate::write::Outline;
-use crate::{ImportError, ServeOptions};
+use crate::{ImportError, Replacement, ServeOptions};
 
 /// The first id that ZooKeeper gives to a broker without one.
 const FIRST_GENERATED_ID: i32 = 1001;
@@ -34,6 +34,8 @@ pub(crate) struct Wiring {
     pub reserved: Vec<u16>,
     /// `None` if the user has replaced the file's listeners.
     pub security: Option<Security>,
+    /// Set if Trial runs among the project's other containers.
+    pub replacement: Option<Replacement>,
 }
 
 /// A port of a listener, before its broker has a place in the scenario.
@@ -114,6 +116,12 @@ impl Wiring {
         options: &ServeOptions,
         notes: &mut Vec<String>,
     ) -> Result<PortPlan, ImportError> {
+        if let Some((replacement, options)) = self.replacement.as_ref().zip(options.containers.as_ref()) {
+            replacement.check(options)?;
+            // Docker publishes the ports.
+            self.published.clear();
+        }
+
         let mut listeners = self.named_listeners(layout, notes);
         if let Some(host) = &options.advertised_host {
             for port in listeners.iter_mut().flat_map(|listener| &mut listener.ports) {
@@ -134,6 +142,7 @@ impl Wiring {
                     why + "; --listen 127.0.0.1:9092 serves them without security",
                 ));
             }
+            _ if self.replacement.is_some() => {}
             Some(best) if matches!(best.ports[0].place, Place::Internal(_)) && options.bind.is_none() => {
                 open_usual_ports(&mut listeners, options, notes);
             }
@@ -144,7 +153,14 @@ impl Wiring {
         }
         notes.extend(self.closed);
 
-        self.services.retain(|port| port.instance < scenario.ports_of(port.service).len());
+        let runs = |port: &ServicePort| port.instance < scenario.ports_of(port.service).len();
+        if let Some(port) = self.services.iter().find(|port| !runs(port) && self.replacement.is_some()) {
+            notes.push(format!(
+                "nothing answers for [{}]; `trial compose --brokers-only` keeps the real one",
+                port.service
+            ));
+        }
+        self.services.retain(runs);
         if scenario.is_secured() && !self.services.is_empty() {
             notes.push(
                 "the brokers trust the other services, so their logins and ACLs are not checked".to_owned(),
@@ -176,7 +192,14 @@ impl Wiring {
         for NamedListener { name, ports } in &mut listeners {
             for broker in 0..layout.brokers.len() {
                 if ports.iter().all(|port| port.broker != broker) {
-                    ports.push(BrokerPort { broker, ..ports[0].for_this_machine(0) });
+                    let mut port = BrokerPort { broker, ..ports[0].for_this_machine(0) };
+                    if let Some(replacement) =
+                        self.replacement.as_ref().filter(|_| !ports[0].advertises_loopback())
+                    {
+                        port.place = Place::Published((Ipv4Addr::UNSPECIFIED, 0).into());
+                        port.advertised_host.clone_from(&replacement.services[0].name);
+                    }
+                    ports.push(port);
                     notes.push(format!(
                         "{} has no port of its own for {name}, and gets a free one",
                         layout.host_at(broker)

@@ -95,6 +95,7 @@ impl Outline {
             notes: draft.notes,
             timeline: Vec::new(),
             ports: None,
+            replacement: None,
         }
     }
 }

@@ -99,6 +99,22 @@ impl Container {
         [name, hostname, container_name].into_iter().filter(|host| !host.is_empty()).cloned()
     }
 
+    /// Lists the names and numbers in its variables and its command.
+    pub fn terms(&self) -> impl Iterator<Item = &str> {
+        let calls = self.trace.calls.iter().flat_map(|call| &call.words);
+        let texts = self.environment.values().chain(&self.words).chain(calls);
+        texts.flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && !"-_.".contains(c)))
+    }
+
+    pub fn mentions(&self, other: &Container) -> bool {
+        other.hosts().any(|host| self.terms().any(|term| term == host))
+    }
+
+    pub fn is_zookeeper(&self) -> bool {
+        self.image().name_and_tag().0.ends_with("zookeeper")
+            || self.words.iter().any(|word| word.contains("zookeeper-server-start"))
+    }
+
     fn launches(&self) -> impl Iterator<Item = &Invocation> {
         self.trace
             .calls

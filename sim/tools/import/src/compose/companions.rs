@@ -1,5 +1,7 @@
 //! Finds the registry, the REST proxy, ksqlDB and Connect among the services, and reads their settings as their images do.
 
+use std::net::Ipv4Addr;
+
 use trial_scenarios::ports::{Place, ServicePort};
 use trial_scenarios::server_properties::Configs;
 
@@ -189,6 +191,28 @@ pub(super) fn read(
     Ok((found, names))
 }
 
+pub(super) fn is_companion(container: &Container) -> bool {
+    Kind::ALL.into_iter().any(|kind| kind.runs_in(container))
+}
+
+/// Returns true for a registry or a REST proxy. Among containers, Connect and ksqlDB stay real: they run the user's
+/// plugins, and reach systems that Trial's would not.
+pub(super) fn is_replaceable(container: &Container, other_hosts: &[String]) -> bool {
+    let runs = |kinds: [Kind; 2]| kinds.into_iter().any(|kind| kind.runs_in(container));
+    runs([Kind::Registry, Kind::Rest])
+        && !runs([Kind::Connect, Kind::Ksql])
+        && super::replicas(container) != Ok(0)
+        && !is_foreign(container, other_hosts)
+}
+
+/// Returns true if the service's clients expect HTTPS or a login, which Trial's services lack.
+pub(super) fn is_secured(container: &Container) -> bool {
+    container.environment.iter().any(|(name, value)| {
+        (name.ends_with("_LISTENERS") && value.to_ascii_lowercase().contains("https:"))
+            || (name.ends_with("_AUTHENTICATION_METHOD") && !value.eq_ignore_ascii_case("none"))
+    })
+}
+
 fn is_foreign(container: &Container, other_hosts: &[String]) -> bool {
     let lists = container.environment.iter().filter(|(name, _)| name.ends_with("BOOTSTRAP_SERVERS"));
     let mut words = lists.flat_map(|(_, list)| list.split([',', ':', '/']));
@@ -221,7 +245,12 @@ fn add_ports(
     numbers.dedup();
     let mut places = Vec::new();
     for number in &numbers {
-        places.extend(ports::published(container, *number, options.bind)?);
+        match &mut wiring.replacement {
+            Some(plan) => {
+                places.push(plan.place(&container.service.name, (Ipv4Addr::UNSPECIFIED, *number).into()))
+            }
+            None => places.extend(ports::published(container, *number, options.bind)?),
+        }
     }
     places.extend(places.is_empty().then_some(Place::Internal(numbers[0])));
 

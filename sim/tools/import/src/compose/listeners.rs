@@ -1,6 +1,7 @@
 //! Reads a broker's listeners: their ports, advertised addresses and protocols.
 
 use std::cell::RefCell;
+use std::net::{Ipv4Addr, SocketAddr};
 
 use trial_scenarios::ports::{BrokerPort, Place};
 use trial_scenarios::server_properties::Configs;
@@ -22,6 +23,8 @@ const SUBJECTS: [&str; 7] =
 pub(super) struct Broker<'a> {
     pub container: &'a Container,
     config: &'a Configs,
+    /// True if Trial runs among the project's containers.
+    is_in_container: bool,
     used: RefCell<SortedSet<String>>,
 }
 
@@ -42,7 +45,8 @@ pub(super) fn take(
     notes: &mut Vec<String>,
 ) -> Result<Vec<ListenerPort>, ImportError> {
     let Some(logins) = &mut wiring.security else { return Ok(Vec::new()) };
-    let broker = Broker { container, config, used: RefCell::default() };
+    let broker =
+        Broker { container, config, is_in_container: options.containers.is_some(), used: RefCell::default() };
     let listeners = broker.listeners()?;
     let advertised = broker.addresses("advertised.listeners")?;
     let of_controllers = broker.get("controller.listener.names").unwrap_or("CONTROLLER").to_ascii_uppercase();
@@ -54,7 +58,10 @@ pub(super) fn take(
         .filter(|it| *is_broker && !of_controllers.split(',').any(|name| name.trim() == it.listener))
     {
         let advertised = advertised.iter().find(|it| it.listener == own.listener);
-        let port = match broker.port(own, advertised, logins, notes) {
+        // A listener gets its relay even without its keys, which a job may yet make.
+        let in_container =
+            wiring.replacement.as_mut().map(|plan| plan.place(&container.service.name, broker.socket(own)));
+        let mut port = match broker.port(own, advertised, logins, notes) {
             Ok(port) => port,
             Err(why) => {
                 wiring.closed.insert(format!("left out the listener {}: {why}", own.listener));
@@ -63,7 +70,13 @@ pub(super) fn take(
             }
         };
 
-        let places = ports::published(container, own.port.unwrap_or_default(), options.bind)?;
+        let places = match in_container {
+            Some(place) => {
+                port.advertised_port = port.advertised_port.or(own.port);
+                vec![place]
+            }
+            None => ports::published(container, own.port.unwrap_or_default(), options.bind)?,
+        };
         let mut all = Vec::from_iter(places.into_iter().map(|place| BrokerPort { place, ..port.clone() }));
         all.extend(all.is_empty().then_some(BrokerPort { advertised_port: None, ..port }));
         let service = &container.service.name;
@@ -133,6 +146,13 @@ impl Broker<'_> {
         Ok(vec![Address { listener: "PLAINTEXT".to_owned(), host: "", port }])
     }
 
+    /// Returns the address that a listener binds in its container.
+    fn socket(&self, own: &Address) -> SocketAddr {
+        let is_local = self.get("listeners").is_some() && matches!(own.host, "localhost" | "127.0.0.1");
+        let ip = if is_local { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
+        (ip, own.port.unwrap_or_default()).into()
+    }
+
     fn protocol(&self, listener: &str) -> Result<&'static str, String> {
         let map = self.get("listener.security.protocol.map");
         let mut pairs = map.unwrap_or_default().split(',').filter_map(|pair| pair.split_once(':'));
@@ -173,10 +193,14 @@ impl Broker<'_> {
                 (None, host, port) => (host.unwrap_or(own.host), port.and_then(|port| port.parse().ok())),
             };
         let advertised_host = self.known_host(host).unwrap_or_else(|| {
+            let is_inner = self.is_in_container
+                && ports::published(self.container, own.port.unwrap_or_default(), None)
+                    .is_ok_and(|it| it.is_empty());
+            let host = if is_inner { &self.container.service.name } else { "localhost" };
             notes.push(format!(
-                "{listener} advertises localhost, since only a run of the container could tell its host"
+                "{listener} advertises {host}, since only a run of the container could tell its host"
             ));
-            "localhost"
+            host
         });
 
         let place = Place::Internal(advertised_port.or(own.port).unwrap_or_default());
@@ -194,9 +218,12 @@ impl Broker<'_> {
     fn known_host<'a>(&'a self, host: &'a str) -> Option<&'a str> {
         let image = self.container.image();
         let has_sample = image.maker() == Maker::Apache;
+        let service = &self.container.service;
+        let has_inner_name = self.is_in_container && service.network_mode.is_empty();
         let host = match host {
             "" if has_sample && !self.config.contains_key("listeners") => "localhost",
-            "" | "0.0.0.0" => &self.container.service.hostname,
+            "" | "0.0.0.0" if has_inner_name && service.hostname.is_empty() => &service.name,
+            "" | "0.0.0.0" => &service.hostname,
             host => host,
         };
         let is_name = host.chars().all(|c| c.is_ascii_alphanumeric() || "-._:".contains(c));

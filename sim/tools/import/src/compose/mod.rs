@@ -8,7 +8,7 @@
 //!
 //! Topics come from `KAFKA_CREATE_TOPICS`, and from `kafka-topics` and `kafka-configs` in commands and
 //! mounted scripts. `companions` reads the other services of Kafka's family, and `uploads` their connectors.
-//! `served` adds what only real clients need: ids, listeners and security.
+//! `served` adds what only real clients need: ids, listeners and security. `replacement` plans an override file.
 
 mod broker;
 mod companions;
@@ -16,6 +16,7 @@ mod environment;
 mod listeners;
 mod ports;
 mod project;
+mod replacement;
 mod restart;
 mod security;
 mod served;
@@ -40,6 +41,7 @@ use project::Project;
 use service::Context;
 
 pub(crate) use environment::default_files;
+pub use replacement::{OVERRIDE_MARK, ReplacedService, Replacement, ServiceRole};
 
 /// Fields that Helm values have beside an `image`, and services do not.
 const OF_CHARTS: [&str; 8] =
@@ -78,6 +80,8 @@ pub(crate) fn read(
     options: &ImportOptions,
     cluster: &mut Description,
 ) -> Result<(), ImportError> {
+    // Trial's own override hides the very services that it stands in for.
+    let files = &Vec::from_iter(files.iter().filter(|file| !is_own_override(file)).cloned());
     let Some(first) = files.first() else { return Ok(()) };
     let mut project = Project::default();
     let mut usage = variables::Usage::default();
@@ -87,13 +91,15 @@ pub(crate) fn read(
     for file in files {
         project.add(file, &context, 0)?;
     }
-    note_unnamed_override(files, cluster);
+    if options.working_folder.is_none() {
+        note_unnamed_override(files, cluster);
+    }
     cluster.leave_out("included files that were not found", &project.missing);
 
     let services = std::mem::take(&mut project.services);
     let containers = services.into_iter().map(|service| Container::new(service, &project));
     let mut containers = containers.collect::<Result<Vec<_>, _>>()?;
-    keep_active(&mut containers, options, &context.variables, cluster)?;
+    let profiles = keep_active(&mut containers, options, &context.variables, cluster)?;
 
     served::share_ports(&mut containers);
 
@@ -108,7 +114,7 @@ pub(crate) fn read(
     }
     restart::add_supervisor(&servers, cluster);
     if let Some(serve) = options.serve.as_ref().filter(|_| !servers.is_empty()) {
-        served::add_wiring(&servers, others.iter().chain(&foreign), serve, cluster)?;
+        served::add_wiring(&servers, &mut others, &foreign, serve, cluster)?;
     }
 
     let other_hosts: Vec<String> = foreign.iter().flat_map(Container::hosts).collect();
@@ -140,6 +146,12 @@ pub(crate) fn read(
         add_script(other, &other_hosts, cluster);
     }
 
+    if let Some(plan) = cluster.wiring.as_mut().and_then(|wiring| wiring.replacement.as_mut()) {
+        let containers = servers.iter().chain(&others).chain(&foreign);
+        plan.add_inputs(files, &project.usage, containers);
+        plan.profiles = profiles;
+    }
+
     let is_member = |other: &&Container| members.contains(&other.service.name);
     let family = Vec::from_iter(servers.iter().chain(others.iter().filter(is_member)));
     let unused = SortedSet::from_iter(family.iter().flat_map(|container| container.unused_variables()));
@@ -156,6 +168,10 @@ pub(crate) fn read(
     Ok(())
 }
 
+fn is_own_override(file: &Document) -> bool {
+    file.yaml.at(&[OVERRIDE_MARK]).is_set()
+}
+
 fn note_other_services<'a>(others: impl Iterator<Item = &'a Container>, cluster: &mut Description) {
     let name = |other: &Container| other.service.name.clone();
     if cluster.wiring.is_none() {
@@ -163,7 +179,7 @@ fn note_other_services<'a>(others: impl Iterator<Item = &'a Container>, cluster:
             .leave_out("services other than brokers and controllers", &Vec::from_iter(others.map(name)));
     }
 
-    let others = others.filter(|other| !other.service.image.contains("zookeeper"));
+    let others = others.filter(|other| !other.is_zookeeper());
     let (jobs, rest): (Vec<_>, Vec<_>) =
         others.partition(|it| !it.trace.calls.is_empty() || uploads::has_connectors(it));
     for (start, services) in [
@@ -186,12 +202,13 @@ fn note_unnamed_override(files: &[Document], cluster: &mut Description) {
 }
 
 /// Drops the services whose profiles are off. If that would leave no broker, the first broker's profile is on.
+/// Returns the active profiles.
 fn keep_active(
     containers: &mut Vec<Container>,
     options: &ImportOptions,
     variables: &Configs,
     cluster: &mut Description,
-) -> Result<(), ImportError> {
+) -> Result<Vec<String>, ImportError> {
     let known: SortedSet<&String> =
         containers.iter().flat_map(|container| &container.service.profiles).collect();
     if let Some(unknown) = options.profiles.iter().find(|name| *name != "*" && !known.contains(name)) {
@@ -225,7 +242,7 @@ fn keep_active(
     let off: Vec<String> =
         off.map(|off| format!("{} ({})", off.service.name, off.service.profiles.join(" or "))).collect();
     cluster.leave_out("services whose profile is off; see --profile", &off);
-    Ok(())
+    Ok(active)
 }
 
 /// Adds the nodes of one cluster. Returns its servers, and those of the other clusters.

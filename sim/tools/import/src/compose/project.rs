@@ -1,5 +1,6 @@
 //! Assembles a project's services from its files, following `include` and `extends`.
 
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
@@ -125,7 +126,7 @@ impl Project {
                 by_target.insert(target.clone(), contents.get(name).cloned().unwrap_or(Content::External));
             }
         }
-        Mounts { by_target, working_dir: service.working_dir.clone() }
+        Mounts { by_target, working_dir: service.working_dir.clone(), found: RefCell::default() }
     }
 }
 
@@ -133,13 +134,15 @@ impl Project {
 pub(super) struct Mounts {
     pub by_target: SortedMap<String, Content>,
     working_dir: String,
+    /// The user's files that have been asked for.
+    pub found: RefCell<SortedSet<PathBuf>>,
 }
 
 impl Mounts {
     /// Finds the source of a path in the container. Without a working folder, a relative path may be in any mount.
     pub fn find(&self, path: &str) -> Option<Content> {
         let path = Path::new(&self.working_dir).join(path.trim_start_matches("./"));
-        self.by_target.iter().rev().find_map(|(target, content)| {
+        let content = self.by_target.iter().rev().find_map(|(target, content)| {
             if Path::new(target).ends_with(&path) {
                 return Some(content.clone());
             }
@@ -147,7 +150,14 @@ impl Mounts {
             let Content::File(folder) = content else { return None };
             let inner = if path.has_root() { path.strip_prefix(target).ok()? } else { &path };
             Some(folder.join(inner)).filter(|file| folder.is_dir() && file.is_file()).map(Content::File)
-        })
+        })?;
+
+        if let Content::File(file) = &content
+            && file.is_file()
+        {
+            self.found.borrow_mut().insert(file.clone());
+        }
+        Some(content)
     }
 
     /// Lists the names of the mounted files in a folder of the container.

@@ -3,7 +3,7 @@
 use trial_sorted::SortedSet;
 
 use super::broker::Container;
-use super::{listeners, ports};
+use super::{Replacement, listeners, ports};
 use crate::description::Description;
 use crate::shell::is_known;
 use crate::wiring::{Security, Wiring};
@@ -21,15 +21,20 @@ pub(super) fn share_ports(containers: &mut [Container]) {
     }
 }
 
-pub(super) fn add_wiring<'a>(
+pub(super) fn add_wiring(
     servers: &[Container],
-    others: impl Iterator<Item = &'a Container>,
+    others: &mut Vec<Container>,
+    foreign: &[Container],
     options: &ServeOptions,
     cluster: &mut Description,
 ) -> Result<(), ImportError> {
-    let reserved = others.flat_map(ports::mappings).flatten().map(|it| it.published).collect();
+    let reserved =
+        others.iter().chain(foreign).flat_map(ports::mappings).flatten().map(|it| it.published).collect();
     let mut wiring =
         Wiring { reserved, security: options.has_listeners.then(Security::default), ..Wiring::default() };
+    if let Some(containers) = &options.containers {
+        wiring.replacement = Some(Replacement::new(servers, others, foreign, containers, cluster)?);
+    }
 
     for server in servers {
         let id = CLUSTER_ID_VARIABLES.iter().find_map(|name| server.variable(name));
@@ -64,7 +69,9 @@ pub(super) fn note_unused(family: &[&Container], cluster: &mut Description) {
         has_data |= container.is_server() && container.service.volumes.keys().any(is_data);
     }
 
-    cluster.leave_out_settings("only containers have these", &Vec::from_iter(fields));
+    if wiring.replacement.is_none() {
+        cluster.leave_out_settings("only containers have these", &Vec::from_iter(fields));
+    }
     if has_data {
         cluster.notes.push(
             "the brokers' volumes are not used; to keep data between sessions, use `trial serve --data-dir DIR`".to_owned(),

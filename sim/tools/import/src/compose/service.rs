@@ -36,9 +36,14 @@ pub(super) struct Service {
     pub restart_delay: String,
     pub profiles: Vec<String>,
     pub network_mode: String,
+    pub networks: Vec<String>,
+    pub depends_on: Vec<String>,
+    pub links: Vec<String>,
+    /// The names of all its fields.
+    pub fields: SortedSet<String>,
     /// In the short syntax.
     pub ports: Vec<String>,
-    /// The names of the fields that nothing here reads.
+    /// The names of the fields that mean nothing without containers.
     pub unread: SortedSet<String>,
     pub entrypoint: Vec<String>,
     pub command: Vec<String>,
@@ -73,6 +78,7 @@ impl Service {
         let scope = &mut Scope { layers: &[&context.variables], usage: &mut usage };
 
         for (field, value) in definition.fields() {
+            self.fields.insert(field.to_owned());
             match field {
                 "image" => merge_text(&mut self.image, value, scope),
                 "hostname" => merge_text(&mut self.hostname, value, scope),
@@ -89,11 +95,7 @@ impl Service {
                     let commands = hooks.items().iter().map(|hook| words(&hook.at(&["command"]), scope));
                     cleared(&mut self.hooks, value).extend(commands);
                 }
-                "profiles" => {
-                    let names = kept(value).texts();
-                    cleared(&mut self.profiles, value)
-                        .extend(names.iter().map(|name| scope.substitute(name)));
-                }
+                "profiles" => merge_names(&mut self.profiles, value, scope),
                 "environment" => self.merge_environment(value, scope),
                 "env_file" => self.merge_env_files(value, context, scope),
                 "volumes" => {
@@ -110,7 +112,16 @@ impl Service {
                     let entries = ports.items().iter().map(|entry| scope.substitute(&port(entry)));
                     cleared(&mut self.ports, value).extend(entries);
                 }
-                "depends_on" | "extends" => {}
+                "depends_on" => merge_names(&mut self.depends_on, value, scope),
+                "links" | "networks" => {
+                    merge_names(
+                        if field == "links" { &mut self.links } else { &mut self.networks },
+                        value,
+                        scope,
+                    );
+                    self.unread.insert(field.to_owned());
+                }
+                "extends" => {}
                 _ => drop(self.unread.insert(field.to_owned())),
             }
         }
@@ -265,6 +276,16 @@ fn merge_text(field: &mut String, value: &Yaml, scope: &mut Scope) {
     let field = cleared(field, value);
     if let Some(text) = kept(value).text() {
         *field = scope.substitute(&text);
+    }
+}
+
+/// Merges a list of names, or the keys of a mapping.
+fn merge_names(names: &mut Vec<String>, value: &Yaml, scope: &mut Scope) {
+    let given = kept(value);
+    cleared(names, value).extend(given.texts().iter().map(|name| scope.substitute(name)));
+    for (name, details) in given.fields() {
+        names.retain(|known| known != name);
+        names.extend((!is_reset(details)).then(|| name.to_owned()));
     }
 }
 
