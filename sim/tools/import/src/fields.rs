@@ -11,21 +11,32 @@ use crate::files::Document;
 /// A scalar's text. Without quotes, `0x10`, `010`, `1_000`, `1e3` and `1.0` are numbers.
 pub(crate) fn scalar(value: &Yaml) -> Option<String> {
     let text = value.text()?;
+    if value.is_plain() && matches!(&*text, "True" | "TRUE" | "False" | "FALSE") {
+        return Some(text.to_ascii_lowercase());
+    }
+
+    let unsigned = text.strip_prefix(['-', '+']).unwrap_or(&text);
     // Helm prints large numbers as in 6.048e+08, also in quotes.
     let is_number =
-        text.starts_with(|c: char| c.is_ascii_digit()) && (value.is_plain() || text.contains("e+"));
+        unsigned.starts_with(|c: char| c.is_ascii_digit()) && (value.is_plain() || text.contains("e+"));
     if !is_number {
         return Some(text);
     }
 
-    let digits = text.replace('_', "");
+    let digits = unsigned.replace('_', "");
     let radixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)];
     let whole = radixes
         .iter()
         .find_map(|(prefix, radix)| u64::from_str_radix(digits.strip_prefix(prefix)?, *radix).ok());
     let fraction =
         || digits.parse::<f64>().ok().filter(|number| number.is_finite()).map(|number| number.to_string());
-    Some(whole.map(|number| number.to_string()).or_else(fraction).unwrap_or(text))
+    let sign = if text.starts_with('-') { "-" } else { "" };
+    Some(
+        whole
+            .map(|number| number.to_string())
+            .or_else(fraction)
+            .map_or(text, |number| format!("{sign}{number}")),
+    )
 }
 
 /// A boolean of YAML 1.1, which Helm and Kubernetes read.

@@ -100,12 +100,21 @@ fn in_folder(
         ));
     }
 
-    let is_disabled = given(&options.variables, "COMPOSE_DISABLE_ENV_FILE")
-        .is_some_and(|value| ["1", "t", "true"].iter().any(|yes| value.eq_ignore_ascii_case(yes)));
-    if named.is_empty() && !is_disabled {
-        named.push(folder.join(".env").components().collect());
+    if !named.is_empty() || is_dotenv_disabled(known) {
+        return with_files(known, &named, usage);
     }
-    with_files(known, &named, usage)
+
+    // The file can switch itself off, except for Compose's own settings.
+    let mut variables = with_files(known, &[folder.join(".env").components().collect()], usage)?;
+    if is_dotenv_disabled(&variables) {
+        variables.retain(|name, _| known.contains_key(name) || name.starts_with("COMPOSE_"));
+    }
+    Ok(variables)
+}
+
+fn is_dotenv_disabled(variables: &Configs) -> bool {
+    given(variables, "COMPOSE_DISABLE_ENV_FILE")
+        .is_some_and(|value| ["1", "t", "true"].iter().any(|yes| value.eq_ignore_ascii_case(yes)))
 }
 
 fn given<'a>(variables: &'a Configs, name: &str) -> Option<&'a str> {

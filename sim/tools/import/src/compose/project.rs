@@ -44,9 +44,11 @@ impl Project {
     /// Applies a file on top of the earlier ones.
     pub fn add(&mut self, file: &Document, context: &Context, depth: u32) -> Result<(), ImportError> {
         Scope { layers: &[&context.variables], usage: &mut self.usage }.admit(file)?;
+        let known = self.services.len();
         for entry in kept(&file.yaml.at(&["include"])).items() {
             self.include(file, entry, context, depth)?;
         }
+        let included = Vec::from_iter(self.services.iter().skip(known).cloned());
 
         let scope = &mut Scope { layers: &[&context.variables], usage: &mut self.usage };
         for (field, contents) in [("configs", &mut self.configs), ("secrets", &mut self.secrets)] {
@@ -64,7 +66,7 @@ impl Project {
                 self.services.retain(|service| service.name != name);
             }
             if !is_reset(&definition) {
-                apply(self.service(name), file, &definition, context, 0)?;
+                apply(self.service(name), file, &definition, context, &included, 0)?;
             }
         }
         Ok(())
@@ -209,12 +211,13 @@ fn content(source: &Yaml, context: &Context, scope: &mut Scope) -> Content {
     text.map_or(Content::External, Content::Text)
 }
 
-/// Applies a definition, after the one that it extends.
+/// Applies a definition, after the one that it extends. That may be among the services that its file has `included`.
 fn apply(
     service: &mut Service,
     file: &Document,
     definition: &Yaml,
     context: &Context,
+    included: &[Service],
     depth: u32,
 ) -> Result<(), ImportError> {
     let extends = kept(&definition.at(&["extends"]));
@@ -231,6 +234,15 @@ fn apply(
             service.missing.push(files::without_login(&path.display().to_string()))
         }
         (Some(base), path) => {
+            let included = if path.is_none() { included } else { &[] };
+            if let Some(found) = included.iter().find(|it| it.name == base) {
+                let name = std::mem::replace(service, found.clone()).name;
+                service.name = name;
+                service.apply(&super::services(&file.yaml).at(&[&base]), context);
+                service.apply(definition, context);
+                return Ok(());
+            }
+
             let (documents, context) = match path {
                 Some(path) => {
                     let context = Context { folder: path.with_file_name(""), ..context.clone() };
@@ -250,7 +262,7 @@ fn apply(
             if other.path != file.path {
                 Scope { layers: &[&context.variables], usage: &mut service.usage }.admit(other)?;
             }
-            apply(service, other, &definition, &context, depth + 1)?;
+            apply(service, other, &definition, &context, included, depth + 1)?;
         }
     }
 

@@ -20,7 +20,7 @@ pub(super) struct Context {
 }
 
 /// The parts of a service that can say something about Kafka.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Service {
     pub name: String,
     pub image: String,
@@ -64,6 +64,7 @@ pub(super) struct Service {
     pub missing: Vec<String>,
 }
 
+#[derive(Clone)]
 struct EnvFile {
     path: PathBuf,
     is_required: bool,
@@ -144,6 +145,9 @@ impl Service {
         self.unread.extend(deploy.at(&["resources"]).is_set().then(|| "deploy.resources".to_owned()));
 
         let policy = deploy.at(&["restart_policy"]);
+        cleared(&mut self.restart_delay, &policy);
+        cleared(&mut self.restart_condition, &policy);
+        let policy = kept(&policy);
         merge_text(cleared(&mut self.restart_delay, value), &policy.at(&["delay"]), scope);
         merge_text(cleared(&mut self.restart_condition, value), &policy.at(&["condition"]), scope);
         if policy.is_set() && self.restart_condition.is_empty() {

@@ -19,7 +19,7 @@ const VALUE_MAX: usize = 128 << 10;
 const VALUES_MAX: usize = 100_000;
 
 /// The things from outside that a part of a project has asked for.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Usage {
     pub variables: SortedSet<String>,
     /// The variables that had neither a value nor a default.
@@ -166,7 +166,7 @@ impl Scope<'_> {
             }
 
             let end = line.find(['=', ':']).unwrap_or(line.len());
-            let name = line[..end].trim_start_matches("export ").trim();
+            let name = line[..end].trim_start_matches("export ").trim_start_matches("export\t").trim();
             if !name.chars().all(|c| c.is_alphanumeric() || "_.-[]".contains(c)) {
                 return Err(text);
             }
