@@ -7,10 +7,11 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use trial_remote::{ClientProperties, bootstrap, inspect};
+use trial_text::yaml::Yaml;
 use trial_wire::ResponseKind;
 use trial_wire::messages::{MetadataRequest, SaslHandshakeRequest};
 
-use crate::harness::{folder, text, trial_in};
+use crate::harness::{folder, text, trial_in, wait_until};
 use crate::serve::{Served, ask};
 use crate::service_ports::curl;
 
@@ -237,4 +238,53 @@ fn faults_and_assignments_follow_the_ids_also_when_the_cluster_grows() {
         "{}",
         text(&output.stdout)
     );
+}
+
+#[test]
+fn bind_gives_an_inner_listener_its_number() {
+    let folder = folder("compose-inner");
+    let compose =
+        "services: { kafka: { image: apache/kafka, environment: ['KAFKA_LISTENERS=PLAINTEXT://kafka:$P'] } }";
+    let port = free_port();
+    fs::write(folder.join("compose.yml"), compose).unwrap();
+    fs::write(folder.join("ci.env"), format!("P={port}")).unwrap();
+
+    let ip = if cfg!(target_os = "linux") { "127.0.0.2" } else { "127.0.0.1" };
+    let (served, _) = serve(&folder, &[".", "--env-file", "ci.env", "--bind", ip]);
+    assert!(identity(&format!("{ip}:{port}")).ends_with(&format!("1@kafka:{port}")));
+    stop(served);
+}
+
+#[test]
+fn the_commands_of_an_override_serve_the_project_and_it_holds_no_secret() {
+    let folder = folder("compose-override");
+    let [a, b] = [free_port(), free_port()];
+    let broker = |name, port| {
+        format!(
+            "  {name}: {{ image: apache/kafka, network_mode: host, environment: \
+             ['KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:{port}', 'KAFKA_SSL_KEY_PASSWORD=$SECRET', 'B: hunter2'] }}\n"
+        )
+    };
+    let compose = format!("services:\n{}{}", broker("a", a), broker("b", b));
+    fs::write(folder.join("compose.yml"), &compose).unwrap();
+    fs::write(folder.join(".env"), "SECRET=hunter2").unwrap();
+
+    let print = || text(&trial_in(&folder).args(["compose", "--image", "a\"$b"]).output().unwrap().stdout);
+    let printed = print();
+    assert!(printed.contains("- \"SECRET\"") && !printed.contains("hunter2"), "{printed}");
+    fs::write(folder.join("compose.override.yml"), &printed).unwrap();
+    assert_eq!(print(), printed);
+
+    let services = Yaml::documents(&printed).unwrap()[0].at(&["services"]);
+    assert_eq!(services.at(&["b", "image"]).text().unwrap(), "a\"$$b");
+    let in_place_of = &services.at(&["a", "command"]).texts()[2];
+    let _relay = Served::of(trial_in(&folder).args(services.at(&["b", "command"]).texts()));
+    let (served, _) = serve(&folder, &[".", in_place_of]);
+    wait_until("the relay", || TcpStream::connect(("127.0.0.1", b)).is_ok());
+    assert!(identity(&format!("127.0.0.1:{b}")).ends_with(&format!("1@127.0.0.1:{a} 2@127.0.0.1:{b}")));
+    stop(served);
+
+    fs::write(folder.join("compose.yml"), compose + &broker("c", free_port())).unwrap();
+    let stale = trial_in(&folder).args(["serve", ".", in_place_of, "--exit-with-stdin"]).output().unwrap();
+    assert!(text(&stale.stderr).contains("print it again"), "{}", text(&stale.stderr));
 }

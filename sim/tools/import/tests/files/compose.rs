@@ -229,3 +229,59 @@ fn restart_policies_become_a_supervisor() {
     assert_has(&imported("restart: always", "restart: 'no'"), &["!supervisor =", "there is none for k2"]);
     assert_has(&imported("", ""), &["!supervisor"]);
 }
+
+#[test]
+fn variables_come_from_the_working_folder_and_then_from_the_projects() {
+    let compose = BASE.replace('7', "$A").replace('3', "$B")
+        + "  init: { image: apache/kafka, command: kafka-topics --create --topic $COMPOSE_PROJECT_NAME }";
+    let files = [
+        (".env", "COMPOSE_FILE=.My.Shop/k.yml\nA=2"),
+        (".My.Shop/.env", "A=3\nB=4$A"),
+        (".My.Shop/k.yml", &compose),
+        ("ci", "COMPOSE_FILE=.My.Shop/k.yml\nA=8\nB=9"),
+    ];
+    assert_has(&outline(&files, &[]), &["num.partitions = 2", "hours = 42", "name = myshop"]);
+    assert_has(&outline(&files, &[".My.Shop/k.yml"]), &["num.partitions = 3", "hours = 43"]);
+
+    let variables = [("COMPOSE_ENV_FILES".to_owned(), "ci".to_owned())].into();
+    assert_has(
+        &import(&files, &ImportOptions { variables, ..ImportOptions::default() }),
+        &["partitions\" = 8"],
+    );
+}
+
+#[test]
+fn required_variables_raw_files_and_resets_in_lists_are_composes() {
+    for (change, wanted) in [
+        ("labels: ['a=${NONE:?hunter2}']", "compose.override.yaml:3: NONE needs a value"),
+        ("env_file: [{ path: raw, format: raw }]", "log.retention.hours = 5"),
+        ("environment: [!reset KAFKA_NUM_PARTITIONS]", "num.partitions = 7"),
+    ] {
+        let second = format!("services:\n  kafka:\n    {change}\n");
+        let files = [
+            ("compose.yaml", BASE),
+            ("compose.override.yaml", &second),
+            ("raw", "A='\nKAFKA_LOG_RETENTION_HOURS=5"),
+        ];
+        assert_has(&outline(&files, &[]), &[wanted]);
+    }
+}
+
+#[test]
+fn a_broker_that_would_not_start_gets_a_note() {
+    for (image, variable, wanted) in [
+        (
+            "confluentinc/cp-kafka",
+            "KAFKA_ZOOKEEPER_CONNECT=z:1",
+            "would not start: cp-kafka:latest has Kafka 4",
+        ),
+        ("bitnami/kafka:4.0", "KAFKA_CFG_ZOOKEEPER_CONNECT=z:1", "cannot use ZooKeeper"),
+        ("confluentinc/cp-kafka:7.9.0", "KAFKA_ZOOKEEPER_CONNECT=z:1", "!would not start"),
+        ("confluentinc/cp-server:8.1.0", "KAFKA_PROCESS_ROLES=broker", "needs CLUSTER_ID"),
+        ("confluentinc/confluent-local:8.1.0", "A=1", "!would not start"),
+        ("confluentinc/confluent-local:8.1.0", "A=1", "group.initial.rebalance.delay.ms = 0"),
+    ] {
+        let compose = format!("services: {{ k: {{ image: '{image}', environment: ['{variable}'] }} }}");
+        assert_has(&outline(&[("c.yml", &compose)], &[]), &[wanted]);
+    }
+}

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use expect_test::expect;
-use trial_import::{ImportOptions, ServeOptions, from_files};
+use trial_import::{ContainerOptions, ImportOptions, ServeOptions, from_files};
 use trial_metadata::config::broker_configs;
 use trial_scenarios::ports::BrokerPort;
 
@@ -168,7 +168,7 @@ fn keys_and_users_are_found_where_the_image_looks() {
     ];
     let jaas = "Client { a.PlainLoginModule required user_zk=x; };\r\n/* it's old } */ KafkaServer {\n\
                 a.PlainLoginModule required // user_gone=x\n user_ann=\"hunter2;}//\";\n};";
-    let compose = one_broker("confluentinc/cp-kafka", "'1:1', '2:2'", &variables);
+    let compose = one_broker("confluentinc/cp-kafka:7.9.0", "'1:1', '2:2'", &variables);
     let found = served(&compose, &[("jaas", jaas), ("keys", "KEYS"), ("creds", "hunter2\n")]);
     assert_has(&found.scenario, &["users = { PLAIN:ann = hunter2;}// }", "sasl.enabled.mechanisms = PLAIN "]);
     assert_has(
@@ -298,4 +298,47 @@ fn every_setting_is_obeyed_or_named() {
         }
     }
     assert_eq!(lost, [""; 0]);
+}
+
+#[test]
+fn a_file_that_publishes_nothing_is_served_at_the_usual_ports() {
+    for variables in [&[][..], &["KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:29092"]] {
+        let ports = served(&(one_broker("apache/kafka", "", variables) + "    scale: 3"), &[]).ports;
+        assert_has(&ports, &["TRIAL 0 Internal(9092)", "TRIAL 1 Internal(9093)", "TRIAL 2 Internal(9094)"]);
+    }
+}
+
+#[test]
+fn among_containers_brokers_share_a_port_number_and_jobs_really_run() {
+    let compose = "
+services:
+  z: { image: zookeeper }
+  a: { image: bitnami/kafka:3.9, environment: [KAFKA_ZOOKEEPER_CONNECT=z:2181] }
+  b: { extends: a }
+  registry: { image: confluentinc/cp-schema-registry }
+  connect: { image: debezium/connect, environment: [CONFIG_STORAGE_TOPIC=c] }
+  new: { image: apache/kafka, command: kafka-topics --bootstrap-server a:9092 --create --topic later }
+  old: { image: apache/kafka, command: kafka-topics --zookeeper z:2181 --create --topic early }
+";
+    let with = |more: &str, brokers_only| {
+        let containers = Some(ContainerOptions { brokers_only, signature: None });
+        served_with(&format!("{compose}{more}"), &[], ServeOptions { containers, ..Default::default() })
+    };
+
+    let found = with("", false);
+    expect![[r#"
+        PLAINTEXT 0 Published(0.0.0.0:9092) as a Some(9092) []
+        PLAINTEXT 1 Published(0.0.0.0:23001) as b Some(9092) []
+        registry 0 Published(0.0.0.0:23002)
+    "#]]
+    .assert_eq(&found.ports);
+    assert_has(&found.scenario, &["name = early", "!later"]);
+    assert_has(&found.notes, &["as they are: connect, new\n"]);
+
+    let kept = with("  db: { image: clickhouse, depends_on: [z] }", true);
+    assert_has(&kept.notes, &["as they are: z, registry, connect, new, db\n"]);
+    assert_has(
+        &with("  c: { extends: a, networks: [far] }", false).notes,
+        &["error: c: shares no network with a"],
+    );
 }
