@@ -294,11 +294,18 @@ fn add_topics(evidence: &Evidence, mut state: State, keeps_leaders: bool, cluste
     let brokers =
         Vec::from_iter(cluster.nodes.iter().filter(|node| node.is_broker).filter_map(|node| node.id));
 
+    let is_shown =
+        |topic: &mut Topic| state.topics.contains_key(&topic.name) && !topic.name.starts_with("__");
+    let mut declared = SortedMap::new();
+    for topic in cluster.topics.extract_if(.., is_shown) {
+        declared.insert(topic.name.clone(), topic);
+    }
+
     let mut guessed = Vec::new();
     let mut reordered = Vec::new();
     let mut unsettled = Vec::new();
     for (name, partitions) in state.topics.iter().filter(|(name, _)| !name.starts_with("__")) {
-        let declared = cluster.topics.extract_if(.., |topic| topic.name == *name).last().unwrap_or_default();
+        let declared = declared.remove(name).unwrap_or_default();
         let (mut count, mut factor) = counts(evidence, name, partitions);
         if partitions.values().all(|it| it.replicas.is_none()) {
             count = count.max(declared.partitions.unwrap_or(0).min(PARTITIONS_MAX));

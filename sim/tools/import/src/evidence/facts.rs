@@ -267,8 +267,9 @@ impl Evidence {
 
     /// Returns true if the metadata log has all records of this time.
     pub(super) fn is_recorded(&self, from: i64, until: i64) -> bool {
+        let next_hole = self.holes.get(self.holes.partition_point(|hole| hole.end <= from));
         self.covered.is_some_and(|(first, last)| first <= from && until <= last)
-            && !self.holes.iter().any(|hole| hole.start < until && from < hole.end)
+            && next_hole.is_none_or(|hole| hole.start >= until)
     }
 
     pub(super) fn add(&mut self, fact: Fact) {

@@ -16,8 +16,9 @@ pub(super) fn describe(evidence: &Evidence, cluster: &mut Description) {
     let ids = SortedSet::from_iter(evidence.offsets.keys().map(|(id, _)| id));
     cluster.groups.extend(ids.into_iter().map(|id| group(evidence, id)));
 
+    let mut known = SortedSet::from_iter(cluster.topics.iter().map(|topic| topic.name.clone()));
     for ((id, topic), rows) in &evidence.offsets {
-        if !cluster.topics.iter().any(|known| known.name == *topic) {
+        if known.insert(topic.clone()) {
             let partitions =
                 rows.last_key_value().map(|(index, _)| (*index).min(PARTITIONS_MAX.into()) as u32 + 1);
             let replicas = cluster.nodes.iter().filter(|node| node.is_broker).count().min(3) as u32;
@@ -99,10 +100,11 @@ fn group(evidence: &Evidence, id: &str) -> Group {
 
 /// A coordinator's log has the size of a group, but not its topics.
 fn add_logged(evidence: &Evidence, cluster: &mut Description) {
+    let known = SortedSet::from_iter(cluster.groups.iter().map(|group| group.id.clone()));
     let mut unplaced = Vec::new();
     for (id, (_, members)) in &evidence.members {
         match &cluster.topics[..] {
-            _ if cluster.groups.iter().any(|group| group.id == *id) => {}
+            _ if known.contains(id) => {}
             [only] => cluster.groups.push(Group {
                 id: id.clone(),
                 members: *members,

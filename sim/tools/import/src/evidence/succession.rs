@@ -45,6 +45,15 @@ impl Evidence {
 
     /// Returns the times at which a cluster took the place of another.
     fn births(&mut self) -> Vec<i64> {
+        let lines = SortedSet::from_iter(self.facts.iter().filter_map(|fact| match fact.event {
+            Event::Node(id, Sign::Alive) => Some((id, fact.at)),
+            _ => None,
+        }));
+        let starts = SortedSet::from_iter(self.facts.iter().filter_map(|fact| match fact.event {
+            Event::Node(id, Sign::Started(_)) => Some((id, fact.at)),
+            _ => None,
+        }));
+
         let mut births = Vec::new();
         let mut current = None;
         for (index, fact) in self.facts.iter().enumerate() {
@@ -61,7 +70,7 @@ impl Evidence {
                 _ => false,
             });
             let at = launch.unwrap_or(fact).at;
-            if self.nodes.keys().any(|id| runs_across(&self.facts, *id, at)) {
+            if self.nodes.keys().any(|id| runs_across(&lines, &starts, *id, at)) {
                 self.notes.insert(format!(
                     "a server started with another cluster id at {}, while others kept running; took all for one cluster",
                     date_time(at)
@@ -75,11 +84,10 @@ impl Evidence {
 }
 
 /// Returns true if a node logs before and after a time, with no start in between.
-fn runs_across(facts: &[Fact], node: i32, at: i64) -> bool {
-    let (earlier, later) = facts.split_at(facts.partition_point(|fact| fact.at < at));
-    let is_line = |fact: &&Fact| fact.event == Event::Node(node, Sign::Alive);
-    earlier.iter().rfind(is_line).and(later.iter().find(is_line)).is_some_and(|line| {
-        let mut until_then = later.iter().take_while(|fact| fact.at < line.at + START_MS);
-        !until_then.any(|fact| matches!(fact.event, Event::Node(id, Sign::Started(_)) if id == node))
-    })
+fn runs_across(lines: &SortedSet<(i32, i64)>, starts: &SortedSet<(i32, i64)>, node: i32, at: i64) -> bool {
+    let earlier = lines.range((node, i64::MIN)..(node, at)).next();
+    let later = lines.range((node, at)..(node, i64::MAX)).next();
+    earlier
+        .and(later)
+        .is_some_and(|(_, line)| starts.range((node, at)..(node, line + START_MS)).next().is_none())
 }

@@ -19,7 +19,9 @@ const ROUND_MS: i64 = 5_000;
 pub(super) struct Changes {
     pub shrinks: Vec<Shrink>,
     /// The brokers that were unregistered with no replica and no vote, each with the time.
-    pub retired: Vec<(i32, i64)>,
+    pub retired: SortedSet<(i32, i64)>,
+    /// The starts without partitions of brokers that had been in an ISR, by broker and time.
+    pub emptied: SortedSet<(i32, i64)>,
     /// The fencings that moved no leader, by broker and time.
     pub idle_fences: SortedSet<(i32, i64)>,
 }
@@ -36,6 +38,13 @@ struct Follower<'a> {
     /// The times at which a broker lost the lead of a partition.
     deposed: SortedSet<(i32, i64)>,
     elected: Option<i64>,
+    /// For each broker, the time since which it has been in some ISR with its present disks.
+    in_sync: SortedMap<i32, i64>,
+    /// The start of each node's last process.
+    launched: SortedMap<i32, i64>,
+    /// The topics whose configs the evidence has.
+    known_topics: SortedSet<&'a String>,
+    unclean_later: SortedSet<&'a String>,
 }
 
 pub(super) fn follow(evidence: &Evidence, story: &mut Story) -> Changes {
@@ -57,6 +66,10 @@ pub(super) fn follow(evidence: &Evidence, story: &mut Story) -> Changes {
         turns: evidence.facts.iter().filter(is_turn).map(|fact| fact.at).collect(),
         deposed: SortedSet::new(),
         elected: None,
+        in_sync: SortedMap::new(),
+        launched: SortedMap::new(),
+        known_topics: evidence.described.keys().chain(evidence.topic_names.values()).collect(),
+        unclean_later: described_as_unclean(evidence),
     };
 
     let mut fenced = SortedMap::new();
@@ -102,6 +115,7 @@ pub(super) fn follow(evidence: &Evidence, story: &mut Story) -> Changes {
             Event::Partition(change) => follower.partition(fact, change),
             _ => {}
         }
+        follower.follow_disks(fact);
         follower.state.apply(fact);
     }
 
@@ -112,14 +126,47 @@ pub(super) fn follow(evidence: &Evidence, story: &mut Story) -> Changes {
     changes
 }
 
+/// Lists the topics that `kafka-topics --describe` shows with unclean elections.
+fn described_as_unclean(evidence: &Evidence) -> SortedSet<&String> {
+    let described = evidence.facts.iter().rev().take_while(|fact| fact.at == UNDATED);
+    SortedSet::from_iter(described.filter_map(|fact| match &fact.event {
+        Event::Config { owner: Owner::Topic(topic), name, value: Some(value) } => {
+            (name == UNCLEAN && value == "true").then_some(topic)
+        }
+        _ => None,
+    }))
+}
+
 impl<'a> Follower<'a> {
+    fn follow_disks(&mut self, fact: &Fact) {
+        match fact.event {
+            Event::Partition(ref change) => {
+                for id in change.isr.iter().flatten() {
+                    self.in_sync.entry(*id).or_insert(fact.at);
+                }
+            }
+            Event::Node(id, Sign::Started(Stage::Process)) => _ = self.launched.insert(id, fact.at),
+            Event::Node(id, Sign::Empty) => {
+                let start = self.launched.remove(&id).unwrap_or(fact.at);
+                if self.in_sync.remove(&id).is_some_and(|since| since < start) && self.has_replicas(id) {
+                    self.changes.emptied.insert((id, fact.at));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn has_replicas(&self, id: i32) -> bool {
+        let mut partitions = self.state.topics.values().flat_map(SortedMap::values);
+        partitions.any(|it| it.replicas.as_ref().is_some_and(|all| all.contains(&id)))
+    }
+
     fn unregister(&mut self, at: i64, id: i32) {
         self.story.steps.push((at, Step::Unregister(id)));
         self.close_shrinks(at, &|_, shrink| shrink.involves(id));
 
-        let mut partitions = self.state.topics.values().flat_map(SortedMap::values);
-        let is_needed = partitions.any(|it| it.replicas.as_ref().is_some_and(|all| all.contains(&id)))
-            || self.evidence.nodes.get(&id).is_some_and(|node| node.is_voter);
+        let is_needed =
+            self.has_replicas(id) || self.evidence.nodes.get(&id).is_some_and(|node| node.is_voter);
         self.changes.retired.extend((!is_needed).then_some((id, at)));
     }
 
@@ -236,14 +283,8 @@ impl<'a> Follower<'a> {
         }
 
         // A topic whose configs the evidence lacks can override the brokers' value.
-        let is_known = dynamic.is_some()
-            || self.evidence.described.contains_key(&topic)
-            || self.evidence.topic_names.values().any(|name| *name == topic);
-        let mut described = self.evidence.facts.iter().rev().take_while(|fact| fact.at == UNDATED);
-        let is_on_later = described.any(|fact| {
-            matches!(&fact.event, Event::Config { owner: Owner::Topic(own), name, value: Some(value) }
-                if *own == topic && name == UNCLEAN && value == "true")
-        });
+        let is_known = dynamic.is_some() || self.known_topics.contains(&&topic);
+        let is_on_later = self.unclean_later.contains(&&topic);
         if !self.is_turn(at) {
             self.story.steps.push((at, Step::ElectUnclean { topic, index: change.index }));
         } else if setting.is_some() && is_known && !is_on_later {

@@ -3,6 +3,7 @@
 use trial_sorted::SortedSet;
 
 use super::Kind::{Kill, LinkDelay, Partition, Pause, SlowDisk};
+use super::downtime::Downtime;
 use super::{Finding, HEARTBEAT_MS, History, REACTION_MS, Story};
 use crate::evidence::facts::Sign;
 
@@ -33,9 +34,11 @@ pub(super) fn add(history: &History<'_>, shrinks: Vec<Shrink>, story: &mut Story
     let lag_ms = history.evidence.number("replica.lag.time.max.ms", 30_000);
     // A leader looks for slow followers twice in that time.
     let noticed_ms = lag_ms * 3 / 2;
-    let is_open = |shrink: &&Shrink, story: &Story| {
-        let mut faults = story.faults.iter().rev().filter(|fault| shrink.involves(fault.node));
-        !faults.any(|fault| fault.overlaps(shrink.at - lag_ms, shrink.at + HEARTBEAT_MS))
+    let mut down = Downtime::of(&story.faults);
+    let is_open = |shrink: &&Shrink, down: &Downtime| {
+        let is_down = |node| down.overlaps(node, shrink.at - lag_ms, shrink.at + HEARTBEAT_MS);
+        !is_down(shrink.leader)
+            && !is_down(shrink.follower)
             && [Sign::Fenced, Sign::Unregistered].iter().all(|sign| {
                 history
                     .between(shrink.follower, *sign, shrink.at - REACTION_MS, shrink.at + REACTION_MS)
@@ -44,11 +47,11 @@ pub(super) fn add(history: &History<'_>, shrinks: Vec<Shrink>, story: &mut Story
     };
 
     for (index, first) in shrinks.iter().enumerate() {
-        if !is_open(&first, story) {
+        if !is_open(&first, &down) {
             continue;
         }
         let wave = shrinks[index..].iter().take_while(|it| it.at - first.at <= lag_ms);
-        let wave = Vec::from_iter(wave.filter(|it| is_open(it, story)));
+        let wave = Vec::from_iter(wave.filter(|it| is_open(it, &down)));
         let peers = |node| {
             let ends = wave.iter().filter(|it| it.involves(node)).flat_map(|it| [it.leader, it.follower]);
             SortedSet::from_iter(ends.filter(|peer| *peer != node))
@@ -81,6 +84,7 @@ pub(super) fn add(history: &History<'_>, shrinks: Vec<Shrink>, story: &mut Story
         fault.kinds.extend(
             [Pause, Kill].into_iter().filter(|_| !is_recorded && !history.has_own_log(node, first.at)),
         );
+        down.add(&fault);
         story.faults.push(fault);
     }
 }

@@ -83,7 +83,8 @@ impl<'a> Life<'a> {
     }
 
     /// Returns true if a sign comes from a later process whose start the logs lack. `later` begins with that sign.
-    fn is_succeeded(&self, later: &[(Sign, &Fact)]) -> bool {
+    /// `turn` is the first of them that starts, stops or unfences the node.
+    fn is_succeeded(&self, later: &[(Sign, &Fact)], turn: Option<&(Sign, &Fact)>) -> bool {
         let (Some(ended), [(Sign::Alive | Sign::Stopping, fact), ..]) = (self.ended, later) else {
             return false;
         };
@@ -92,11 +93,9 @@ impl<'a> Life<'a> {
         }
 
         // The line may also belong to a slow shutdown, or to a start.
-        let is_turn =
-            |sign: &Sign| matches!(sign, Sign::Started(_) | Sign::Unfenced | Sign::Stopping | Sign::Stopped);
-        let mut lines = later.iter().filter(|(sign, _)| matches!(sign, Sign::Alive | Sign::Stopping));
-        lines.find(|(_, line)| line.at - ended > SHUTDOWN_MS).is_some_and(|(_, line)| {
-            match later.iter().find(|(sign, _)| is_turn(sign)) {
+        let late = &later[later.partition_point(|(_, line)| line.at - ended <= SHUTDOWN_MS)..];
+        late.iter().find(|(sign, _)| matches!(sign, Sign::Alive | Sign::Stopping)).is_some_and(|(_, line)| {
+            match turn {
                 Some((Sign::Stopped, _)) => false,
                 Some((Sign::Stopping, _)) | None => true,
                 Some((_, start)) => start.at - line.at > SETTLED_MS,
@@ -191,9 +190,12 @@ fn of_node<'a>(history: &History<'a>, signs: &[(Sign, &'a Fact)]) -> Vec<Life<'a
         |(sign, _): &&(Sign, &Fact)| matches!(sign, Sign::Started(_) | Sign::Unfenced | Sign::Stopping);
     let turns = Vec::from_iter(signs.iter().filter(is_turn));
 
+    let mut bounds =
+        signs.iter().enumerate().filter(|(_, it)| is_turn(it) || it.0 == Sign::Stopped).peekable();
     let mut lives = Vec::new();
     let mut life = Life::default();
     for (index, &(sign, fact)) in signs.iter().enumerate() {
+        bounds.next_if(|(place, _)| *place < index);
         let next = match sign {
             Sign::Started(stage) if !fact.is_standing && life.excludes(stage, fact.at) => {
                 Some(Life::default())
@@ -202,7 +204,7 @@ fn of_node<'a>(history: &History<'a>, signs: &[(Sign, &'a Fact)]) -> Vec<Life<'a
             Sign::Unfenced if life.stopping.is_some_and(|stop| fact.at - stop.at > HEARTBEAT_MS) => {
                 Some(Life { stages: vec![(Stage::BrokerRegistration(0), fact)], ..Life::default() })
             }
-            _ if life.is_succeeded(&signs[index..]) => {
+            _ if life.is_succeeded(&signs[index..], bounds.peek().map(|(_, bound)| *bound)) => {
                 Some(Life { surfaced: Some(fact), is_registered: true, ..Life::default() })
             }
             _ => None,

@@ -2,14 +2,15 @@
 //!
 //! Architecture invariant: a fault needs a sign that nothing else explains. Anything that another fault, the
 //! cluster's first start or its final shutdown can have caused is a result.
+//!
+//! Architecture invariant: no rule passes over all facts, faults or gaps for each event, since a log can span months.
 
 mod changes;
+mod downtime;
 mod lag;
 mod lives;
 mod outages;
 mod quorum;
-
-use std::ops::Range;
 
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
@@ -175,6 +176,18 @@ impl<'a> History<'a> {
         &later[..later.partition_point(|fact| fact.at <= until)]
     }
 
+    /// Returns the gaps that end in a span of time.
+    fn gaps_ending(&self, from: i64, until: i64) -> &[quorum::Gap] {
+        let later = &self.gaps[self.gaps.partition_point(|gap| gap.at < from)..];
+        &later[..later.partition_point(|gap| gap.at <= until)]
+    }
+
+    /// Returns the gaps that touch a span of time.
+    fn gaps_during(&self, from: i64, until: i64) -> &[quorum::Gap] {
+        let later = self.gaps_ending(from, UNDATED);
+        &later[..later.partition_point(|gap| gap.since <= until)]
+    }
+
     fn is_recorded(&self, at: i64) -> bool {
         self.evidence.is_recorded(at, at)
     }
@@ -228,13 +241,12 @@ pub(super) fn story(evidence: &Evidence) -> Story {
 
     let changes = changes::follow(evidence, &mut story);
     for (node, lives) in lives::of_all(&history) {
-        outages::add(&history, node, &lives, &changes.idle_fences, &mut story);
+        outages::add(&history, node, &lives, &changes, &mut story);
     }
     story.faults.stable_sort_by_key(|fault| fault.at);
-    for (node, at) in changes.retired {
-        for fault in story.faults.iter_mut().filter(|it| it.node == node && it.overlaps(at, at)) {
-            fault.retired = Some(at);
-        }
+    for fault in &mut story.faults {
+        let next = changes.retired.range((fault.node, fault.at)..=(fault.node, UNDATED)).next();
+        fault.retired = next.map(|(_, at)| *at).filter(|at| fault.overlaps(*at, *at));
     }
     end_at_holes(evidence, &mut story);
     story.shutdown = final_shutdown(evidence, &story);
@@ -257,9 +269,8 @@ fn end_at_holes(evidence: &Evidence, story: &mut Story) {
     let is_recorded =
         |fault: &&mut Finding| fault.grounds.iter().all(|(source, _)| *source == Source::MetadataLog);
     for fault in story.faults.iter_mut().filter(is_recorded) {
-        let spans =
-            |hole: &&Range<i64>| fault.at <= hole.start && fault.until.is_none_or(|end| end >= hole.end);
-        if let Some(hole) = evidence.holes.iter().find(spans) {
+        let next = evidence.holes.get(evidence.holes.partition_point(|hole| hole.start < fault.at));
+        if let Some(hole) = next.filter(|hole| fault.until.is_none_or(|end| end >= hole.end)) {
             fault.until = Some(hole.start + TICK_MS);
             fault.guesses.retain(|guess| *guess != "its end");
             fault.guesses.push("its end, since the metadata log has a gap");

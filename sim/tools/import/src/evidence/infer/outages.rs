@@ -1,14 +1,13 @@
 //! Finds the faults that one node's lives show: stops, deaths, silences and failed disks.
 
-use trial_sorted::SortedSet;
-
 use super::Kind::{DiskError, DiskFull, FileLost, Kill, Partition, Pause, PowerOff, Restart};
+use super::changes::Changes;
+use super::downtime::Downtime;
 use super::lives::Life;
 use super::{
     Finding, HEARTBEAT_MS, History, LAUNCH_MS, LEAD_MS, REACTION_MS, SETTLED_MS, Source, Story, TICK_MS,
 };
 use crate::evidence::facts::{Event, Fact, Sign, Stage, UNDATED};
-use crate::evidence::state::State;
 use crate::evidence::window::CALM_MS;
 
 /// The length of an outage of which only the end shows.
@@ -28,12 +27,12 @@ struct Outages<'a> {
     node: i32,
 }
 
-/// Adds a node's faults. `idle_fences` are the times at which a broker was fenced while it led no partition.
+/// Adds a node's faults.
 pub(super) fn add(
     history: &History<'_>,
     node: i32,
     lives: &[Life<'_>],
-    idle_fences: &SortedSet<(i32, i64)>,
+    changes: &Changes,
     story: &mut Story,
 ) {
     let outages = Outages { history, node };
@@ -48,9 +47,11 @@ pub(super) fn add(
         let next = lives.get(index + 1);
         let back = next.and_then(Life::start);
         let repaired = life.stopping.filter(|_| life.fatal.is_none()).or(back);
-        story
-            .faults
-            .extend(life.silences.iter().filter_map(|[fenced, ended]| outages.silence(fenced, ended)));
+        let mut last_end = 0;
+        for [fenced, ended] in &life.silences {
+            story.faults.extend(outages.silence(fenced, ended, last_end));
+            last_end = if ended.event == fenced.event { fenced.at } else { ended.at };
+        }
         story.faults.extend(life.failed_dirs.iter().map(|(dir, fact)| outages.disk(*dir, fact, repaired)));
 
         let out_of_space = life.fatal.filter(|fatal| {
@@ -76,17 +77,17 @@ pub(super) fn add(
             || !history.evidence.nodes.get(&node).is_some_and(|it| it.is_broker)
             || life.stopping.is_some()
         {
-            let was_idle = life.fenced.is_some_and(|fact| idle_fences.contains(&(node, fact.at)));
+            let was_idle = life.fenced.is_some_and(|fact| changes.idle_fences.contains(&(node, fact.at)));
             story.faults.extend(outages.stop(life, next).or_else(|| outages.death(life, next, was_idle)));
         }
         let killed = story.faults.last().filter(|it| it.node == node && it.kinds[0] == Kill).map(|it| it.at);
-        story.faults.extend(next.and_then(|next| outages.wipe(killed, next)));
+        story.faults.extend(next.and_then(|next| outages.wipe(killed, next, changes)));
     }
 
+    let full = Downtime::of(story.faults.iter().filter(|it| it.node == node && it.kinds[0] == DiskFull));
     for burst in history.between(node, Sign::DiskFull, 0, UNDATED).chunk_by(|a, b| b.at - a.at < CALM_MS) {
         let at = burst[0].at;
-        let mut own = story.faults.iter().filter(|it| it.node == node && it.kinds[0] == DiskFull);
-        if !own.any(|fault| fault.overlaps(at, at + CALM_MS)) {
+        if !full.overlaps(node, at, at + CALM_MS) {
             story
                 .remark(at, &format!("node {node} had no space left on a disk; disk_full would repeat that"));
         }
@@ -126,10 +127,10 @@ impl Outages<'_> {
         let start = life.start()?;
         let (_, serving) = life.stages.iter().find(|(stage, _)| *stage == Stage::Serving)?;
         let is_registration = |stage: &Stage| matches!(stage, Stage::BrokerRegistration(_));
-        let mut all = self.history.signs.keys();
+        let [first, last] = [0, u64::MAX].map(|it| (self.node, Sign::Started(Stage::BrokerRegistration(it))));
         let is_lacking = evidence.is_recorded(start.at, serving.at)
             && !life.stages.iter().any(|(stage, _)| is_registration(stage))
-            && all.any(|key| matches!(key, (node, Sign::Started(stage)) if *node == self.node && is_registration(stage)));
+            && self.history.signs.range(first..=last).next().is_some();
         is_lacking.then_some(start)
     }
 
@@ -180,11 +181,8 @@ impl Outages<'_> {
             next.stages.iter().any(|(stage, _)| matches!(stage, Stage::Process | Stage::Serving))
         });
         let is_logged = has_server_log && self.history.has_own_log(self.node, noticed - LEAD_MS);
-        let has_resigned = self.history.gaps.iter().any(|gap| {
-            gap.leader == self.node
-                && gap.is_handover()
-                && (at - TICK_MS..noticed - REACTION_MS).contains(&gap.at)
-        });
+        let gaps = self.history.gaps_ending(at - TICK_MS, noticed - REACTION_MS - 1);
+        let has_resigned = gaps.iter().any(|gap| gap.leader == self.node && gap.is_handover());
         match next.and_then(|next| next.loaded) {
             Some((true, fact)) => {
                 fault.kinds = vec![Restart];
@@ -213,12 +211,14 @@ impl Outages<'_> {
         Some(fault)
     }
 
-    fn silence(&self, fenced: &Fact, ended: &Fact) -> Option<Finding> {
+    /// The silence began after `last_end`, even if the logs lack the unfencing that ended the one before.
+    fn silence(&self, fenced: &Fact, ended: &Fact, last_end: i64) -> Option<Finding> {
         let history = self.history;
         let lasted = ended.at - fenced.at;
+        let recent = history.gaps_ending(fenced.at - history.session_ms - HEARTBEAT_MS, fenced.at);
         // A controller that wakes up fences brokers that are well, and a new one those that still wait for the old.
         let is_misjudged =
-            history.gaps.iter().filter(|gap| gap.leader != self.node).any(|gap| match gap.successor {
+            recent.iter().filter(|gap| gap.leader != self.node).any(|gap| match gap.successor {
                 None => (0..HEARTBEAT_MS).contains(&(fenced.at - gap.at)) && lasted < history.session_ms,
                 Some(_) => {
                     (0..HEARTBEAT_MS).contains(&(fenced.at - gap.at - history.session_ms))
@@ -232,7 +232,7 @@ impl Outages<'_> {
 
         let alive =
             history.between(self.node, Sign::Unfenced, 0, fenced.at - 1).last().map_or(0, |fact| fact.at);
-        let (at, is_measured) = self.onset(fenced.at, alive, fenced.at);
+        let (at, is_measured) = self.onset(fenced.at, alive.max(last_end), fenced.at);
         let mut fault = Finding::new(self.node, &[Pause, Partition], at, Some(ended.at));
         fault.guesses.extend((!is_measured).then_some("its start"));
         if ended.event != Event::Node(self.node, Sign::Unfenced)
@@ -278,18 +278,12 @@ impl Outages<'_> {
     }
 
     /// Finds a broker that held replicas, and came back with none.
-    fn wipe(&self, killed: Option<i64>, next: &Life<'_>) -> Option<Finding> {
+    fn wipe(&self, killed: Option<i64>, next: &Life<'_>, changes: &Changes) -> Option<Finding> {
         let back = next.start()?.at;
         let empty = self.history.between(self.node, Sign::Empty, back, next.unfenced?.at).first()?;
-        let mut state = State::default();
-        let mut was_in_sync = false;
-        for fact in self.history.evidence.facts.iter().take_while(|fact| fact.at < back) {
-            was_in_sync |= matches!(&fact.event, Event::Partition(it) if it.isr.iter().flatten().any(|id| *id == self.node));
-            was_in_sync &= fact.event != Event::Node(self.node, Sign::Empty);
-            state.apply(fact);
+        if !changes.emptied.contains(&(self.node, empty.at)) {
+            return None;
         }
-        let mut partitions = state.topics.values().flat_map(|topic| topic.values());
-        partitions.find(|it| was_in_sync && it.replicas.iter().flatten().any(|id| *id == self.node))?;
 
         let at = killed.map_or(back - STEP_MS, |at| at + STEP_MS);
         let mut fault = Finding::new(self.node, &[FileLost], at, Some(at));
@@ -311,7 +305,7 @@ impl Outages<'_> {
         // A new controller starts all sessions again.
         let mut elections = Vec::new();
         let mut reach = last_heard;
-        for gap in history.gaps.iter().rev().skip_while(|gap| gap.at > expired) {
+        for gap in history.gaps_ending(0, expired).iter().rev() {
             if gap.at <= (reach - HEARTBEAT_MS).max(alive) {
                 break;
             }
@@ -371,7 +365,7 @@ impl Outages<'_> {
         let alive =
             history.between(self.node, Sign::Alive, born, back - LEAD_MS).last().map_or(born, |fact| fact.at);
         let deposed = history
-            .gaps
+            .gaps_during(alive - REACTION_MS, back)
             .iter()
             .rfind(|gap| gap.leader == self.node && (alive - REACTION_MS..back).contains(&gap.since));
         if let Some(gap) = deposed.filter(|gap| gap.is_measured) {
@@ -388,7 +382,7 @@ impl Outages<'_> {
             (_, Some(gap)) => (gap.since, false),
             _ => {
                 let headless = history
-                    .gaps
+                    .gaps_during(back - REACTION_MS, back)
                     .iter()
                     .find(|gap| gap.is_measured && (gap.since..gap.at + REACTION_MS).contains(&back));
                 (headless.map_or(back - ASSUMED_MS, |gap| gap.since).max(alive), false)

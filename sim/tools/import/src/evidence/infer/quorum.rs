@@ -1,6 +1,9 @@
 //! Finds the faults of controllers that did not end their process.
 
+use trial_sorted::Sort;
+
 use super::Kind::{ClockSkew, Kill, Partition, Pause, PowerOff, Restart};
+use super::downtime::Downtime;
 use super::{Finding, HEARTBEAT_MS, History, LEAD_MS, REACTION_MS, Source, Story, TICK_MS};
 use crate::evidence::facts::{Event, Fact, Sign, UNDATED};
 
@@ -74,19 +77,20 @@ pub(super) fn add(history: &History<'_>, story: &mut Story) {
     let voters =
         Vec::from_iter(history.evidence.nodes.iter().filter(|(_, node)| node.is_voter).map(|(id, _)| *id));
 
+    let mut down = Downtime::of(&story.faults);
     for gap in history.gaps.iter().filter(|gap| gap.since > history.evidence.formed) {
-        lost_leader(history, &voters, gap, story);
+        lost_leader(history, &voters, gap, &mut down, story);
     }
     if let [only] = voters[..] {
         unreachable_controller(history, only, story);
+        down = Downtime::of(&story.faults);
     }
     for voter in &voters {
-        lost_follower(history, &voters, *voter, story);
+        lost_follower(history, &voters, *voter, &mut down, story);
     }
 
     for gap in history.gaps.iter().filter(|gap| gap.is_long() && gap.since > history.evidence.formed) {
-        let is_down =
-            |id: &&i32| story.faults.iter().any(|it| it.node == **id && it.overlaps(gap.since, gap.at));
+        let is_down = |id: &&i32| down.overlaps(**id, gap.since, gap.at);
         if 2 * voters.iter().filter(is_down).count() < voters.len() {
             story.remark(
                 gap.since,
@@ -96,14 +100,9 @@ pub(super) fn add(history: &History<'_>, story: &mut Story) {
     }
 }
 
-fn lost_leader(history: &History<'_>, voters: &[i32], gap: &Gap, story: &mut Story) {
+fn lost_leader(history: &History<'_>, voters: &[i32], gap: &Gap, down: &mut Downtime, story: &mut Story) {
     let node = gap.leader;
-    let is_down = |id: &&i32| {
-        story
-            .faults
-            .iter()
-            .any(|it| it.node == **id && it.overlaps(gap.since - AFTERMATH_MS, gap.at + TICK_MS))
-    };
+    let is_down = |id: &&i32| down.overlaps(**id, gap.since - AFTERMATH_MS, gap.at + TICK_MS);
     if is_down(&&node)
         || 2 * voters.iter().filter(is_down).count() >= voters.len()
         || story.shutdown.is_some_and(|at| gap.at >= at)
@@ -131,6 +130,7 @@ fn lost_leader(history: &History<'_>, voters: &[i32], gap: &Gap, story: &mut Sto
             if gap.successor.is_some() { &[Kill, PowerOff, Restart] } else { &[Pause, ClockSkew] };
         fault = Finding::new(node, kinds, fault.at, Some(gap.at));
         fault.grounds.push((Source::MetadataLog, "the only controller wrote nothing"));
+        down.add(&fault);
         return story.faults.push(fault);
     }
 
@@ -144,6 +144,7 @@ fn lost_leader(history: &History<'_>, voters: &[i32], gap: &Gap, story: &mut Sto
             fault.guesses.push("its end");
         }
     }
+    down.add(&fault);
     story.faults.push(fault);
 }
 
@@ -163,15 +164,20 @@ fn unreachable_controller(history: &History<'_>, controller: i32, story: &mut St
         history.evidence.nodes.iter().filter(|(id, node)| node.is_broker && **id != controller).count();
     let is_silence =
         |fault: &Finding| fault.node != controller && matches!(fault.kinds[0], Pause | Partition);
-    for first in Vec::from_iter(story.faults.iter().filter(|fault| is_silence(fault)).cloned()) {
-        let is_along =
-            |fault: &Finding| is_silence(fault) && (0..2 * HEARTBEAT_MS).contains(&(fault.at - first.at));
-        if story.faults.iter().filter(|fault| is_along(fault)).count() < brokers.max(2) {
+    let mut silences = Vec::from_iter(story.faults.extract_if(.., |fault| is_silence(fault)));
+    silences.stable_sort_by_key(|fault| fault.at);
+
+    let mut rest = &silences[..];
+    while let [first, others @ ..] = rest {
+        let (along, later) = rest.split_at(rest.partition_point(|it| it.at - first.at < 2 * HEARTBEAT_MS));
+        if along.len() < brokers.max(2) {
+            story.faults.push(first.clone());
+            rest = others;
             continue;
         }
 
-        let until =
-            story.faults.extract_if(.., |fault| is_along(fault)).filter_map(|fault| fault.until).min();
+        rest = later;
+        let until = along.iter().filter_map(|fault| fault.until).min();
         let mut fault = Finding::new(controller, &[Partition, Pause], first.at, until);
         fault.grounds.push((history.source(first.at), "it fenced all brokers at once, and none restarted"));
         fault.guesses.extend(["its start", "that the controller failed and not the brokers"]);
@@ -180,11 +186,9 @@ fn unreachable_controller(history: &History<'_>, controller: i32, story: &mut St
 }
 
 /// Finds a voter that nobody fenced, by the failed requests that its leader logs.
-fn lost_follower(history: &History<'_>, voters: &[i32], node: i32, story: &mut Story) {
-    let is_headless = |at| history.gaps.iter().any(|gap| gap.is_long() && (gap.since..gap.at).contains(&at));
-    let is_well = |story: &Story, id, from: i64, until| {
-        !story.faults.iter().any(|it| it.node == id && it.overlaps(from - AFTERMATH_MS, until))
-    };
+fn lost_follower(history: &History<'_>, voters: &[i32], node: i32, down: &mut Downtime, story: &mut Story) {
+    let is_headless = |at: i64| history.gaps_during(at + 1, at).iter().any(Gap::is_long);
+    let is_well = |down: &Downtime, id, from: i64, until| !down.overlaps(id, from - AFTERMATH_MS, until);
     let elections = Vec::from_iter(
         history.evidence.facts.iter().filter(|fact| matches!(fact.event, Event::Elected { .. })),
     );
@@ -193,7 +197,7 @@ fn lost_follower(history: &History<'_>, voters: &[i32], node: i32, story: &mut S
         fact.writer().is_some_and(|id| {
             let leads =
                 election.is_some_and(|it| matches!(it.event, Event::Elected { node, .. } if node == id));
-            (leads || (voters.contains(&id) && is_headless(fact.at))) && is_well(story, id, fact.at, fact.at)
+            (leads || (voters.contains(&id) && is_headless(fact.at))) && is_well(down, id, fact.at, fact.at)
         })
     };
     let Some(first_line) =
@@ -208,7 +212,7 @@ fn lost_follower(history: &History<'_>, voters: &[i32], node: i32, story: &mut S
         UNDATED,
     );
     let missed = Vec::from_iter(
-        missed.iter().copied().filter(is_credible).filter(|it| is_well(story, node, it.at, it.at + TICK_MS)),
+        missed.iter().copied().filter(is_credible).filter(|it| is_well(down, node, it.at, it.at + TICK_MS)),
     );
 
     // Over a longer gap, a frozen node stays silent and one that is cut off keeps complaining.
@@ -227,7 +231,7 @@ fn lost_follower(history: &History<'_>, voters: &[i32], node: i32, story: &mut S
             .is_some_and(|leader| !history.between(leader, Sign::Waiting, first.at, last.at).is_empty());
         if (burst.len() < 3 && !has_timed_out)
             || last.at - first.at < ELECTION_MS
-            || !is_well(story, node, first.at, last.at)
+            || !is_well(down, node, first.at, last.at)
         {
             continue;
         }
@@ -249,6 +253,7 @@ fn lost_follower(history: &History<'_>, voters: &[i32], node: i32, story: &mut S
             fault.peers.extend(first.writer());
             fault.guesses.push("which of the two was cut off");
         }
+        down.add(&fault);
         story.faults.push(fault);
     }
 }

@@ -9,6 +9,8 @@ use crate::evidence::facts::commonest;
 
 /// A longer text is taken for a file as Kafka wrote it.
 pub(super) const LENGTH_MAX: usize = 256 << 10;
+/// No line that matters is longer, and each part that is joined costs a pass over the line.
+const JOINED_MAX: usize = 4 << 10;
 
 /// The openings of lines that matter, each with a part that the whole line has.
 const ENDS: [(&str, &str); 6] = [
@@ -70,7 +72,7 @@ impl Reader<'_> {
 
     /// Returns the text between two lines, if `next` continues `last`, with which `whole` ends.
     fn glue(&self, whole: &str, last: &str, next: &str, width: Option<usize>) -> Option<&'static str> {
-        if !may_continue(next) || !(is_of_log(whole) || is_topic(whole)) {
+        if whole.len() > JOINED_MAX || !may_continue(next) || !(is_of_log(whole) || is_topic(whole)) {
             return None;
         }
         if let Some((phrase, _)) = self.phrase(next) {
