@@ -120,6 +120,10 @@ pub(super) struct PartitionFact {
     /// The name. Until all evidence is read, it can be `#` and the id.
     pub topic: String,
     pub index: u32,
+    /// A hash of the topic's id, if a line of a log has it beside the name.
+    pub topic_id: Option<u64>,
+    /// The partition epoch.
+    pub epoch: Option<i32>,
     /// -1 if there is none.
     pub leader: Option<i32>,
     pub isr: Option<Vec<i32>>,
@@ -173,6 +177,8 @@ pub(crate) struct Evidence {
     pub(super) facts: Vec<Fact>,
     pub(super) nodes: SortedMap<i32, NodeFacts>,
     pub(super) topic_names: SortedMap<String, String>,
+    /// The names that lines give beside an id. Unlike `topic_names`, they do not mean that the whole topic is known.
+    pub(super) mentioned_names: SortedMap<String, String>,
     /// The topics of `kafka-topics --describe`, with their counts.
     pub(super) described: SortedMap<String, Topic>,
     /// The first and the last row for each group, topic and partition.
@@ -225,6 +231,10 @@ impl Mark {
 impl Fact {
     pub fn writer(&self) -> Option<i32> {
         if let Origin::Log { writer, .. } = self.origin { writer } else { None }
+    }
+
+    pub fn partition(&self) -> Option<&PartitionFact> {
+        if let Event::Partition(it) = &self.event { Some(it) } else { None }
     }
 
     pub fn is_metadata(&self) -> bool {
@@ -283,9 +293,7 @@ impl Evidence {
 
     /// Orders the facts by time, and drops the copies that replicas of the metadata log have.
     pub(super) fn sort(&mut self) {
-        // An export can have the newest line first, and a topic must come before its partitions.
-        let rank = |fact: &Fact| (fact.origin, !matches!(fact.event, Event::Created(_)));
-        self.facts.stable_sort_by(|a, b| a.at.cmp(&b.at).then_with(|| rank(a).cmp(&rank(b))));
+        self.facts.stable_sort_by(|a, b| a.at.cmp(&b.at).then_with(|| a.origin.cmp(&b.origin)));
         self.facts.dedup();
     }
 

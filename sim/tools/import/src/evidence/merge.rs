@@ -28,7 +28,7 @@ impl Evidence {
         self.sort();
         self.mark_replays();
         let zone = clock::align(self);
-        self.sort();
+        self.order();
 
         self.find_holes(zone.unwrap_or(0));
         self.keep_one_cluster();
@@ -147,8 +147,9 @@ impl Evidence {
                 _ => return true,
             };
             if let Some(id) = topic.strip_prefix('#') {
-                unknown.extend((!self.topic_names.contains_key(id)).then(|| id.to_owned()));
-                *topic = self.topic_names.get(id).cloned().unwrap_or_else(|| format!("topic-{id}"));
+                let name = self.topic_names.get(id).or(self.mentioned_names.get(id));
+                unknown.extend(name.is_none().then(|| id.to_owned()));
+                *topic = name.cloned().unwrap_or_else(|| format!("topic-{id}"));
             }
             true
         });

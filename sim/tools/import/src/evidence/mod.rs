@@ -2,9 +2,10 @@
 //!
 //! ```text
 //! read: files -> facts
-//!    -> merge, clock, succession: one history
+//!    -> merge, clock, order, succession: one history
 //!    -> infer: faults, operators' steps, and the cluster's responses
 //!    -> window: the part to replay
+//!    -> check: an error if the history contradicts itself
 //!    -> cluster, groups: the Description at its start
 //!    -> node_config, script, steps: the tables and the timeline
 //! ```
@@ -12,6 +13,7 @@
 //! Architecture invariant: no line of a log reaches the output. Only numbers, the names of topics, groups and
 //! racks, and the configs that Trial acts on do.
 
+mod check;
 mod clock;
 mod cluster;
 mod facts;
@@ -19,6 +21,7 @@ mod groups;
 mod infer;
 mod merge;
 mod node_config;
+mod order;
 mod read;
 mod script;
 mod state;
@@ -60,6 +63,12 @@ impl Evidence {
         let zone = self.merge(&cluster.origin)?;
         let story = infer::story(&self);
         let window = Window::choose(&story, options, zone, &mut cluster.notes)?;
+        if let Some(what) = check::contradiction(&self, window) {
+            return Err(ImportError::new(
+                &cluster.origin,
+                format!("the evidence contradicts itself: {what}"),
+            ));
+        }
         cluster.notes.extend(notes(&story, window).into_iter().chain(self.take_notes()));
 
         let known_ids =

@@ -4,6 +4,7 @@ use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::facts::{Event, Fact, Owner, PartitionFact};
+use super::order::are_close;
 
 /// The records that create a topic follow each other within this time.
 const CREATION_MS: i64 = 300;
@@ -107,14 +108,19 @@ impl State {
             Event::Partition(it) => &it.topic,
             _ => return fact.is_standing,
         };
-        fact.is_standing || self.created.get(topic).is_some_and(|at| fact.at - at < CREATION_MS)
+        let is_of_creation = |at: &i64| match fact.is_replayed() {
+            true => are_close(fact.at, *at, CREATION_MS),
+            false => fact.at - at < CREATION_MS,
+        };
+        fact.is_standing || self.created.get(topic).is_some_and(is_of_creation)
     }
 
     /// A controller can take seconds to log the partitions of a large topic.
     fn follow_creation(&mut self, fact: &Fact) {
         if let Event::Partition(it) = &fact.event
             && it.is_new
-            && let Some(last) = self.created.get_mut(&it.topic).filter(|last| fact.at - **last < CREATION_MS)
+            && let Some(last) =
+                self.created.get_mut(&it.topic).filter(|last| are_close(fact.at, **last, CREATION_MS))
         {
             *last = fact.at;
         }

@@ -5,6 +5,7 @@ use trial_sorted::{SortedMap, SortedSet};
 use super::lag::{End, Shrink};
 use super::{HEARTBEAT_MS, Outcome, SETTLED_MS, Step, Story, TICK_MS};
 use crate::evidence::facts::{Event, Evidence, Fact, Owner, PartitionFact, Sign, Stage, UNDATED};
+use crate::evidence::order::are_close;
 use crate::evidence::state::{Partition, State};
 
 const UNCLEAN: &str = "unclean.leader.election.enable";
@@ -266,9 +267,8 @@ impl<'a> Follower<'a> {
     }
 
     fn is_turn(&self, at: i64) -> bool {
-        self.turns
-            .get(self.turns.partition_point(|turn| *turn < at - TURN_MS))
-            .is_some_and(|turn| *turn <= at + TURN_MS)
+        let (earlier, later) = self.turns.split_at(self.turns.partition_point(|turn| *turn < at));
+        earlier.last().into_iter().chain(later.first()).any(|turn| are_close(*turn, at, TURN_MS))
     }
 
     fn unclean_election(&mut self, at: i64, change: &PartitionFact) {

@@ -28,6 +28,9 @@ const WRITERS: [&str; 9] = [
 /// The cause in a stack trace is no further from the line that has its time.
 const TRACE_LINES_MAX: usize = 100;
 
+/// Kafka's `Uuid.ZERO_UUID`.
+const NO_TOPIC_ID: &str = "AAAAAAAAAAAAAAAAAAAAAA";
+
 /// A line with a known phrase.
 pub(super) struct Line<'a> {
     pub text: &'a str,
@@ -204,7 +207,7 @@ impl Entry<'_> {
                 self.sign(writer?, Sign::Started(Stage::Process));
             }
             Meaning::ZkBrokers => self.zookeeper_brokers(values),
-            _ => return self.partition(line, meaning).or_else(|| self.replayed(values, meaning)),
+            _ => return self.partition(line, meaning).or_else(|| self.replayed(line, meaning)),
         }
         Some(())
     }
@@ -248,7 +251,8 @@ impl Entry<'_> {
     }
 
     /// Reads a record that a controller has logged.
-    fn replayed(&mut self, values: &[&str], meaning: Meaning) -> Option<()> {
+    fn replayed(&mut self, line: &Line<'_>, meaning: Meaning) -> Option<()> {
+        let values = &line.values;
         self.is_replayed = true;
 
         let event = match meaning {
@@ -259,13 +263,17 @@ impl Entry<'_> {
                 Event::Created(values[0].to_owned())
             }
             Meaning::ReplayedDeletion => Event::Deleted(values[0].to_owned()),
-            Meaning::ReplayedPartition => Event::Partition(Box::new(PartitionFact {
-                is_new: true,
-                ..partition_fields(named(values[0])?, values[1])
-            })),
+            Meaning::ReplayedPartition => self.change(
+                line,
+                PartitionFact { is_new: true, ..partition_fields(named(values[0])?, values[1]) },
+            ),
             Meaning::ReplayedMove => {
-                let name = format!("{}-{}", word(values[1]), field(values[0], "partitionId")?);
-                Event::Partition(Box::new(partition_fields(named(&name)?, values[0])))
+                // Releases differ in what follows the name, so any other line with this id knows it better.
+                let id = field(values[0], "topicId")?;
+                let name = word(around(values[1], ". (isr").map_or(values[1], |(name, _)| name));
+                self.evidence.mentioned_names.entry(id.to_owned()).or_insert_with(|| name.to_owned());
+                let partition = named(&format!("#{id}-{}", field(values[0], "partitionId")?))?;
+                self.change(line, partition_fields(partition, values[0]))
             }
             Meaning::ReplayedConfig => {
                 let owner = match (values[0], values[1]) {
@@ -325,9 +333,12 @@ impl Entry<'_> {
                 }
             }
             Meaning::PartitionState => {
-                let name =
-                    format!("{}-{}", field(values[1], "topicName")?, field(values[1], "partitionIndex")?);
-                let fact = partition_fields(named(&name)?, values[1]);
+                let state = values.last()?;
+                let partition = match field(state, "topicName") {
+                    Some(topic) => named(&format!("{topic}-{}", field(state, "partitionIndex")?)),
+                    None => named(values[1]),
+                };
+                let fact = partition_fields(partition?, state);
                 // A follower may hear of a change late.
                 self.is_standing = fact.leader != leader;
                 fact
@@ -349,8 +360,26 @@ impl Entry<'_> {
             }
             _ => return None,
         };
-        self.add(Event::Partition(Box::new(fact)));
+        let event = self.change(line, fact);
+        self.add(event);
         Some(())
+    }
+
+    /// Adds the partition's epoch and the topic's id, if the line has them.
+    fn change(&mut self, line: &Line<'_>, fact: PartitionFact) -> Event {
+        let after =
+            |marks: &[&str]| marks.iter().find_map(|mark| Some(around(&line.text[line.at..], mark)?.1));
+        let epoch =
+            after(&["partitionEpoch=", "partitionEpoch: ", "with partition epoch ", "version updated to "]);
+        let epoch = epoch.and_then(|text| {
+            id(text.trim_start_matches(char::is_numeric).strip_prefix(" -> ").unwrap_or(text))
+        });
+
+        let topic_id = after(&["with topic id Some(", "with topic ID "])
+            .and_then(|text| text.split([')', ' ', ':']).next());
+        let topic_id = topic_id.filter(|id| id.len() == NO_TOPIC_ID.len() && *id != NO_TOPIC_ID);
+        self.evidence.mentioned_names.extend(topic_id.map(|id| (id.to_owned(), fact.topic.clone())));
+        Event::Partition(Box::new(PartitionFact { epoch, topic_id: topic_id.map(fingerprint), ..fact }))
     }
 
     fn sign(&mut self, node: i32, sign: Sign) {

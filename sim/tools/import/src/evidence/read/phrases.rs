@@ -124,6 +124,7 @@ pub(super) static PHRASES: &[(&str, Phrase)] = &[
     ("] Leader * *starts at leader epoch *ISR [*]", Log(Leads)),
     ("] Follower * starts at leader epoch *Current leader is #.", Log(FollowsLeader)),
     ("Skipped the become-*PartitionState(*)", Log(PartitionState)),
+    ("Skipped the become-* for * with *PartitionRegistration(*)", Log(PartitionState)),
     ("Shrinking ISR *from * to *", Log(Shrinks)),
     ("Expanding ISR * to *", Log(NewIsr)),
     ("ISR updated to * and", Log(NewIsr)),

@@ -3,6 +3,8 @@
 use trial_java::calendar::{self, Zone};
 use trial_text::sieve::{integer, shaped};
 
+use crate::evidence::clock::whole_zone;
+
 /// The forms of `date` and of Kibana, each with its number of words.
 const SPELLED: [(&str, usize); 4] = [
     ("EEE MMM d HH:mm:ss z yyyy", 6),
@@ -26,14 +28,33 @@ pub(in crate::evidence) struct Stamps {
     midnight: Option<i64>,
 }
 
+impl Stamp {
+    /// Gives a time in whole seconds the fraction that a container's runtime saw a moment later.
+    fn refined(self, outer: Stamp) -> Stamp {
+        let ahead = outer.at - self.at;
+        match ahead - whole_zone(ahead) {
+            delay @ 0..2_000 => Stamp { at: self.at + delay.min(999), ..self },
+            _ => self,
+        }
+    }
+}
+
 impl Stamps {
     /// Returns the time of a line whose message is at `message`. Kafka's own time follows that of a container.
     pub fn of_line(&mut self, line: &str, message: usize) -> Option<Stamp> {
         const SHAPE: &str = "0000?00?00?00:00:00";
         let (prefix, rest) = line.split_at(message);
-        match shaped(prefix, SHAPE).last() {
-            Some(at) => self.iso(&prefix[*at..]),
-            None => since_1970(prefix)
+        match shaped(prefix, SHAPE)[..] {
+            [ref outer @ .., at] => {
+                let own = self.iso(&prefix[at..])?;
+                if matches!(prefix.as_bytes()[at + SHAPE.len()..], [b',' | b'.', b'0'..=b'9', ..]) {
+                    return Some(own);
+                }
+                let outer =
+                    outer.last().and_then(|at| self.iso(&prefix[*at..])).or_else(|| since_1970(prefix));
+                Some(outer.map_or(own, |outer| own.refined(outer)))
+            }
+            [] => since_1970(prefix)
                 .or_else(|| spelled(prefix))
                 .or_else(|| self.iso(&rest[*shaped(rest, SHAPE).last()?..])),
         }
