@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
-use trial_import::{FailingPart, ImportOptions, Imported, PARTITIONS_DEFAULT};
+use trial_import::{FailingPart, FileAccount, ImportOptions, Imported, PARTITIONS_DEFAULT};
 use trial_sorted::SortedMap;
 
 use crate::input;
@@ -130,7 +130,7 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
     };
 
     import.write(&imported.toml)?;
-    print_notes(&imported.summary, &imported.notes);
+    print_notes(&imported.summary, &imported.files, &imported.notes);
     for line in &imported.timeline {
         complain!("{line}");
     }
@@ -162,12 +162,15 @@ pub fn in_place_of_scenario(named: &str, options: ImportOptions) -> Result<Optio
     };
 
     let imported = trial_import::from_files(&files, &options)?;
-    print_notes(&imported.summary, &imported.notes);
+    print_notes(&imported.summary, &[], &imported.notes);
     Ok(Some(imported))
 }
 
-fn print_notes(summary: &str, notes: &[String]) {
+fn print_notes(summary: &str, files: &[FileAccount], notes: &[String]) {
     complain!("imported {summary}");
+    for file in files {
+        complain!("{file}");
+    }
     for note in notes {
         complain!("note: {note}");
     }

@@ -98,7 +98,7 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
     let traffic: f64 = topics.iter().map(|topic| topic.average * topic.record_bytes as f64).sum();
     let summary =
         format!("{} with {}/s on average", counted(topics.len() as u64, "topic"), bytes(traffic as u64));
-    print_notes(&summary, &notes);
+    print_notes(&summary, &[], &notes);
     Ok(true)
 }
 

@@ -15,7 +15,10 @@ use crate::connect::ConnectSetup;
 use crate::description::{Companions, Description, Node, first_few};
 use crate::evidence::{Evidence, Scanned, may_be_evidence};
 use crate::mirrors::{self, Mirroring};
-use crate::{ImportError, ImportOptions, compose, dropped, foreign, helm, kubernetes, properties, terraform};
+use crate::{
+    FileAccount, ImportError, ImportOptions, compose, dropped, foreign, helm, kubernetes, properties,
+    terraform,
+};
 
 pub(crate) const FILE_MIB_MAX: u64 = 64;
 const EXPECTED: &str = "expected a broker's server.properties, a docker-compose file with a Kafka service, resources for \
@@ -51,6 +54,7 @@ pub(crate) struct Sources {
     /// The origin, and the notes from reading the files.
     start: Description,
     pub evidence: Evidence,
+    pub accounts: Vec<FileAccount>,
     /// The files of folders that could not be parsed. Beside evidence, they only get a note.
     malformed: Vec<ImportError>,
     /// True if the user named a file that is no evidence.
@@ -380,8 +384,19 @@ impl Sources {
         added
     }
 
+    /// A file is tried in several formats, and the last that fits counts.
+    fn account(&mut self, account: FileAccount) {
+        let earlier = self.accounts.pop_if(|last| last.file == account.file);
+        self.accounts
+            .push(earlier.filter(|it| it.format.is_some() && account.format.is_none()).unwrap_or(account));
+    }
+
     fn scan(&mut self, path: &Path) -> Result<Scanned, ImportError> {
-        let scanned = self.evidence.scan(path)?;
+        let (scanned, account) = self.evidence.scan(path)?;
+        // A data folder has thousands of segments and indexes.
+        if account.format.is_some() || (account.total > 0 && !is_of_data(path)) {
+            self.account(account);
+        }
         if let Scanned::Evidence(pasted) = &scanned {
             let servers = pasted.iter().filter(|config| properties::is_of_server(config));
             self.pasted.extend(servers.map(|config| properties::node(shown(path), config.clone())));
@@ -420,51 +435,77 @@ impl Sources {
             _ => read(path)?,
         };
         self.has_named |= is_named;
-        if terraform::is_terraform(path, &text) {
-            self.terraform.push(terraform::Source { path: path.to_owned(), text, is_named });
-            return Ok(());
-        }
-        if !is_yaml(path, &text) {
-            let config = configs(path, &text)?;
-            if mirrors::is_of_mirror_maker(&config) {
-                self.mirror_makers.push((shown(path), config));
-            } else if self.connect.add_file(&shown(path), &text) {
-            } else if properties::is_of_server(&config) {
-                self.nodes.push(properties::node(shown(path), config));
-            } else {
-                self.unrelated.push(shown(path));
-            }
-            return Ok(());
-        }
-        if text.trim_start().starts_with('{') && self.connect.add_file(&shown(path), &text) {
-            return Ok(());
-        }
+        let lines = text.lines().count();
+        self.account(FileAccount::unknown(shown(path), lines));
 
-        let mut format = foreign::by_text(&text);
+        if terraform::is_terraform(path, &text) {
+            self.account(FileAccount::new(shown(path), "Terraform", lines, "line"));
+            self.terraform.push(terraform::Source { path: path.to_owned(), text, is_named });
+        } else if !is_yaml(path, &text) {
+            self.add_properties(path, &text)?;
+        } else if text.trim_start().starts_with('{') && self.connect.add_file(&shown(path), &text) {
+            self.account(FileAccount::new(shown(path), "a config of Connect", lines, "line"));
+        } else {
+            self.add_yaml(path, &text, is_named, cluster)?;
+        }
+        Ok(())
+    }
+
+    fn add_properties(&mut self, path: &Path, text: &str) -> Result<(), ImportError> {
+        let config = configs(path, text)?;
+        let account = |format| FileAccount::new(shown(path), format, config.len(), "setting");
+        if mirrors::is_of_mirror_maker(&config) {
+            self.account(account("MirrorMaker's properties"));
+            self.mirror_makers.push((shown(path), config));
+        } else if self.connect.add_file(&shown(path), text) {
+            self.account(account("a config of Connect"));
+        } else if properties::is_of_server(&config) {
+            let understood = config.keys().filter(|name| properties::is_understood(name)).count();
+            self.account(account("a server's properties").understanding(understood));
+            self.nodes.push(properties::node(shown(path), config));
+        } else {
+            self.unrelated.push(shown(path));
+        }
+        Ok(())
+    }
+
+    fn add_yaml(
+        &mut self,
+        path: &Path,
+        text: &str,
+        is_named: bool,
+        cluster: &mut Description,
+    ) -> Result<(), ImportError> {
+        let mut format = foreign::by_text(text);
         let is_job = text.contains("\"connector.class\"");
         let is_stray_json = !is_named && extension(path) == "json" && !text.contains("Kafka");
-        let is_dispensable = format.is_some() || is_stray_json || is_json(path, &text) && !is_named && is_job;
-        let documents = documents(path, &text)
+        let is_dispensable = format.is_some() || is_stray_json || is_json(path, text) && !is_named && is_job;
+        let documents = documents(path, text)
             .or_else(|error| if is_dispensable { Ok(Vec::new()) } else { Err(error) })?;
-        let mut is_used = false;
-        for document in documents.iter().flat_map(kubernetes::items) {
-            if !self.add_document(&document, is_named) {
-                format = format.or_else(|| foreign::by_content(&document));
+        let items =
+            Vec::from_iter(documents.iter().flat_map(kubernetes::items).filter(|it| it.yaml.is_set()));
+        let mut used = 0;
+        for document in &items {
+            let Some(taken_as) = self.add_document(document, is_named) else {
+                format = format.or_else(|| foreign::by_content(document));
                 continue;
-            }
+            };
 
-            is_used = true;
+            used += 1;
+            self.account(
+                FileAccount::new(shown(path), taken_as, items.len(), "document").understanding(used),
+            );
             if let Some((name, line)) = document.yaml.repeated_field() {
                 cluster.notes.push(format!("{}:{line}: {name} is given twice; took the last", shown(path)));
             }
         }
 
         // YAML takes some mistakes of JSON, such as a comma too many.
-        let is_suspect = !is_used && is_json(path, &text) && (is_named || is_job);
-        let misshapen = || is_job.then(|| ImportError::new(shown(path), ConnectSetup::refusal(&text)));
-        let mistake = is_suspect.then(|| invalid_json(path, &text).or_else(misshapen)).flatten();
+        let is_suspect = used == 0 && is_json(path, text) && (is_named || is_job);
+        let misshapen = || is_job.then(|| ImportError::new(shown(path), ConnectSetup::refusal(text)));
+        let mistake = is_suspect.then(|| invalid_json(path, text).or_else(misshapen)).flatten();
         match (format, mistake) {
-            _ if is_used => {}
+            _ if used > 0 => {}
             (Some(what), _) => self.foreign.push(ImportError::new(shown(path), what)),
             (None, Some(mistake)) if is_named => return Err(mistake),
             (None, Some(mistake)) => cluster.notes.push(format!("left out {mistake}")),
@@ -473,18 +514,20 @@ impl Sources {
         Ok(())
     }
 
-    /// Returns false if no reader takes the document.
-    fn add_document(&mut self, document: &Document, is_named: bool) -> bool {
+    /// Returns the format, if a reader takes the document.
+    fn add_document(&mut self, document: &Document, is_named: bool) -> Option<&'static str> {
         if kubernetes::is_of_operator(document) {
             self.resources.push(document.clone());
+            Some("an operator's resources")
         } else if let Some(values) = helm::Source::recognize(document, is_named) {
             self.values.push(values);
+            Some("a chart's values")
         } else if compose::is_compose(&document.yaml) {
             self.compose.push(document.clone());
+            Some("a compose file")
         } else {
-            return false;
+            None
         }
-        true
     }
 }
 
@@ -499,6 +542,11 @@ fn is_of_kafka(path: &Path) -> bool {
         || ["index", "checkpoint", ".snapshot", ".metadata", ".gz", ".out"]
             .iter()
             .any(|end| name.ends_with(end))
+}
+
+/// Tells whether a file lies in the folder of a partition.
+fn is_of_data(path: &Path) -> bool {
+    path.with_file_name("partition.metadata").is_file()
 }
 
 fn is_yaml(path: &Path, text: &str) -> bool {

@@ -25,6 +25,7 @@
 //! `min.insync.replicas`, unclean election and cleanup policy, then those that groups read. Each gets up to
 //! three of its groups, with up to three members. The other topics exist but stay idle.
 
+mod account;
 mod compose;
 mod connect;
 mod description;
@@ -67,6 +68,7 @@ use files::Sources;
 use layout::Layout;
 
 pub use compose::{OVERRIDE_MARK, ReplacedService, Replacement, ServiceRole};
+pub use account::FileAccount;
 pub use dropped::from_contents;
 pub use options::{ContainerOptions, FailingPart, ImportOptions, PARTITIONS_DEFAULT, ServeOptions};
 
@@ -81,6 +83,8 @@ pub struct Imported {
     pub notes: Vec<String>,
     /// The lines that tell an incident. Empty if the source shows none.
     pub timeline: Vec<String>,
+    /// The share of each file that was understood.
+    pub files: Vec<FileAccount>,
     /// The ports of a Compose project, if [`ImportOptions::serve`] is set.
     pub ports: Option<PortPlan>,
     /// The plan of an override file, if [`ServeOptions::containers`] is set.
@@ -118,6 +122,11 @@ pub fn compose_files(folder: &Path, options: &ImportOptions) -> Result<Vec<PathB
 pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported, ImportError> {
     let options = &options.for_paths(paths);
     let mut sources = Sources::gather(paths, options)?;
+    let files = std::mem::take(&mut sources.accounts);
+    Ok(Imported { files, ..from_sources(sources, options)? })
+}
+
+fn from_sources(mut sources: Sources, options: &ImportOptions) -> Result<Imported, ImportError> {
     if sources.evidence.is_empty() {
         return from_configs(sources, options);
     }

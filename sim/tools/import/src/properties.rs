@@ -19,6 +19,13 @@ pub(crate) fn is_of_server(config: &Configs) -> bool {
         || (!is_client && config.keys().any(|name| ConfigScope::Broker.def(name).is_some()))
 }
 
+/// Returns true if a server's setting shapes the cluster or its behavior.
+pub(crate) fn is_understood(name: &str) -> bool {
+    ["process.roles", "node.id", "broker.id", "broker.rack"].contains(&name)
+        || QUORUM_LISTS.contains(&name)
+        || ConfigScope::Broker.has_effect(name, trial_node::KafkaVersion::default())
+}
+
 /// Moves a node's id, roles and rack out of its properties.
 pub(crate) fn node(name: String, mut config: Configs) -> Node {
     let roles = config.remove("process.roles").unwrap_or_default().to_ascii_lowercase();

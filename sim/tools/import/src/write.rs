@@ -94,6 +94,7 @@ impl Outline {
             summary: self.summary,
             notes: draft.notes,
             timeline: Vec::new(),
+            files: Vec::new(),
             ports: None,
             replacement: None,
         }

@@ -3,10 +3,13 @@
 //! A binary metadata log is dumped batch by batch, so that it takes the same path as the text of `kafka-dump-log`.
 
 mod config;
+mod export;
+mod json;
 mod log;
 mod paste;
 mod phrases;
 mod records;
+mod reversed;
 pub(super) mod stamp;
 mod tools;
 
@@ -20,16 +23,19 @@ use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedMap;
 use trial_storage::dump::{Decoder, Dump, DumpOptions};
 use trial_text::decode_text;
+use trial_text::format::counted;
 use trial_text::sieve::{Sieve, around, captures, line_end, shaped};
 use trial_wire::Batch;
 use trial_wire::batch::{HEADER_LEN, RECORDS_MAX};
 
 use super::facts::Evidence;
 use crate::files::{FILE_MIB_MAX, exists, extension, shown, too_large, unreadable};
-use crate::{ImportError, dropped};
-use phrases::{PHRASES, Phrase};
+use crate::{FileAccount, ImportError, dropped};
+use phrases::{PHRASES, Phrase, TELLING};
 
 const CHUNK: u64 = 1 << 20;
+/// The length of the parts of a log that are put in order in memory.
+const HELD_MAX: usize = 64 << 20;
 /// The value of a NoOpRecord, and the record's count of headers.
 const NO_OP: [u8; 5] = [1, 20, 0, 0, 0];
 const LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
@@ -69,11 +75,24 @@ struct Reader<'a> {
     blocks: SortedMap<String, config::Block>,
     table: tools::GroupTable,
     properties: Vec<Configs>,
+    export: export::Export,
+    /// The text that waits to be turned round, if the newest line comes first.
+    reversed: Option<String>,
+    tally: Tally,
+}
+
+/// The counts of a file's lines, or of a segment's records.
+#[derive(Default)]
+struct Tally {
+    total: usize,
+    understood: usize,
+    /// The lines that should have given a fact, by their opening.
+    missed: SortedMap<&'static str, u64>,
 }
 
 impl Evidence {
     /// Adds the facts of a file, or of standard input.
-    pub fn scan(&mut self, path: &Path) -> Result<Scanned, ImportError> {
+    pub fn scan(&mut self, path: &Path) -> Result<(Scanned, FileAccount), ImportError> {
         let source: Box<dyn Read> = match dropped::text(path) {
             Some(text) => Box::new(Cursor::new(text)),
             None if path == "-" => Box::new(io::stdin()),
@@ -101,20 +120,32 @@ impl Evidence {
         } else {
             reader.text(&head, &mut source, &mut kept)
         };
-        let properties = reader.finish();
+        reader.finish();
+        let Reader { properties, tally, export, .. } = reader;
+
+        let is_log = export.is_log || decode_text(&head).lines().any(is_of_log);
+        let account = |format, unit| FileAccount::new(shown(path), format, tally.total, unit);
+        let account = match self.lines > known {
+            true if is_segment => account("the metadata log", "record"),
+            _ if export.is_log => account("a log in JSON", "line"),
+            _ if is_log => account("a log", "line"),
+            true => account("evidence", "line"),
+            false => FileAccount::unknown(shown(path), tally.total),
+        };
+        let account = account.understanding(tally.understood);
 
         if let Err(error) = read {
             self.notes.insert(format!("read {} only up to where it is damaged: {error}", shown(path)));
         }
         if self.lines > known {
             self.files.push(shown(path));
-            return Ok(Scanned::Evidence(properties));
+            return Ok((Scanned::Evidence(properties), account));
         }
 
-        self.quiet_logs.extend(decode_text(&head).lines().any(is_of_log).then(|| shown(path)));
+        self.quiet_logs.extend(is_log.then(|| shown(path)));
         match kept {
             None if is_stream => Err(too_large(path)),
-            kept => Ok(Scanned::Other(kept)),
+            kept => Ok((Scanned::Other(kept), account)),
         }
     }
 }
@@ -148,6 +179,9 @@ impl<'a> Reader<'a> {
             blocks: SortedMap::new(),
             table: tools::GroupTable::default(),
             properties: Vec::new(),
+            export: export::Export::default(),
+            reversed: None,
+            tally: Tally::default(),
         }
     }
 
@@ -168,13 +202,21 @@ impl<'a> Reader<'a> {
             if header.size == HEADER_LEN + 11 && bytes.ends_with(&NO_OP) {
                 self.dump.epoch = header.partition_leader_epoch.into();
                 self.advance(header.base_offset, header.max_timestamp, true);
+                self.tally.total += 1;
+                self.tally.understood += 1;
                 continue;
             }
             let mut text = Vec::new();
             Dump::new(options)
                 .file("0.log", &mut |_| Ok(bytes.clone().into()), &mut text)
                 .map_err(io::Error::other)?;
-            self.lines(&decode_text(&text));
+            for line in decode_text(&text).lines() {
+                let is_understood = self.line("", line, "");
+                if line.starts_with('|') {
+                    self.tally.total += 1;
+                    self.tally.understood += usize::from(is_understood);
+                }
+            }
 
             // It is a segment of some topic.
             if self.evidence.lines == known {
@@ -197,8 +239,10 @@ impl<'a> Reader<'a> {
         let mut is_first = true;
         loop {
             bytes.truncate(byte_order.len());
-            let read = source.take(CHUNK).read_to_end(&mut bytes);
-            let is_last = !matches!(read, Ok(1..));
+            // A value of JSON that has not ended is parsed again, so each try gets twice the text.
+            let wanted = CHUNK.max(pending.len().next_multiple_of(2) as u64);
+            let read = source.take(wanted).read_to_end(&mut bytes);
+            let is_last = !read.as_ref().is_ok_and(|read| *read as u64 == wanted);
             let chunk = match std::str::from_utf8(&bytes) {
                 Ok(text) => text.trim_start_matches('\u{feff}'),
                 Err(_) => &decode_text(&bytes),
@@ -213,16 +257,10 @@ impl<'a> Reader<'a> {
                 return Ok(());
             }
 
-            let last_break = pending.rfind('\n').or_else(|| pending.rfind('\r'));
-            let whole = last_break.filter(|_| read.as_ref().is_ok_and(|read| *read as u64 == CHUNK));
-            let whole = whole.map_or(pending.len(), |at| at + 1);
-            let text = plain(&pending[..whole]);
-            match is_first && whole < paste::LENGTH_MAX {
-                true => self.paste(&text),
-                false => self.lines(&text),
-            }
+            let (others, done) = self.take_json(&pending, is_last);
+            pending.drain(..done);
+            self.plain_text(&plain(&others), is_first, is_last);
             is_first = false;
-            pending.drain(..whole);
 
             kept.take_if(|text| self.evidence.lines > known || text.len() as u64 > FILE_MIB_MAX << 20);
             if let Some(text) = kept {
@@ -234,7 +272,29 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn lines(&mut self, text: &str) {
+    fn plain_text(&mut self, text: &str, is_first: bool, is_last: bool) {
+        if is_first && reversed::is_newest_first(text, &mut self.stamps) {
+            self.reversed = Some(String::new());
+        }
+        let mut text = Cow::from(text);
+        if let Some(held) = &mut self.reversed {
+            *held += &text;
+            if !is_last && held.len() < HELD_MAX {
+                return;
+            }
+            text = reversed::oldest_first(&std::mem::take(held)).into();
+        }
+
+        match is_first && text.len() < paste::LENGTH_MAX {
+            true => self.paste(&text),
+            false => self.lines_of(None, &text),
+        }
+    }
+
+    /// Reads the lines of one source, or else of those that their prefixes name.
+    fn lines_of(&mut self, source: Option<&str>, text: &str) {
+        self.tally.total +=
+            text.split_terminator(if around(text, "\n").is_some() { '\n' } else { '\r' }).count();
         let mut from = 0;
         while from < text.len() {
             let line = match self.blocks.is_empty() && !self.table.is_open() {
@@ -246,19 +306,18 @@ impl<'a> Reader<'a> {
 
             let before = &text[..line.start];
             let line = text[line].trim();
-            match unwrap_json(line) {
-                Some((label, message)) => message.lines().for_each(|line| self.line(&label, line, "")),
-                None if line.is_empty() => {}
-                None => self.line(label(line), line, before),
+            if !line.is_empty() && self.line(source.unwrap_or_else(|| label(line)), line, before) {
+                self.tally.understood += 1;
             }
         }
     }
 
-    fn line(&mut self, label: &str, line: &str, before: &str) {
+    /// Returns true if the line was understood.
+    fn line(&mut self, label: &str, line: &str, before: &str) -> bool {
         // Syslog writes a tab as #011.
         let is_comment = line.starts_with('#') && !line.starts_with("#011");
         if is_comment || self.config_line(label, line) || self.group_row(line) {
-            return;
+            return !is_comment;
         }
 
         let found = self.phrase(line);
@@ -268,15 +327,20 @@ impl<'a> Reader<'a> {
                 .insert(format!("skipped lines of {} that look cut off; add them whole", self.name));
         }
 
-        let Some((phrase, found)) = found else { return };
-        match phrase {
+        let read = found.and_then(|(phrase, found)| match phrase {
             Phrase::Batch => self.batch(line),
             Phrase::Record => self.record(line, &line[found.at..]),
             Phrase::Topic => self.topic_line(line),
             Phrase::GroupHeader => self.group_header(line, before),
             Phrase::ConfigBlock => self.open_block(label, line, found.at),
             Phrase::Log(meaning) => self.log_line(label, &log::Line { before, ..found }, meaning),
-        };
+        });
+        if read.is_none()
+            && let Some(opening) = TELLING.iter().find(|it| around(line, it).is_some())
+        {
+            *self.tally.missed.entry(opening).or_default() += 1;
+        }
+        read.is_some()
     }
 
     /// Finds the first whole phrase of a line.
@@ -287,11 +351,23 @@ impl<'a> Reader<'a> {
         })
     }
 
-    fn finish(mut self) -> Vec<Configs> {
+    fn finish(&mut self) {
+        self.read_events();
         while let Some((label, block)) = self.blocks.pop_first() {
             self.close_block(&label, block);
         }
-        self.properties
+
+        for (opening, lines) in &self.tally.missed {
+            let lines = counted(*lines, "line");
+            self.evidence.notes.insert(format!(
+                "could not read {lines} with \"{}\" in {}; the metadata log has the same facts",
+                opening.trim(),
+                self.name
+            ));
+        }
+        if self.export.is_log && self.export.is_damaged {
+            self.evidence.notes.insert(format!("skipped JSON in {} that is invalid or cut off", self.name));
+        }
     }
 }
 
@@ -318,9 +394,15 @@ fn plain(text: &str) -> Cow<'_, str> {
     text
 }
 
-/// Returns the prefix with which Compose or kubectl names the container of a line.
+/// Returns the prefix with which Compose, kubectl or logcli names the container of a line.
 fn label(line: &str) -> &str {
     let Some((first, rest)) = around(line, " ") else { return "" };
+    if rest.starts_with('{')
+        && let Some((labels, _)) = around(rest, "\"} ")
+    {
+        return labels;
+    }
+
     // Some layouts also put a bar after the time or the level.
     let is_name = || first.contains(char::is_alphabetic) && !first.contains(':') && !LEVELS.contains(&first);
     if first.starts_with("[pod/") || (rest.trim_ascii_start().starts_with("| ") && is_name()) {
@@ -328,35 +410,4 @@ fn label(line: &str) -> &str {
     } else {
         ""
     }
-}
-
-/// Turns a line of JSON into its host, and its message after its time.
-fn unwrap_json(line: &str) -> Option<(String, String)> {
-    if !line.ends_with("}") && !line.ends_with("},") || around(line, "headerKeys").is_some() {
-        return None;
-    }
-    let json: serde_json::Value = line[around(line, "{")?.0.len()..].trim_end_matches(',').parse().ok()?;
-    let json = json.get("_source").or(json.get("jsonPayload")).unwrap_or(&json);
-    let first = |names: &[&str]| names.iter().find_map(|name| json.get(name));
-
-    let message = first(&["message", "msg", "MESSAGE", "textPayload", "line", "log"])?.as_str()?;
-    let time =
-        first(&["@timestamp", "timestamp", "time", "ts", "timeMillis", "date", "__REALTIME_TIMESTAMP"])
-            .map(ToString::to_string);
-    let instant = || {
-        let instant = json.get("instant")?;
-        Some(format!("{}{:09}", instant["epochSecond"], instant["nanoOfSecond"].as_u64()?))
-    };
-    let host = first(&[
-        "pod",
-        "pod_name",
-        "kubernetes",
-        "container_name",
-        "source_host",
-        "hostname",
-        "host",
-        "_HOSTNAME",
-    ]);
-    let host = host.map_or_else(|| label(line).to_owned(), ToString::to_string);
-    Some((host, format!("{} {message}", time.or_else(instant).unwrap_or_default())))
 }

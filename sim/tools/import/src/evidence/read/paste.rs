@@ -28,8 +28,10 @@ pub(super) fn is_cut_off(line: &str) -> bool {
 
 impl Reader<'_> {
     pub(super) fn paste(&mut self, text: &str) {
+        let lines = text.lines().count();
         let text = self.join_wrapped(text);
-        self.lines(&text);
+        self.tally.total += lines.saturating_sub(text.lines().count());
+        self.lines_of(None, &text);
 
         for (name, value) in text.lines().filter_map(property) {
             let opens_next = |last: &Configs| {

@@ -57,6 +57,19 @@ pub(super) enum Meaning {
     ZkState,
 }
 
+/// The openings of lines that always carry a fact. If one gives none, a release may have changed its wording.
+pub(super) const TELLING: [&str; 9] = [
+    "Fencing broker ",
+    "Registering a new incarnation of broker ",
+    "Replayed TopicRecord for topic ",
+    "Replayed PartitionRecord for new partition ",
+    "Replayed partition assignment change ",
+    "Replayed BrokerRegistrationChangeRecord ",
+    "Skipped the become-",
+    "Shrinking ISR ",
+    "ISR updated to ",
+];
+
 /// The first phrase in a line counts. A start or a stop needs the node's id in its own line, because a paste can mix nodes.
 pub(super) static PHRASES: &[(&str, Phrase)] = &[
     ("baseOffset: # lastOffset", Phrase::Batch),

@@ -96,7 +96,10 @@ impl Reader<'_> {
 
         let at = snapshot.unwrap_or(at);
         let origin = Origin::Metadata { offset, epoch: self.dump.epoch };
-        let event = self.evidence.event(kind, record, at, self.dump.epoch)?;
+        let Some(event) = self.evidence.event(kind, record, at, self.dump.epoch) else {
+            return matches!(kind, "NO_OP" | "FEATURE_LEVEL" | "SnapshotHeader" | "KRaftVoters")
+                .then_some(());
+        };
         self.evidence.add(Fact { at, origin, is_standing: snapshot.is_some(), event });
 
         if snapshot.is_some() && kind == "REGISTER_BROKER" && field(record, "fenced") == Some("true") {

@@ -1,0 +1,44 @@
+//! Says how much of a file an import understood.
+
+use std::fmt;
+
+use trial_text::format::{count, counted};
+
+/// The account of one file. It holds none of the file's text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FileAccount {
+    /// The file's name.
+    pub file: String,
+    /// The format that it was read in, if any.
+    pub format: Option<&'static str>,
+    /// The noun for its parts, such as `line`.
+    pub unit: &'static str,
+    /// The number of its parts.
+    pub total: u64,
+    /// The parts that mean something to Trial. `None` if the reader takes all, and its notes name what it leaves out.
+    pub understood: Option<u64>,
+}
+
+impl FileAccount {
+    pub(crate) fn new(file: String, format: &'static str, total: usize, unit: &'static str) -> FileAccount {
+        FileAccount { file, format: Some(format), unit, total: total as u64, understood: None }
+    }
+
+    pub(crate) fn unknown(file: String, lines: usize) -> FileAccount {
+        FileAccount { file, format: None, unit: "line", total: lines as u64, understood: Some(0) }
+    }
+
+    pub(crate) fn understanding(self, parts: usize) -> FileAccount {
+        FileAccount { understood: Some(parts as u64), ..self }
+    }
+}
+
+impl fmt::Display for FileAccount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let format = self.format.map(|format| format!(" as {format}")).unwrap_or_default();
+        let share =
+            self.understood.map(|parts| format!("understood {} of ", count(parts))).unwrap_or_default();
+        let file = self.file.replace(char::is_control, " ");
+        write!(f, "read {file}{format}: {share}{}", counted(self.total, self.unit))
+    }
+}

@@ -1,0 +1,154 @@
+//! Cuts the JSON out of a stream of text, and keeps its events until they can be put in order.
+//!
+//! A value may follow a container's prefix, span lines, or stand among plain lines. A value that is very large or cut
+//! off is read item by item.
+
+use serde_json::{Deserializer, Value};
+use trial_sorted::{Sort, SortedMap};
+use trial_text::sieve::{around, line_end};
+
+use super::json::{Finder, LogEvent};
+use super::{HELD_MAX, Reader, label, plain};
+
+/// The length of the largest value that is parsed whole.
+const VALUE_MAX: usize = 16 << 20;
+
+#[derive(Default)]
+pub(super) struct Export {
+    events: Vec<LogEvent>,
+    /// The length of the JSON that they came from.
+    bytes: usize,
+    /// True if the text goes on within a line of JSON.
+    is_within: bool,
+    /// True once the file has had an event with a time.
+    pub is_log: bool,
+    pub is_damaged: bool,
+}
+
+impl Reader<'_> {
+    /// Takes the events out of a text. Returns its other lines, and the length of the part that is done.
+    pub(super) fn take_json(&mut self, text: &str, is_last: bool) -> (String, usize) {
+        let mut others = String::new();
+        let mut done = 0;
+        while done < text.len() {
+            let rest = &text[done..];
+            let may_grow = !is_last && rest.len() < VALUE_MAX;
+            let Some(start) = self.json_start(rest) else {
+                let end = line_end(rest, 0);
+                if end == rest.len() && may_grow {
+                    break;
+                }
+                let line = &rest[..rest.len().min(end + 1)];
+                let is_punctuation =
+                    self.export.is_log && line.trim_matches([' ', ',', ']', '}', '\r', '\n']).is_empty();
+                if !std::mem::take(&mut self.export.is_within) && !is_punctuation {
+                    others += line;
+                }
+                done += line.len();
+                continue;
+            };
+
+            let mut values = Deserializer::from_str(&rest[start..]).into_iter::<Value>();
+            match values.next() {
+                Some(Ok(value)) => {
+                    self.add_events(&rest[..start], &value, values.byte_offset());
+                    done += start + values.byte_offset();
+                }
+                Some(Err(error)) if error.is_eof() && may_grow => break,
+                Some(Err(error)) if error.is_eof() && !is_last => done += start + 1,
+                _ => {
+                    self.export.is_damaged = true;
+                    self.tally.total += usize::from(!self.export.is_within);
+                    done += start + 1;
+                }
+            }
+            self.export.is_within = true;
+        }
+        (others, done)
+    }
+
+    /// Finds an object or a list in the first line, unless it is part of a message or of a dump.
+    fn json_start(&self, text: &str) -> Option<usize> {
+        if self.export.is_within {
+            let marks =
+                text.match_indices(['{', '[', '\n', '\r']).take_while(|(_, mark)| matches!(*mark, "{" | "["));
+            return marks.map(|(at, _)| at).find(|at| opens_json(&text[*at..]));
+        }
+
+        let line = &text[..line_end(text, 0)];
+        let indent = line.len() - line.trim_ascii_start().len();
+        if opens_json(&text[indent..]) {
+            return Some(indent);
+        }
+        let start =
+            around(line, "{\"").or_else(|| around(line, ", {").filter(|(it, _)| it.is_empty()))?.0.len();
+        let start = start + line[start..].find('{')?;
+        let is_whole =
+            line.trim_end_matches([' ', ',', ']']).ends_with(['}', '{']) || line.len() == text.len();
+        (is_whole && !line.starts_with('#') && self.sieve.next_line(&line[..=start], 0).is_none())
+            .then_some(start)
+    }
+
+    fn add_events(&mut self, prefix: &str, value: &Value, bytes: usize) {
+        let prefix = plain(if self.export.is_within { "" } else { prefix });
+        let time =
+            prefix.split([' ', '\t', '[', ',']).find(|word| self.stamps.of_line(word, word.len()).is_some());
+        let outer = LogEvent {
+            label: label(&prefix).to_owned(),
+            time: time.unwrap_or_default().to_owned(),
+            message: String::new(),
+        };
+
+        let events = &mut self.export.events;
+        let is_found = Finder { sieve: &self.sieve, stamps: &mut self.stamps, events }.find(value, &outer);
+        self.tally.total += usize::from(!is_found);
+        self.export.is_log |= events.last().is_some_and(|event| !event.time.is_empty());
+        self.export.bytes += bytes;
+        if self.export.bytes > HELD_MAX {
+            self.read_events();
+        }
+    }
+
+    /// Reads the events that have been kept, oldest first.
+    pub(super) fn read_events(&mut self) {
+        let events = std::mem::take(&mut self.export.events);
+        self.export.bytes = 0;
+
+        let mut last = SortedMap::new();
+        let mut trend = 0;
+        let mut timed = Vec::new();
+        for event in &events {
+            let text = if event.time.is_empty() { &event.message } else { &event.time };
+            let known = last.get(&&event.label).copied();
+            // The digits order the lines of one millisecond.
+            let time = self
+                .stamps
+                .of_line(text, line_end(text, 0))
+                .map(|it| (it.at, event.time.trim_end_matches('Z')));
+            trend += time.zip(known).map_or(0, |(time, known)| time.cmp(&known) as i64);
+            last.extend(time.map(|time| (&event.label, time)));
+            timed.push((time.or(known), event));
+        }
+        if trend < 0 {
+            timed.reverse();
+        }
+        timed.stable_sort_by_key(|(time, _)| *time);
+
+        for (_, event) in timed {
+            let text = format!("{} {}", event.time, plain(&event.message));
+            self.lines_of(Some(&event.label), &text);
+        }
+    }
+}
+
+/// Returns true if a text starts with an object, or with a list of texts or objects.
+fn opens_json(text: &str) -> bool {
+    /// More than the brackets and the indentation before any first key.
+    const OPENING_MAX: usize = 256;
+
+    let mut bytes = text.bytes().take(OPENING_MAX);
+    matches!(bytes.next(), Some(b'{' | b'['))
+        && bytes
+            .find(|byte| !matches!(byte, b'{' | b'[') && !byte.is_ascii_whitespace())
+            .is_none_or(|byte| byte == b'"')
+}
