@@ -36,6 +36,10 @@ pub struct WorkloadArgs {
     /// Take only the series with these labels, as in 'cluster="prod"'.
     #[arg(long = "match", value_name = "LABELS")]
     matchers: Vec<String>,
+    /// Read a metric under this name, as in records=my_messages_total. The kinds are records, bytes-in, bytes-out,
+    /// log-size, replicas, start-offset, end-offset and group-offset. Repeatable.
+    #[arg(long, value_name = "KIND=NAME")]
+    metric: Vec<String>,
     /// Send this header to Prometheus, as in 'X-Scope-OrgID: shop', or those in @FILE. Repeatable.
     #[arg(long, value_name = "NAME: VALUE", requires = "prometheus")]
     header: Vec<String>,
@@ -58,6 +62,7 @@ pub fn is_wanted(import: &ImportArgs) -> bool {
         || flags.sample.or(flags.since).is_some()
         || flags.prometheus.is_some()
         || !flags.matchers.is_empty()
+        || !flags.metric.is_empty()
         || extension.eq_ignore_ascii_case("csv")
         || import.files.iter().any(|file| is_export(file))
 }
@@ -80,9 +85,13 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
         live = Some(of_cluster(survey, [&before, &after], apart));
     }
 
-    let filter =
-        MetricFilter { since: flags.since, matchers: flags.matchers.clone(), topics: import.topic.clone() };
-    let Workload { mut topics, mut notes } = match source {
+    let filter = MetricFilter {
+        since: flags.since,
+        matchers: flags.matchers.clone(),
+        topics: import.topic.clone(),
+        names: flags.metric.clone(),
+    };
+    let Workload { mut topics, mut notes, files } = match source {
         Some(source) => Workload::of_metrics(&source, &filter, live, &|what| status.say(what))?,
         None => Workload::of_sample(live.unwrap_or_default(), sample, &filter.topics)?,
     };
@@ -98,7 +107,7 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
     let traffic: f64 = topics.iter().map(|topic| topic.average * topic.record_bytes as f64).sum();
     let summary =
         format!("{} with {}/s on average", counted(topics.len() as u64, "topic"), bytes(traffic as u64));
-    print_notes(&summary, &[], &notes);
+    print_notes(&summary, &files, &notes);
     Ok(true)
 }
 
@@ -151,8 +160,8 @@ impl WorkloadArgs {
         let files = Vec::from_iter(self.prometheus.iter().map(PathBuf::from).chain(files.iter().cloned()));
         if files.is_empty() {
             ensure!(
-                self.since.is_none() && self.matchers.is_empty(),
-                "--since and --match need --prometheus"
+                self.since.is_none() && self.matchers.is_empty() && self.metric.is_empty(),
+                "--since, --match and --metric need --prometheus"
             );
             return Ok(None);
         }

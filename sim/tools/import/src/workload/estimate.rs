@@ -9,7 +9,7 @@ use trial_text::format::rate;
 
 use super::history::{DAY, Day, History};
 use super::series::{TOO_FEW, median};
-use super::{Workload, unusable};
+use super::{Workload, check, unusable};
 use crate::ImportError;
 use crate::description::first_few;
 
@@ -47,9 +47,10 @@ pub(super) fn workload(history: &History, cluster: Option<Vec<TopicLoad>>) -> Re
         }
     }
 
+    check::result(history, &topics)?;
     let mut notes = overview(history, &topics);
     notes.extend(remarks.iter().map(|(what, names)| format!("{what}: {}", first_few(names))));
-    Ok(Workload { topics, notes })
+    Ok(Workload { topics, notes, files: Vec::new() })
 }
 
 fn overview(history: &History, topics: &[TopicLoad]) -> Vec<String> {
@@ -72,7 +73,13 @@ fn overview(history: &History, topics: &[TopicLoad]) -> Vec<String> {
 
     let apart: f64 = topics.iter().map(|topic| topic.peak).sum();
     let together = history.cluster.iter().map(|day| day.peak).fold(0.0, f64::max);
-    if topics.len() > 1 && together > 0.0 && length > 2.0 * history.window {
+    if together <= 0.0 {
+        notes.push(
+            "no counter of records rises, so all topics are idle; if they are not, see --metric".to_owned(),
+        );
+    } else if apart < together / 2.0 {
+        notes.push(format!("with the topics that are left out, the peak was {} records/s", rate(together)));
+    } else if topics.len() > 1 && length > 2.0 * history.window {
         notes.push(format!(
             "the topics' peaks add up to {} records/s, which is {:.2} times the {} that they reached together",
             rate(apart),
@@ -229,7 +236,7 @@ impl<'a> TopicHistory<'a> {
     }
 }
 
-fn sum(days: &[Day], of: fn(&Day) -> f64) -> f64 {
+pub(super) fn sum(days: &[Day], of: fn(&Day) -> f64) -> f64 {
     days.iter().map(of).sum()
 }
 

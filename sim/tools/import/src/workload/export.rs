@@ -4,13 +4,15 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use trial_sorted::{Sort, SortedMap};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
+use super::check::drop_gauges;
 use super::history::{History, LENGTH_MAX, extent};
 use super::labels::{Labels, Matcher, label, terms};
-use super::series::{Answer, Metric, Metrics, NO_RATES, QueryResult, Sample, Scraping, Series};
-use super::unusable;
-use crate::ImportError;
+use super::names::{MetricNames, no_rates};
+use super::series::{Answer, Metric, Metrics, QueryResult, Sample, Scraping, Series};
+use crate::files::shown;
+use crate::{FileAccount, ImportError};
 
 /// Returns true if a file starts like an export of Prometheus. Leaves pipes unread.
 pub fn is_export(file: &Path) -> bool {
@@ -27,28 +29,41 @@ pub fn is_export(file: &Path) -> bool {
 
 pub(super) fn read(
     files: &[PathBuf],
+    names: &MetricNames,
     matchers: &[Matcher],
     since: Option<f64>,
-) -> Result<History, ImportError> {
-    let mut joined: SortedMap<Labels, Vec<Sample>> = SortedMap::new();
+) -> Result<(History, Vec<FileAccount>), ImportError> {
+    let mut joined: SortedMap<(Metric, Labels), Vec<Sample>> = SortedMap::new();
+    let mut seen = SortedSet::new();
+    let mut accounts = Vec::new();
     for file in files {
-        for series in parse(file).map_err(|what| ImportError::new(file.display(), what))? {
-            joined.entry(series.labels).or_default().extend(series.samples);
+        let (all, total) = parse(file).map_err(|what| ImportError::new(file.display(), what))?;
+        let mut understood = 0;
+        for Series { labels, samples } in all {
+            let name = label(&labels, "__name__");
+            seen.insert(name.to_owned());
+            let Some(metric) = names.metric(name, label(&labels, "name")) else { continue };
+            understood += samples.len();
+            if matchers.iter().all(|it| it.accepts(&labels)) {
+                joined.entry((metric, labels)).or_default().extend(samples);
+            }
         }
+        accounts.push(FileAccount::new(shown(file), "metrics", total, "sample").understanding(understood));
     }
+    names.check(&seen)?;
 
     let mut metrics = Metrics::new();
-    for (labels, mut samples) in joined {
-        let metric = Metric::named(label(&labels, "__name__"), label(&labels, "name"));
-        let Some(metric) = metric.filter(|_| matchers.iter().all(|it| it.accepts(&labels))) else { continue };
+    for ((metric, labels), mut samples) in joined {
         samples.stable_sort_by(|a, b| a.at.total_cmp(&b.at));
         samples.dedup_by_key(|sample| sample.at);
         metrics.entry(metric).or_default().push(Series { labels, samples });
     }
 
+    let mut notes = Vec::new();
+    drop_gauges(&mut metrics, &mut notes)?;
     let records =
         [Metric::Records, Metric::EndOffset].into_iter().find(|metric| metrics.contains_key(metric));
-    let records = records.ok_or_else(|| unusable(NO_RATES))?;
+    let records = records.ok_or_else(|| no_rates(&seen))?;
     let all = &metrics[&records];
     let scraping = Scraping::new(records, &Vec::from_iter(all.iter().map(|it| &it.labels)), all, matchers)?;
 
@@ -56,10 +71,12 @@ pub(super) fn read(
     let start = time.start.max(time.end - since.unwrap_or(LENGTH_MAX));
     let mut history = History::new(start..time.end, &metrics, &scraping);
     history.count(&metrics, &scraping);
-    Ok(history)
+    history.notes.extend(notes);
+    Ok((history, accounts))
 }
 
-fn parse(file: &Path) -> Result<Vec<Series>, String> {
+/// Returns the series, and the number of samples in the file.
+fn parse(file: &Path) -> Result<(Vec<Series>, usize), String> {
     let bytes = std::fs::read(if file == "-" { Path::new("/dev/stdin") } else { file });
     let text = trial_text::decode_text(&bytes.map_err(|error| format!("cannot be read: {error}"))?);
     if is_json(&text) { parse_json(&text) } else { parse_lines(&text) }
@@ -69,7 +86,7 @@ fn is_json(text: &str) -> bool {
     text.trim_start().strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with('"'))
 }
 
-fn parse_json(text: &str) -> Result<Vec<Series>, String> {
+fn parse_json(text: &str) -> Result<(Vec<Series>, usize), String> {
     let mut all = Vec::new();
     for answer in serde_json::Deserializer::from_str(text).into_iter::<Answer<QueryResult>>() {
         let answer = answer.map_err(|error| {
@@ -82,24 +99,40 @@ fn parse_json(text: &str) -> Result<Vec<Series>, String> {
             "a series has no name; export the counters themselves, without rate() or sum()".to_owned()
         );
     }
-    Ok(all)
+    let total = all.iter().map(|series| series.samples.len()).sum();
+    Ok((all, total))
 }
 
-fn parse_lines(text: &str) -> Result<Vec<Series>, String> {
+fn parse_lines(text: &str) -> Result<(Vec<Series>, usize), String> {
     let mut all: SortedMap<&str, Vec<Sample>> = SortedMap::new();
+    let mut total = 0;
     for (index, line) in
-        text.lines().enumerate().filter(|(_, line)| !line.starts_with('#') && line.contains("kafka_"))
+        text.lines().enumerate().filter(|(_, line)| !line.starts_with('#') && !line.trim().is_empty())
     {
-        let (series, sample) = split(line).ok_or_else(|| {
-            format!(
-                "line {}: expected a series, a value and a timestamp; a single scrape shows no rates",
-                index + 1
-            )
-        })?;
-        all.entry(series).or_default().extend(Some(sample).filter(Sample::is_valid));
+        total += 1;
+        match split(line) {
+            Some((series, sample)) => {
+                all.entry(series).or_default().extend(Some(sample).filter(Sample::is_valid))
+            }
+            None if line.contains("kafka_") => {
+                let what = "expected a series, a value and a timestamp; a single scrape shows no rates";
+                return Err(format!("line {}: {what}", index + 1));
+            }
+            None => {}
+        }
     }
-    let series = all.into_iter().map(|(series, samples)| Some(Series { labels: labels(series)?, samples }));
-    series.collect::<Option<_>>().ok_or_else(|| r#"expected series such as name{topic="orders"}"#.to_owned())
+
+    let mut parsed = Vec::new();
+    for (series, samples) in all {
+        match labels(series) {
+            Some(labels) => parsed.push(Series { labels, samples }),
+            None if series.contains("kafka_") => {
+                return Err(r#"expected series such as name{topic="orders"}"#.to_owned());
+            }
+            None => {}
+        }
+    }
+    Ok((parsed, total))
 }
 
 fn split(line: &str) -> Option<(&str, Sample)> {

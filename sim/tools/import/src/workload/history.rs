@@ -47,6 +47,8 @@ pub(super) struct Logs {
     pub has_deleted: bool,
     /// The groups that have offsets.
     pub groups: Option<f64>,
+    /// The end offsets, by partition.
+    pub ends: SortedMap<String, f64>,
 }
 
 /// Lists of days start with the 24 hours before the end of `time`.
@@ -231,6 +233,9 @@ fn logs(metrics: &Metrics, scraping: &Scraping, at: f64) -> SortedMap<String, Lo
             let usual = |counts| median(counts).map(|count| count as u32).filter(|count| *count > 0);
             match metric {
                 Metric::GroupOffset => logs.groups = Some(parts.len() as f64),
+                Metric::EndOffset => {
+                    logs.ends = parts.keys().map(|it| (*it).to_owned()).zip(values).collect()
+                }
                 Metric::StartOffset => logs.has_deleted = values.any(|offset| offset > 0.0),
                 Metric::Replicas => logs.replicas = usual(values.collect()).or(logs.replicas),
                 Metric::LogSize => {

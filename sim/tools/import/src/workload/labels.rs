@@ -48,7 +48,11 @@ pub(super) fn matchers(filter: &MetricFilter) -> Result<Vec<Matcher>, ImportErro
 
     let mut all = vec![topic("!=", String::new()), topic("!~", "__.*".to_owned())];
     if !filter.topics.is_empty() {
-        let patterns = filter.topics.iter().map(|pattern| regex::escape(pattern).replace(r"\*", ".*"));
+        // Some exporters write a dot as an underscore.
+        let patterns = filter
+            .topics
+            .iter()
+            .map(|pattern| regex::escape(pattern).replace(r"\*", ".*").replace(r"\.", "[._]"));
         all.push(topic("=~", Vec::from_iter(patterns).join("|")));
     }
     for text in &filter.matchers {

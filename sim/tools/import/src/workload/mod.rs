@@ -5,10 +5,13 @@
 //! server: samples if they are few, or else sums that PromQL makes -> the same history
 //! ```
 
+mod check;
+mod dots;
 mod estimate;
 mod export;
 mod history;
 mod labels;
+mod names;
 mod series;
 mod server;
 
@@ -18,8 +21,8 @@ use trial_bench::topics::TopicLoad;
 use trial_node::Span;
 use trial_remote::HttpApi;
 
-use crate::ImportError;
 use crate::topics::{check_patterns, is_selected};
+use crate::{FileAccount, ImportError};
 
 pub use export::is_export;
 
@@ -40,6 +43,8 @@ pub struct MetricFilter {
     pub matchers: Vec<String>,
     /// Patterns for topics, in which `*` stands for any text.
     pub topics: Vec<String>,
+    /// The names of metrics, such as `records=my_counter`.
+    pub names: Vec<String>,
 }
 
 /// An imported list of topics.
@@ -49,6 +54,8 @@ pub struct Workload {
     pub topics: Vec<TopicLoad>,
     /// Everything that was estimated or left out, with reasons.
     pub notes: Vec<String>,
+    /// The share of each export that was understood.
+    pub files: Vec<FileAccount>,
 }
 
 impl Workload {
@@ -66,7 +73,8 @@ impl Workload {
             "the rates are those of {}; for peaks and growth, add --prometheus URL",
             sample.in_words()
         );
-        Ok(Workload { topics, notes: vec![note, "consumers without a group are not seen".to_owned()] })
+        let notes = vec![note, "consumers without a group are not seen".to_owned()];
+        Ok(Workload { topics, notes, files: Vec::new() })
     }
 
     /// Reads rates from metrics. The topics of the running `cluster` supply the settings.
@@ -82,14 +90,16 @@ impl Workload {
         cluster.iter_mut().try_for_each(|topics| select(topics, &filter.topics))?;
         let matchers = labels::matchers(filter)?;
         let since = filter.since.map(|since| (since.0 as f64 / 1e9).min(history::LENGTH_MAX));
-        let history = match source {
-            MetricSource::Server(api) => server::read(api, &matchers, since, progress)?,
-            MetricSource::Files(files) => export::read(files, &matchers, since)?,
+        let names = names::MetricNames::parse(&filter.names)?;
+        let (mut history, files) = match source {
+            MetricSource::Server(api) => (server::read(api, &names, &matchers, since, progress)?, Vec::new()),
+            MetricSource::Files(files) => export::read(files, &names, &matchers, since)?,
         };
 
+        dots::restore(&mut history, cluster.as_deref().unwrap_or_default());
         let mut workload = estimate::workload(&history, cluster)?;
         select(&mut workload.topics, &filter.topics)?;
-        Ok(workload)
+        Ok(Workload { files, ..workload })
     }
 }
 

@@ -1,11 +1,11 @@
-//! Recognizes Kafka's metrics under their many names, and the brokers and clusters that they come from.
+//! Series of Kafka's metrics, and the brokers and clusters that they come from.
 
 use std::ops::Range;
 
 use serde::Deserialize;
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
-use super::labels::{Labels, Matcher, is_name, label, quoted};
+use super::labels::{Labels, Matcher, label, quoted};
 use super::unusable;
 use crate::ImportError;
 use crate::description::first_few;
@@ -42,25 +42,7 @@ impl Metric {
     pub const GAUGES: [Metric; 5] =
         [Metric::EndOffset, Metric::StartOffset, Metric::LogSize, Metric::Replicas, Metric::GroupOffset];
 
-    /// Recognizes a metric by its name, and the value of its label `name`.
-    pub fn named(name: &str, bean: &str) -> Option<Metric> {
-        let name = is_name(name).then(|| name.to_lowercase())?;
-        let (_, stem) = name.rsplit_once("kafka_")?;
-        let stem = stem.trim_end_matches("_total").trim_end_matches("_count").trim_end_matches("_value");
-
-        let known = |stem: &str| match stem.trim_end_matches("persec") {
-            "server_brokertopicmetrics_messagesin" => Some(Metric::Records),
-            "server_brokertopicmetrics_bytesin" => Some(Metric::BytesIn),
-            "server_brokertopicmetrics_bytesout" => Some(Metric::BytesOut),
-            "topic_partition_current_offset" => Some(Metric::EndOffset),
-            "log_log_logstartoffset" | "topic_partition_oldest_offset" => Some(Metric::StartOffset),
-            "log_log_size" => Some(Metric::LogSize),
-            "cluster_partition_replicascount" | "topic_partition_replicas" => Some(Metric::Replicas),
-            "consumergroup_current_offset" => Some(Metric::GroupOffset),
-            _ => None,
-        };
-        known(stem).or_else(|| known(&format!("{stem}_{}", bean.to_lowercase())))
-    }
+    pub const COUNTERS: [Metric; 3] = [Metric::Records, Metric::BytesIn, Metric::BytesOut];
 }
 
 #[derive(Clone, Copy, Deserialize)]

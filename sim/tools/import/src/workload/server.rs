@@ -8,9 +8,11 @@ use serde::de::DeserializeOwned;
 use trial_remote::HttpApi;
 use trial_sorted::SortedSet;
 
+use super::check::drop_gauges;
 use super::estimate::in_words;
 use super::history::{DAY, History};
 use super::labels::{Labels, Matcher, label, quoted};
+use super::names::{MetricNames, no_rates};
 use super::series::{Answer, BEANS, Metric, Metrics, NO_RATES, QueryResult, Scraping, Series};
 use super::unusable;
 use crate::ImportError;
@@ -20,10 +22,17 @@ const RAW_SAMPLES_MAX: f64 = 100_000.0;
 /// A history of fewer windows is always fetched raw, since `rate()` is too low where the data begins.
 const RAW_WINDOWS: f64 = 30.0;
 
+/// A name under which a metric is found.
+struct Selector {
+    metric: Metric,
+    name: String,
+    /// All matchers, without braces.
+    text: String,
+}
+
 struct Server<'a> {
     api: &'a HttpApi,
-    /// The matchers for each name under which a metric is found, without braces.
-    selectors: Vec<(Metric, String)>,
+    selectors: Vec<Selector>,
     warnings: RefCell<SortedSet<String>>,
     /// True if the last query failed, and a smaller one may not.
     is_over_limit: Cell<bool>,
@@ -31,6 +40,7 @@ struct Server<'a> {
 
 pub(super) fn read(
     api: &HttpApi,
+    names: &MetricNames,
     matchers: &[Matcher],
     since: Option<f64>,
     progress: &dyn Fn(&str),
@@ -43,17 +53,22 @@ pub(super) fn read(
     let now = clock.into_series().first().map_or(0.0, value).ceil() + 0.5;
     let asked = now - since.unwrap_or(28.0 * DAY).ceil()..now;
 
-    let (records, all) = server.discover(&asked, matchers)?;
+    let (records, all) = server.discover(&asked, names, matchers)?;
     let time = server.edge(records, asked.start, now)?..server.edge(records, now, asked.start)?;
+    let busiest = server.busiest(records, time.end)?;
     let scraping =
-        Scraping::new(records, &Vec::from_iter(&all), &server.probe(records, time.end)?, matchers)?;
+        Scraping::new(records, &Vec::from_iter(&all), &server.probe(records, &busiest, time.end)?, matchers)?;
     let mut history = History::new(time.clone(), &server.gauges(&time, &scraping)?, &scraping);
+    server.forget_gauges(&busiest, &time, &mut history.notes)?;
 
     let length = time.end - time.start;
     let is_short = length < RAW_WINDOWS * scraping.window();
     let is_small = all.len() as f64 * length / scraping.interval < RAW_SAMPLES_MAX;
     match (is_short || is_small).then(|| server.counters(&scraping, &time)) {
-        Some(Ok(counters)) => history.count(&counters, &scraping),
+        Some(Ok(mut counters)) => {
+            drop_gauges(&mut counters, &mut history.notes)?;
+            history.count(&counters, &scraping);
+        }
         Some(Err(error)) if is_short || !server.is_over_limit.get() => return Err(error),
         _ => server.add_days(&mut history, &scraping, progress)?,
     }
@@ -72,15 +87,19 @@ impl Server<'_> {
     fn discover(
         &mut self,
         time: &Range<f64>,
+        names: &MetricNames,
         matchers: &[Matcher],
     ) -> Result<(Metric, Vec<Labels>), ImportError> {
         let period = [("start", time.start.to_string()), ("end", time.end.to_string())];
         let matchers = Vec::from_iter(matchers.iter().map(|matcher| matcher.term.to_string())).join(",");
-        for name in self.get::<Vec<String>>("label/__name__/values", &period)? {
-            let selector = format!("__name__={},{matchers}", quoted(&name));
-            let of_bean = |bean| Some((Metric::named(&name, bean)?, format!("{selector},name=\"{bean}\"")));
-            match Metric::named(&name, "") {
-                Some(metric) => self.selectors.push((metric, selector)),
+        let seen = SortedSet::from_iter(self.get::<Vec<String>>("label/__name__/values", &period)?);
+        names.check(&seen)?;
+        for name in &seen {
+            let selector = format!("__name__={},{matchers}", quoted(name));
+            let of = |metric, text| Selector { metric, name: name.clone(), text };
+            let of_bean = |bean| Some(of(names.metric(name, bean)?, format!("{selector},name=\"{bean}\"")));
+            match names.metric(name, "") {
+                Some(metric) => self.selectors.push(of(metric, selector)),
                 None => self.selectors.extend(BEANS.into_iter().filter_map(of_bean)),
             }
         }
@@ -95,7 +114,7 @@ impl Server<'_> {
                 return Ok((metric, all));
             }
         }
-        Err(unusable(NO_RATES))
+        Err(no_rates(&seen))
     }
 
     /// Goes from `from` towards `to`, and returns the last second before it meets a sample.
@@ -114,21 +133,49 @@ impl Server<'_> {
         Err(unusable(NO_RATES))
     }
 
-    /// Returns the last samples of the busiest topic, which show the scrape interval.
-    fn probe(&self, metric: Metric, end: f64) -> Result<Vec<Series>, ImportError> {
+    /// Returns the matcher to add for the busiest topic.
+    fn busiest(&self, metric: Metric, end: f64) -> Result<String, ImportError> {
         let busiest = self.query(&format!("topk(1,{})", self.over("last_over_time", metric, 60.0)), end)?;
-        let topic = format!(",topic={}", quoted(busiest.first().map_or("", |it| label(&it.labels, "topic"))));
-        let recent = self.raw(metric, &topic, &(end - 600.0..end))?;
+        Ok(format!(",topic={}", quoted(busiest.first().map_or("", |it| label(&it.labels, "topic")))))
+    }
+
+    /// Checks the counters on up to a day of one topic, since `rate()` takes every fall for a restart.
+    fn forget_gauges(
+        &mut self,
+        topic: &str,
+        time: &Range<f64>,
+        notes: &mut Vec<String>,
+    ) -> Result<(), ImportError> {
+        let mut seconds = DAY.min(time.end - time.start);
+        let mut counters = loop {
+            let raw = |metric| Ok((metric, self.raw(metric, topic, &(time.end - seconds..time.end))?));
+            match Metric::COUNTERS.into_iter().map(raw).collect::<Result<Metrics, ImportError>>() {
+                Err(_) if self.is_over_limit.get() && seconds > 600.0 => seconds = (seconds / 4.0).ceil(),
+                counters => break counters?,
+            }
+        };
+
+        for name in drop_gauges(&mut counters, notes)? {
+            self.selectors.retain(|selector| selector.name != name);
+        }
+        Ok(())
+    }
+
+    /// Returns the last samples of a topic, which show the scrape interval.
+    fn probe(&self, metric: Metric, topic: &str, end: f64) -> Result<Vec<Series>, ImportError> {
+        let recent = self.raw(metric, topic, &(end - 600.0..end))?;
         if recent.iter().any(|series| series.samples.len() > 3) {
             return Ok(recent);
         }
-        self.raw(metric, &topic, &(end - DAY..end))
+        self.raw(metric, topic, &(end - DAY..end))
     }
 
     fn gauges(&self, time: &Range<f64>, scraping: &Scraping) -> Result<Metrics, ImportError> {
         let mut metrics = Metrics::new();
         let wanted = Metric::GAUGES.map(|metric| (metric, time.end));
-        for (metric, at) in wanted.into_iter().chain([(Metric::LogSize, time.start + scraping.interval)]) {
+        let first =
+            [Metric::LogSize, Metric::EndOffset].map(|metric| (metric, time.start + scraping.interval));
+        for (metric, at) in wanted.into_iter().chain(first) {
             if self.selectors(metric).next().is_some() {
                 let last = self.over("last_over_time", metric, scraping.lookback());
                 let query = format!("max by({})({last})", scraping.identity.join(","));
@@ -219,7 +266,7 @@ impl Server<'_> {
     }
 
     fn selectors(&self, metric: Metric) -> impl Iterator<Item = &String> {
-        self.selectors.iter().filter(move |(known, _)| *known == metric).map(|(_, selector)| selector)
+        self.selectors.iter().filter(move |it| it.metric == metric).map(|it| &it.text)
     }
 
     /// Applies a function to the last `seconds` of a metric, under each of its names.
