@@ -425,6 +425,11 @@ impl Sources {
         let text = match may_be_evidence(path, is_named).then(|| self.scan(path)).transpose()? {
             Some(Scanned::Evidence(_)) => return Ok(()),
             Some(Scanned::Other(Some(text))) => text,
+            // A log in which nothing happened need not parse as one document.
+            Some(Scanned::QuietExport) => {
+                self.unrelated.push(shown(path));
+                return Ok(());
+            }
             // A shell's `*` also names indexes and logs in which nothing happened.
             Some(Scanned::Other(None))
                 if extension(path) != "json" && is_of_kafka(path) && !self.has_configs(path) =>

@@ -23,7 +23,9 @@ pub fn is_export(file: &Path) -> bool {
     let head = trial_text::decode_text(&head);
     let has_labels =
         |line| split(line).and_then(|(series, _)| labels(series)).is_some_and(|all| all.len() > 1);
-    (is_json(&head) && (head.contains("\"resultType\"") || head.contains("\"__name__\"")))
+    // Loki answers in the same envelope.
+    let is_of_loki = head.split_whitespace().collect::<String>().contains(r#""resultType":"streams""#);
+    (is_json(&head) && !is_of_loki && (head.contains("\"resultType\"") || head.contains("\"__name__\"")))
         || head.lines().any(has_labels)
 }
 

@@ -4,6 +4,7 @@ mod compose;
 mod connect;
 mod evidence;
 mod helm;
+mod log_forms;
 mod mirror_readers;
 mod mirrors;
 mod operators;

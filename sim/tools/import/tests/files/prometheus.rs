@@ -15,13 +15,21 @@ fn series(name: &str, labels: &str, [from, to, step]: [u32; 3], mut value: impl 
 }
 
 fn import(export: &[String], matcher: &str, cluster: Option<Vec<TopicLoad>>) -> Result<Workload, String> {
+    let filter = MetricFilter { matchers: vec![matcher.to_owned()], ..MetricFilter::default() };
+    import_with(export, &filter, cluster)
+}
+
+fn import_with(
+    export: &[String],
+    filter: &MetricFilter,
+    cluster: Option<Vec<TopicLoad>>,
+) -> Result<Workload, String> {
     let file = tempfile::NamedTempFile::new().expect("there is a temporary folder");
     std::fs::write(&file, export.concat()).expect("the file is writable");
     assert!(is_export(file.path()));
 
-    let filter = MetricFilter { matchers: vec![matcher.to_owned()], ..MetricFilter::default() };
     let source = MetricSource::Files(vec![file.path().to_owned()]);
-    Workload::of_metrics(&source, &filter, cluster, &|_| ()).map_err(|error| error.to_string())
+    Workload::of_metrics(&source, filter, cluster, &|_| ()).map_err(|error| error.to_string())
 }
 
 fn rates(export: &[String], matcher: &str) -> String {
@@ -62,6 +70,8 @@ fn each_exporters_name_is_read_from_json_and_from_a_dump() {
         "kafka_server_brokertopicmetrics_messagesinpersec",
         "kafka_server_brokertopicmetrics_messagesinpersec_total",
         "kafka_server_BrokerTopicMetrics_Count",
+        "kafka_server_broker_topic_metrics_messagesinpersec_total",
+        "kafka_server_BrokerTopicMetrics_MessagesInPerSec_Count_per_topic",
         "kafka_topic_partition_current_offset",
     ] {
         let metric = format!(r#"{{"__name__":"{name}","name":"MessagesInPerSec","topic":"a"}}"#);
@@ -135,4 +145,67 @@ fn offsets_correct_a_few_scrapes_unless_they_count_something_else() {
         rates(&[series(RECORDS, "topic='a'", [0, 60, 15], |at| 9.0 * at), offsets], "")
     };
     assert_eq!([10.0, 18.0].map(with_offsets), ["a 10.0 10.0", "a 9.0 9.0"]);
+}
+
+const HOUR: [u32; 3] = [0, 3_600, 60];
+
+#[test]
+fn an_unknown_name_is_listed_and_can_be_given() {
+    let export = ["shop:msgs_in", "up"].map(|name| series(name, "topic='a'", HOUR, |at| 7.0 * at));
+    assert!(rates(&export, "").ends_with("--metric records=NAME; the nearest names are shop:msgs_in"));
+
+    let named = |name: &str| {
+        import_with(&export, &MetricFilter { names: vec![name.to_owned()], ..MetricFilter::default() }, None)
+    };
+    let workload = named("records=shop:msgs_in").unwrap();
+    assert_eq!(workload.topics[0].average, 7.0);
+    assert_eq!((workload.files[0].understood, workload.files[0].total), (Some(61), 122));
+    assert!(named("records=shop:msg_in").unwrap_err().contains("did you mean shop:msgs_in?"));
+}
+
+#[test]
+fn a_rate_is_not_taken_for_a_counter_but_a_crash_loop_is() {
+    let gauge = |name: &str| series(name, "topic='a'", HOUR, |at| 1_000.0 + 50.0 * (at / 400.0).sin());
+    let counter = series(RECORDS, "topic='a'", HOUR, |at| 5.0 * (60.0 + at % 300.0));
+    assert!(rates(&[gauge(RECORDS)], "").contains("messagesin_total is no counter"));
+    assert!(rates(&[counter.clone(), gauge(BYTES)], "").contains("bytesin_total is no counter"));
+    assert_eq!(rates(&[gauge(&RECORDS.replace("_total", "")), counter], ""), "a 5.0 5.0");
+}
+
+#[test]
+fn a_topic_keeps_its_history_under_either_spelling() {
+    let cluster = |name: &str| {
+        Some([name, "z"].map(|name| TopicLoad { name: name.to_owned(), ..TopicLoad::default() }).into())
+    };
+    let export = [
+        series(RECORDS, "topic='z'", HOUR, |at| at),
+        series(RECORDS, "topic='a_b_c'", [0, 1_800, 60], |at| 10.0 * at),
+        series(RECORDS, "topic='a.b_c'", [1_800, 3_600, 60], |at| 30.0 * at),
+    ];
+    let filter = MetricFilter { topics: vec!["a.*".to_owned()], ..MetricFilter::default() };
+    assert_eq!(import_with(&export[..2], &filter, cluster("a.b_c")).unwrap().topics[0].average, 10.0);
+    assert_eq!(rates(&export, ""), "a.b_c 20.0 30.0, z 1.0 1.0");
+    assert!(import(&export, "", cluster("other")).unwrap_err().contains("95 % of its last day's records"));
+}
+
+#[test]
+fn counters_that_contradict_each_other_are_refused() {
+    for (name, wanted) in
+        [(BYTES, "a got 0 records in 3.60 GB"), ("kafka_topic_partition_current_offset", "its offsets rose")]
+    {
+        let export = [
+            series(RECORDS, "topic='a'", HOUR, |_| 1_000.0),
+            series(name, "topic='a',partition='0'", HOUR, |at| 1e6 * at),
+        ];
+        super::assert_has(&rates(&export, ""), &[wanted]);
+    }
+}
+
+#[test]
+fn an_answer_of_loki_is_no_export_of_metrics() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for (kind, is_of_metrics) in [("streams", false), ("matrix", true)] {
+        std::fs::write(&file, format!(r#"{{"data": {{"resultType": "{kind}"}}}}"#)).unwrap();
+        assert_eq!(is_export(file.path()), is_of_metrics);
+    }
 }

@@ -8,10 +8,12 @@ use trial_sorted::{Sort, SortedMap};
 use trial_text::sieve::{around, line_end};
 
 use super::json::{Finder, LogEvent};
-use super::{HELD_MAX, Reader, label, plain};
+use super::{HELD_MAX, Reader, is_of_log, label, plain};
 
 /// The length of the largest value that is parsed whole.
 const VALUE_MAX: usize = 16 << 20;
+/// More than the brackets and the indentation before any first key.
+const OPENING_MAX: usize = 256;
 
 #[derive(Default)]
 pub(super) struct Export {
@@ -23,6 +25,8 @@ pub(super) struct Export {
     /// True once the file has had an event with a time.
     pub is_log: bool,
     pub is_damaged: bool,
+    /// The number of values with an event. A config file is one value.
+    pub values: usize,
 }
 
 impl Reader<'_> {
@@ -34,7 +38,7 @@ impl Reader<'_> {
             let rest = &text[done..];
             let may_grow = !is_last && rest.len() < VALUE_MAX;
             let Some(start) = self.json_start(rest) else {
-                let end = line_end(rest, 0);
+                let end = line_end(rest, if self.export.is_within { 0 } else { plain_length(rest) });
                 if end == rest.len() && may_grow {
                     break;
                 }
@@ -93,8 +97,10 @@ impl Reader<'_> {
         let prefix = plain(if self.export.is_within { "" } else { prefix });
         let time =
             prefix.split([' ', '\t', '[', ',']).find(|word| self.stamps.of_line(word, word.len()).is_some());
+        // Fluent Bit writes its tag before a list of the time and the record.
+        let tag = around(&prefix, ": [").and_then(|(before, _)| before.rsplit(' ').next());
         let outer = LogEvent {
-            label: label(&prefix).to_owned(),
+            label: tag.unwrap_or_else(|| label(&prefix)).to_owned(),
             time: time.unwrap_or_default().to_owned(),
             message: String::new(),
         };
@@ -103,6 +109,7 @@ impl Reader<'_> {
         let is_found = Finder { sieve: &self.sieve, stamps: &mut self.stamps, events }.find(value, &outer);
         self.tally.total += usize::from(!is_found);
         self.export.is_log |= events.last().is_some_and(|event| !event.time.is_empty());
+        self.export.values += usize::from(is_found);
         self.export.bytes += bytes;
         if self.export.bytes > HELD_MAX {
             self.read_events();
@@ -129,7 +136,7 @@ impl Reader<'_> {
             last.extend(time.map(|time| (&event.label, time)));
             timed.push((time.or(known), event));
         }
-        if trend < 0 {
+        if are_configs_reversed(&events).unwrap_or(trend < 0) {
             timed.reverse();
         }
         timed.stable_sort_by_key(|(time, _)| *time);
@@ -141,11 +148,29 @@ impl Reader<'_> {
     }
 }
 
+/// Returns the end of the lines that are too far from any quote to open JSON. Most logs have none.
+fn plain_length(text: &str) -> usize {
+    let quote = around(text, "\"").map_or(text.len(), |(before, _)| before.len());
+    let far = &text.as_bytes()[..quote.saturating_sub(OPENING_MAX)];
+    far.iter().rposition(|byte| matches!(byte, b'\n' | b'\r')).unwrap_or(0)
+}
+
+/// Tells whether the lines of one moment run backwards, if the configs that a server logs in sorted order show it.
+/// A search for the newest lines may break ties either way.
+fn are_configs_reversed(events: &[LogEvent]) -> Option<bool> {
+    let mut last = SortedMap::new();
+    let mut trend = 0;
+    for event in
+        events.iter().filter(|event| around(&event.message, " = ").is_some() && !is_of_log(&event.message))
+    {
+        let before = last.insert(&event.label, event).filter(|before| before.time == event.time);
+        trend += before.map_or(0, |before| event.message.cmp(&before.message) as i64);
+    }
+    (trend != 0).then_some(trend < 0)
+}
+
 /// Returns true if a text starts with an object, or with a list of texts or objects.
 fn opens_json(text: &str) -> bool {
-    /// More than the brackets and the indentation before any first key.
-    const OPENING_MAX: usize = 256;
-
     let mut bytes = text.bytes().take(OPENING_MAX);
     matches!(bytes.next(), Some(b'{' | b'['))
         && bytes

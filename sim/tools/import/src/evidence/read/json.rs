@@ -50,6 +50,10 @@ pub(super) struct Finder<'a> {
 impl Finder<'_> {
     /// Adds the events within a value. Returns false if there are none.
     pub fn find(&mut self, value: &Value, outer: &LogEvent) -> bool {
+        if let Some(rows) = named_rows(value) {
+            return self.find(&rows, outer);
+        }
+
         let known = self.events.len();
         let mut fields = Fields::default();
         match value {
@@ -184,6 +188,7 @@ fn role(parent: &str, name: &str) -> Role {
         (_, "logstream" | "logstreamname" | "systemdunit" | "service" | "servicename" | "labels") => {
             Role::Source
         }
+        ("labels" | "stream", "app" | "job" | "unit") | (_, "broker" | "brokerid" | "nodeid") => Role::Source,
         (_, "source" | "filename" | "path") => Role::File,
         (_, "logger" | "loggername") => Role::Logger,
         _ => Role::Unknown,
@@ -197,6 +202,14 @@ fn scalar(value: &Value) -> Option<Cow<'_, str>> {
         Value::Number(number) if number.as_f64() >= Some(1e9) => Some(number.to_string().into()),
         _ => None,
     }
+}
+
+/// Turns a table into a list of objects.
+fn named_rows(table: &Value) -> Option<Value> {
+    let rows = table.get("rows")?.as_array()?;
+    let columns = table.get("fields").or(table.get("columns"))?.as_array()?;
+    let names = || columns.iter().map(|it| it.get("name").unwrap_or(it).as_str().unwrap_or_default());
+    rows.iter().map(|row| Some(Value::from_iter(names().zip(row.as_array()?.iter().cloned())))).collect()
 }
 
 /// Reads a field that is written as an object with a name and a value.

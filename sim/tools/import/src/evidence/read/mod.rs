@@ -44,6 +44,8 @@ const LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
 pub(crate) enum Scanned {
     /// It has some, and these properties files were pasted beside it.
     Evidence(Vec<Configs>),
+    /// It is a log in JSON without any.
+    QuietExport,
     /// It has none. A pipe comes back as text, since it cannot be read again.
     Other(Option<String>),
 }
@@ -144,6 +146,9 @@ impl Evidence {
 
         self.quiet_logs.extend(is_log.then(|| shown(path)));
         match kept {
+            _ if export.is_log && export.values > 1 && decode_text(&head).starts_with(['{', '[']) => {
+                Ok((Scanned::QuietExport, account))
+            }
             None if is_stream => Err(too_large(path)),
             kept => Ok((Scanned::Other(kept), account)),
         }
@@ -251,7 +256,7 @@ impl<'a> Reader<'a> {
             // A device such as /dev/zero never ends.
             if kept
                 .as_ref()
-                .is_some_and(|text| text.len() as u64 + CHUNK > FILE_MIB_MAX << 20 && !text.contains('\n'))
+                .is_some_and(|text| text.len() as u64 + wanted > FILE_MIB_MAX << 20 && !text.contains('\n'))
             {
                 *kept = None;
                 return Ok(());

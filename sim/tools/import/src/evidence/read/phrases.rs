@@ -58,13 +58,12 @@ pub(super) enum Meaning {
 }
 
 /// The openings of lines that always carry a fact. If one gives none, a release may have changed its wording.
-pub(super) const TELLING: [&str; 9] = [
+pub(super) const TELLING: [&str; 8] = [
     "Fencing broker ",
     "Registering a new incarnation of broker ",
     "Replayed TopicRecord for topic ",
     "Replayed PartitionRecord for new partition ",
     "Replayed partition assignment change ",
-    "Replayed BrokerRegistrationChangeRecord ",
     "Skipped the become-",
     "Shrinking ISR ",
     "ISR updated to ",
