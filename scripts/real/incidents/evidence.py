@@ -8,11 +8,12 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-LOGGING = Path(__file__).resolve().with_name("log4j2.properties")
-KEPT = ["logs/*.log", "disk/*/__cluster_metadata-0/*"]
+HERE = Path(__file__).resolve().parent.as_uri()
+LOGGING = f"-Dlog4j.configuration={HERE}/log4j.properties -Dlog4j2.configurationFile={HERE}/log4j2.properties"
+KEPT = ["logs/*.log", "strimzi/*", "json/*", "disk/*/__cluster_metadata-0/*"]
 
 
-def collect(trial: str, plan: Path, folder: Path) -> None:
+def collect(trial: str, plan: Path, kafka: str, folder: Path) -> None:
     """Fills `folder` with plan.toml, Trial's report, and `files`, which has a folder for each node."""
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
@@ -20,8 +21,8 @@ def collect(trial: str, plan: Path, folder: Path) -> None:
 
     with tempfile.TemporaryDirectory(dir=folder) as scratch, (folder / "summary.txt").open("w") as summary:
         # Unlike JAVA_TOOL_OPTIONS, this variable overrides the command line.
-        env = os.environ | {"TMPDIR": scratch, "_JAVA_OPTIONS": f"-Dlog4j2.configurationFile={LOGGING.as_uri()}"}
-        command = [trial, "run", str(plan), "--real", "--no-reruns", "--report", str(folder / "report")]
+        env = os.environ | {"TMPDIR": scratch, "_JAVA_OPTIONS": LOGGING}
+        command = [trial, "run", str(plan), "--real", "--kafka", kafka, "--no-reruns", "--report", str(folder / "report")]
         with subprocess.Popen(command, env=env, stdout=summary, stderr=summary) as run:
             while run.poll() is None:
                 for home in Path(scratch).glob("trial-real-*/[0-9]*"):
