@@ -4,6 +4,7 @@
 
 mod ledger;
 mod node;
+mod outline;
 mod record;
 mod table;
 mod watcher;

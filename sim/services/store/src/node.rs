@@ -14,6 +14,8 @@ use trial_node::{
 use trial_sorted::SortedMap;
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode, header};
 
+use crate::outline::Outline;
+
 /// The number of names in a key: a topic, a partition and a file.
 const KEY_DEPTH: usize = 3;
 
@@ -28,7 +30,7 @@ pub(crate) struct Speed {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Event {
     /// It started with these objects.
-    Opened(Vec<(String, Bytes)>),
+    Opened(Vec<(String, Outline)>),
     Put {
         key: String,
         part: Bytes,
@@ -62,8 +64,10 @@ impl Node for Store {
 
         let mut objects = Vec::new();
         for key in keys {
-            let content = with_file(io.disk, &key, false, |disk, file| disk.read(file, 0, disk.len(file)))?;
-            objects.push((key, content));
+            let outline = with_file(io.disk, &key, false, |disk, file| {
+                Outline::read(disk.len(file), |position, len| disk.read(file, position, len))
+            })?;
+            objects.push((key, outline));
         }
         Ok(Store { speed, responses: SortedMap::new(), event: Some(Event::Opened(objects)) })
     }

@@ -5,21 +5,20 @@ mod tests;
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use trial_node::view::{BrokerView, ReplicaView};
 use trial_node::{
-    Disk, DiskError, LeaderEpoch, NodeId, Offset, Pending, Property, Symptom, Time, TopicIdPartition,
-    TopicPartition,
+    Disk, DiskError, NodeId, Offset, Pending, Property, Symptom, Time, TopicIdPartition, TopicPartition,
 };
 use trial_records::ServiceRecord;
 use trial_service::{
     CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
 };
 use trial_sorted::SortedMap;
-use trial_wire::{Batches, Uuid};
+use trial_wire::Uuid;
 
 use crate::ledger::{Copies, LOCAL_DELETION, Ledger, Print, REMOTE_COPY, REMOTE_DELETION};
 use crate::node::{Event, Store};
+use crate::outline::Outline;
 use crate::{ObjectStore, StoreDeployment, StoreRecord};
 
 #[derive(Clone)]
@@ -66,7 +65,7 @@ impl Judge {
                 self.record.puts += 1;
                 self.record.bytes_in += part.len() as u64;
                 self.record.uploaded += u64::from(partition_of(key).is_none());
-                self.stored(key, part);
+                self.stored(key, &Outline::of(part));
             }
             Event::Got { bytes } => {
                 self.record.gets += 1;
@@ -79,20 +78,14 @@ impl Judge {
         }
     }
 
-    fn stored(&mut self, key: &str, part: &Bytes) {
-        self.record.bytes += part.len() as u64;
+    fn stored(&mut self, key: &str, part: &Outline) {
+        self.record.bytes += part.size;
         let (size, prints) = self.objects.entry(key.to_owned()).or_default();
-        *size += part.len() as u64;
+        *size += part.size;
         let Some(tp) = partition_of(key) else { return };
 
-        let mut wrong = None;
-        for batch in Batches::new(part.clone()) {
-            let Ok(header) = batch.map(|batch| *batch.header()) else {
-                wrong = Some(format!("{key} has a damaged batch"));
-                break;
-            };
-            let epoch = LeaderEpoch(header.partition_leader_epoch);
-            let print = Print { last_offset: Offset(header.last_offset()), epoch, crc: header.crc };
+        let mut wrong = part.is_damaged.then(|| format!("{key} has a damaged batch"));
+        for &print in &part.prints {
             if self.ledgers.get(&tp).is_some_and(|(_, ledger)| ledger.contradicts(print)) {
                 wrong.get_or_insert(format!(
                     "{key} has a batch at offset {} that was not committed",

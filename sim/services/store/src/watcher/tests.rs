@@ -1,5 +1,7 @@
 //! Each property fires on a history that breaks it, and stays silent on the one next to it.
 
+use bytes::Bytes;
+use trial_node::LeaderEpoch;
 use trial_wire::{BatchBuilder, Compression};
 
 use super::*;
@@ -66,7 +68,7 @@ fn an_object_that_a_restart_loses_counts_as_deleted() {
     let mut judge = judge();
     put(&mut judge, "a", batch(0, b"x"));
     judge.starts(NODE, TP, (Offset(0), Offset(1)));
-    judge.store_stepped(&Event::Opened(vec![(key("a"), batch(0, b"x"))]));
+    judge.store_stepped(&Event::Opened(vec![(key("a"), Outline::of(&batch(0, b"x")))]));
     assert_eq!(violated(&judge), []);
 
     judge.store_stepped(&Event::Opened(Vec::new()));
@@ -107,4 +109,20 @@ fn offsets_that_an_unclean_leader_uses_again_need_copies() {
     ledger.commit(Print { last_offset: Offset(0), epoch: LeaderEpoch(1), crc: 0 });
     judge.starts(NODE, TP, (Offset(0), Offset(1)));
     assert_eq!(violated(&judge), [LOCAL_DELETION]);
+}
+
+#[test]
+fn a_reopened_object_is_read_in_pieces() {
+    let batches = [1, 2, 2, 5, 1].map(|megabytes| batch(megabytes as i64, &vec![7; megabytes << 20]));
+    let whole = Bytes::from(batches.concat());
+
+    for (object, count) in [(whole.slice(..whole.len() - 1), 4), (whole, 5)] {
+        let outline = Outline::read(object.len() as u64, |position, len| {
+            assert!(len <= batches[3].len() as u64);
+            Ok(object.slice(position as usize..(position + len) as usize))
+        });
+        let outline = outline.unwrap();
+        assert_eq!((outline.prints.len(), outline.is_damaged), (count, count == 4));
+        assert_eq!(outline, Outline::of(&object));
+    }
 }
