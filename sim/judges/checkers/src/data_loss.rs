@@ -8,7 +8,7 @@ use trial_sorted::{SortedMap, SortedSet};
 
 use crate::CauseKind;
 use crate::cause::Causes;
-use crate::model::{Change, PerSlot, QuorumChange, QuorumModel, Replicas, first_difference};
+use crate::model::{Change, PerSlot, QuorumChange, QuorumModel, Replicas};
 
 /// Brokers that lose power within this time of each other count as failing together.
 const TOGETHER: Span = Span::from_secs(60);
@@ -90,8 +90,7 @@ impl DataLoss {
 
         // Logs that agree on a batch agree on all earlier ones, so comparing the last one is enough.
         let last = (ever_committed + -1).max(now.head.log_start_offset);
-        let differs = !change.compacted
-            && first_difference(&now.batches, &committed.batches, last, ever_committed).is_some();
+        let differs = !change.compacted && committed.difference(&now.batches, last, ever_committed).is_some();
         let lacks_records = has < ever_committed || differs;
 
         // A leader that learns of its election late takes nothing from its successors.
@@ -216,7 +215,7 @@ pub(crate) fn new_quorum_leader(
     // Once epochs repeat, they no longer tell what was committed before this election.
     let committed = change.committed;
     let needs = if now.epoch <= forgotten_epoch { committed.end } else { committed.end_as_of(now.epoch) };
-    let difference = first_difference(&change.now.batches, &committed.batches, now.log_start_offset, needs);
+    let difference = committed.difference(&change.now.batches, now.log_start_offset, needs);
     let Some((_, Some(missing))) = difference else { return };
 
     let had_it = model.forgetful_voters().filter(|(_, had)| had.log_end_offset > missing.base_offset);

@@ -243,7 +243,8 @@ pub(crate) fn log_start_moved(
     }
     let cleanup = Cleanup::of(broker, &change.name.topic);
     let is_unseen = || change.committed.batches.range(from, to).next().is_none();
-    let was_remote = began_with_data && cleanup.is_tiered && is_unseen();
+    let is_size_unknown = cleanup.retention_bytes.is_some() && !change.committed.is_known_from(to);
+    let was_remote = began_with_data && cleanup.is_tiered && (is_size_unknown || is_unseen());
     if (!change.before.up && to <= change.inherited.end) || was_remote {
         // These records were deleted before the run began, or had left the brokers' files by then.
         removable.below = to;

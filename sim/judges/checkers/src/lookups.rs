@@ -161,7 +161,8 @@ impl Lookup {
             return model.batches_of(self.id, node);
         }
         let (_, committed) = model.intact(model.slot(self.id)?)?;
-        committed.batches.range(earliest, earliest + 1).next().map(|_| &committed.batches)
+        let has_earliest = committed.batches.range(earliest, earliest + 1).next().is_some();
+        (has_earliest && committed.is_known_from(earliest)).then_some(&committed.batches)
     }
 
     fn mistake(&self, answer: Offset, replica: ReplicaView<'_>, batches: &Batches) -> Option<String> {

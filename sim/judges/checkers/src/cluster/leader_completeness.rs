@@ -3,7 +3,7 @@
 use trial_node::Time;
 
 use crate::cause::Scope;
-use crate::model::{Change, ClusterModel, ReplicaChanges, first_difference, show};
+use crate::model::{Change, ClusterModel, ReplicaChanges, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, Property, PropertyInfo};
 
@@ -29,7 +29,7 @@ impl ClusterProperty for LeaderCompleteness {
         }
         let end = committed.end_as_of(now.head.leader_epoch);
         let from = now.head.log_start_offset;
-        if let Some((here, there)) = first_difference(&now.batches, &committed.batches, from, end) {
+        if let Some((here, there)) = committed.difference(&now.batches, from, end) {
             out.report_in(
                 Scope::Replicas(change.name),
                 at,

@@ -1,5 +1,6 @@
 //! Checks that all replicas' logs match below their high watermarks.
 
+use trial_node::view::BatchView;
 use trial_node::{Offset, Time};
 
 use crate::cause::Scope;
@@ -21,7 +22,7 @@ pub(crate) struct LogMatching {
 }
 
 impl ClusterProperty for LogMatching {
-    fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
+    fn changed(&mut self, at: Time, model: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
         let Change { before, now, committed, .. } = change;
         let ends = |head: &ReplicaState| (head.high_watermark, head.log_end_offset);
         if now.head.high_watermark > now.head.log_end_offset && ends(&now.head) != ends(before) {
@@ -46,7 +47,8 @@ impl ClusterProperty for LogMatching {
         }
 
         let from = (*matched).max(now.head.log_start_offset);
-        if let Some((here, there)) = first_difference(&now.batches, &committed.batches, from, to) {
+        let difference = committed.difference(&now.batches, from, to);
+        if let Some((here, there)) = difference.or_else(|| unseen_difference(model, change, from, to)) {
             out.report_in(
                 Scope::Replicas(change.name),
                 at,
@@ -62,4 +64,22 @@ impl ClusterProperty for LogMatching {
         }
         *matched = to;
     }
+}
+
+/// Compares the parts of `from..to` that the committed log lacks with the other replicas that still have them.
+fn unseen_difference(
+    model: &ClusterModel,
+    change: &Change<'_>,
+    from: Offset,
+    to: Offset,
+) -> Option<(Option<BatchView>, Option<BatchView>)> {
+    change.committed.unseen.iter().find_map(|unseen| {
+        let replicas = model.replicas(change.slot);
+        replicas.holders().filter(|id| *id != change.broker).find_map(|id| {
+            let other = replicas.get(id).filter(|other| other.head.up)?;
+            let from = from.max(unseen.start).max(other.head.log_start_offset);
+            let to = to.min(unseen.end).min(other.head.high_watermark).min(other.head.log_end_offset);
+            first_difference(&change.now.batches, &other.batches, from, to)
+        })
+    })
 }

@@ -76,6 +76,36 @@ fn detects_a_difference_below_the_high_watermark() {
     assert_eq!(evidence(&checkers), ["broker 2's replica of orders-0 differs below its high watermark 3"]);
 }
 
+/// Opens stored replicas in turn, each with its first offset and its batches' checksums. The last one leads.
+fn passes_when_reopened(property: Property, logs: &[(i64, &[u32])]) -> bool {
+    let mut checkers = only(property);
+    checkers.begins_with_data();
+    for (id, (start, crcs)) in (1..).zip(logs) {
+        FakeBroker::new(id).step(&mut checkers, |r| {
+            r.batches = (*start..).zip(*crcs).map(|(offset, crc)| batch(offset, 0, *crc)).collect();
+            r.log_start_offset = *start;
+            r.high_watermark = start + crcs.len() as i64;
+            r.leader = id as usize == logs.len();
+        });
+    }
+    checkers.violations().is_empty()
+}
+
+#[test]
+fn reopened_replicas_may_start_at_different_offsets_but_must_agree() {
+    for property in [Property::LogMatching, Property::LeaderCompleteness] {
+        assert!(passes_when_reopened(property, &[(2, &[12]), (0, &[10, 11, 12])]));
+        assert!(passes_when_reopened(property, &[(3, &[]), (0, &[10, 11, 12])]));
+        assert!(passes_when_reopened(property, &[(0, &[10]), (2, &[12]), (0, &[10, 11, 12])]));
+
+        assert!(!passes_when_reopened(property, &[(2, &[12]), (0, &[10, 11, 99])]));
+        assert!(!passes_when_reopened(property, &[(0, &[10]), (2, &[12]), (0, &[99, 11, 12])]));
+    }
+    assert!(!passes_when_reopened(Property::LeaderCompleteness, &[(2, &[12]), (0, &[10])]));
+    assert!(passes_when_reopened(Property::LogMatching, &[(2, &[12]), (1, &[11, 12]), (0, &[10, 11, 12])]));
+    assert!(!passes_when_reopened(Property::LogMatching, &[(2, &[12]), (1, &[11, 12]), (0, &[10, 99, 12])]));
+}
+
 #[test]
 fn detects_a_high_watermark_past_the_log_end() {
     let mut checkers = only(Property::LogMatching);

@@ -4,6 +4,8 @@
 mod batches;
 mod quorum;
 
+use std::ops::Range;
+
 use trial_node::view::{BatchView, BrokerView, MetadataView};
 use trial_node::{
     Disk, DiskError, LeaderEpoch, NodeId, Offset, PartitionMap, TopicIdPartition, TopicPartition,
@@ -81,9 +83,33 @@ pub(crate) struct Committed {
     pub(crate) end: Offset,
     /// The end of the prefix as last extended in each leader epoch.
     ends: SortedMap<LeaderEpoch, Offset>,
+    /// The parts that `batches` lacks, in order, because the replica that reported them had deleted them before the
+    /// run. Each replica deletes its segments by itself, so another may still have them.
+    pub(crate) unseen: Vec<Range<Offset>>,
 }
 
 impl Committed {
+    /// Returns the first batch of `log` in `from..to` that is known to differ, and the committed one.
+    pub(crate) fn difference(
+        &self,
+        log: &Batches,
+        mut from: Offset,
+        to: Offset,
+    ) -> Option<(Option<BatchView>, Option<BatchView>)> {
+        for unseen in &self.unseen {
+            if let Some(found) = first_difference(log, &self.batches, from, to.min(unseen.start)) {
+                return Some(found);
+            }
+            from = from.max(unseen.end);
+        }
+        first_difference(log, &self.batches, from, to)
+    }
+
+    /// Returns true if no part from `offset` on is unseen.
+    pub(crate) fn is_known_from(&self, offset: Offset) -> bool {
+        self.unseen.last().is_none_or(|unseen| unseen.end <= offset)
+    }
+
     fn extend(&mut self, log: &Batches, end: Offset, epoch: LeaderEpoch) {
         self.batches.extend_from(log, self.end, end);
         self.end = end;
@@ -575,6 +601,10 @@ impl ClusterModel {
     pub(crate) fn commit(&mut self, claimed: Offset) {
         let Partition { replicas, committed, .. } = &mut self.partitions[self.found.slot.0 as usize];
         let replica = &replicas.0[self.found.place].1;
+        let unseen = committed.end..replica.head.log_start_offset.min(claimed);
+        if self.began_with_data && !unseen.is_empty() {
+            committed.unseen.push(unseen);
+        }
         committed.extend(&replica.batches, claimed, replica.head.leader_epoch);
     }
 
