@@ -2,7 +2,8 @@
 //!
 //! Some send a request that the version lacks. Most read in ApiVersions that it is missing, and give up without
 //! a word. A share consumer or a Streams application has by then found its group's coordinator and connected to it,
-//! so it shows as a client that does this and then never speaks of a group.
+//! so it shows as a client that does this and then never speaks of a group. So does a consumer of librdkafka that
+//! assigns itself partitions, but that one goes on to read them.
 //!
 //! Others send a version that Kafka 4 has dropped (KIP-896). Under 3.9 they work, and are named as a warning.
 
@@ -40,6 +41,9 @@ const GROUP_APIS: [ApiKey; 11] = [
     ApiKey::ConsumerGroupDescribe,
     ApiKey::DeleteGroups,
 ];
+
+/// The requests that a share consumer never sends, and a member of a streams group only once it has joined.
+const READER_APIS: [ApiKey; 2] = [ApiKey::Fetch, ApiKey::ListOffsets];
 
 /// Watches the traffic of external clients.
 #[derive(Clone, Debug, Default)]
@@ -80,7 +84,7 @@ impl Connection {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Progress {
     LookedUp,
-    UsesGroup,
+    Works,
     Hinted,
 }
 
@@ -138,8 +142,10 @@ impl VersionHints {
             self.hint(&client, since, &format!("sent {key:?} v{version}, which Kafka {kafka} lacks"));
         } else if is_lookup && progress.is_none() && kafka < NEW_GROUPS {
             self.advance(&client, Progress::LookedUp);
-        } else if GROUP_APIS.contains(&key) && progress != Some(Progress::Hinted) {
-            self.advance(&client, Progress::UsesGroup);
+        } else if (GROUP_APIS.contains(&key) || READER_APIS.contains(&key))
+            && progress != Some(Progress::Hinted)
+        {
+            self.advance(&client, Progress::Works);
         }
         Ok(())
     }
@@ -260,7 +266,7 @@ impl VersionHints {
 }
 
 /// Makes a client's text safe to print.
-fn shown(text: &str) -> String {
+pub(crate) fn shown(text: &str) -> String {
     text.escape_debug().take(SHOWN_MAX).collect()
 }
 
@@ -296,7 +302,8 @@ fn lacking(connection: &Connection, key: ApiKey, version: i16) -> Option<KafkaVe
 mod tests {
     use trial_wire::messages::{
         ApiVersionsRequest, ApiVersionsResponse, ConsumerGroupHeartbeatRequest,
-        ConsumerGroupHeartbeatResponse, CreateTopicsRequest, FindCoordinatorRequest, OffsetFetchRequest,
+        ConsumerGroupHeartbeatResponse, CreateTopicsRequest, FetchRequest, FindCoordinatorRequest,
+        ListOffsetsRequest, OffsetFetchRequest,
     };
 
     use super::*;
@@ -405,10 +412,14 @@ mod tests {
     fn other_clients_get_none() {
         let mut working = at_coordinator(KafkaVersion::V4_1, true);
         send(&mut working, COORDINATOR, 9, OffsetFetchRequest::default());
+        let mut reading = at_coordinator(KafkaVersion::V4_1, true);
+        send(&mut reading, BOOTSTRAP, 12, FetchRequest::default());
+        let mut measuring = at_coordinator(KafkaVersion::V4_1, true);
+        send(&mut measuring, BOOTSTRAP, 7, ListOffsetsRequest::default());
         let with_silent_broker = at_coordinator(KafkaVersion::V4_1, false);
         let with_new_kafka = at_coordinator(KafkaVersion::V4_2, true);
 
-        for mut hints in [working, with_silent_broker, with_new_kafka] {
+        for mut hints in [working, reading, measuring, with_silent_broker, with_new_kafka] {
             assert_eq!(hints.take(None), [""; 0]);
         }
     }
