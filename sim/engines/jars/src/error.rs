@@ -50,6 +50,10 @@ pub enum JarsError {
         "{url} denied access (status {status}); check the login of the <server> with the id {server:?} in {SETTINGS}"
     )]
     Denied { url: String, status: u16, server: String },
+    #[error(
+        "{url} stays busy (status {status}); try again later, set a mirror in {SETTINGS}, {OR_INSTALLATION}"
+    )]
+    Busy { url: String, status: u16 },
     #[error("{url} does not match its checksum; try again, and check any mirror or proxy in {SETTINGS}")]
     Checksum { url: String },
     #[error("{path}: {why}")]

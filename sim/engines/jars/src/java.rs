@@ -20,22 +20,30 @@ pub fn find(environment: Environment) -> Result<PathBuf, JarsError> {
             .ok_or(JarsError::NoJava)?,
     };
 
-    match version(&path) {
+    match version(&path).map(|version| major(&version)) {
         Ok(found) if found >= NEEDED => Ok(path),
         Ok(found) => Err(JarsError::OldJava { path, found }),
         Err(why) => Err(JarsError::BrokenJava { path, why }),
     }
 }
 
-fn version(java: &Path) -> Result<u32, String> {
+fn major(version: &str) -> u32 {
+    match numbers(version)[..] {
+        [1, major, ..] | [major, ..] => major,
+        [] => 0,
+    }
+}
+
+/// Returns a version such as `17.0.15`.
+pub fn version(java: &Path) -> Result<String, String> {
     let output = Command::new(java).arg("-version").output().map_err(|error| error.to_string())?;
     let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
     // Java repeats JAVA_TOOL_OPTIONS and similar variables, which may hold passwords.
     let mut lines = text.lines().filter(|line| !line.contains("Picked up "));
 
     let version = lines.clone().find_map(|line| line.split(" version \"").nth(1)?.split('"').next());
-    match numbers(version.unwrap_or_default())[..] {
-        [1, major, ..] | [major, ..] => Ok(major),
-        [] => Err(lines.next().unwrap_or("it printed nothing").to_owned()),
+    match version.filter(|version| major(version) > 0) {
+        Some(version) => Ok(version.to_owned()),
+        None => Err(lines.next().unwrap_or("it printed nothing").to_owned()),
     }
 }

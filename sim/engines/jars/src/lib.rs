@@ -6,6 +6,7 @@
 //! Architecture invariant: files are only written below the cache folder, and each appears by a rename. Two
 //! processes therefore need no lock.
 
+mod busy;
 mod error;
 mod installation;
 mod java;

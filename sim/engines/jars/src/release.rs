@@ -5,8 +5,8 @@
 
 use std::fs;
 use std::path::{Path, PathBuf, absolute};
+use std::sync::mpsc;
 
-use trial_remote::Downloader;
 use trial_sorted::Sort;
 
 use crate::pom::{Artifact, closure, is_plain};
@@ -35,8 +35,14 @@ pub fn find(
         Some(files) => files,
         None => {
             let settings = Settings::read(environment)?;
-            let repository = Repository { cache: cache.clone(), settings, downloader: Downloader::default() };
-            let files = fetch(&repository, release, progress)?;
+            let (sender, lines) = mpsc::channel();
+            let repository = Repository::new(cache.clone(), settings, sender);
+            let files = std::thread::scope(|scope| {
+                let fetching = scope.spawn(move || fetch(&repository, release));
+                lines.iter().for_each(|line| progress(&line));
+                fetching.join().expect("a download does not panic")
+            })?;
+
             let checksum = checksum(&cache, &files).unwrap_or_default();
             write(&index, format!("{checksum}\n{}\n", files.join("\n")).as_bytes())?;
             files
@@ -63,18 +69,14 @@ fn checksum(cache: &Path, files: &[String]) -> Option<u32> {
     files.iter().try_fold(0, |crc, file| Some(crc32c::crc32c_append(crc, &fs::read(cache.join(file)).ok()?)))
 }
 
-fn fetch(
-    repository: &Repository,
-    release: &str,
-    progress: &mut dyn FnMut(&str),
-) -> Result<Vec<String>, JarsError> {
+fn fetch(repository: &Repository, release: &str) -> Result<Vec<String>, JarsError> {
     let kafka = Artifact::new(KAFKA, release);
     repository.fetch(&kafka.file("pom")?).map_err(|error| match error {
         JarsError::Missing { .. } => unknown_release(repository, release).unwrap_or(error),
         _ => error,
     })?;
 
-    progress(&format!("resolving the dependencies of Kafka {release}"));
+    repository.tell(format!("resolving the dependencies of Kafka {release}"));
     let mut artifacts = closure(repository, kafka)?;
     for backend in logging(release, &artifacts) {
         if !artifacts.iter().any(|artifact| artifact.name == backend.name) {
@@ -83,7 +85,7 @@ fn fetch(
     }
     let files = artifacts.iter().map(|artifact| artifact.file("jar")).collect::<Result<Vec<_>, _>>()?;
 
-    progress(&format!("collecting {} jars in {}", files.len(), repository.cache.display()));
+    repository.tell(format!("collecting {} jars in {}", files.len(), repository.cache.display()));
     in_parallel(&files, |file| repository.fetch(file).map(drop))?;
     Ok(files)
 }
@@ -107,7 +109,10 @@ fn logging(release: &str, artifacts: &[Artifact]) -> Vec<Artifact> {
 
 /// Returns `None` if the repository has no list of releases, or lists this one.
 fn unknown_release(repository: &Repository, release: &str) -> Option<JarsError> {
-    let metadata = Element::parse(&repository.download(RELEASES).ok()?).ok()?;
+    let found = repository
+        .ask_each(RELEASES, |remote| Ok((remote.url.to_string(), repository.download(remote, RELEASES)?)));
+    let (url, metadata) = found.ok()?;
+    let metadata = Element::parse(&metadata).ok()?;
     let listed = metadata.all("versioning/versions/version").into_iter().map(|version| version.text.trim());
     let mut listed: Vec<&str> = listed.filter(|version| is_plain(version)).collect();
     if listed.is_empty() || listed.contains(&release) {
@@ -117,9 +122,5 @@ fn unknown_release(repository: &Repository, release: &str) -> Option<JarsError> 
     listed.stable_sort_by_key(|version| numbers(version));
     let place = listed.partition_point(|version| numbers(version) < numbers(release));
     let near = listed.into_iter().take(place + 3).skip(place.saturating_sub(2)).map(str::to_owned).collect();
-    Some(JarsError::UnknownRelease {
-        release: release.to_owned(),
-        repository: repository.settings.url.to_string(),
-        near,
-    })
+    Some(JarsError::UnknownRelease { release: release.to_owned(), repository: url, near })
 }

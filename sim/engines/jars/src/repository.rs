@@ -5,13 +5,17 @@
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use sha1::{Digest, Sha1};
 use trial_remote::{Downloader, Url};
+use trial_sorted::Sort;
 
 use crate::JarsError;
-use crate::settings::Settings;
+use crate::busy;
+use crate::settings::{Remote, Settings};
 
 const REDIRECTS_MAX: usize = 10;
 const DOWNLOADS_AT_ONCE: usize = 8;
@@ -21,11 +25,24 @@ const TEXT_TIME_MAX: Duration = Duration::from_secs(30);
 
 pub struct Repository {
     pub cache: PathBuf,
-    pub settings: Settings,
-    pub downloader: Downloader,
+    settings: Settings,
+    downloader: Downloader,
+    /// True for each remote that could not be reached. It is then asked last, so that not every file waits for it.
+    has_failed: Vec<AtomicBool>,
+    progress: Sender<String>,
 }
 
 impl Repository {
+    pub fn new(cache: PathBuf, settings: Settings, progress: Sender<String>) -> Repository {
+        let has_failed = settings.remotes.iter().map(|_| AtomicBool::new(false)).collect();
+        Repository { cache, settings, downloader: Downloader::default(), has_failed, progress }
+    }
+
+    /// Announces a slow step.
+    pub fn tell(&self, line: String) {
+        self.progress.send(line).expect("the receiver outlives the repository");
+    }
+
     /// Returns a file's content, and leaves the file in the cache.
     pub fn fetch(&self, file: &str) -> Result<Vec<u8>, JarsError> {
         let checksum_file = format!("{file}.sha1");
@@ -40,9 +57,13 @@ impl Repository {
         let local = &self.settings.local_repository;
         let bytes = match read_pair(local) {
             Some(bytes) => bytes,
-            None => self.download_checked(file).or_else(|error| match error {
-                JarsError::Download { .. } | JarsError::Checksum { .. } => self.download_checked(file),
-                lasting => Err(lasting),
+            None => self.ask_each(file, |remote| {
+                self.download_checked(remote, file).or_else(|error| match error {
+                    JarsError::Download { .. } | JarsError::Checksum { .. } => {
+                        self.download_checked(remote, file)
+                    }
+                    lasting => Err(lasting),
+                })
             })?,
         };
         write(&self.cache.join(file), &bytes)?;
@@ -50,40 +71,87 @@ impl Repository {
         Ok(bytes)
     }
 
-    fn download_checked(&self, file: &str) -> Result<Vec<u8>, JarsError> {
-        let bytes = self.download(file)?;
-        if !has_checksum(&bytes, &self.download(&format!("{file}.sha1"))?) {
-            return Err(JarsError::Checksum { url: format!("{}{file}", self.settings.url) });
+    /// Returns the first success among the remotes, or else the first error that says more than "not found".
+    pub fn ask_each<T>(
+        &self,
+        file: &str,
+        ask: impl Fn(&Remote) -> Result<T, JarsError>,
+    ) -> Result<T, JarsError> {
+        let remotes = self.settings.remotes.iter().zip(&self.has_failed);
+        let mut remotes =
+            Vec::from_iter(remotes.map(|(remote, flag)| (flag.load(Ordering::Relaxed), remote, flag)));
+        remotes.stable_sort_by_key(|(is_last, ..)| *is_last);
+
+        let mut errors = Vec::new();
+        for (_, remote, has_failed) in remotes {
+            let error = match remote.as_ref().map(&ask) {
+                Ok(Ok(found)) => return Ok(found),
+                Ok(Err(error)) => error,
+                Err(unusable) => unusable.clone().into(),
+            };
+            if matches!(error, JarsError::Download { .. } | JarsError::Busy { .. }) {
+                has_failed.store(true, Ordering::Relaxed);
+            }
+            errors.push(error);
+        }
+
+        let error = errors.into_iter().min_by_key(|error| matches!(error, JarsError::Missing { .. }));
+        Err(error.unwrap_or_else(|| JarsError::Offline { file: file.to_owned() }))
+    }
+
+    fn download_checked(&self, remote: &Remote, file: &str) -> Result<Vec<u8>, JarsError> {
+        let bytes = self.download(remote, file)?;
+        if !has_checksum(&bytes, &self.download(remote, &format!("{file}.sha1"))?) {
+            return Err(JarsError::Checksum { url: format!("{}{file}", remote.url) });
         }
         Ok(bytes)
     }
 
-    pub fn download(&self, file: &str) -> Result<Vec<u8>, JarsError> {
-        let settings = &self.settings;
-        if settings.is_offline {
-            return Err(JarsError::Offline { file: file.to_owned() });
-        }
-        let url = format!("{}{file}", settings.url);
+    pub fn download(&self, remote: &Remote, file: &str) -> Result<Vec<u8>, JarsError> {
+        let url = format!("{}{file}", remote.url);
         let failed = |why: String| JarsError::Download { why: format!("{url}: {why}") };
         let origin = |url: &Url| (url.is_https(), url.endpoint());
         let time_limit = if file.ends_with(".jar") { JAR_TIME_MAX } else { TEXT_TIME_MAX };
 
-        let mut at = settings.url.join(file).map_err(failed)?;
-        for _ in 0..REDIRECTS_MAX {
+        let mut at = remote.url.join(file).map_err(failed)?;
+        let mut redirects = 0;
+        let mut pauses = 0;
+        while redirects < REDIRECTS_MAX {
             #[cfg(test)]
             assert_eq!(at.endpoint().host.as_str(), "127.0.0.1", "a test talks only to its own servers");
-            let login = settings.login.as_ref().filter(|_| origin(&at) == origin(&settings.url));
-            let response = self.downloader.get(&at, login, settings.proxy_for(&at), time_limit);
+            // Maven lets the headers follow any redirect, but they usually hold a token.
+            let (login, headers) = match origin(&at) == origin(&remote.url) {
+                true => (remote.login.as_ref(), &remote.headers[..]),
+                false => (None, &[][..]),
+            };
+            let response = self.downloader.get(&at, login, headers, self.settings.proxy_for(&at), time_limit);
             let response = response.map_err(|why| JarsError::Download { why })?;
 
-            let location = response.headers().get("location").and_then(|to| at.join(to.to_str().ok()?).ok());
+            let header = |name: &str| response.headers().get(name)?.to_str().ok();
+            let location = header("location").and_then(|to| at.join(to).ok());
             match (response.status().as_u16(), location) {
                 (200, _) => return Ok(response.into_body().into()),
-                (300..=399, Some(to)) if to.is_https() || !at.is_https() => at = to,
+                (300..=399, Some(to)) if to.is_https() || !at.is_https() => {
+                    at = to;
+                    redirects += 1;
+                }
                 (300..=399, Some(_)) => return Err(failed("it redirects from HTTPS to HTTP".to_owned())),
                 (404, _) => return Err(JarsError::Missing { url }),
                 (status @ (401 | 403), _) => {
-                    return Err(JarsError::Denied { url, status, server: settings.server.clone() });
+                    return Err(JarsError::Denied { url, status, server: remote.server.clone() });
+                }
+                (status @ (429 | 503), _) => {
+                    let Some(pause) = busy::pause(status, pauses, header("retry-after")) else {
+                        return Err(JarsError::Busy { url, status });
+                    };
+                    self.tell(format!(
+                        "{} is busy (status {status}); waiting {} s",
+                        remote.url,
+                        pause.as_secs()
+                    ));
+                    #[allow(clippy::disallowed_methods, reason = "the server is real")]
+                    std::thread::sleep(pause);
+                    pauses += 1;
                 }
                 _ => return Err(failed(format!("status {}", response.status()))),
             }

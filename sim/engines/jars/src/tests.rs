@@ -16,6 +16,8 @@ use crate::{Jars, JarsError};
 const KAFKA: &str = "org.apache.kafka:kafka_2.13:4.1.1";
 const KAFKA_JAR: &str = "org/apache/kafka/kafka_2.13/4.1.1/kafka_2.13-4.1.1.jar";
 const LOGIN: &str = "<username>ann</username><password>a&amp;${env.SECRET}</password>";
+const HEADER: &str = "<configuration><httpHeaders><property><name>Token</name><value>${env.SECRET}</value></property>\
+    </httpHeaders></configuration>";
 const ENCODED_LOGIN: &str = "Basic YW5uOmEmaHVzaA==";
 
 #[test]
@@ -83,7 +85,9 @@ fn a_failed_download_is_explained_and_not_cached() {
     for (status, message) in [
         ("200 OK", "does not match its checksum"),
         ("401 No", "<server> with the id \"corp\""),
-        ("503 No", "status 503"),
+        ("500 No", "status 500"),
+        ("503 No\r\nretry-after: 0", "stays busy (status 503)"),
+        ("429 No\r\nretry-after: Fri, 01 Jan 2100 00:00:00 GMT", "stays busy (status 429)"),
         ("302 Found\r\nlocation: kafka_2.13-4.1.1.jar", "too many redirects"),
     ] {
         mock.serve(KAFKA_JAR, status, "other");
@@ -120,8 +124,45 @@ fn a_redirect_does_not_carry_the_login_elsewhere() {
     other.serve("blob?key=1", "200 OK", KAFKA);
 
     user.jars("4.1.1").unwrap();
-    assert!(mock.take_requests().contains(ENCODED_LOGIN));
-    assert!(!other.take_requests().contains("authorization"));
+    let (own, foreign) = (mock.take_requests(), other.take_requests());
+    for secret in [ENCODED_LOGIN, "token: hush"] {
+        assert!(own.contains(secret) && !foreign.contains(secret), "{secret}");
+    }
+}
+
+#[test]
+fn a_busy_repository_is_asked_again() {
+    let (mock, user) = setup();
+    mock.serve(KAFKA_JAR, "429 No\r\nretry-after: 0", "");
+
+    let mut pauses = 0;
+    let mut count = |line: &str| pauses += usize::from(line.contains("is busy"));
+    fails(crate::release::find("4.1.1", &|name| user.variable(name), &mut count), "stays busy");
+    assert_eq!((pauses, mock.take_requests().matches(KAFKA_JAR).count()), (6, 7));
+}
+
+#[test]
+fn asks_the_repositories_of_active_profiles_in_turn() {
+    let (mock, user) = setup();
+    let other = Mock::start();
+    let profile = |id: &str, url: &str, property: &str| {
+        format!(
+            "<profiles><profile><id>{id}</id><activation><property><name>{property}</name></property></activation>\
+             <repositories><repository><id>{id}</id><url>{url}</url></repository></repositories></profile></profiles>"
+        )
+    };
+    let global = format!("<settings>{}</settings>", profile("empty", &other.url(), "env.SECRET"));
+    write(&user.path("maven/conf/settings.xml"), global.as_bytes()).unwrap();
+    let own = [
+        profile("central", &mock.url(), "!unset"),
+        profile("unusable", "s3://bucket", "!unset"),
+        profile("inactive", &format!("{}/inactive", other.url()), "unset"),
+    ];
+    user.set(&own.concat());
+
+    user.jars("4.1.1").unwrap();
+    let asked = other.take_requests();
+    assert!(asked.contains(KAFKA_JAR) && !asked.contains("inactive"), "{asked}");
 }
 
 #[test]
@@ -167,7 +208,8 @@ fn chooses_the_mirror_of_central() {
         ("external:http:*", "x", "/maven2/"),
     ] {
         user.set(&(mirror(first, "http://127.0.0.1/1") + &mirror(second, "http://127.0.0.1/2/")));
-        let url = Settings::read(&|name| user.variable(name)).unwrap().url.to_string();
+        let url =
+            Settings::read(&|name| user.variable(name)).unwrap().remotes.remove(0).unwrap().url.to_string();
         assert!(url.ends_with(path), "{first} and {second}: {url}");
     }
 }
@@ -183,6 +225,8 @@ fn unusable_settings_are_explained_without_secrets() {
         user.set(&(mirror("*", &mock.url()) + &server(&format!("<password>{password}</password>"))));
         fails(user.jars("4.1.1"), message);
     }
+    user.set(&(mirror("*", &mock.url()) + &server(&HEADER.replace("}", "}\nOther: header"))));
+    fails(user.jars("4.1.1"), "one line as <value>");
     user.set(&mirror("*", &mock.url().replace("//", "//ann:hush@")));
     fails(user.jars("4.1.1"), "remove the user and password");
 }
@@ -229,7 +273,7 @@ fn refuses_a_missing_or_old_java() {
 fn setup() -> (Mock, User) {
     let (mock, user) = (Mock::start(), User::new());
     mock.publish(KAFKA, "");
-    user.set(&(mirror("*", &mock.url()) + &server(LOGIN)));
+    user.set(&(mirror("*", &mock.url()) + &server(&[LOGIN, HEADER].concat())));
     (mock, user)
 }
 
@@ -288,6 +332,7 @@ impl User {
     fn variable(&self, name: &str) -> Option<std::ffi::OsString> {
         match name {
             "HOME" => Some(self.home.path().into()),
+            "MAVEN_HOME" => Some(self.path("maven").into()),
             "SECRET" => Some("hush".into()),
             _ => None,
         }

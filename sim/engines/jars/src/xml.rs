@@ -8,7 +8,7 @@ const DEPTH_MAX: usize = 100;
 
 #[derive(Default)]
 pub struct Element {
-    name: String,
+    pub name: String,
     pub text: String,
     children: Vec<Element>,
 }

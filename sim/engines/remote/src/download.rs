@@ -6,6 +6,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use hyper::header::{HeaderName, HeaderValue};
 use hyper::{Method, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -30,6 +31,19 @@ impl BasicLogin {
     }
 }
 
+/// A header that may hold a token. It cannot be printed.
+pub struct HttpHeader {
+    name: HeaderName,
+    value: HeaderValue,
+}
+
+impl HttpHeader {
+    /// Returns `None` if HTTP does not allow a character of the name or the value.
+    pub fn new(name: &str, value: &str) -> Option<HttpHeader> {
+        Some(HttpHeader { name: name.parse().ok()?, value: value.parse().ok()? })
+    }
+}
+
 /// An HTTP proxy.
 pub struct HttpProxy {
     /// Its address.
@@ -45,7 +59,7 @@ pub struct Downloader {
 }
 
 impl Downloader {
-    /// Sends one GET request. It neither retries nor follows redirects.
+    /// Sends one GET request. It neither retries nor follows redirects. `own_headers` replace others of their names.
     ///
     /// # Errors
     /// A sentence that says why there was no response. It holds no secret.
@@ -53,6 +67,7 @@ impl Downloader {
         &self,
         url: &Url,
         login: Option<&BasicLogin>,
+        own_headers: &[HttpHeader],
         proxy: Option<&HttpProxy>,
         time_limit: Duration,
     ) -> Result<Response<Bytes>, String> {
@@ -71,7 +86,10 @@ impl Downloader {
             headers
                 .extend(proxy.login.iter().map(|BasicLogin(login)| ("proxy-authorization", login.as_str())));
         }
-        let request = http.request(Method::GET, &target, &headers, Bytes::new())?;
+        let mut request = http.request(Method::GET, &target, &headers, Bytes::new())?;
+        for header in own_headers {
+            request.headers_mut().insert(header.name.clone(), header.value.clone());
+        }
 
         let response = Reactor::new().map_err(|error| error.to_string())?.block_on(async {
             let Some(proxy) = proxy else { return http.attempt(request, FILE_MAX).await };

@@ -55,7 +55,7 @@ pub use api::{ApiAccess, HttpApi};
 pub use bootstrap::bootstrap;
 pub use cleanup::{Cleanup, Leftover};
 pub use cluster::{CLEANUP_PATIENCE, RemoteCluster, prefix};
-pub use download::{BasicLogin, Downloader, HttpProxy};
+pub use download::{BasicLogin, Downloader, HttpHeader, HttpProxy};
 pub use error::{ClusterError, ConnectError, ConnectFailure};
 pub use extents::{LogExtent, LogExtents};
 pub use fabric::Remote;
