@@ -4,10 +4,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use trial_monitoring::prometheus::{Exporter, Kubernetes};
+use trial_monitoring::prometheus::{Exporter, ExporterError, Kubernetes};
 use trial_node::Span;
 use trial_runner::spec::AlertSpec;
 use trial_text::quantity::parse_span;
+
+use crate::out::complain;
 
 /// The names and labels of the scraped series.
 #[derive(Clone, Debug, Default, Args)]
@@ -22,7 +24,7 @@ pub struct LabelArgs {
     /// Name the brokers' metrics as your exporter does, and leave out those that it lacks: strimzi, kafka-2_0_0,
     /// kafka-kraft-3_0_0, confluent, no-rules, strimzi-reporter, or its config file. Add `,0.20` for a JMX exporter
     /// before 1.0. [default: the names of all of them]
-    #[arg(long, value_name = "NAME|FILE", value_parser = |text: &str| text.parse().map(Arc::<Exporter>::new))]
+    #[arg(long, value_name = "NAME|FILE", value_parser = read_exporter)]
     pub exporter: Option<Arc<Exporter>>,
 }
 
@@ -81,4 +83,12 @@ fn interval(text: &str) -> Result<Span, String> {
     let fits = (1_000..=120_000).contains(&span.as_millis());
     fits.then(|| Span::from_millis(span.as_millis()))
         .ok_or_else(|| "expected a time from 1s to 2m".to_owned())
+}
+
+fn read_exporter(text: &str) -> Result<Arc<Exporter>, ExporterError> {
+    let exporter: Exporter = text.parse()?;
+    if let Some(note) = exporter.note() {
+        complain!("note: {note}");
+    }
+    Ok(Arc::new(exporter))
 }

@@ -61,6 +61,7 @@ mod login;
 mod metrics;
 mod origin;
 mod outgoing;
+mod patterns;
 mod peers;
 mod principal_rules;
 mod served;

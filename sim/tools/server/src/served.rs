@@ -10,6 +10,7 @@ use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
 
 use crate::hints::VersionHints;
+use crate::patterns::pattern_notes;
 use crate::session::RecordedCheckpoint;
 use crate::{
     BrokerListeners, CertificateLogin, ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster,
@@ -133,6 +134,9 @@ impl ServedCluster for ServedRun {
     }
 
     fn http_request(&mut self, conn: ConnId, request: HttpRequest) -> Result<(), HttpError> {
+        if let Some(tell) = self.on_hint {
+            pattern_notes(&request).iter().for_each(|note| tell(note));
+        }
         self.run.http_request(conn, request)
     }
 

@@ -28,6 +28,16 @@ pub fn patterns() -> impl Iterator<Item = PatternCase> {
     })
 }
 
+/// Lists the same cases as configs take them: a group that is named as in Python works there.
+pub fn patterns_in_configs() -> impl Iterator<Item = PatternCase> {
+    patterns().map(|case| match case.pattern {
+        "(?P<name>orders)" | "(?<my_name>orders)" => {
+            PatternCase { matches: Some(true), marked: Some("<orders>"), ..case }
+        }
+        _ => case,
+    })
+}
+
 fn rows(list: &str) -> impl Iterator<Item = Vec<&str>> {
     list.lines().filter(|line| !line.starts_with('#')).map(|line| line.split('\t').collect())
 }

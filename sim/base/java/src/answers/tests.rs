@@ -64,3 +64,16 @@ fn a_replacement_names_groups_by_number_or_name() {
     assert_eq!(replace("${table}"), Err(MatchError::NoSuchGroup));
     assert_eq!(replace("\\"), Err(MatchError::TrailingBackslash));
 }
+
+#[test]
+fn a_group_that_is_named_as_in_python_works_with_a_note() {
+    let text = r"(?P<db_name>\w+)\.(?P=db_name)";
+    let pattern = WholePattern::new(text).unwrap();
+    assert!(pattern.matches("a.a") && !pattern.matches("a.b"));
+    assert_eq!(pattern.anywhere().unwrap().replace("a.a", "${db_name}$1", 1), Ok("aa".to_owned()));
+    assert!(WholePattern::note_on(text).is_some());
+
+    for java in [r"\(?P<a>", "[(?P<a>)]", r"\Q(?P<a>)\E", "(?<a>x)(?<!y_)"] {
+        assert_eq!(WholePattern::note_on(java), None, "{java}");
+    }
+}

@@ -16,6 +16,8 @@ const WHOLE_BYTES_MAX: usize = 100_000;
 const REPLACED_BYTES_MAX: usize = 64 << 20;
 /// The number of whole patterns that are remembered.
 const RECENT_MAX: usize = 16;
+const FOREIGN_GROUP: &str = "Java refuses (?P<name>...), (?P=name) and names of groups such as my_name; write \
+    (?<name>...) and \\k<name>, with a letter and then letters and digits";
 
 /// The whole patterns that were compiled last, oldest first. A proof reads the same configs hundreds of times, and
 /// compiling them costs more than most runs. A pattern follows from its text alone, so no node can observe this.
@@ -26,6 +28,8 @@ static RECENT: Mutex<Vec<WholePattern>> = Mutex::new(Vec::new());
 pub struct Pattern(Arc<Compiled>);
 
 /// A pattern that must match all of a name, as in `Matcher.matches`.
+///
+/// It also takes the named groups of Python and Rust, as Trial 0.3.0 did; see [`WholePattern::note_on`].
 #[derive(Clone, Debug)]
 pub struct WholePattern(Pattern);
 
@@ -78,6 +82,9 @@ enum Extent {
 impl Pattern {
     /// Compiles a pattern.
     pub fn new(java: &str) -> Result<Pattern, PatternError> {
+        if has_foreign_group(java) {
+            return Err(PatternError::Syntax(FOREIGN_GROUP.to_owned()));
+        }
         Pattern::compile(java, Extent::Any, AUTOMATON_BYTES_MAX)
     }
 
@@ -167,6 +174,16 @@ impl WholePattern {
         Pattern::compile(java, Extent::Whole, automaton_bytes_max).map(WholePattern)
     }
 
+    /// Returns a note if `text` is a pattern that works here, but not in Java. The note does not quote it.
+    pub fn note_on(text: &str) -> Option<String> {
+        has_foreign_group(text).then(|| format!("Trial accepts this pattern, but {FOREIGN_GROUP}"))
+    }
+
+    /// Compiles the same pattern for a search.
+    pub fn anywhere(&self) -> Result<Pattern, PatternError> {
+        Pattern::compile(self.as_str(), Extent::Any, AUTOMATON_BYTES_MAX)
+    }
+
     /// Returns the pattern as it was written.
     pub fn as_str(&self) -> &str {
         &self.compiled().source
@@ -228,6 +245,10 @@ impl<'a> Match<'a> {
         let last = self.groups.len() - 1;
         group_number(text, last).filter(|(group, _)| *group <= last)
     }
+}
+
+fn has_foreign_group(text: &str) -> bool {
+    text.contains("(?") && translate::translate(text, Extent::Any).is_ok_and(|it| it.has_foreign_group)
 }
 
 /// Reads one digit, and more as long as they name one of the `groups`.

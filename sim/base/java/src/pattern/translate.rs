@@ -51,6 +51,8 @@ pub struct RegexTranslation {
     pub names: SortedMap<String, usize>,
     /// A back reference ignores the case of all letters, not only of ASCII.
     pub has_unicode_reference: bool,
+    /// A group is named as in Python or Rust, which Java refuses.
+    pub has_foreign_group: bool,
 }
 
 pub(super) fn translate(java: &str, extent: Extent) -> Result<RegexTranslation> {
@@ -66,6 +68,7 @@ pub(super) fn translate(java: &str, extent: Extent) -> Result<RegexTranslation> 
         pattern,
         names: translator.names,
         has_unicode_reference: translator.has_unicode_reference,
+        has_foreign_group: translator.has_foreign_group,
     })
 }
 
@@ -118,6 +121,7 @@ struct Translator<'a> {
     groups: usize,
     names: SortedMap<String, usize>,
     has_unicode_reference: bool,
+    has_foreign_group: bool,
     depth: usize,
 }
 
@@ -210,6 +214,15 @@ impl<'a> Translator<'a> {
         } else if let Some(name) = self.enclosed("?<", '>') {
             self.name_group(name)?;
             ""
+        } else if let Some(name) = self.enclosed("?P<", '>') {
+            self.has_foreign_group = true;
+            // The patterns of a list are joined, and each may use the same name.
+            self.names.remove(name);
+            self.name_group(name)?;
+            ""
+        } else if let Some(name) = self.enclosed("?P=", ')') {
+            self.has_foreign_group = true;
+            return self.named_reference(name);
         } else if self.eat("?") {
             if self.read_flags()? == ')' {
                 // These flags last to the end of the enclosing group.
@@ -230,16 +243,22 @@ impl<'a> Translator<'a> {
     }
 
     fn name_group(&mut self, name: &str) -> Result<()> {
-        if !name.starts_with(|c: char| c.is_ascii_alphabetic())
-            || !name.chars().all(|c| c.is_ascii_alphanumeric())
-        {
+        if name.is_empty() || !name.chars().all(|c| c.is_alphanumeric() || c == '_') {
             return Err(format!("`{name}` is no name for a group; use a letter, then letters and digits"));
         }
+        self.has_foreign_group |= !name.starts_with(|c: char| c.is_ascii_alphabetic())
+            || !name.chars().all(|c| c.is_ascii_alphanumeric());
+
         self.groups += 1;
         match self.names.insert(name.to_owned(), self.groups) {
             Some(_) => Err(format!("two groups are named `{name}`; rename one")),
             None => Ok(()),
         }
+    }
+
+    fn named_reference(&mut self, name: &str) -> Result<String> {
+        let group = *self.names.get(name).ok_or_else(|| format!("no earlier group is named `{name}`"))?;
+        Ok(self.reference(group))
     }
 
     /// Applies flags such as `i-s`, and returns the `)` or `:` after them.
@@ -263,8 +282,7 @@ impl<'a> Translator<'a> {
 
     fn escape(&mut self) -> Result<String> {
         if let Some(name) = self.enclosed("k<", '>') {
-            let group = *self.names.get(name).ok_or_else(|| format!("no earlier group is named `{name}`"))?;
-            return Ok(self.reference(group));
+            return self.named_reference(name);
         }
         if self.rest.starts_with(|c| matches!(c, '1'..='9')) {
             let group;

@@ -1,6 +1,6 @@
 //! Says where workers and connectors may have acted otherwise than the real ones.
 
-use trial_connector::{Properties, Validation, has_placeholder, is_harmless};
+use trial_connector::{Properties, Validation, WholePattern, has_placeholder, is_harmless};
 use trial_service::{Inventory, Reservation, ReservationKind, ScenarioView};
 use trial_sorted::SortedSet;
 
@@ -29,6 +29,9 @@ pub(super) fn add_unobeyed(
     inventory.notes.extend(listed("these settings have no effect here", &left_out));
     let caveats = validation.caveats.iter().map(|caveat| format!("{owner}: {caveat}"));
     inventory.notes.extend(caveats.clone());
+    for (name, value) in config.iter().filter(|(name, _)| !left_out.contains(&name.as_str())) {
+        inventory.notes.extend(WholePattern::note_on(value).map(|note| format!("{owner}: {name}: {note}")));
+    }
     inventory.reservations.extend(gaps(owner, validation));
 
     // Any address leads to a simulated database, so a placeholder in one does no harm.

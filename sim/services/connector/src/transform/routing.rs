@@ -20,7 +20,8 @@ pub(super) struct Renaming {
 impl Renaming {
     /// Compiles `regex`, which is the value of the setting `name`.
     pub fn new(settings: &mut Settings<'_>, name: &str, regex: &str, replacement: &str) -> Renaming {
-        let patterns = settings.compile(name, regex).zip(Pattern::new(regex).ok());
+        let patterns =
+            settings.compile(name, regex).and_then(|whole| Some((whole.clone(), whole.anywhere().ok()?)));
         Renaming { patterns, replacement: replacement.to_owned() }
     }
 

@@ -217,7 +217,7 @@ fn each_mistake_is_reported_at_its_setting() {
 
 #[test]
 fn a_routers_pattern_has_javas_answers() {
-    for PatternCase { pattern, topic, matches, marked } in answers::patterns() {
+    for PatternCase { pattern, topic, matches, marked } in answers::patterns_in_configs() {
         let mut config = properties(&chain("RegexRouter replacement=<$0>"));
         config.insert("transforms.t0.regex".to_owned(), pattern.to_owned());
         let routed = Settings::parse(&config, Transforms::read).ok().map(|transforms| {

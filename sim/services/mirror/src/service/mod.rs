@@ -9,6 +9,7 @@ mod table;
 use std::sync::Arc;
 
 use trial_connector::TaskId;
+use trial_java::WholePattern;
 use trial_node::Span;
 use trial_service::{
     ConfigNames, Deployment, Inventory, JmxExporter, Manifest, Problem, Process, ReservationKind,
@@ -138,6 +139,12 @@ fn inventory(cluster: &str, flows: &[Arc<Flow>], copies: &Copies) -> Inventory {
             ReservationKind::SettingIgnored
                 .because(format!("{name} was not obeyed: it can change what {flow} copies"))
         }));
+
+        for (name, value) in &flow.config {
+            inventory
+                .notes
+                .extend(WholePattern::note_on(value).map(|note| format!("{flow}: {name}: {note}")));
+        }
 
         let idle = Vec::from_iter(
             flow.config.keys().filter(|name| config_use(name) == ConfigUse::NoEffect).cloned(),

@@ -281,7 +281,7 @@ pub(crate) mod tests {
     #[test]
     fn patterns_have_javas_answers() {
         // As in MirrorMaker, a comma ends a pattern.
-        for case in trial_java::answers::patterns().filter(|case| !case.pattern.contains(',')) {
+        for case in trial_java::answers::patterns_in_configs().filter(|case| !case.pattern.contains(',')) {
             let given = [("topics".to_owned(), case.pattern.to_owned())].into();
             let filter = Settings::parse(&given, |given| Filter::read(given, "topics", ""));
             assert_eq!(filter.ok().map(|filter| filter.admits(case.topic)), case.matches, "{case:?}");

@@ -145,7 +145,7 @@ fn a_subscriptions_pattern_has_javas_answers() {
     let mut rig = proxy(&[]);
     ask(&mut rig, "POST /consumers/billing", json!({ "name": "one", "format": "json" }));
 
-    for case in trial_java::answers::patterns() {
+    for case in trial_java::answers::patterns_in_configs() {
         if rig.partition_count(case.topic) == 0 {
             rig.create_topic(case.topic, 1, &[]);
         }

@@ -162,6 +162,19 @@ impl Exporter {
         Exporter { name: name.to_owned(), ..Exporter::preset(rules, Generation::One) }.with(options)
     }
 
+    /// Returns a note if the real exporter would refuse one of the file's patterns.
+    pub fn note(&self) -> Option<String> {
+        let note_on = |pattern: &WholePattern| WholePattern::note_on(pattern.as_str());
+        let note = match &self.source {
+            Source::Preset(_) => None,
+            Source::Config(config) => (1..).zip(&config.rules).find_map(|(number, rule)| {
+                Some(format!("rule {number}: {}", note_on(rule.pattern.as_ref()?)?))
+            }),
+            Source::Allowed(pattern) => note_on(pattern).map(|note| format!("allowList: {note}")),
+        };
+        Some(format!("{}: {}", self.name, note?))
+    }
+
     /// Returns the text that names the same exporter from any folder.
     pub fn argument(&self) -> String {
         let absolute = self.file.as_ref().and_then(|file| std::path::absolute(file).ok());
