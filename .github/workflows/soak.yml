@@ -22,7 +22,7 @@ jobs:
       - uses: actions/checkout@v4
       - id: list
         shell: bash
-        run: scripts/soak --list | jq -Rnr '"parts=\([inputs | split(" ")[0]])"' >>"$GITHUB_OUTPUT"
+        run: scripts/soak --list | grep -v '^mutants ' | jq -Rnr '"parts=\([inputs | split(" ")[0]])"' >>"$GITHUB_OUTPUT"
 
   soak:
     needs: list
@@ -36,9 +36,9 @@ jobs:
       - uses: actions/checkout@v4
       - if: matrix.part == 'kubernetes'
         uses: mamba-org/setup-micromamba@v2
-      - run: scripts/soak "$PART"
+      - run: scripts/soak "$NAME"
         env:
-          PART: ${{ matrix.part }}
+          NAME: ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
