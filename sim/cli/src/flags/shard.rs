@@ -50,6 +50,18 @@ fn shard_in(text: &str, variable: &dyn Fn(&str) -> Option<String>) -> Result<Sha
         .checked_sub(first.unwrap_or(system.first))
         .and_then(|after| after.checked_div(step.unwrap_or(1)));
 
+    // Slurm describes only the present submission, in which a task that runs again has another place.
+    if system.index == SLURM_ARRAY
+        && let Some(tasks) = number("SLURM_ARRAY_TASK_COUNT")?
+    {
+        let total = given.and_then(|total| total.trim().parse::<u32>().ok());
+        if total.map_or(tasks == 1 && index > 1, |total| total != tasks) {
+            return Err(format!(
+                "SLURM_ARRAY_TASK_COUNT is {tasks}, so this array does not tell which shard task {index} is; give the numbers, as in 3/10"
+            ));
+        }
+    }
+
     let count = given.map(str::to_owned).or_else(|| set(system.count?));
     let count = count.ok_or_else(|| {
         format!("{} does not tell how many shards there are; add that, as in auto/10", system.index)
@@ -75,6 +87,9 @@ mod tests {
                 "SLURM_PROCID=0 SLURM_ARRAY_TASK_ID=14 SLURM_ARRAY_TASK_MIN=10 SLURM_ARRAY_TASK_STEP=2 SLURM_ARRAY_TASK_COUNT=5",
                 "3-of-5",
             ),
+            ("auto/4", "SLURM_ARRAY_TASK_ID=3 SLURM_ARRAY_TASK_MIN=1 SLURM_ARRAY_TASK_COUNT=4", "3-of-4"),
+            ("auto/4", "SLURM_ARRAY_TASK_ID=3 SLURM_ARRAY_TASK_MIN=2 SLURM_ARRAY_TASK_COUNT=2", "COUNT is 2"),
+            ("auto", "SLURM_ARRAY_TASK_ID=3 SLURM_ARRAY_TASK_MIN=3 SLURM_ARRAY_TASK_COUNT=1", "COUNT is 1"),
             ("auto", "SLURM_PROCID=1 SLURM_NTASKS=2", "2-of-2"),
             ("auto/50", "JOB_COMPLETION_INDEX=49", "50-of-50"),
             ("2/3", "JOB_COMPLETION_INDEX=0", "2-of-3"),
