@@ -4,13 +4,23 @@ import json
 import os
 import secrets
 import shlex
+import signal
 import subprocess
 import time
 from pathlib import Path
 
 import pytest
 
-KINDS = "jobs,pods,configmaps,secrets,services"
+KINDS = "jobs,pods,configmaps,secrets,services,persistentvolumeclaims"
+PARTS = "app.kubernetes.io/component!=keeper"
+TINY = """name = "tiny"
+warmup = "3s"
+duration = "6s"
+cluster = { nodes = 1 }
+topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
+workload = [{ kind = "produce", topic = "orders", rate = "10/s" }]
+nemesis = { kinds = ["power_off", "pause"], lasts_max = "1s", vary = [] }
+"""
 
 
 class Site:
@@ -50,7 +60,7 @@ class Site:
 
     def pod(self, part, words):
         """Waits until the running pod of a part has logged `words`, and returns its name."""
-        query = f"get pods -l batch.kubernetes.io/job-completion-index={part - 1} --field-selector status.phase=Running -o name"
+        query = f"get pods -l {PARTS},batch.kubernetes.io/job-completion-index={part - 1} --field-selector status.phase=Running -o name"
 
         def find():
             name = self.kubectl(query).strip().removeprefix("pod/")
@@ -69,11 +79,16 @@ class Site:
         Path("patch.json").write_text(json.dumps({"spec": {"template": {"spec": pod_spec}}}))
         return "--job-patch patch.json"
 
+    def results(self):
+        """Returns a campaign's summary and runs, without the real time that each took."""
+        runs = [{**json.loads(line), "junit": None} for line in Path("out/runs.ndjson").read_text().splitlines()]
+        return Path("out/campaign.json").read_text(), runs
+
     def apply_by_hand(self, line):
         """Follows the printed steps, except for the merge, which it returns with the manifests."""
         manifests, said = self.trial(f"{line} --on kubernetes --image trial -n {self.namespace} --manifests", 0)
         Path("job.json").write_text(manifests)
-        steps = [step for step in said.splitlines() if step.startswith("  kubectl ")]
+        steps = [step for step in said.splitlines() if step.startswith(("  kubectl ", "  until "))]
         [merge] = [step for step in said.splitlines() if step.startswith("  trial ")]
         subprocess.run(["sh", "-ec", "\n".join(steps)], check=True, timeout=600, stdout=subprocess.DEVNULL)
         return manifests, merge.removeprefix("  trial ")
@@ -82,11 +97,13 @@ class Site:
 @pytest.fixture
 def site(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("CI", raising=False)
+    Path("tiny.toml").write_text(TINY)
     site = Site()
     site.kubectl(f"create namespace {site.namespace}")
     site.kubectl(f"label namespace {site.namespace} pod-security.kubernetes.io/enforce=restricted")
 
-    # These are the rights that the manual lists.
+    # These are the rights that the manual lists, without those for a keeper.
     rights = {"create": "jobs,configmaps,secrets,services", "list": "jobs,pods,events", "get": "pods,pods/log", "delete": "jobs"}
     for verb, resources in rights.items():
         site.kubectl(f"create role {verb} --verb={verb} --resource={resources}")
@@ -94,6 +111,6 @@ def site(tmp_path, monkeypatch):
     yield site
 
     for process in site.started:
-        process.terminate()
+        process.send_signal(signal.SIGINT)
         process.wait()
     site.wait(lambda: site.kubectl(f"get {KINDS} -o name") == "")

@@ -5,14 +5,17 @@ folders, and the names that DNS would give to pods by 127.0.0.1. So only one pod
 """
 
 import base64
+import hashlib
 import json
 import os
 import re
 import signal
 import ssl
+import struct
 import subprocess
 import threading
 import time
+import urllib.parse
 import urllib.request
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -24,7 +27,13 @@ Object = dict[str, Any]
 
 NODE = "stand-in"
 ADDRESS = "127.0.0.1"
-NOBODY = 65534
+USER = 65534 if os.geteuid() == 0 else None
+# RFC 6455
+WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+
+
+class UnknownName(Exception):
+    pass
 
 
 class Api:
@@ -50,12 +59,13 @@ class Kubelet:
     def __init__(self, api: Api, folder: Path) -> None:
         self.api, self.folder = api, folder
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.mounts: dict[str, dict[str, str]] = {}
         self.kill_at: dict[str, float] = {}
         self.stopping = threading.Event()
         self.thread = threading.Thread(target=self.sync_pods)
 
     def start(self, certificate: Path, key: Path) -> None:
-        server = ThreadingHTTPServer((ADDRESS, 0), log_handler(self))
+        server = ThreadingHTTPServer((ADDRESS, 0), handler(self))
         tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
         tls.load_cert_chain(certificate, key)
         server.socket = tls.wrap_socket(server.socket, server_side=True)
@@ -81,7 +91,7 @@ class Kubelet:
             with suppress(OSError):
                 for pod in self.api.call("GET", f"pods?fieldSelector=spec.nodeName={NODE}")["items"]:
                     # A volume's object may not exist yet, or the pod no longer.
-                    with suppress(urllib.error.HTTPError):
+                    with suppress(urllib.error.HTTPError, UnknownName):
                         self.sync(pod)
 
     def sync(self, pod: Object) -> None:
@@ -126,21 +136,20 @@ class Kubelet:
     def run(self, pod: Object, container: Object) -> None:
         name = pod["metadata"]["name"]
         volumes = {volume["name"]: self.fill(pod, volume) for volume in pod["spec"]["volumes"]}
-        replaced = {mount["mountPath"]: str(volumes[mount["name"]]) for mount in container["volumeMounts"]} | self.names(pod)
+        self.mounts[name] = {mount["mountPath"]: str(volumes[mount["name"]]) for mount in container["volumeMounts"]}
         variables = {"PATH": f"{self.folder}:/usr/bin:/bin"}
 
         def expand(text: str) -> str:
             text = re.sub(r"\$\((\w+)\)", lambda found: variables.get(found[1], found[0]), text)
-            return ":".join(replaced.get(piece, piece) for piece in text.split(":"))
+            return ":".join(self.mounts[name].get(piece) or self.resolve(piece) for piece in text.split(":"))
 
         for variable in container["env"]:
             variables[variable["name"]] = expand(variable["value"]) if "value" in variable else field(pod, variable["valueFrom"])
 
         command = [expand(word) for word in container["command"] + container["args"]]
-        user = NOBODY if os.geteuid() == 0 else None
         with (self.folder / f"{name}.log").open("ab") as log:
             self.processes[name] = subprocess.Popen(
-                command, env=variables, cwd="/", stdout=log, stderr=log, user=user, group=user, start_new_session=True
+                command, env=variables, cwd="/", stdout=log, stderr=log, user=USER, group=USER, start_new_session=True
             )
         (self.folder / f"{name}.pid").write_text(str(self.processes[name].pid))
 
@@ -155,29 +164,43 @@ class Kubelet:
             files = {item["path"]: base64.b64decode(data[item["key"]]) for item in source["items"]}
 
         folder = Path(self.folder, pod["metadata"]["name"], volume["name"])
+        is_writable = "emptyDir" in volume
+        if source := volume.get("persistentVolumeClaim"):
+            folder = self.folder / source["claimName"]
+            # A new disk belongs to root.
+            is_writable = "fsGroup" in pod["spec"]["securityContext"]
         folder.mkdir(parents=True, exist_ok=True)
-        folder.chmod(0o777 if "emptyDir" in volume else 0o755)
+        folder.chmod(0o777 if is_writable else 0o755)
         for path, content in files.items():
             (folder / path).parent.mkdir(parents=True, exist_ok=True)
             (folder / path).write_bytes(content)
         return folder
 
-    def names(self, pod: Object) -> dict[str, str]:
-        """Returns the name of the Job's first pod, if a headless Service would give it one."""
-        subdomain = pod["spec"].get("subdomain")
-        if not subdomain:
-            return {}
+    def resolve(self, word: str) -> str:
+        """Replaces a pod's full name. The caller's pod waits until a headless Service gives that name to a pod."""
+        found = re.fullmatch(r"([\w-]+)\.([\w-]+)\.([\w-]+)\.svc\.cluster\.local", word)
+        if not found:
+            return word
 
-        service = self.api.call("GET", f"namespaces/{pod['metadata']['namespace']}/services/{subdomain}")["spec"]
-        is_named = service["clusterIP"] == "None" and service["selector"].items() <= pod["metadata"]["labels"].items()
-        return {re.sub(r"\d+$", f"0.{subdomain}", pod["spec"]["hostname"]): ADDRESS} if is_named else {}
+        host, subdomain, namespace = found.groups()
+        service = self.api.call("GET", f"namespaces/{namespace}/services/{subdomain}")["spec"]
+        selector = ",".join(f"{label}={value}" for label, value in service["selector"].items())
+        pods = self.api.call("GET", f"namespaces/{namespace}/pods?labelSelector={selector}")["items"]
+        names = [(pod["spec"].get("hostname"), pod["spec"].get("subdomain")) for pod in pods]
+        if service["clusterIP"] != "None" or (host, subdomain) not in names:
+            raise UnknownName(word)
+        return ADDRESS
+
+    def execute(self, name: str, words: list[str]) -> subprocess.CompletedProcess[bytes]:
+        command = [self.mounts[name].get(word, word) for word in words]
+        return subprocess.run(command, env={"PATH": str(self.folder)}, cwd="/", capture_output=True, user=USER, group=USER, check=False)
 
 
 def field(pod: Object, source: Object) -> str:
     path = source["fieldRef"]["fieldPath"]
     if found := re.fullmatch(r"metadata\.(\w+)\['(.+)'\]", path):
         return str(pod["metadata"][found[1]][found[2]])
-    return {"status.podIP": ADDRESS}[path]
+    return {"status.podIP": ADDRESS, "metadata.namespace": str(pod["metadata"]["namespace"])}[path]
 
 
 def kill(process: subprocess.Popen[bytes]) -> None:
@@ -185,16 +208,39 @@ def kill(process: subprocess.Popen[bytes]) -> None:
         os.killpg(process.pid, signal.SIGKILL)
 
 
-def log_handler(kubelet: Kubelet) -> type[BaseHTTPRequestHandler]:
-    class Logs(BaseHTTPRequestHandler):
-        """Answers /containerLogs/NAMESPACE/POD/CONTAINER."""
+def handler(kubelet: Kubelet) -> type[BaseHTTPRequestHandler]:
+    class Handler(BaseHTTPRequestHandler):
+        """Answers /containerLogs/NAMESPACE/POD/CONTAINER, and the same below /exec."""
 
         def do_GET(self) -> None:
             name = self.path.split("/")[3]
             if name not in kubelet.processes:
                 self.send_error(400)
-                return
+            elif self.path.startswith("/exec/"):
+                with suppress(OSError):
+                    self.send_output(name)
+            else:
+                self.send_log(name)
 
+        def send_output(self, name: str) -> None:
+            accept = hashlib.sha1((self.headers["Sec-WebSocket-Key"] + WEBSOCKET_GUID).encode()).digest()
+            self.protocol_version = "HTTP/1.1"
+            self.send_response(101)
+            self.send_header("Connection", "Upgrade")
+            self.send_header("Upgrade", "websocket")
+            self.send_header("Sec-WebSocket-Accept", base64.b64encode(accept).decode())
+            self.send_header("Sec-WebSocket-Protocol", "v5.channel.k8s.io")
+            self.end_headers()
+
+            ended = kubelet.execute(name, urllib.parse.parse_qs(self.path.partition("?")[2])["command"])
+            status = {"status": "Failure" if ended.returncode else "Success", "message": f"exit code {ended.returncode}"}
+            # One binary frame for each channel, and a normal close.
+            for channel, data in enumerate([ended.stdout, ended.stderr, json.dumps(status).encode()], start=1):
+                self.wfile.write(struct.pack("!BBQB", 0x82, 127, len(data) + 1, channel) + data)
+            self.wfile.write(struct.pack("!BBH", 0x88, 2, 1000))
+            self.rfile.read()
+
+        def send_log(self, name: str) -> None:
             self.send_response(200)
             self.end_headers()
             with suppress(OSError), (kubelet.folder / f"{name}.log").open("rb") as log:
@@ -206,4 +252,4 @@ def log_handler(kubelet: Kubelet) -> type[BaseHTTPRequestHandler]:
         def log_message(self, *_: object) -> None:
             pass
 
-    return Logs
+    return Handler

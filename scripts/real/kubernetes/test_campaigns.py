@@ -11,16 +11,10 @@ import pytest
 CAMPAIGN = "campaign random-faults --unguided --no-shrink --no-reruns --report out"
 
 
-def results():
-    """Returns the summary and the runs, without the real time that each took."""
-    runs = [{**json.loads(line), "junit": None} for line in Path("out/runs.ndjson").read_text().splitlines()]
-    return Path("out/campaign.json").read_text(), runs
-
-
 def test_four_parts_equal_one_campaign_although_one_is_killed_and_one_evicted(site):
     line = "campaign unclean-election --unguided --no-shrink --no-reruns --report out --seeds 40"
     whole, _ = site.trial(line, 1)
-    expected = results()
+    expected = site.results()
 
     process = site.start(f"{line} --fresh {site.on} --parts 4")
     site.signal(site.pod(2, '"data"'), signal.SIGKILL)
@@ -29,12 +23,12 @@ def test_four_parts_equal_one_campaign_although_one_is_killed_and_one_evicted(si
     merged, said = site.end(process, 1)
 
     assert "part 2 starts over" in said and "part 1 starts over" not in said
-    assert (merged, results()) == (whole, expected)
+    assert (merged, site.results()) == (whole, expected)
     print(merged.splitlines()[0])
 
 
 def test_printed_manifests_give_the_same_result(site):
-    _, merge = site.apply_by_hand(f"{CAMPAIGN} --seeds 6 --parts 2")
+    _, merge = site.apply_by_hand(f"{CAMPAIGN} --seeds 6 --parts 2 --keep-in logs")
     merged = site.trial(merge, 0)[0].replace(f"results       {Path.cwd()}/", "results       ")
     assert merged == site.trial(f"{CAMPAIGN} --seeds 6 --fresh", 0)[0]
 
@@ -69,7 +63,7 @@ def test_a_part_that_never_ends_costs_only_its_own_runs(site):
     site.signal(site.pod(2, '"data"'), signal.SIGSTOP)
 
     assert "part 2 has stopped reporting" in site.error(process)
-    assert 20 < json.loads(results()[0])["runs"] < 40
+    assert 20 < json.loads(site.results()[0])["runs"] < 40
 
 
 @pytest.mark.parametrize(

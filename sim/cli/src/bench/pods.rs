@@ -11,7 +11,7 @@ use trial_bench_real::BenchClusterError;
 use trial_bench_real::split::SplitError;
 use trial_campaign::command::path_word;
 use trial_kubernetes::log::Event;
-use trial_kubernetes::{Files, JobSpec, KubernetesError, Obstacle};
+use trial_kubernetes::{Files, JobSpec, KubernetesError, Obstacle, dns};
 use trial_openmessaging::Openmessaging;
 use trial_remote::{ClientProperties, ClusterError, ConnectFailure};
 use trial_reports::BenchRecord;
@@ -162,8 +162,11 @@ fn flags_in_pod(work: BenchWork, pod: &Pod<'_>) -> Result<Bench> {
     let (leader, own) =
         pod.args.leader.as_ref().zip(pod.args.address).context("a benchmark needs --leader and --address")?;
     let port = leader.rsplit(':').next().unwrap_or_default().parse().context("--leader has no port")?;
-    bench.leader =
-        Some(if pod.shard.number == 1 { SocketAddr::new(own, port).to_string() } else { leader.clone() });
+    bench.leader = Some(if pod.shard.number == 1 {
+        SocketAddr::new(own, port).to_string()
+    } else {
+        dns::in_own_cluster(leader)
+    });
 
     bench.remote.moved = pod.moved.clone();
     for path in bench.files.iter_mut().chain(&mut bench.payload) {

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use trial_campaign::campaign::Shard;
 
 use crate::flags::{self, EffortArgs, Range, ResultFlags, SearchArgs, SessionFlags};
-use crate::kubernetes::{HEADING, KubernetesArgs};
+use crate::kubernetes::{self, HEADING, KubernetesArgs};
 use crate::test::{self, Caller, TestArgs};
 
 const DEFAULT_SEEDS: u64 = 100;
@@ -28,12 +28,12 @@ Examples:
   trial campaign mine.toml --seeds 5000 --shard 3/10 --report shard-3
   trial campaign merge shard-*                   join the shards' results
 
-To continue a campaign that was stopped or killed, run the same command again; with --on, that is not possible.
+To continue a campaign that was stopped or killed, run the same command again; with --on, use `attach`.
 Exit codes: 0 every run passed, 1 a run failed, crashed or hung, 2 bad input."
 )]
 pub struct CampaignArgs {
     #[command(subcommand)]
-    pub merge: Option<Merge>,
+    pub collect: Option<Collect>,
     /// The name of a built-in scenario or the path to a scenario file.
     #[arg(required = true)]
     pub scenario: Option<String>,
@@ -69,11 +69,22 @@ pub struct CampaignArgs {
     pub parts: Option<u32>,
     #[command(flatten)]
     pub kubernetes: KubernetesArgs,
+    /// With --on: where the cluster keeps the results until they are collected. [default: the first that works; with
+    /// --manifests, pod]
+    #[arg(long, value_name = "PLACE", requires = "on", help_heading = HEADING)]
+    pub keep_in: Option<KeepIn>,
 }
 
-/// `trial campaign merge`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum KeepIn {
+    Volume,
+    Pod,
+    Logs,
+}
+
+/// The commands that collect runs from elsewhere.
 #[derive(Debug, Subcommand)]
-pub enum Merge {
+pub enum Collect {
     /// Join the results of a campaign's shards.
     #[command(
         after_help = "Exit codes: 0 every run passed, 1 a run failed or a shard is missing or unfinished, 2 bad input."
@@ -85,6 +96,30 @@ pub enum Merge {
         #[command(flatten)]
         results: ResultArgs,
     },
+    /// Follow a campaign on Kubernetes again, from any machine, and collect its results.
+    #[command(after_help = "\
+The results go to trial-report/JOB unless --report is given. Ctrl-C reports the runs so far, and leaves the Job running.
+Once all runs are here, the Job is deleted, unless it was made from --manifests.
+Exit codes: 0 every run passed, 1 a run failed or is missing, 2 bad input or a part that cannot be collected.")]
+    Attach(AttachArgs),
+}
+
+/// `trial campaign attach`.
+#[derive(Debug, Args)]
+pub struct AttachArgs {
+    /// The Job's name. [default: the only campaign in the namespace]
+    pub job: Option<String>,
+    /// The context of kubectl. [default: the current one]
+    #[arg(long, value_name = "NAME")]
+    pub context: Option<String>,
+    /// The Job's namespace. [default: that of the context]
+    #[arg(short, long, value_name = "NAME")]
+    pub namespace: Option<String>,
+    /// Give up on a part that has not started, or has been silent, for this long.
+    #[arg(long, default_value = "5m", value_name = "TIME", value_parser = kubernetes::timeout)]
+    pub part_timeout: Duration,
+    #[command(flatten)]
+    pub results: ResultArgs,
 }
 
 /// Flags for the results of a campaign or a merge.

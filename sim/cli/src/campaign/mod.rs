@@ -21,7 +21,7 @@ use trial_scenarios::footprint::Footprint;
 use trial_text::format::counted;
 
 pub use self::args::CampaignArgs;
-use self::args::{Merge, ResultArgs};
+use self::args::{Collect, ResultArgs};
 pub use self::pods::{CampaignWork, run_in_pod};
 use crate::flags::strict;
 use crate::input;
@@ -44,9 +44,10 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     }
 
     let began = Instant::now();
-    let is_local = args.merge.is_none() && args.kubernetes.on.is_none();
-    let (results, mut campaign) = match &args.merge {
-        Some(Merge::Merge { folders, results }) => (results, checked(results, merge(folders, results))?),
+    let is_local = args.collect.is_none() && args.kubernetes.on.is_none();
+    let (results, mut campaign) = match &args.collect {
+        Some(Collect::Merge { folders, results }) => (results, checked(results, merge(folders, results))?),
+        Some(Collect::Attach(attach)) => (&attach.results, pods::attach(attach)?),
         None if is_local => (&args.results, checked(&args.results, open(args))?),
         None => (&args.results, pods::run(args)?),
     };

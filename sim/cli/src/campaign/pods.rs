@@ -4,27 +4,34 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 use trial_campaign::campaign::{Campaign, CampaignSetup, CampaignSummary, Inbox, Outbox};
-use trial_campaign::command::path_word;
 use trial_campaign::{JunitFile, Pool};
+use trial_kubernetes::keeper::{self, KeeperSpec};
 use trial_kubernetes::log::Event;
-use trial_kubernetes::{Files, JobSpec};
+use trial_kubernetes::{Files, Job, JobSpec, Kubectl, KubernetesError, Obstacle};
+use trial_reports::words::shell_word;
 use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 use trial_text::format::counted;
 
-use super::args::{CampaignArgs, ResultArgs};
+use super::args::{AttachArgs, CampaignArgs, KeepIn, ResultArgs};
 use super::checked;
-use crate::kubernetes::{self, Results};
+use crate::kubernetes::{self, Follower, Results};
 use crate::out::complain;
 use crate::pod::{Pod, Work};
 use crate::remote;
 use crate::version::BUILD;
 
-/// The time between two parcels of runs. Larger ones compress better.
+/// The time between two parcels of runs. Larger ones compress better, so it grows in a long campaign.
 const PARCEL_INTERVAL: Duration = Duration::from_secs(5);
+const PARCEL_INTERVAL_MAX: Duration = Duration::from_secs(30);
+
+const RISK_OF_LOGS: &str = "results are only in the pods' logs. While no trial follows them, a part loses all its runs \
+    if its pod is deleted, and the older ones after about 5,000";
+const RISK_OF_POD: &str =
+    "the keeper has no volume, so the results of parts that have ended are lost with its pod";
 
 /// The work of all pods.
 #[derive(Serialize, Deserialize)]
@@ -55,11 +62,6 @@ fn spec(args: &CampaignArgs, mut setup: CampaignSetup) -> Result<JobSpec> {
             "note: the passwords of the simulated users go into the Job's ConfigMap and logs, so use made-up ones"
         );
     }
-    if args.kubernetes.manifests {
-        complain!(
-            "note: nodes cut long logs, so keep each part below about 5,000 runs; the merge names any that are missing"
-        );
-    }
 
     let mut files = Files::default();
     relocate(&mut setup, &mut |path| Ok(files.add(path).map(|()| path.to_owned())?))?;
@@ -78,12 +80,33 @@ fn spec(args: &CampaignArgs, mut setup: CampaignSetup) -> Result<JobSpec> {
     args.kubernetes.spec(parts, Work::Campaign(Box::new(work)), files)
 }
 
-/// Prints the Job's manifests. The flags for the results move to the merge.
+/// Prints the Job's manifests. The flags for the results move to the command that collects them.
 pub fn print(args: &CampaignArgs) -> Result<bool> {
-    let results = &args.results;
-    let mut merge = "trial campaign merge parts.log".to_owned();
-    for (flag, path) in [("--report", &results.report), ("--junit", &results.junit)] {
-        merge.extend(path.iter().map(|path| format!(" {flag} {}", path_word(path))));
+    let mut spec = spec(args, super::plan(args)?.1)?;
+    let flags = result_flags(&args.results, args.results.report.as_deref());
+    match args.keep_in {
+        Some(KeepIn::Logs) => {
+            complain!("note: {RISK_OF_LOGS}");
+            return args.kubernetes.print(&spec, &format!("trial campaign merge parts.log{flags}"));
+        }
+        // The cluster is unknown, and a claim that it cannot fill would keep nothing at all.
+        None => {
+            complain!("note: {RISK_OF_POD}; if the cluster has a default StorageClass, add --keep-in volume")
+        }
+        Some(KeepIn::Volume | KeepIn::Pod) => {}
+    }
+
+    spec.keeper = Some(KeeperSpec::new(args.keep_in == Some(KeepIn::Volume), None));
+    let namespace = spec.namespace.as_ref().map_or(String::new(), |it| format!(" -n {}", shell_word(it)));
+    args.kubernetes.print(&spec, &format!("trial campaign attach {}{namespace}{flags}", spec.name))
+}
+
+/// Writes the flags for the results, each after a space.
+fn result_flags(results: &ResultArgs, folder: Option<&Path>) -> String {
+    let mut flags = String::new();
+    for (flag, path) in [("--report", folder), ("--junit", results.junit.as_deref())] {
+        // A relative path also holds on another machine.
+        flags.extend(path.map(|path| format!(" {flag}={}", shell_word(&path.to_string_lossy()))));
     }
     let switches = [
         (" --strict", results.options.strict),
@@ -92,38 +115,147 @@ pub fn print(args: &CampaignArgs) -> Result<bool> {
         (" --no-shrink", results.no_shrink),
         (" --no-reruns", results.no_reruns),
     ];
-    merge.extend(switches.iter().filter(|(_, is_given)| *is_given).map(|(flag, _)| *flag));
-
-    args.kubernetes.print(&spec(args, super::plan(args)?.1)?, &merge)
+    flags.extend(switches.iter().filter(|(_, is_given)| *is_given).map(|(flag, _)| *flag));
+    flags
 }
 
-/// Runs the Job, and merges its runs. If it ends early, the runs so far are printed before the error.
+/// Runs the Job, and merges its runs.
 pub fn run(args: &CampaignArgs) -> Result<Campaign> {
     let results = &args.results;
     let (folder, setup) = checked(results, super::plan(args))?;
-    let spec = checked(results, spec(args, setup.clone()))?;
-    if let Some(junit) = &results.junit {
-        // A wrong path must not show only after a night's work. It may lie in the campaign's folder.
-        if junit.starts_with(&folder) {
-            trial_files::OutputFolder::at(&folder).create()?;
-        }
-        JunitFile::create(junit, "campaign").with_context(|| format!("--junit {}", junit.display()))?;
-    }
-    if args.fresh {
-        // An expired login must not cost the earlier results.
-        checked(results, args.kubernetes.check(&spec))?;
-    }
+    let mut spec = checked(results, spec(args, setup.clone()))?;
+    try_junit(results, &folder)?;
+
+    let prepared = args.kubernetes.check(&spec).and_then(|kubectl| {
+        spec.keeper = choose_keeper(args.keep_in, &spec, &kubectl)?;
+        Ok(kubectl)
+    });
+    // An expired login must not cost the earlier results.
+    let prepared = if args.fresh { Ok(checked(results, prepared)?) } else { prepared };
     let mut inbox = checked(
         results,
         Inbox::reserve(&folder, &setup, results.junit.as_deref(), args.fresh).map_err(Into::into),
     )?;
 
-    let outcome = match args.kubernetes.run(&spec, &mut inbox) {
+    let ended = prepared.and_then(|kubectl| {
+        let flags = result_flags(results, Some(&folder));
+        let follower = Follower::new(&kubectl, args.kubernetes.part_timeout, Some(flags))?;
+        run_job(args, &spec, setup, &follower, &mut inbox)
+    });
+    conclude(ended, inbox, &folder, results)
+}
+
+/// Follows a Job that exists, and merges its runs.
+pub fn attach(args: &AttachArgs) -> Result<Campaign> {
+    let results = &args.results;
+    let (kubectl, job) = checked(results, find_job(args))?;
+    let folder = results.report.clone().unwrap_or_else(|| Path::new("trial-report").join(&job));
+    let mut inbox =
+        checked(results, Inbox::resume(&folder, results.junit.as_deref(), &job).map_err(Into::into))?;
+    try_junit(results, &folder)?;
+
+    let ended = Follower::new(&kubectl, args.part_timeout, Some(result_flags(results, Some(&folder))))
+        .and_then(|follower| Ok(follower.attach(&job, &mut inbox)?));
+    conclude(ended, inbox, &folder, results)
+}
+
+fn find_job(args: &AttachArgs) -> Result<(Kubectl, String)> {
+    ensure!(
+        args.results.time_limit.is_none(),
+        "--time-limit cannot bound pods; Ctrl-C gives the runs so far"
+    );
+    let kubectl = Kubectl::new(args.context.clone(), args.namespace.clone())?;
+    let names = Vec::from_iter(Job::names(&kubectl, "campaign")?);
+
+    // kubectl prints names as in job.batch/NAME, and lists the keeper too.
+    let wanted =
+        args.job.as_deref().and_then(|job| job.trim().trim_end_matches("-keeper").rsplit('/').next());
+    match (wanted, &names[..]) {
+        (_, []) => bail!(
+            "found no campaign with {}; check --context and --namespace. A Job is deleted once it is collected, or a week after its end",
+            kubernetes::place(&kubectl)
+        ),
+        (None, [only]) => Ok((kubectl, only.clone())),
+        (None, _) => bail!("the namespace has several campaigns; name one of {}", names.join(", ")),
+        (Some(job), _) if names.iter().any(|name| name == job) => Ok((kubectl, job.to_owned())),
+        (Some(job), _) => bail!("the namespace has no campaign {job}; it has {}", names.join(", ")),
+    }
+}
+
+/// A wrong path must not show only after a night's work. It may lie in the campaign's folder.
+fn try_junit(results: &ResultArgs, folder: &Path) -> Result<()> {
+    if let Some(junit) = &results.junit {
+        if junit.starts_with(folder) {
+            trial_files::OutputFolder::at(folder).create()?;
+        }
+        JunitFile::create(junit, "campaign").with_context(|| format!("--junit {}", junit.display()))?;
+    }
+    Ok(())
+}
+
+/// Takes the place that was asked for, or else the safest that the user's rights and the cluster allow.
+fn choose_keeper(asked: Option<KeepIn>, spec: &JobSpec, kubectl: &Kubectl) -> Result<Option<KeeperSpec>> {
+    if asked == Some(KeepIn::Logs) {
+        return Ok(None);
+    }
+    let lacking = kubectl.lacking(&keeper::RIGHTS)?.join(" or ");
+    if !lacking.is_empty() {
+        ensure!(asked.is_none(), "--keep-in: you may not {lacking}; ask for that, or use --keep-in logs");
+        complain!("warning: you may not {lacking}, so {RISK_OF_LOGS}");
+        return Ok(None);
+    }
+
+    let has_volume = match asked {
+        Some(KeepIn::Volume) => spec.check_volume(kubectl).map(|()| true).context("--keep-in volume")?,
+        Some(_) => false,
+        None => spec.check_volume(kubectl).inspect_err(|why| complain!("note: {RISK_OF_POD}; {why}")).is_ok(),
+    };
+    Ok(Some(KeeperSpec::new(has_volume, Some(kubectl))))
+}
+
+/// Runs the Job. A keeper that nobody asked for must not keep it from starting, as under a quota of one pod.
+fn run_job(
+    args: &CampaignArgs,
+    first: &JobSpec,
+    setup: CampaignSetup,
+    follower: &Follower<'_>,
+    inbox: &mut Inbox,
+) -> Result<()> {
+    inbox.job.clone_from(&first.name);
+    let Err(error) = follower.run(first, args.kubernetes.job(first)?, inbox) else { return Ok(()) };
+
+    let may_be_keeper = match &error {
+        KubernetesError::NoKeeper(obstacle) => !matches!(obstacle, Obstacle::Image(_)),
+        KubernetesError::Blocked(_, obstacle) => {
+            matches!(obstacle, Obstacle::Refused(_) | Obstacle::Unschedulable(_))
+        }
+        other => matches!(other, KubernetesError::Kubectl(..)),
+    };
+    let is_optional = first.keeper.is_some() && args.keep_in.is_none();
+    if !may_be_keeper || !is_optional || inbox.runs > 0 || follower.has_left_job() {
+        return Err(error.into());
+    }
+
+    complain!("warning: {error}");
+    let mut next = spec(args, setup.clone())?;
+    if matches!(error, KubernetesError::NoKeeper(_)) && first.keeper.as_ref().is_some_and(|it| it.has_volume)
+    {
+        complain!("warning: trying again; now {RISK_OF_POD}");
+        next.keeper = Some(KeeperSpec::new(false, None));
+    } else {
+        complain!("warning: trying again without a keeper, so {RISK_OF_LOGS}");
+    }
+    run_job(args, &next, setup, follower, inbox)
+}
+
+/// Merges the runs of a Job. If it has `ended` early, the runs so far are printed before the error.
+fn conclude(ended: Result<()>, inbox: Inbox, folder: &Path, results: &ResultArgs) -> Result<Campaign> {
+    let outcome = match ended {
         Err(error) if inbox.runs > 0 => {
-            let partial = checked(results, merge(inbox, &[], &folder, results))?;
+            let partial = checked(results, merge(inbox, &[], folder, results))?;
             super::print(&partial, results, partial.summary().failed == 0).and(Err(error))
         }
-        ended => checked(results, ended.and_then(|()| merge(inbox, &[], &folder, results))),
+        ended => checked(results, ended.and_then(|()| merge(inbox, &[], folder, results))),
     };
     if outcome.as_ref().is_err_and(kubernetes::is_interruption) {
         complain!("interrupted");
@@ -143,15 +275,14 @@ pub fn merge(mut inbox: Inbox, others: &[PathBuf], folder: &Path, results: &Resu
         );
     }
 
-    let campaign = Campaign::merge(&shards, &BUILD, folder, results.junit.as_deref())?;
-    inbox.close(&campaign)?;
+    let mut campaign = Campaign::merge(&shards, &BUILD, folder, results.junit.as_deref())?;
+    inbox.close(&mut campaign)?;
     Ok(campaign)
 }
 
 /// Runs a pod's shard, and writes its runs to the log.
 pub fn run_in_pod(work: CampaignWork, pod: &Pod<'_>) -> Result<()> {
-    // A container's first process ignores SIGTERM unless it has a handler.
-    ctrlc::set_handler(|| remote::exit_interrupted()).context("cannot install the signal handler")?;
+    crate::pod::exit_on_signal()?;
 
     let setup = CampaignSetup { build: BUILD.clone(), shard: Some(pod.shard), ..work.setup };
     let mut own = setup.clone();
@@ -160,11 +291,13 @@ pub fn run_in_pod(work: CampaignWork, pod: &Pod<'_>) -> Result<()> {
     let mut campaign = Campaign::open(folder.path(), own, work.last_seed, None, true)?;
 
     let mut outbox = Outbox::new(&campaign, setup)?;
-    let mut sent_at = Instant::now();
+    let began = Instant::now();
+    let mut sent_at = began;
     let progress = &mut |summary: &CampaignSummary| {
         pod.log.show(&counted(summary.runs, "run"));
+        let interval = (began.elapsed() / 50).clamp(PARCEL_INTERVAL, PARCEL_INTERVAL_MAX);
         // An error here comes again with the last parcel, or shows as a gap.
-        if (summary.runs == 1 || sent_at.elapsed() >= PARCEL_INTERVAL)
+        if (summary.runs == 1 || sent_at.elapsed() >= interval)
             && let Ok(parcel) = outbox.pack(false)
         {
             pod.log.send(Event::Data(parcel));
@@ -174,7 +307,8 @@ pub fn run_in_pod(work: CampaignWork, pod: &Pod<'_>) -> Result<()> {
 
     let left = work.deadline.map(|deadline| deadline.duration_since(SystemTime::now()).unwrap_or_default());
     let time = work.time.into_iter().chain(left).min().unwrap_or(Duration::MAX);
-    if work.time.is_some_and(|asked| time < asked) {
+    let is_late = work.time.is_some_and(|asked| time < asked);
+    if is_late {
         complain!(
             "note: part {} started late, so it has only {} s of --for",
             pod.shard.number,
@@ -183,6 +317,8 @@ pub fn run_in_pod(work: CampaignWork, pod: &Pod<'_>) -> Result<()> {
     }
     campaign.run(&mut Pool::of_workers(Some(work.jobs), work.hang_after)?, work.last_seed, time, progress)?;
 
+    let has_seeds_left = campaign.summary().runs < campaign.setup().runs_up_to(work.last_seed);
+    outbox.shortened_to = (is_late && has_seeds_left).then_some(time);
     if !campaign.summary().finished {
         complain!("warning: part {} ran out of memory; raise its limit with --job-patch", pod.shard.number);
     }
@@ -213,6 +349,10 @@ fn relocate(setup: &mut CampaignSetup, locate: &mut dyn FnMut(&Path) -> Result<P
 impl Results for Inbox {
     fn take(&mut self, data: String) -> Result<()> {
         Ok(self.receive(&data)?)
+    }
+
+    fn has_all_of(&self, part: u32) -> bool {
+        Inbox::has_all_of(self, part)
     }
 
     fn progress(&self) -> Option<String> {

@@ -81,6 +81,33 @@ fn the_logs_of_a_campaign_give_its_result_unless_runs_are_missing() {
 }
 
 #[test]
+fn parts_that_start_too_late_give_a_reservation() {
+    let folder = prepare("pods-late", NEMESIS);
+    for (seeds, is_reserved) in [(100, true), (2, false)] {
+        let line = format!("campaign lone.toml --seeds {seeds} --for 1h --allow power-loss {ON} --manifests");
+        let past = r#"deadline\":{\"secs_since_epoch\":1,\"nanos_since_epoch\":0}"#;
+        let manifests = trial(&folder, &line, 0).replace(r#"deadline\":null"#, past);
+        fs::write(folder.join("parts.log"), logs(&folder, &manifests).concat()).unwrap();
+
+        let merged = trial(&folder, "campaign merge parts.log", 0);
+        assert_eq!(merged.contains("RESERVATION   2 parts started late"), is_reserved, "{merged}");
+    }
+}
+
+#[test]
+fn a_large_scenario_reaches_the_pods_compressed() {
+    let folder = prepare("pods-large", NEMESIS);
+    let file = folder.join("lone.toml");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("A power", &"word ".repeat(22_000))).unwrap();
+
+    let manifests =
+        trial(&folder, &format!("campaign lone.toml --seeds 2 --allow power-loss {ON} --manifests"), 0);
+    assert!(manifests.len() < 50_000);
+    fs::write(folder.join("parts.log"), logs(&folder, &manifests).concat()).unwrap();
+    assert!(trial(&folder, "campaign merge parts.log", 0).contains("pass (2 runs"));
+}
+
+#[test]
 fn the_pods_of_a_benchmark_get_their_files_and_show_no_password() {
     let folder = folder("pods-bench");
     let cluster = r#"duration = "6s"

@@ -52,9 +52,12 @@ pub enum CampaignError {
     MergeOverCampaign(PathBuf),
     /// The folder holds results that a campaign on other machines would replace.
     #[error(
-        "{0} already holds a campaign, which pods cannot continue; start over with --fresh, or choose another folder with --report"
+        "{0} already holds a campaign, which pods cannot continue; collect its Job with `trial campaign attach`, start over with --fresh, or choose another folder with --report"
     )]
     NotContinued(PathBuf),
+    /// The folder holds runs that were received from elsewhere.
+    #[error("{0} holds runs that did not come from this Job; choose another folder with --report")]
+    OtherJob(PathBuf),
     /// Data from another machine is not a parcel of runs.
     #[error("these are not the results of a campaign; for those of a benchmark, use `trial bench merge`")]
     NoParcel,

@@ -67,8 +67,8 @@ use description::Description;
 use files::Sources;
 use layout::Layout;
 
-pub use compose::{OVERRIDE_MARK, ReplacedService, Replacement, ServiceRole};
 pub use account::FileAccount;
+pub use compose::{OVERRIDE_MARK, ReplacedService, Replacement, ServiceRole};
 pub use dropped::from_contents;
 pub use options::{ContainerOptions, FailingPart, ImportOptions, PARTITIONS_DEFAULT, ServeOptions};
 

@@ -26,6 +26,9 @@ pub enum KubernetesError {
     /// A part has not got on for too long.
     #[error("part {0} {1}")]
     Blocked(u32, Obstacle),
+    /// The keeper has not started.
+    #[error("the keeper {0}")]
+    NoKeeper(Obstacle),
     /// A part has reported an error that a new pod would meet too.
     #[error("part {0}: {1}")]
     Part(u32, String),
@@ -38,4 +41,17 @@ pub enum KubernetesError {
     /// The user has stopped the work.
     #[error("interrupted")]
     Interrupted,
+}
+
+impl KubernetesError {
+    /// Returns true if the Job itself may be well, and only the way from it to the user's disk is not.
+    pub fn is_on_the_way(&self) -> bool {
+        matches!(
+            self,
+            Self::NoKubectl(_)
+                | Self::Kubectl(..)
+                | Self::Refused(_)
+                | Self::Blocked(_, Obstacle::Unreadable(_))
+        )
+    }
 }

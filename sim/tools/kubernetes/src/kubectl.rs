@@ -62,6 +62,17 @@ impl Kubectl {
 
     /// Fails unless the user has all `rights`, such as `get pods/log`.
     pub(crate) fn check_rights(&self, rights: &[&'static str]) -> Result<(), KubernetesError> {
+        let lacking = self.lacking(rights)?;
+        let namespace = self.namespace.as_deref().unwrap_or("of this pod");
+        if lacking.is_empty() {
+            Ok(())
+        } else {
+            Err(KubernetesError::Forbidden(namespace.to_owned(), lacking))
+        }
+    }
+
+    /// Lists those of the `rights` that the user lacks.
+    pub fn lacking(&self, rights: &[&'static str]) -> Result<Vec<&'static str>, KubernetesError> {
         let mut lacking = Vec::new();
         for right in rights {
             let question = format!("auth can-i {}", right.replace('/', " --subresource="));
@@ -72,13 +83,7 @@ impl Kubectl {
                 return Err(KubernetesError::Kubectl("reach the cluster", complaint(&answer.stderr)));
             }
         }
-
-        let namespace = self.namespace.as_deref().unwrap_or("of this pod");
-        if lacking.is_empty() {
-            Ok(())
-        } else {
-            Err(KubernetesError::Forbidden(namespace.to_owned(), lacking))
-        }
+        Ok(lacking)
     }
 
     /// Runs a command to its end. `task` completes "kubectl cannot".

@@ -4,16 +4,19 @@
 //! pods ([`Job`]), says why they do not get on, and cleans up. It knows nothing of their work.
 //!
 //! - **Work goes in** as a ConfigMap, and the user's [`Files`] as a Secret, since any of them may hold a login.
-//! - **Results come back** as lines of the pods' [`log`]s, so no volume is shared.
+//! - **Results come back** as lines of the pods' [`log`]s, so no volume is shared. Logs are cut and deleted, so a
+//!   campaign's [`keeper`] holds a copy.
 //! - **Pods need nobody to follow them,** and never call the API server. The same manifests can therefore be applied
-//!   by hand, and their logs merged later.
+//!   by hand, and the results collected later.
 //! - **The Job owns the other objects** and has a time to live, so all go even if this process is killed.
 
 #![allow(clippy::disallowed_types, reason = "pods run in real time")]
 
+pub mod dns;
 mod error;
 mod files;
 mod job;
+pub mod keeper;
 mod kubectl;
 pub mod log;
 mod manifest;

@@ -2,6 +2,7 @@
 //! keeps only the end of a long log.
 
 use std::io::{self, Read, Write};
+use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -57,14 +58,15 @@ pub struct PodLog(Arc<Mutex<Written>>);
 struct Written {
     last: Line,
     progress: String,
+    copies: Option<Sender<String>>,
 }
 
 impl PodLog {
-    /// Starts the log of a part, counted from 1, and its heartbeat.
+    /// Starts the log of a part, counted from 1, and its heartbeat. All other lines also go to `copies`.
     #[allow(clippy::disallowed_methods, reason = "pods run in real time")]
-    pub fn start(job: &str, part: u32) -> io::Result<PodLog> {
+    pub fn start(job: &str, part: u32, copies: Option<Sender<String>>) -> io::Result<PodLog> {
         let last = Line { job: job.to_owned(), part, number: 0, event: Event::Ended };
-        let log = PodLog(Arc::new(Mutex::new(Written { last, progress: "starting".to_owned() })));
+        let log = PodLog(Arc::new(Mutex::new(Written { last, progress: "starting".to_owned(), copies })));
 
         let beating = log.clone();
         std::thread::Builder::new().spawn(move || {
@@ -84,12 +86,22 @@ impl PodLog {
 
     /// Writes a line. If that fails, the reader notices the silence.
     pub fn send(&self, event: Event) {
-        let last = &mut self.written().last;
+        let Written { last, copies, .. } = &mut *self.written();
         last.number += 1;
         last.event = event;
 
         let text = serde_json::to_string(last).expect("a line is plain data") + "\n";
         io::stdout().write_all(text.as_bytes()).ok();
+
+        let copies = match last.event {
+            Event::Progress(_) => None,
+            Event::Data(_) => copies.clone(),
+            // Closing the channel tells its receiver that this is the last line.
+            Event::Failed(_) | Event::Ended => copies.take(),
+        };
+        if let Some(copies) = copies {
+            copies.send(text).ok();
+        }
     }
 
     fn written(&self) -> MutexGuard<'_, Written> {
@@ -97,7 +109,8 @@ impl PodLog {
     }
 }
 
-fn pack<S: serde::Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
+/// Serializes text in compressed form.
+pub fn pack<S: serde::Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
     let mut packed = Vec::new();
     ZlibEncoder::new(text.as_bytes(), Compression::best())
         .read_to_end(&mut packed)
@@ -105,7 +118,8 @@ fn pack<S: serde::Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Err
     serializer.serialize_str(&BASE64_STANDARD.encode(packed))
 }
 
-fn unpack<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+/// Undoes [`pack`].
+pub fn unpack<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     let packed =
         BASE64_STANDARD.decode(String::deserialize(deserializer)?).map_err(serde::de::Error::custom)?;
     io::read_to_string(ZlibDecoder::new(&packed[..])).map_err(serde::de::Error::custom)

@@ -5,14 +5,14 @@ use std::hash::{BuildHasher, RandomState};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
 
-use crate::Files;
+use crate::keeper::{self, KeeperSpec};
+use crate::{Files, dns};
 
 /// The name of the file with [`JobSpec::task`] in a pod.
 pub const TASK_FILE: &str = "task.json";
 pub(crate) const CONTAINER: &str = "trial";
 /// The label that all objects of one Job have, with its name.
-const LABEL: &str = "app.kubernetes.io/instance";
-const LEADER_PORT: u16 = 7654;
+pub(crate) const LABEL: &str = "app.kubernetes.io/instance";
 /// The time that a pod has to stop its clients and delete its topics.
 pub(crate) const GRACE_SECONDS: u64 = 90;
 /// The most new pods for a part that crashes. Evictions do not count.
@@ -45,6 +45,8 @@ pub struct JobSpec {
     pub task: String,
     /// The files that it needs.
     pub files: Files,
+    /// The keeper of the results, for independent parts only.
+    pub keeper: Option<KeeperSpec>,
 }
 
 impl JobSpec {
@@ -53,9 +55,9 @@ impl JobSpec {
         format!("trial-{command}-{:08x}", RandomState::new().hash_one(command) as u32)
     }
 
-    /// The selector of all its objects and pods.
-    pub fn selector(&self) -> String {
-        format!("{LABEL}={}", self.name)
+    /// The selector of all objects and pods of the Job `name`.
+    pub fn selector(name: &str) -> String {
+        format!("{LABEL}={name}")
     }
 
     /// Writes the Job itself.
@@ -91,17 +93,21 @@ impl JobSpec {
     /// Writes the other objects, except for the Secret.
     pub fn companions(&self) -> Vec<Value> {
         let task = self.object("v1", "ConfigMap", "data", json!({ TASK_FILE: self.task }));
-        // A Service without an address of its own gives each pod a name.
+        match self.coupling {
+            Coupling::Independent => vec![task],
+            Coupling::Led => vec![task, self.service()],
+        }
+    }
+
+    /// A Service without an address of its own gives each pod a name.
+    pub(crate) fn service(&self) -> Value {
         let names = json!({
             "clusterIP": "None",
             "publishNotReadyAddresses": true,
             "selector": { LABEL: self.name },
-            "ports": [{ "name": "tcp-leader", "port": LEADER_PORT }],
+            "ports": [{ "name": "tcp-leader", "port": dns::PORT }],
         });
-        match self.coupling {
-            Coupling::Independent => vec![task],
-            Coupling::Led => vec![task, self.object("v1", "Service", "spec", names)],
-        }
+        self.object("v1", "Service", "spec", names)
     }
 
     /// Wraps objects for `kubectl create`.
@@ -151,7 +157,7 @@ impl JobSpec {
     }
 
     fn container(&self) -> Value {
-        let leader = format!("{0}-0.{0}:{LEADER_PORT}", self.name);
+        let leader = dns::first_pod(&self.name, &self.name);
         let mut args = vec![
             "pod",
             "--task",
@@ -165,16 +171,24 @@ impl JobSpec {
             args.extend(["--leader", &leader, "--address", "$(POD_IP)"]);
         }
 
+        let mut env = vec![
+            json!({ "name": "POD_IP", "valueFrom": { "fieldRef": { "fieldPath": "status.podIP" } } }),
+            json!({ "name": "POD_NAMESPACE", "valueFrom": { "fieldRef": { "fieldPath": "metadata.namespace" } } }),
+            json!({ "name": "TMPDIR", "value": "/trial/scratch" }),
+        ];
+        if let Some(KeeperSpec { key, .. }) = &self.keeper {
+            let address = dns::first_pod(&keeper::name_for(&self.name), &self.name);
+            env.push(json!({ "name": keeper::ADDRESS_VARIABLE, "value": address }));
+            env.push(json!({ "name": keeper::KEY_VARIABLE, "value": key }));
+        }
+
         let memory = format!("{}Gi", self.cores + 1);
         json!({
             "name": CONTAINER,
             "image": self.image,
             "command": ["trial"],
             "args": args,
-            "env": [
-                { "name": "POD_IP", "valueFrom": { "fieldRef": { "fieldPath": "status.podIP" } } },
-                { "name": "TMPDIR", "value": "/trial/scratch" },
-            ],
+            "env": env,
             // A limit on CPU would pause the clients, and show as the cluster's latency.
             "resources": { "requests": { "cpu": self.cores.to_string(), "memory": memory }, "limits": { "memory": memory } },
             "securityContext": { "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": { "drop": ["ALL"] } },
@@ -182,7 +196,7 @@ impl JobSpec {
         })
     }
 
-    fn object(&self, version: &str, kind: &str, field: &str, content: Value) -> Value {
+    pub(crate) fn object(&self, version: &str, kind: &str, field: &str, content: Value) -> Value {
         let mut metadata = json!({ "name": self.name, "labels": self.labels() });
         if let Some(namespace) = &self.namespace {
             metadata["namespace"] = json!(namespace);

@@ -41,6 +41,9 @@ pub enum Obstacle {
     /// Its last pod has ended without results.
     #[error("did not finish: {0}")]
     Ended(String),
+    /// Its pod has ended well, and was deleted.
+    #[error("has ended, but its pod was deleted before its log was read")]
+    Gone,
 }
 
 impl Obstacle {
@@ -114,6 +117,10 @@ impl<'a> Pod<'a> {
         self.state()["running"].is_object() || self.has_ended()
     }
 
+    pub fn is_running(self) -> bool {
+        self.has_started() && !self.has_ended()
+    }
+
     /// The container counts, since a sidecar can keep its pod running.
     pub fn has_ended(self) -> bool {
         self.state()["terminated"].is_object()
@@ -143,6 +150,19 @@ impl<'a> Pod<'a> {
 /// Returns an object's condition of this kind, if it holds.
 pub(crate) fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     items(&object["status"]["conditions"]).find(|it| it["type"] == kind && it["status"] == "True")
+}
+
+/// Returns true if a pod of this index has succeeded. A Job lists those as in `0,2-4`.
+pub(crate) fn has_completed(job: &Value, index: usize) -> bool {
+    text(&job["status"]["completedIndexes"]).split(',').any(|range| {
+        let (first, last) = range.split_once('-').unwrap_or((range, range));
+        first.parse().is_ok_and(|first: usize| index >= first)
+            && last.parse().is_ok_and(|last: usize| index <= last)
+    })
+}
+
+pub(crate) fn of_kind<'a>(list: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a Value> {
+    items(&list["items"]).filter(move |object| object["kind"] == kind)
 }
 
 pub(crate) fn items(array: &Value) -> impl Iterator<Item = &Value> {

@@ -14,7 +14,7 @@ const STALE: Duration = Duration::from_secs(30);
 /// The most tries to read the log of a pod that has ended. Its node may be gone.
 const LAST_TRIES: u32 = 5;
 
-/// The output of a `kubectl logs`.
+/// The output of a [`Reading`].
 pub enum TailEvent {
     Line(String),
     /// It has ended, with this message or an empty one.
@@ -32,7 +32,8 @@ pub struct Tail {
     last_tries: u32,
 }
 
-struct Reading {
+/// A `kubectl` that prints lines. Dropping it ends the process.
+pub struct Reading {
     process: Child,
     heard_at: Instant,
 }
@@ -52,24 +53,10 @@ impl Tail {
             _ => return Ok(()),
         }
 
-        let mut process = kubectl.command(&["logs", "--follow", "--container", CONTAINER, pod]).spawn()?;
-        let (stdout, mut stderr) = process.stdout.take().zip(process.stderr.take()).expect("both are piped");
-        self.reading = Some(Reading { process, heard_at: Instant::now() });
-
-        let (pod, events) = (pod.to_owned(), events.clone());
-        std::thread::Builder::new().spawn(move || {
-            let mut stdout = BufReader::new(stdout);
-            let mut line = Vec::new();
-            // A broken connection leaves half a line.
-            while stdout.read_until(b'\n', &mut line).is_ok() && line.pop() == Some(b'\n') {
-                events.send((pod.clone(), TailEvent::Line(String::from_utf8_lossy(&line).into_owned()))).ok();
-                line.clear();
-            }
-
-            let mut said = Vec::new();
-            stderr.read_to_end(&mut said).ok();
-            events.send((pod, TailEvent::Closed(complaint(&said)))).ok();
-        })?;
+        let (name, events) = (pod.to_owned(), events.clone());
+        let send = Box::new(move |event| drop(events.send((name.clone(), event))));
+        self.reading =
+            Some(Reading::start(kubectl, &["logs", "--follow", "--container", CONTAINER, pod], send)?);
         Ok(())
     }
 
@@ -82,7 +69,7 @@ impl Tail {
                 Some(line)
             }
             TailEvent::Closed(error) => {
-                let is_whole = self.reading.take()?.process.wait().is_ok_and(|status| status.success());
+                let is_whole = self.reading.take()?.succeeded();
                 self.error = Some(error).filter(|error| !is_whole && !error.is_empty());
                 if is_whole && self.last_tries > 0 {
                     self.last_tries = LAST_TRIES;
@@ -99,6 +86,38 @@ impl Tail {
     /// Returns true once the pod has ended and nothing more can be read.
     pub fn is_exhausted(&self) -> bool {
         !self.is_open() && self.last_tries == LAST_TRIES
+    }
+}
+
+impl Reading {
+    pub fn start(
+        kubectl: &Kubectl,
+        args: &[&str],
+        send: Box<dyn Fn(TailEvent) + Send>,
+    ) -> io::Result<Reading> {
+        let mut process = kubectl.command(args).spawn()?;
+        let (stdout, mut stderr) = process.stdout.take().zip(process.stderr.take()).expect("both are piped");
+        let reading = Reading { process, heard_at: Instant::now() };
+
+        std::thread::Builder::new().spawn(move || {
+            let mut stdout = BufReader::new(stdout);
+            let mut line = Vec::new();
+            // A broken connection leaves half a line.
+            while stdout.read_until(b'\n', &mut line).is_ok() && line.pop() == Some(b'\n') {
+                send(TailEvent::Line(String::from_utf8_lossy(&line).into_owned()));
+                line.clear();
+            }
+
+            let mut said = Vec::new();
+            stderr.read_to_end(&mut said).ok();
+            send(TailEvent::Closed(complaint(&said)));
+        })?;
+        Ok(reading)
+    }
+
+    /// Waits for the process, which has closed its output.
+    pub fn succeeded(mut self) -> bool {
+        self.process.wait().is_ok_and(|status| status.success())
     }
 }
 

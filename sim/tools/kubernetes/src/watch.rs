@@ -16,6 +16,10 @@ pub trait JobListener {
     /// # Errors
     /// The reason why they cannot be used.
     fn data(&mut self, data: String) -> Result<(), String>;
+    /// Returns true if no result of a part, counted from 1, is missing.
+    fn has_all_of(&self, _part: u32) -> bool {
+        false
+    }
     /// Shows how many parts are at work, and the latest words of the first.
     fn progress(&mut self, parts: &str, of_first: &str);
     /// Prints a line for the user.
@@ -65,6 +69,12 @@ impl Watch {
         for part in &mut self.parts {
             part.waits_since = now;
         }
+    }
+
+    /// Notes the end of a part, counted from 1, without its log. Returns true if that is news.
+    pub fn end(&mut self, part: u32) -> bool {
+        let part = self.parts.get_mut((part as usize).wrapping_sub(1));
+        part.is_some_and(|part| !std::mem::replace(&mut part.has_ended, true))
     }
 
     /// Takes a new line of a log.

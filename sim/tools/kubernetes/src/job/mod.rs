@@ -1,15 +1,18 @@
-//! Creates a Job, follows it to its end, and deletes it.
+//! Follows a Job to its end, and deletes it.
+
+mod start;
 
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
-use crate::log::Line;
+use crate::keeper::{self, Reader, is_keeper};
+use crate::log::{Event, Line};
 use crate::manifest::GRACE_SECONDS;
-use crate::obstacle::{Pod, condition, items};
+use crate::obstacle::{Pod, condition, has_completed, of_kind};
 use crate::tail::{Tail, TailEvent};
 use crate::watch::Watch;
 use crate::{Coupling, JobListener, JobSpec, Kubectl, KubernetesError, Obstacle};
@@ -21,13 +24,19 @@ const POLL: Duration = Duration::from_secs(1);
 const CALM_POLL: Duration = Duration::from_secs(5);
 /// The longest time until an interruption is noticed.
 const TICK: Duration = Duration::from_millis(100);
-/// The time for which a finished Job keeps its logs if this process cannot delete it.
-const TTL_SECONDS: u32 = 24 * 3_600;
 
-/// A Job on a cluster. Call [`Job::create`], then [`Job::follow`], and then [`Job::delete`] whatever that returned.
+/// A Job on a cluster. Call [`Job::create`] or [`Job::attach`], then [`Job::follow`], and then [`Job::delete`]
+/// unless someone should attach again.
 pub struct Job<'a> {
     kubectl: &'a Kubectl,
-    spec: &'a JobSpec,
+    name: String,
+    parts: u32,
+    is_attached: bool,
+    /// True if someone has applied its manifests, and will delete them.
+    pub is_from_manifests: bool,
+    keeper: Option<Reader>,
+    /// True if the keeper may have results that the listener lacks.
+    pub has_unread_results: bool,
     timeout: Duration,
     created_at: Instant,
     /// The time of the last answer or line. Open logs outlive a login that has expired.
@@ -42,41 +51,17 @@ pub struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    /// Fails if the user lacks a right, before there is anything to leave behind.
-    pub fn check_rights(kubectl: &Kubectl, spec: &JobSpec) -> Result<()> {
-        let mut rights = vec![
-            "create jobs",
-            "list jobs",
-            "delete jobs",
-            "list pods",
-            "get pods",
-            "get pods/log",
-            "create configmaps",
-        ];
-        rights.extend((spec.coupling == Coupling::Led).then_some("create services"));
-        rights.extend((!spec.files.is_empty()).then_some("create secrets"));
-        kubectl.check_rights(&rights)
-    }
-
-    /// Creates `job`, which is [`JobSpec::job`] with any patch, and the objects that it needs. A part may take
-    /// `timeout` to start, or stay silent for that long.
-    pub fn create(
-        kubectl: &'a Kubectl,
-        spec: &'a JobSpec,
-        mut job: Value,
-        timeout: Duration,
-    ) -> Result<Job<'a>> {
-        if job["spec"]["ttlSecondsAfterFinished"].is_null() {
-            job["spec"]["ttlSecondsAfterFinished"] = json!(TTL_SECONDS);
-        }
-        // A request that has timed out may still have had its effect.
-        create_objects(kubectl, spec, &job).inspect_err(|_| drop(Job::abandon(kubectl, &spec.name)))?;
-
+    fn new(kubectl: &'a Kubectl, name: &str, parts: u32, coupling: Coupling, timeout: Duration) -> Job<'a> {
         let (sender, events) = mpsc::channel();
-        let watch = Watch::new(spec.parts, spec.coupling, timeout);
-        Ok(Job {
+        let watch = Watch::new(parts, coupling, timeout);
+        Job {
             kubectl,
-            spec,
+            name: name.to_owned(),
+            parts,
+            is_attached: false,
+            is_from_manifests: false,
+            keeper: None,
+            has_unread_results: false,
             timeout,
             created_at: Instant::now(),
             heard_at: Instant::now(),
@@ -85,11 +70,49 @@ impl<'a> Job<'a> {
             sender,
             events,
             shown: SortedSet::new(),
-        })
+        }
     }
 
     /// Passes on the parts' news until all results are in.
     pub fn follow(&mut self, listener: &mut dyn JobListener) -> Result<()> {
+        // Old runs come first, so that the receiver need not sort them. A failure is made up for later.
+        if self.is_attached
+            && let Err(error) = self.read_keeper(true, listener)
+            && !matches!(error, KubernetesError::Kubectl(..))
+        {
+            return Err(error);
+        }
+
+        loop {
+            self.watch.wait_anew(self.created_at.elapsed());
+            self.heard_at = Instant::now();
+            let followed = self.follow_logs(listener);
+            let is_left = self.is_attached && listener.is_interrupted();
+            if is_left || followed.as_ref().is_err_and(KubernetesError::is_on_the_way) {
+                return followed;
+            }
+
+            // A part that seems lost may have ended while nobody read its log.
+            let unfinished = self.watch.unfinished();
+            let drained = self.drain_keeper(listener);
+            self.has_unread_results = drained.as_ref().is_err_and(KubernetesError::is_on_the_way);
+            if listener.is_interrupted() {
+                return followed;
+            }
+            drained?;
+            if self.watch.unfinished() == unfinished {
+                return followed;
+            }
+        }
+    }
+
+    /// Returns true if the listener has every result.
+    pub fn is_collected(&self, listener: &dyn JobListener) -> bool {
+        (1..=self.parts).all(|part| listener.has_all_of(part))
+    }
+
+    fn follow_logs(&mut self, listener: &mut dyn JobListener) -> Result<()> {
+        let mut keeper_read_at = Instant::now();
         while !self.watch.is_done() {
             let pause = match self.list("jobs,pods") {
                 Ok(objects) => {
@@ -104,6 +127,16 @@ impl<'a> Job<'a> {
                 }
             };
 
+            // This leaves little to read at the end, and finds a part's end before it counts as stuck.
+            if keeper_read_at.elapsed() >= self.timeout / 2 {
+                if let Err(error) = self.read_keeper(true, listener)
+                    && !matches!(error, KubernetesError::Kubectl(..))
+                {
+                    return Err(error);
+                }
+                keeper_read_at = Instant::now();
+            }
+
             let began = Instant::now();
             while began.elapsed() < pause && !self.watch.is_done() {
                 if listener.is_interrupted() {
@@ -115,13 +148,59 @@ impl<'a> Job<'a> {
         Ok(())
     }
 
-    /// Deletes the Job, and waits for its pods, which may still clean up and send results.
-    pub fn delete(mut self, listener: &mut dyn JobListener) -> Result<()> {
-        Job::abandon(self.kubectl, &self.spec.name)?;
+    /// Reads the rest of the keeper's results. If any are missing, it waits for a keeper that is being replaced.
+    fn drain_keeper(&mut self, listener: &mut dyn JobListener) -> Result<()> {
+        let began = Instant::now();
+        loop {
+            match self.read_keeper(self.is_attached, listener) {
+                Err(KubernetesError::Kubectl(..)) if self.is_collected(listener) => return Ok(()),
+                Err(KubernetesError::Kubectl(..))
+                    if began.elapsed() < self.timeout && !listener.is_interrupted() =>
+                {
+                    listener.progress("waiting for the keeper", "");
+                    self.read_logs(POLL, listener)?;
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+
+    /// Passes on the keeper's new results, if there is a keeper.
+    fn read_keeper(&mut self, is_interruptible: bool, listener: &mut dyn JobListener) -> Result<()> {
+        let objects = if self.keeper.is_some() { self.list("jobs,pods")? } else { Value::Null };
+        let Some(keeper) = self.keeper.as_mut().filter(|_| of_kind(&objects, "Job").any(is_keeper)) else {
+            return Ok(());
+        };
+
+        let mut failure = None;
+        keeper.read(self.kubectl, &objects, &mut |line| {
+            if is_interruptible && listener.is_interrupted() {
+                return Err(KubernetesError::Interrupted);
+            }
+            match line.event {
+                Event::Data(data) => listener.data(data).map_err(KubernetesError::Refused)?,
+                Event::Failed(why) => failure = Some(KubernetesError::Part(line.part, why)),
+                Event::Ended if self.watch.end(line.part) => self.watch.wait_anew(self.created_at.elapsed()),
+                Event::Ended | Event::Progress(_) => {}
+            }
+            listener.progress("reading the keeper's results", "");
+            Ok(())
+        })?;
+        failure.map_or(Ok(()), Err)
+    }
+
+    /// Deletes the Job, and waits for its pods, which may still clean up and send results. A keeper with unread
+    /// results stays.
+    pub fn delete(&mut self, listener: &mut dyn JobListener) -> Result<()> {
+        Job::abandon(self.kubectl, &self.name)?;
+        if !self.has_unread_results {
+            Job::abandon(self.kubectl, &keeper::name_for(&self.name))?;
+        }
 
         let began = Instant::now();
         loop {
-            let left = items(&self.list("pods")?["items"]).count() as u64;
+            let stays = |pod: &Value| self.has_unread_results && is_keeper(pod);
+            let left = of_kind(&self.list("pods")?, "Pod").filter(|pod| !stays(pod)).count() as u64;
             let is_late = began.elapsed().as_secs() > GRACE_SECONDS + 10;
             if left == 0 && (is_late || !self.tails.values().any(Tail::is_open)) {
                 return Ok(());
@@ -147,17 +226,27 @@ impl<'a> Job<'a> {
     }
 
     fn list(&self, kinds: &str) -> Result<Value> {
-        self.kubectl.json("list the pods", &["get", kinds, "--selector", &self.spec.selector()], None)
+        self.kubectl.json(
+            "list the pods",
+            &["get", kinds, "--selector", &JobSpec::selector(&self.name)],
+            None,
+        )
     }
 
     /// Reads the logs of new pods, and fails if the Job cannot finish. Returns the time until the next look.
     fn look(&mut self, objects: &Value, listener: &mut dyn JobListener) -> Result<Duration> {
-        let of_kind =
-            |kind: &'static str| items(&objects["items"]).filter(move |object| object["kind"] == kind);
-        let job = of_kind("Job").next().ok_or_else(|| KubernetesError::Deleted(self.spec.name.clone()))?;
+        let of_parts = |kind| of_kind(objects, kind).filter(|object| !is_keeper(object));
+        let job = of_parts("Job").next().ok_or_else(|| KubernetesError::Deleted(self.name.clone()))?;
+        if self.is_attached && job["spec"]["suspend"] == true {
+            // A queue may hold it for hours.
+            self.watch.wait_anew(self.created_at.elapsed());
+            listener.progress("the Job is suspended", "");
+            return Ok(CALM_POLL);
+        }
+
         let unfinished = self.watch.unfinished();
         let pods = Vec::from_iter(
-            of_kind("Pod").map(Pod).filter(|pod| pod.index().is_some_and(|it| unfinished.contains(&it))),
+            of_parts("Pod").map(Pod).filter(|pod| pod.index().is_some_and(|it| unfinished.contains(&it))),
         );
 
         let mut has_more = false;
@@ -168,10 +257,10 @@ impl<'a> Job<'a> {
             has_more |= !tail.is_exhausted();
         }
 
-        let running = pods.iter().filter(|pod| pod.has_started() && !pod.has_ended()).count();
-        let done = self.spec.parts as usize - unfinished.len();
+        let running = pods.iter().filter(|pod| pod.is_running()).count();
+        let done = self.parts as usize - unfinished.len();
         listener.progress(
-            &format!("{running} of {} running, {done} done", counted(self.spec.parts.into(), "part")),
+            &format!("{running} of {} running, {done} done", counted(self.parts.into(), "part")),
             &self.watch.of_first,
         );
 
@@ -208,6 +297,7 @@ impl<'a> Job<'a> {
             (Some(pod), _) if !pod.has_started() => Obstacle::of_waiting(pod, warnings),
             (Some(pod), Some(error)) if pod.0["status"]["phase"] != "Failed" => Obstacle::Unreadable(error),
             (Some(pod), _) if !pod.has_ended() => Obstacle::Silent(pod.name().to_owned()),
+            (None, _) if has_completed(job, index) => Obstacle::Gone,
             _ => Obstacle::of_job(job, newest, warnings),
         }
     }
@@ -233,18 +323,4 @@ impl<'a> Job<'a> {
         }
         Ok(())
     }
-}
-
-/// The Job comes first, so that no object is ever without its owner. Its pods wait for their volumes.
-fn create_objects(kubectl: &Kubectl, spec: &JobSpec, job: &Value) -> Result<()> {
-    const CREATE: [&str; 2] = ["create", "--filename=-"];
-    let created = kubectl.json("create the Job", &CREATE, Some(job))?;
-    let owner = json!([{ "apiVersion": "batch/v1", "kind": "Job", "name": spec.name, "uid": created["metadata"]["uid"] }]);
-
-    let mut owned = spec.companions();
-    owned.extend(spec.secret());
-    for object in &mut owned {
-        object["metadata"]["ownerReferences"] = owner.clone();
-    }
-    kubectl.run("create the Job's inputs", &CREATE, Some(&JobSpec::list(&owned))).map(drop)
 }

@@ -1,22 +1,20 @@
-//! `--on kubernetes`: its flags, and the terminal's side of a Job.
+//! `--on kubernetes`: its flags, its manifests and saved logs.
 
-use std::io::IsTerminal;
+mod follow;
+
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use trial_kubernetes::log::{Event, Line};
-use trial_kubernetes::{Coupling, Files, Job, JobListener, JobSpec, Kubectl, KubernetesError};
+use trial_kubernetes::{Coupling, Files, Job, JobSpec, Kubectl, KubernetesError};
 use trial_reports::words::shell_word;
 
-use crate::out::status::Status;
+pub use self::follow::{Follower, place};
 use crate::out::{complain, say};
 use crate::pod::{Task, Work};
-use crate::remote::Hangup;
-use crate::{flags, input, remote};
+use crate::{flags, input};
 
 /// The heading of the flags that split the work.
 pub const HEADING: &str = "Many machines";
@@ -63,6 +61,10 @@ pub trait Results {
     fn take(&mut self, data: String) -> Result<()>;
     /// Describes the progress, if the first part's own words do not.
     fn progress(&self) -> Option<String>;
+    /// Returns true if no result of an independent part is missing.
+    fn has_all_of(&self, _part: u32) -> bool {
+        false
+    }
 }
 
 impl KubernetesArgs {
@@ -91,11 +93,13 @@ impl KubernetesArgs {
             cores,
             task,
             files,
+            keeper: None,
         })
     }
 
-    /// Prints the manifests, and the steps that remain. `merge` is the command that reads `parts.log`.
-    pub fn print(&self, spec: &JobSpec, merge: &str) -> Result<bool> {
+    /// Prints the manifests, and the steps that remain. The command `collect` attaches to a Job that has a keeper,
+    /// and otherwise reads `parts.log`.
+    pub fn print(&self, spec: &JobSpec, collect: &str) -> Result<bool> {
         if let Some(pipe) =
             spec.files.places.keys().map(Path::new).find(|path| !path.is_file() && !path.is_dir())
         {
@@ -103,7 +107,9 @@ impl KubernetesArgs {
         }
 
         let mut objects = spec.companions();
-        objects.push(self.job(spec)?);
+        let job = self.job(spec)?;
+        objects.extend(spec.keeper_objects(&job));
+        objects.push(job);
         say!("{:#}", JobSpec::list(&objects));
 
         let name = &spec.name;
@@ -117,70 +123,54 @@ impl KubernetesArgs {
             .map(|(key, place, _)| shell_word(&format!("--from-file={key}=/{}", place.display())));
         let files = Vec::from_iter(files).join(" ");
         let with_secret = |step: String| (!files.is_empty()).then_some(step);
+        let without_keeper = |step: String| spec.keeper.is_none().then_some(step);
         let steps = [
             with_secret(format!("{kubectl} create secret generic {name} {files}")),
             Some(format!("{kubectl} create -f job.json")),
-            Some(format!(
-                "{kubectl} wait job/{name} --for=jsonpath='{{.status.conditions[0].status}}'=True --timeout=8760h"
+            // `kubectl wait` cannot wait for either of two conditions.
+            without_keeper(format!(
+                "until {kubectl} get job/{name} -o jsonpath='{{.status.conditions[?(@.status==\"True\")].type}}' | grep -Eqw 'Complete|Failed'; do sleep 5; done"
             )),
-            Some(format!(
+            without_keeper(format!(
                 "{kubectl} logs -l {} -c trial --tail=-1 --ignore-errors > parts.log",
-                spec.selector()
+                JobSpec::selector(name)
             )),
-            Some(merge.to_owned()),
+            Some(collect.to_owned()),
+        ];
+        let cleanup = [
             Some(format!("{kubectl} delete -f job.json")),
             with_secret(format!("{kubectl} delete secret {name}")),
         ];
 
-        complain!("Save the manifests as job.json, then run:");
-        for step in steps.iter().flatten() {
-            crate::out::try_complaint(&format!("  {step}"));
+        for (heading, steps) in [
+            ("Save the manifests as job.json, then run:", &steps[..]),
+            ("Once you have the result, clean up:", &cleanup),
+        ] {
+            complain!("{heading}");
+            for step in steps.iter().flatten() {
+                crate::out::try_complaint(&format!("  {step}"));
+            }
         }
         Ok(true)
     }
 
-    /// Checks the context, the patch and the user's rights. Returns the cluster, and the Job's manifest.
-    pub fn check(&self, spec: &JobSpec) -> Result<(Kubectl, serde_json::Value)> {
+    /// Checks the context, the patch and the user's rights. Returns the cluster.
+    pub fn check(&self, spec: &JobSpec) -> Result<Kubectl> {
         let kubectl = Kubectl::new(self.context.clone(), self.namespace.clone())?;
-        let manifest = self.job(spec)?;
+        self.job(spec)?;
         Job::check_rights(&kubectl, spec)?;
-        Ok((kubectl, manifest))
+        Ok(kubectl)
     }
 
-    /// Runs the Job, and deletes it. After an error, `results` may still have got some.
+    /// Runs a Job that nobody can attach to, and deletes it. After an error, `results` may still have got some.
     pub fn run(&self, spec: &JobSpec, results: &mut dyn Results) -> Result<()> {
-        let (kubectl, manifest) = self.check(spec)?;
-        crate::open_files::raise_limit("parts");
-
-        // Under nohup, a night's work must outlive the user's session.
-        let has_terminal = std::io::stdout().is_terminal() || std::io::stderr().is_terminal();
-        let interrupted =
-            remote::catch_interrupt(if has_terminal { Hangup::Interrupts } else { Hangup::Ignored })?;
-        let mut terminal = Terminal { status: Status::new(), interrupted, results };
-
-        let (owner, name) = (kubectl.clone(), spec.name.clone());
-        remote::heal_on_exit(Box::new(move || drop(Job::abandon(&owner, &name))));
-        let mut job = Job::create(&kubectl, spec, manifest, self.part_timeout)?;
-        let place = Vec::from_iter(kubectl.flags().iter().map(|flag| shell_word(flag))).join(" ");
-        terminal.tell(&format!("created job/{} with {place}", spec.name));
-
-        let followed = job.follow(&mut terminal);
-        if let Err(error) = job.delete(&mut terminal) {
-            let selector = spec.selector();
-            terminal.tell(&format!(
-                "warning: {error}. To save what the pods still have for `merge`, and to clean up, run:"
-            ));
-            terminal.tell(&format!("  kubectl {place} logs -l {selector} -c trial --tail=-1 > parts.log"));
-            terminal.tell(&format!("  kubectl {place} delete jobs,pods -l {selector}"));
-        }
-
-        // Nothing is owed to the cluster any more, so the next Ctrl-C may exit at once.
-        remote::heal_on_exit(Box::new(|| ()));
-        terminal.interrupted.store(true, Ordering::Relaxed);
-        Ok(followed?)
+        let kubectl = self.check(spec)?;
+        let follower = Follower::new(&kubectl, self.part_timeout, None)?;
+        Ok(follower.run(spec, self.job(spec)?, results)?)
     }
 
-    fn job(&self, spec: &JobSpec) -> Result<serde_json::Value, KubernetesError> {
+    /// Writes the Job's manifest, with any patch.
+    pub fn job(&self, spec: &JobSpec) -> Result<serde_json::Value, KubernetesError> {
         self.job_patch.as_ref().map_or_else(|| Ok(spec.job()), |patch| Kubectl::patch(&spec.job(), patch))
     }
 }
@@ -232,33 +222,8 @@ fn read_log(path: &Path, job: &mut Option<String>, results: &mut dyn Results) ->
     Ok(is_log)
 }
 
-fn timeout(text: &str) -> Result<Duration, String> {
+pub fn timeout(text: &str) -> Result<Duration, String> {
     Some(flags::real_time(text)?)
         .filter(|time| *time >= TIMEOUT_MIN)
         .ok_or_else(|| format!("expected at least {TIMEOUT_MIN:?}"))
-}
-
-struct Terminal<'a> {
-    status: Status,
-    interrupted: Arc<AtomicBool>,
-    results: &'a mut dyn Results,
-}
-
-impl JobListener for Terminal<'_> {
-    fn data(&mut self, data: String) -> Result<(), String> {
-        self.results.take(data).map_err(|error| format!("{error:#}"))
-    }
-
-    fn progress(&mut self, parts: &str, of_first: &str) {
-        let work = self.results.progress().unwrap_or_else(|| of_first.replace(char::is_control, " "));
-        self.status.show(if work.is_empty() { parts.to_owned() } else { format!("{parts}; {work}") });
-    }
-
-    fn tell(&mut self, line: &str) {
-        self.status.announce(line);
-    }
-
-    fn is_interrupted(&self) -> bool {
-        self.interrupted.load(Ordering::Relaxed)
-    }
 }
