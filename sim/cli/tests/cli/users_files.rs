@@ -155,11 +155,7 @@ fn calibrate_keeps_a_file_of_its_default_name() {
 #[test]
 fn a_refused_command_touches_nothing() {
     let folder = inputs("users-refused");
-    write(
-        &folder,
-        "nested.toml",
-        &GREEN.replace("nodes = 1", "nodes = 1, config_file = 'server.properties'"),
-    );
+    write(&folder, "nested.toml", &GREEN.replace("nodes = 1", "nodes = 1, properties = 'server.properties'"));
     write(&folder, "app.toml", "[[app]]\ncommand = 'sh app.sh'\nin = 'a'\nout = 'b'");
     write(&folder, "app.sh", "exit 1");
     write(&folder, "pom.xml", "<?xml version='1.0'?><project/>");

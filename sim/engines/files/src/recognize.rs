@@ -68,6 +68,7 @@ const FILES: &[(&str, Sign, Option<Witness>)] = &[
     ),
     ("junit.xml", Has("<testsuites name=\"trial\""), Some(is_in_campaign)),
     ("plans/*.toml", PLAN, Some(is_in_campaign)),
+    ("origin.json", Has("\"job\":"), Some(is_in_campaign)),
     ("example.toml", PLAN, Some(is_in_failure)),
     ("shrunk.json", Has("\"seed\":"), Some(is_in_failure)),
     // Shrunk cases.

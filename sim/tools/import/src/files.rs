@@ -1,6 +1,5 @@
 //! Finds and reads the files of an import, and tells their formats apart by content.
 
-use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
@@ -397,7 +396,10 @@ impl Sources {
         if account.format.is_some() || (account.total > 0 && !is_of_data(path)) {
             self.account(account);
         }
+
         if let Scanned::Evidence(pasted) = &scanned {
+            // Not before: the folder may also hold the result of an earlier import.
+            trial_files::input::protect(path);
             let servers = pasted.iter().filter(|config| properties::is_of_server(config));
             self.pasted.extend(servers.map(|config| properties::node(shown(path), config.clone())));
         }
@@ -619,7 +621,7 @@ pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
 pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, ImportError> {
     let source: Box<dyn Read> = match path == "-" {
         true => Box::new(std::io::stdin()),
-        false => Box::new(File::open(path).map_err(|error| unreadable(path, error))?),
+        false => Box::new(trial_files::input::open(path).map_err(|error| unreadable(path, error))?),
     };
     let mut source = source.take(FILE_MIB_MAX << 20);
     let mut bytes = Vec::new();
