@@ -123,12 +123,6 @@ impl QuorumModel {
         let claimed = node.view.high_watermark.unwrap_or(Offset::ZERO);
         let claimed = claimed.min(node.batches.end(node.view.log_start_offset));
         if claimed > self.committed.end {
-            // Only a log from before the run can start late before anything is committed.
-            let is_inherited = self.committed.end == Offset::ZERO || !self.committed.unseen.is_empty();
-            let unseen = self.committed.end..node.view.log_start_offset.min(claimed);
-            if is_inherited && !unseen.is_empty() {
-                self.committed.unseen.push(unseen);
-            }
             self.committed.extend(&node.batches, claimed, node.view.epoch);
         }
     }

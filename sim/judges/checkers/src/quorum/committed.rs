@@ -3,7 +3,7 @@
 use trial_node::{NodeId, Offset, Time};
 use trial_sorted::SortedMap;
 
-use crate::model::{QuorumChange, QuorumModel, show};
+use crate::model::{QuorumChange, QuorumModel, first_difference, show};
 use crate::violation::Findings;
 use crate::{Property, PropertyInfo, QuorumProperty};
 
@@ -51,7 +51,7 @@ impl QuorumProperty for QuorumCommitted {
         }
 
         let from = (*matched).max(now.log_start_offset);
-        if let Some((here, there)) = committed.difference(&change.now.batches, from, to) {
+        if let Some((here, there)) = first_difference(&change.now.batches, &committed.batches, from, to) {
             out.report(
                 at,
                 vec![
