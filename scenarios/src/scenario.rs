@@ -113,6 +113,9 @@ pub struct Scenario {
     /// Each is a reservation on a pass. `trial import` lists those that it has to leave out.
     #[serde(default)]
     pub not_obeyed: Vec<String>,
+    /// Models Kafka 3.9 as Trial 0.3.0 did. Trial sets this to replay a session of that release; leave it out of your own files.
+    #[serde(default)]
+    pub early_3_9: bool,
     /// True when replaying a session that the first release recorded.
     #[serde(skip)]
     pub legacy: bool,
@@ -137,7 +140,7 @@ impl Scenario {
     /// The behavior of the scenario's brokers and clients.
     pub fn behavior(&self) -> Behavior {
         let base = if self.legacy { Behavior::legacy() } else { Behavior::default() };
-        let base = base.with_kafka(self.cluster.kafka.unwrap_or_default());
+        let base = base.with_kafka(self.cluster.kafka.unwrap_or_default()).with_early_3_9(self.early_3_9);
         base.mending(self.cluster.mend.iter().copied()).with_bug(self.cluster.bug)
     }
 

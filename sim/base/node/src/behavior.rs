@@ -15,6 +15,7 @@ pub struct Behavior {
     /// The numbers of the mended faults.
     mended: NumberSet<FAULT_WORDS>,
     legacy: bool,
+    early_3_9: bool,
     bug: Option<KnownBug>,
 }
 
@@ -36,6 +37,19 @@ impl Behavior {
     #[inline]
     pub fn kafka(self) -> KafkaVersion {
         self.kafka
+    }
+
+    /// Returns this behavior with or without the model of Kafka 3.9 that Trial 0.3.0 had, which its sessions need.
+    #[must_use]
+    pub fn with_early_3_9(self, early_3_9: bool) -> Behavior {
+        Behavior { early_3_9, ..self }
+    }
+
+    /// Returns true where nodes follow Kafka 3.9 in a point in which the [early model](Behavior::with_early_3_9)
+    /// followed Kafka 4.
+    #[inline]
+    pub fn is_faithful_3_9(self) -> bool {
+        self.kafka == KafkaVersion::V3_9 && !self.early_3_9
     }
 
     /// Returns this behavior without the given faults.

@@ -5,7 +5,7 @@ use trial_sorted::Sort;
 use trial_wire::api::{APIS, Api, Listener, lookup};
 use trial_wire::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
-use trial_wire::{ApiKey, ErrorCode, KafkaVersion, ResponseKind, StrBytes};
+use trial_wire::{ApiKey, ErrorCode, ResponseKind, StrBytes};
 
 use super::{Call, listener, offered};
 use crate::Token;
@@ -69,8 +69,7 @@ pub(super) fn serve(call: &mut Call<'_, '_>, request: &ApiVersionsRequest) {
                 .with_supported_features(supported.collect())
                 .with_finalized_features(finalized.collect())
                 .with_finalized_features_epoch(call.broker.published.next_offset.0 - 1);
-        } else if call.broker.effective.behavior.kafka() == KafkaVersion::V3_9
-            && listener(call.port) == Listener::Broker
+        } else if call.broker.effective.behavior.is_faithful_3_9() && listener(call.port) == Listener::Broker
         {
             let lacking = LACKING_IN_3_9
                 .map(|(key, max)| ApiVersion::default().with_api_key(key as i16).with_max_version(max));

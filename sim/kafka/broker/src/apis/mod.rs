@@ -109,11 +109,17 @@ fn listener(port: u16) -> Listener {
 fn offered(broker: &Broker, api: &Api) -> Option<Api> {
     let config = &broker.effective;
     let kafka = config.behavior.kafka();
-    if config.unstable_api_versions_enable || config.behavior.is_legacy() {
-        api.built_into(kafka)
+    let mut offer = if config.unstable_api_versions_enable || config.behavior.is_legacy() {
+        api.built_into(kafka)?
     } else {
-        api.released_in(kafka)
+        api.released_in(kafka)?
+    };
+
+    if !config.behavior.is_faithful_3_9() {
+        offer.versions.min = api.versions.min;
+        offer.advertised.min = api.advertised.min;
     }
+    Some(offer)
 }
 
 /// Dispatches a request to its handler.

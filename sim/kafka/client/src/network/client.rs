@@ -7,7 +7,7 @@ use trial_node::{
 use trial_sorted::SortedMap;
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::messages::api_versions_response::ApiVersionsResponse;
-use trial_wire::{ApiKey, ErrorCode, KafkaVersion, RequestKind, ResponseKind, StrBytes, api, message, older};
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api, message, older};
 
 use crate::{errors, timeout};
 
@@ -412,7 +412,7 @@ impl<C> NetworkClient<C> {
                 }
 
                 // Clients of 3.9 ignore the features, and lack the requests for `transaction.version` 2.
-                let reads_features = self.config.behavior.kafka() >= KafkaVersion::V4_0;
+                let reads_features = !self.config.behavior.is_faithful_3_9();
                 if reads_features && response.finalized_features_epoch > self.features_epoch {
                     self.features_epoch = response.finalized_features_epoch;
                     let mut features = response.finalized_features.iter();

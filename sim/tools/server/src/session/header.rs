@@ -1,9 +1,10 @@
 //! The first entry of a session file: the stored form of its [`RunSpec`].
 
 use serde::{Deserialize, Serialize};
-use trial_runner::RunSpec;
+use trial_node::KafkaVersion;
 use trial_runner::spec::{Build, ScenarioSource};
-use trial_scenarios::{ProtocolChoice, RemovedFaults, Variant};
+use trial_runner::{ReadScenario, RunSpec};
+use trial_scenarios::{ProtocolChoice, RemovedFaults, Scenario, Variant};
 
 /// Tells the sessions with today's behavior from those with [`trial_node::Behavior::legacy`], which have no
 /// revision. A correction does not raise it: a replay reports where it changes a run.
@@ -72,6 +73,19 @@ impl SessionHeader {
         serde_json::to_string(self).expect("a header is plain data")
     }
 
+    /// Adds to the text of this session's scenario what its release took for granted. As a part of the text, that
+    /// reaches every recipe, edited copy and shrunken recording.
+    pub fn completed(&self, text: &str) -> String {
+        let needs_key = |scenario: Scenario| {
+            !scenario.early_3_9
+                && scenario.each_cluster().any(|it| it.behavior().kafka() == KafkaVersion::V3_9)
+        };
+        if self.version == "0.3.0" && Scenario::recorded(&self.file, text, false).is_ok_and(needs_key) {
+            return format!("early_3_9 = true\n{text}");
+        }
+        text.to_owned()
+    }
+
     /// Describes the run, apart from its external input.
     ///
     /// # Errors
@@ -89,7 +103,7 @@ impl SessionHeader {
 
         let source = ScenarioSource::Stored {
             path: self.file.clone(),
-            text: self.scenario.clone(),
+            text: self.completed(&self.scenario),
             removed_faults: RemovedFaults::default(),
         };
         Ok(RunSpec { variant, legacy: self.revision.is_none(), ..RunSpec::new(source, self.seed) })
