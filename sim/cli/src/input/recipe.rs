@@ -9,6 +9,7 @@ use trial_reports::RunRecord;
 use trial_runner::RunSpec;
 use trial_runner::spec::{EngineKind, ScenarioSource};
 use trial_scenarios::{RemovedFaults, Scenario};
+use trial_server::session::SessionFile;
 
 /// The recipe's name in a report folder.
 pub const FILE: &str = "recipe.json";
@@ -64,6 +65,11 @@ impl Recipe {
     /// Describes the run. A variant that the scenario lacks stands for the default one.
     pub fn into_spec(self) -> Result<RunSpec> {
         let Recipe { scenario, variant, legacy, removed_faults, seed, turmoil, corpus, session } = self;
+        // The replay reports a session that cannot be opened.
+        let scenario = match session.as_deref().map(SessionFile::open) {
+            Some(Ok(file)) => file.header.completed(&scenario),
+            _ => scenario,
+        };
         let source = ScenarioSource::Stored { path: FILE.to_owned(), text: scenario, removed_faults };
         let variants = source.parse(None, legacy)?.all_variants();
         let variant = variants.iter().find(|known| known.to_string() == variant).unwrap_or(&variants[0]);
