@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use trial_node::Time;
 use trial_server::session::{Journal, SessionEntry, SessionOutcome};
@@ -68,4 +69,63 @@ nemesis = { kinds = ["power_off", "pause"], lasts_max = "1s", vary = [] }"#;
         assert!(now.contains(": 1 run, ") && now.ends_with("among seeds 5-5"), "{now}");
         assert!(said.contains("found by      trial 0.2.0 (86d774b60d51)"), "{said}");
     }
+}
+
+/// In each session, kcat writes and reads in a group, and a broker stops cleanly and starts again.
+#[test]
+fn sessions_under_kafka_3_9_replay_exactly() {
+    let folder = folder("earlier-3.9");
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/sessions-kafka-3.9.tar.gz");
+    assert!(Command::new("tar").args(["-xzf", archive]).current_dir(&folder).status().unwrap().success());
+
+    for release in ["0.3.0", "0.4.0"] {
+        let said = trial(&folder, &format!("replay {release}.trial --report {release}"), 0);
+        assert!(said.contains("identical to the recording"), "{said}");
+    }
+
+    // The recipes that 0.3.0 wrote lack the key.
+    let file = folder.join("0.3.0/recipe.json");
+    let recipe = fs::read_to_string(&file).unwrap();
+    let (before, after) = recipe.split_once(r"early_3_9 = true\n").unwrap();
+    for recipe in [&recipe, &[before, after].concat()] {
+        fs::write(&file, recipe).unwrap();
+        let said = trial(&folder, "inspect 0.3.0", 0);
+        assert!(!said.contains("note:"), "{said}");
+    }
+}
+
+#[test]
+fn groups_that_are_named_as_in_python_work_with_a_note() {
+    let folder = folder("earlier-patterns");
+    let scenario = r#"duration = "10s"
+cluster = [{ name = "A", nodes = 3 }, { name = "B", nodes = 3 }]
+topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
+workload = [{ kind = "produce", topic = "orders", rate = "5/s" }]
+mirror = [{ from = "A", to = "B", config = { topics = "(?P<name>ord.*)" } }]
+expect.mirrors = [{ copied_min = 1 }]"#;
+    fs::write(folder.join("mirror.toml"), scenario).unwrap();
+    let said = trial(&folder, "run mirror.toml --strict", 0);
+    assert!(said.contains("topics: Trial accepts this pattern, but Java refuses"), "{said}");
+
+    let scenario = r#"duration = "10s"
+cluster.nodes = 3
+connect.workers = 1
+topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
+workload = [{ kind = "produce", topic = "orders", rate = "5/s" }]
+[[connector]]
+name = "copy"
+[connector.config]
+"connector.class" = "com.example.OurSinkConnector"
+"topics.regex" = "(?P<the_name>ord.*)"
+"key.converter" = "org.apache.kafka.connect.storage.StringConverter"
+"value.converter" = "org.apache.kafka.connect.storage.StringConverter""#;
+    fs::write(folder.join("sink.toml"), scenario).unwrap();
+    let rules = r"rules: [{ pattern: 'name=(?P<bean>\w+)><>Value', name: 'our_${bean}' }]";
+    fs::write(folder.join("jmx.yml"), rules).unwrap();
+
+    let said = trial(&folder, "run sink.toml --exporter jmx.yml --metrics metrics.txt", 0);
+    for place in ["topics.regex", "jmx.yml: rule 1"] {
+        assert_eq!(said.matches(&format!("{place}: Trial accepts this pattern")).count(), 1, "{said}");
+    }
+    assert!(fs::read_to_string(folder.join("metrics.txt")).unwrap().contains("our_LeaderCount"));
 }
