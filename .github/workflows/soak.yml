@@ -34,7 +34,7 @@ jobs:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     steps:
       - uses: actions/checkout@v4
-      - if: matrix.part == 'kubernetes'
+      - if: contains(fromJSON('["kubernetes", "compose", "maven"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2
       - run: scripts/soak "$NAME"
         env:
