@@ -14,6 +14,8 @@ use super::{HELD_MAX, Reader, is_of_log, label, plain};
 const VALUE_MAX: usize = 16 << 20;
 /// More than the brackets and the indentation before any first key.
 const OPENING_MAX: usize = 256;
+/// No export has its events deeper. Each level of a damaged value costs another pass over it.
+const DEPTH_MAX: usize = 16;
 
 #[derive(Default)]
 pub(super) struct Export {
@@ -34,6 +36,7 @@ impl Reader<'_> {
     pub(super) fn take_json(&mut self, text: &str, is_last: bool) -> (String, usize) {
         let mut others = String::new();
         let mut done = 0;
+        let mut failures = 0;
         while done < text.len() {
             let rest = &text[done..];
             let may_grow = !is_last && rest.len() < VALUE_MAX;
@@ -57,13 +60,15 @@ impl Reader<'_> {
                 Some(Ok(value)) => {
                     self.add_events(&rest[..start], &value, values.byte_offset());
                     done += start + values.byte_offset();
+                    failures = 0;
                 }
                 Some(Err(error)) if error.is_eof() && may_grow => break,
                 Some(Err(error)) if error.is_eof() && !is_last => done += start + 1,
                 _ => {
                     self.export.is_damaged = true;
                     self.tally.total += usize::from(!self.export.is_within);
-                    done += start + 1;
+                    failures += 1;
+                    done += if failures > DEPTH_MAX { line_end(rest, start) } else { start + 1 };
                 }
             }
             self.export.is_within = true;
