@@ -262,12 +262,12 @@ fn the_commands_of_an_override_serve_the_project_and_it_holds_no_secret() {
     let broker = |name, port| {
         format!(
             "  {name}: {{ image: apache/kafka, network_mode: host, environment: \
-             ['KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:{port}', 'KAFKA_SSL_KEY_PASSWORD=$SECRET', 'B: hunter2'] }}\n"
+             ['KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:{port}', 'KAFKA_SSL_KEY_PASSWORD=$SECRET', 'B: hunter2', 'C=${{C:-a$$hunter2}}'] }}\n"
         )
     };
     let compose = format!("services:\n{}{}", broker("a", a), broker("b", b));
     fs::write(folder.join("compose.yml"), &compose).unwrap();
-    fs::write(folder.join(".env"), "SECRET=hunter2").unwrap();
+    fs::write(folder.join(".env"), "SECRET=hunter2\nOTHER=a$hunter2\nhunter2token").unwrap();
 
     let print = || text(&trial_in(&folder).args(["compose", "--image", "a\"$b"]).output().unwrap().stdout);
     let printed = print();

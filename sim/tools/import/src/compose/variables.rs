@@ -49,6 +49,12 @@ impl Scope<'_> {
         self.layers.iter().find_map(|layer| layer.get(name)).cloned()
     }
 
+    /// Like [`Scope::get`], for a word that may just as well be a token, or the end of a password with a `$`. The override
+    /// prints the names that were asked for.
+    fn get_doubtful(&mut self, word: &str) -> Option<String> {
+        self.layers.iter().any(|layer| layer.contains_key(word)).then(|| self.get(word))?
+    }
+
     /// Counts a file as read, and refuses it if any of its values lacks a required variable.
     pub fn admit(&mut self, file: &Document) -> Result<(), ImportError> {
         let mut usage = Usage::default();
@@ -90,7 +96,10 @@ impl Scope<'_> {
                     None => break,
                 },
                 Some(b'A'..=b'Z' | b'a'..=b'z' | b'_') => {
-                    (name_length(rest), self.evaluate(&rest[..name_length(rest)], depth))
+                    let name = &rest[..name_length(rest)];
+                    let value = self.get_doubtful(name);
+                    self.usage.unset.extend(value.is_none().then(|| name.to_owned()));
+                    (name.len(), value.unwrap_or_default())
                 }
                 _ => (0, "$".to_owned()),
             };
@@ -108,8 +117,12 @@ impl Scope<'_> {
         let (operator, operand) = rule.trim_start_matches(':').split_at_checked(1).unwrap_or_default();
 
         // In another shell, the operand may count.
-        let nested = operand.split('$').skip(1).map(|rest| rest.trim_start_matches('{'));
-        self.usage.variables.extend(nested.map(|rest| rest[..name_length(rest)].to_owned()));
+        for rest in operand.replace("$$", "").split('$').skip(1) {
+            match rest.strip_prefix('{') {
+                Some(braced) => self.get(&braced[..name_length(braced)]),
+                None => self.get_doubtful(&rest[..name_length(rest)]),
+            };
+        }
 
         match (operator, value) {
             ("-", None) | ("+", Some(_)) => self.substitute_at(operand, depth + 1),
@@ -146,7 +159,7 @@ impl Scope<'_> {
         for line in files::read(path)?.lines().map(str::trim_start).filter(|line| !line.starts_with('#')) {
             entries.extend(match line.split_once('=') {
                 Some((name, value)) => Some((name.to_owned(), value.to_owned())),
-                None => self.get(line).map(|value| (line.to_owned(), value)),
+                None => self.get_doubtful(line).map(|value| (line.to_owned(), value)),
             });
         }
         Ok(())
@@ -171,7 +184,7 @@ impl Scope<'_> {
                 return Err(text);
             }
             if end == line.len() {
-                entries.extend(self.get(name).map(|value| (name.to_owned(), value)));
+                entries.extend(self.get_doubtful(name).map(|value| (name.to_owned(), value)));
                 text = next_lines;
                 continue;
             }
