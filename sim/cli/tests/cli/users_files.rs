@@ -235,3 +235,32 @@ fn trials_own_earlier_results_go() {
     trial(&folder, "campaign green.toml --seeds 1 --no-shrink --no-reruns --fresh --report .");
     assert_eq!((count("failures/"), count("plans/")), (0, 1));
 }
+
+#[test]
+fn the_folders_of_release_0_3_are_reused_even_over_a_later_ledger() {
+    let folder = inputs("users-released");
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/reports-0.3.0.tar.xz");
+    for _ in 0..2 {
+        assert!(
+            std::process::Command::new("tar")
+                .args(["-xf", archive])
+                .current_dir(&folder)
+                .status()
+                .unwrap()
+                .success()
+        );
+        let copy = folder.join("campaign/plans/seed-1-fixed.toml");
+        fs::copy(folder.join("campaign/plans/seed-1.toml"), &copy).unwrap();
+
+        for line in [
+            "run green.toml --nemesis --seed 2 --no-reruns --report run",
+            "shrink small.toml --shrink-runs 1 --report shrunk",
+            "bench --rate 50/s --duration 200ms --warmup 200ms --report bench",
+            "campaign green.toml --seeds 1 --no-shrink --no-reruns --fresh --report campaign",
+        ] {
+            let (code, said) = trial(&folder, line);
+            assert!(code < 2, "{line}: {said}");
+        }
+        assert!(copy.exists());
+    }
+}

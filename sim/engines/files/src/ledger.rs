@@ -110,7 +110,16 @@ impl Ledger {
         {
             digests.entry(name.to_owned()).or_default().insert(digest.to_owned());
         }
-        Ok(Entries { folder: self.folder.clone(), digests, _lock: None })
+
+        let mut entries = Entries { folder: self.folder.clone(), digests, _lock: None };
+        if recognize::has_other_report(&self.folder, &|name| entries.owns(name)) {
+            for (name, digests) in Entries::recognized(&self.folder).digests {
+                entries.digests.entry(name).or_default().extend(digests);
+            }
+            // The next file that is replaced would hide this finding. A ledger that is only being read cannot keep it.
+            self.rewrite(&entries).ok();
+        }
+        Ok(entries)
     }
 
     pub fn add(&mut self, name: &str, digest: &str) -> Result<(), OutputError> {

@@ -42,8 +42,8 @@ const FILES: &[(&str, Sign, Option<Witness>)] = &[
     ("fault-plan.toml", Sign::Nothing, Some(is_fault_plan)),
     ("scenario.toml", Sign::Nothing, Some(|folder, name| is_in_record(folder, name, "drawn_scenario"))),
     ("tries/*.trial", SESSION, Some(is_try)),
-    ("brokers/*.log", Sign::Stamped, None),
-    ("brokers/*.properties", Has("/trial-real-"), None),
+    ("brokers/*.log", Sign::Stamped, Some(is_numbered)),
+    ("brokers/*.properties", Has("/trial-real-"), Some(is_numbered)),
     (".recordings/*", Has("{\"schema\":\"trial.run/"), None),
     // Benchmarks and sizing.
     ("bench.json", Schema, None),
@@ -66,15 +66,20 @@ const FILES: &[(&str, Sign, Option<Witness>)] = &[
         Sign::Nothing,
         Some(|folder, name| is_in_campaign(folder, name) && is_empty(folder, name)),
     ),
-    ("junit.xml", Has("<testsuites name=\"trial\""), Some(is_in_campaign)),
-    ("plans/*.toml", PLAN, Some(is_in_campaign)),
+    ("junit.xml", Has("<testsuites name=\"trial\""), None),
+    (
+        "plans/seed-*.toml",
+        PLAN,
+        Some(|folder, name| is_numbered(folder, name) && is_in_campaign(folder, name)),
+    ),
     ("origin.json", Has("\"job\":"), Some(is_in_campaign)),
     ("example.toml", PLAN, Some(is_in_failure)),
     ("shrunk.json", Has("\"seed\":"), Some(is_in_failure)),
     // Shrunk cases.
     ("unfinished.toml", Starts("# Run or shrink with --seed "), None),
     ("scenario.toml", Has("# Run with --seed "), Some(is_unedited_case)),
-    ("command.txt", Starts("trial "), Some(is_in_case)),
+    ("command.txt", Has("/scenario.toml"), Some(is_in_case)),
+    ("command.txt", Has("/session.trial"), Some(is_in_case)),
     ("summary.txt", Has("(seed "), Some(is_in_case)),
     ("session.trial", SESSION, Some(is_session_of_case)),
     // Man pages.
@@ -89,6 +94,13 @@ pub(crate) fn files_in(folder: &Path) -> impl Iterator<Item = String> {
             has_sign && witness.is_none_or(|confirms| confirms(folder, name))
         })
     })
+}
+
+/// Returns true if both the page and the record of a report are Trial's, but not the ones that it `has_recorded`.
+/// An edit changes one of them. An earlier release or a restored copy replaces both.
+pub(crate) fn has_other_report(folder: &Path, has_recorded: &dyn Fn(&str) -> bool) -> bool {
+    let is_other = |name: &str| starts_right(&folder.join(name), name) && !has_recorded(name);
+    is_other("report.html") && FILES.iter().any(|(name, sign, _)| matches!(sign, Schema) && is_other(name))
 }
 
 /// Returns true if the file starts as Trial's files of this name do.
@@ -130,8 +142,15 @@ fn is_in_record(folder: &Path, name: &str, key: &str) -> bool {
 fn is_fault_plan(folder: &Path, name: &str) -> bool {
     let is_left_over = folder.parent().is_some_and(|it| it.ends_with("trial-report"))
         && !folder.join("record.json").exists()
-        && (is_empty(folder, name) || Starts("[[fault]]\n").is_in(&folder.join(name)));
-    is_left_over || is_in_record(folder, name, "fault_plan")
+        && Starts("[[fault]]\n").is_in(&folder.join(name));
+    is_left_over || is_empty(folder, name) || is_in_record(folder, name, "fault_plan")
+}
+
+/// Returns true for a name such as `broker-1` or `seed-9-from-2`, and false for the user's `seed-9-fixed`.
+fn is_numbered(_: &Path, name: &str) -> bool {
+    let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();
+    stem.split('-')
+        .all(|word| ["broker", "controller", "seed", "from"].contains(&word) || word.parse::<u64>().is_ok())
 }
 
 /// Tries have numbers. A session that the user keeps among them has none.
@@ -159,7 +178,7 @@ fn is_in_failure(folder: &Path, name: &str) -> bool {
 
 fn is_in_case(folder: &Path, _: &str) -> bool {
     Has("A shrunk failure (").is_in(&folder.join("scenario.toml"))
-        && Starts("trial ").is_in(&folder.join("command.txt"))
+        && [" run ", " replay "].iter().any(|command| Has(command).is_in(&folder.join("command.txt")))
 }
 
 fn is_session_of_case(folder: &Path, name: &str) -> bool {
