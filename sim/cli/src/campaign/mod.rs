@@ -120,6 +120,7 @@ fn print(campaign: &Campaign, results: &ResultArgs, is_stopped: bool) -> Result<
 fn merge(paths: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {
     let folder = results.report.as_deref().unwrap_or(Path::new("trial-report/merged"));
     let mut inbox = Inbox::new(folder);
+    inbox.sources = paths.to_vec();
     let folders = crate::kubernetes::read_logs(paths, &mut inbox)?;
     if let Some(file) = folders.iter().find(|path| path.is_file()) {
         bail!(

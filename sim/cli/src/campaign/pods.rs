@@ -275,8 +275,8 @@ pub fn merge(mut inbox: Inbox, others: &[PathBuf], folder: &Path, results: &Resu
         );
     }
 
-    let mut campaign = Campaign::merge(&shards, &BUILD, folder, results.junit.as_deref())?;
-    inbox.close(&mut campaign)?;
+    let campaign = Campaign::merge(&shards, &BUILD, folder, results.junit.as_deref())?;
+    inbox.close(&campaign)?;
     Ok(campaign)
 }
 

@@ -70,7 +70,7 @@ impl<'a> Follower<'a> {
         }
 
         let followed = job.follow(&mut terminal);
-        let stays = is_campaign && followed.as_ref().is_err_and(KubernetesError::is_on_the_way);
+        let stays = is_campaign && followed.as_ref().is_err_and(KubernetesError::is_transport_error);
         let is_deleted = !stays && self.delete(&mut job, &spec.name, &mut terminal);
         self.take_leave(!is_deleted || job.has_unread_results, &mut terminal);
         followed

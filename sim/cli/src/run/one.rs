@@ -29,7 +29,6 @@ pub fn run(
     args: &RunArgs,
     spec: &RunSpec,
     mut prepared: PreparedRun,
-
     suites: &mut Suites<'_>,
 ) -> Result<bool> {
     let link = args.link.prepare(spec)?;

@@ -115,7 +115,11 @@ fn prepare(args: &mut TestArgs) -> Result<Subject> {
 /// Keeps outputs away from the files that only the application reads, such as its script.
 fn protect_files_in(words: &[String], folder: Option<&Path>) {
     for part in words.iter().flat_map(|word| word.split([' ', '=']).chain([word.as_str()])) {
-        trial_files::input::protect(&folder.unwrap_or(Path::new("")).join(part));
+        let file = folder.unwrap_or(Path::new("")).join(part);
+        // The command may also mention the JUnit file.
+        if !trial_campaign::is_expendable(&file) {
+            trial_files::input::protect(&file);
+        }
     }
 }
 

@@ -72,6 +72,9 @@ fn the_logs_of_a_campaign_give_its_result_unless_runs_are_missing() {
     );
     assert!(merge(&[&first, beginning].concat(), 1).contains("2-of-2 did not finish"));
     assert!(merge(&[&first, rest].concat(), 1).contains("2-of-2 did not finish"));
+    std::fs::write(folder.join("parts.log"), [&first, beginning].concat()).unwrap();
+    let with_shard = "campaign merge trial-report/merged/received-shards/2-of-2 parts.log --json";
+    assert_eq!(trial(&folder, with_shard, 0), whole, "a log adds to a shard that is named");
     assert_eq!(merge(&[&first, rest, beginning].concat(), 0), whole, "another pod filled the gap");
     assert!(merge(&first, 1).contains("2-of-2 is missing"));
 
@@ -91,6 +94,8 @@ fn parts_that_start_too_late_give_a_reservation() {
 
         let merged = trial(&folder, "campaign merge parts.log", 0);
         assert_eq!(merged.contains("RESERVATION   2 parts started late"), is_reserved, "{merged}");
+        let again = trial(&folder, "campaign merge trial-report/merged --report again", 0);
+        assert_eq!(again.contains("2 parts started late"), is_reserved, "{again}");
     }
 }
 

@@ -58,6 +58,11 @@ pub enum CampaignError {
     /// The folder holds runs that were received from elsewhere.
     #[error("{0} holds runs that did not come from this Job; choose another folder with --report")]
     OtherJob(PathBuf),
+    /// The folder holds a whole result, which the runs of a Job would replace.
+    #[error(
+        "{0} already holds a campaign's results; read them with `trial campaign merge`, or choose another folder with --report"
+    )]
+    Collected(PathBuf),
     /// Data from another machine is not a parcel of runs.
     #[error("these are not the results of a campaign; for those of a benchmark, use `trial bench merge`")]
     NoParcel,

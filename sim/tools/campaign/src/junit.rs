@@ -127,7 +127,7 @@ impl JunitFile {
 }
 
 /// Returns true unless the file has contents other than test results. Until the input has been read, it may be one.
-fn is_expendable(path: &Path) -> bool {
+pub fn is_expendable(path: &Path) -> bool {
     if is_stream(path) || !path.is_file() {
         return true;
     }

@@ -31,6 +31,6 @@ pub use error::CampaignError;
 pub use failure::{Abort, RunFailure};
 pub use finding::Finding;
 pub use job::{Breakdown, Completed, Excerpt, Extent, Job, JobOutput, JobResult, OUT_OF_MEMORY, TopicShape};
-pub use junit::JunitFile;
+pub use junit::{JunitFile, is_expendable};
 pub use pool::Pool;
 pub use worker::work;

@@ -45,7 +45,7 @@ pub enum KubernetesError {
 
 impl KubernetesError {
     /// Returns true if the Job itself may be well, and only the way from it to the user's disk is not.
-    pub fn is_on_the_way(&self) -> bool {
+    pub fn is_transport_error(&self) -> bool {
         matches!(
             self,
             Self::NoKubectl(_)

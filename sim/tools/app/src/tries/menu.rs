@@ -147,7 +147,7 @@ impl<'a> Menu<'a> {
         let mut scripts = Vec::new();
         for write in &self.conduct.writes {
             topics += usize::from(write.topic.is_some());
-            if write.topic.is_some() && topics > TOPICS_MAX && !self.is_on_the_way(write) {
+            if write.topic.is_some() && topics > TOPICS_MAX && !self.is_transport_error(write) {
                 continue;
             }
 
@@ -195,12 +195,12 @@ impl<'a> Menu<'a> {
 
     /// Aims before the writes to each topic on the way to the output.
     fn before_each_output(&self) -> Vec<Aim> {
-        let outputs = self.conduct.writes.iter().filter(|write| self.is_on_the_way(write));
+        let outputs = self.conduct.writes.iter().filter(|write| self.is_transport_error(write));
         outputs.map(|write| self.midway(Aim::before(write), write)).collect()
     }
 
     /// Returns true for the writes to an output, a link or a topic that it reads itself, as for retries.
-    fn is_on_the_way(&self, write: &Write) -> bool {
+    fn is_transport_error(&self, write: &Write) -> bool {
         let lists = [&self.plan.sink.topics, &self.plan.links, &self.conduct.sources];
         Some(write) == self.output
             || write.topic.as_ref().is_some_and(|topic| lists.iter().any(|it| it.contains(topic)))

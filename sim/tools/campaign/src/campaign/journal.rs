@@ -10,7 +10,7 @@ use trial_files::OutputFolder;
 use trial_impact::coverage::Reached;
 use trial_reports::{JunitCase, Reservation};
 use trial_runner::spec::Build;
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::alerts::RunAlerts;
 use super::evidence::RunEvidence;
@@ -130,9 +130,22 @@ impl Journal {
         self.file.set_len(length).map_err(at(&self.path))
     }
 
+    /// Puts the entries in order of seed. The file is replaced in one step, since it may be their only copy, so this
+    /// must be the last change.
+    pub(super) fn sort(&mut self, folder: &Path) -> Result<(), CampaignError> {
+        let mut reader = Reader::open(folder)?;
+        let mut lines = SortedMap::new();
+        while let Some(entry) = reader.read()? {
+            lines.insert(entry.seed, line_of(&entry));
+        }
+
+        let write =
+            &mut |out: &mut dyn Write| lines.values().try_for_each(|line| out.write_all(line.as_bytes()));
+        trial_files::named::replace(&self.path, write).map_err(at(&self.path))
+    }
+
     pub(super) fn append(&mut self, entry: &Entry) -> Result<(), CampaignError> {
-        let line = serde_json::to_string(entry).expect("an entry is plain data") + "\n";
-        self.file.write_all(line.as_bytes()).map_err(at(&self.path))
+        self.file.write_all(line_of(entry).as_bytes()).map_err(at(&self.path))
     }
 }
 
@@ -166,4 +179,8 @@ impl Reader {
             .and_then(|line| serde_json::from_str(line).ok())
             .inspect(|_| self.offset += line.len() as u64))
     }
+}
+
+fn line_of(entry: &Entry) -> String {
+    serde_json::to_string(entry).expect("an entry is plain data") + "\n"
 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use trial_reports::{Reservation, ReservationKind};
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 
@@ -81,7 +82,26 @@ impl Campaign {
         for gap in missing(&parts).map(|shard| format!("shard {shard} is missing")).chain(unfinished) {
             campaign.add_gap(gap)?;
         }
+        campaign.inherit_reservations(&parts);
         campaign.finish().map(|()| campaign)
+    }
+
+    /// The runs of a part do not show that it lacked time for more.
+    fn inherit_reservations(&mut self, parts: &[Part<'_>]) {
+        #[derive(Deserialize)]
+        struct Summary {
+            reservations: Vec<Reservation>,
+        }
+
+        let folders = Vec::from_iter(parts.iter().map(|part| part.folder));
+        let own = &mut self.summary.reservations;
+        own.extend(super::parcel::lack_of_time(&folders));
+
+        let is_unjudged = |it: &Reservation| it.kind == ReservationKind::NotJudged;
+        if !own.iter().any(is_unjudged) {
+            let summaries = folders.iter().filter_map(|folder| get_json::<Summary>(&folder.join(SUMMARY)));
+            own.extend(summaries.flat_map(|it| it.reservations).find(is_unjudged));
+        }
     }
 
     /// Copies the journals' entries in order of seed. Returns the number of entries in each.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use trial_files::OutputFolder;
-use trial_reports::ReservationKind;
+use trial_reports::{Reservation, ReservationKind};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
@@ -79,6 +79,8 @@ pub struct Inbox {
     shards: SortedMap<Shard, Received>,
     /// The name of the Job that sends the parcels, if it is known.
     pub job: String,
+    /// The other inputs of the merge. Shards that were received earlier may be among them.
+    pub sources: Vec<PathBuf>,
     /// The number of runs received.
     pub runs: u64,
     /// The number of those that failed.
@@ -136,6 +138,7 @@ impl Inbox {
             folder: folder.join(SHARDS),
             shards: SortedMap::new(),
             job: String::new(),
+            sources: Vec::new(),
             runs: 0,
             failed: 0,
         }
@@ -148,9 +151,7 @@ impl Inbox {
         junit: Option<&Path>,
         fresh: bool,
     ) -> Result<Inbox, CampaignError> {
-        let has_runs =
-            Reader::open(folder).and_then(|mut journal| journal.read()).is_ok_and(|first| first.is_some());
-        if !fresh && (has_runs || folder.join(SHARDS).exists()) {
+        if !fresh && (has_runs(folder) || folder.join(SHARDS).exists()) {
             return Err(CampaignError::NotContinued(folder.to_owned()));
         }
 
@@ -176,6 +177,9 @@ impl Inbox {
         for entry in std::fs::read_dir(&inbox.folder).into_iter().flatten().flatten() {
             inbox.reopen(&entry.path())?;
         }
+        if inbox.shards.is_empty() && has_runs(folder) {
+            return Err(CampaignError::Collected(folder.to_owned()));
+        }
         Ok(inbox)
     }
 
@@ -184,7 +188,7 @@ impl Inbox {
             return Ok(());
         };
         let origin: Origin = get_json(&folder.join(ORIGIN)).unwrap_or_default();
-        if origin.job != self.job {
+        if !self.job.is_empty() && origin.job != self.job {
             return Err(CampaignError::OtherJob(self.folder.clone()));
         }
 
@@ -206,16 +210,34 @@ impl Inbox {
         Ok(())
     }
 
+    /// Starts a shard's folder anew, unless it is an input or came straight from a Job. It may then have runs that no log has.
+    fn open(&mut self, shard: Shard, folder: &Path, setup: &CampaignSetup) -> Result<(), CampaignError> {
+        let is_from_logs =
+            get_json::<Origin>(&folder.join(ORIGIN)).is_some_and(|origin| origin.job.is_empty());
+        let is_input = self.sources.iter().any(|source| trial_files::named::is_same(source, folder));
+        if (is_input || !is_from_logs) && has_runs(folder) {
+            return match get_json::<CampaignSetup>(&folder.join(SETUP)) {
+                Some(earlier) if earlier.build == setup.build && earlier.cannot_continue(setup).is_none() => {
+                    self.reopen(folder)
+                }
+                _ => Err(CampaignError::OtherJob(self.folder.clone())),
+            };
+        }
+
+        let (journal, _) = claim(folder, setup, true)?;
+        let origin = Origin { job: self.job.clone(), shortened_to: None };
+        OutputFolder::at(folder).put(ORIGIN, to_json(&origin).as_bytes())?;
+        self.shards.insert(shard, Received::new(journal, origin));
+        Ok(())
+    }
+
     /// Keeps the runs of a parcel from [`Outbox::pack`] that are new.
     pub fn receive(&mut self, parcel: &str) -> Result<(), CampaignError> {
         let parcel: Parcel = serde_json::from_str(parcel).map_err(|_| CampaignError::NoParcel)?;
         let shard = parcel.setup.shard.ok_or(CampaignError::NoParcel)?;
         let folder = self.folder.join(shard.to_string());
         if !self.shards.contains_key(&shard) {
-            let (journal, _) = claim(&folder, &parcel.setup, true)?;
-            let origin = Origin { job: self.job.clone(), shortened_to: None };
-            OutputFolder::at(&folder).put(ORIGIN, to_json(&origin).as_bytes())?;
-            self.shards.insert(shard, Received::new(journal, origin));
+            self.open(shard, &folder, &parcel.setup)?;
         }
 
         let received = self.shards.get_mut(&shard).expect("it was just added");
@@ -257,14 +279,7 @@ impl Inbox {
     /// Puts each shard's runs in order of seed, and returns the folders to merge.
     pub fn finish(&mut self) -> Result<Vec<PathBuf>, CampaignError> {
         for (shard, received) in self.shards.iter_mut().filter(|(_, received)| !received.is_in_order) {
-            let mut reader = Reader::open(&self.folder.join(shard.to_string()))?;
-            let mut entries = SortedMap::new();
-            while let Some(entry) = reader.read()? {
-                entries.insert(entry.seed, Box::new(entry));
-            }
-
-            received.journal.truncate(0)?;
-            entries.values().try_for_each(|entry| received.journal.append(entry))?;
+            received.journal.sort(&self.folder.join(shard.to_string()))?;
         }
         Ok(self.folders())
     }
@@ -273,23 +288,29 @@ impl Inbox {
         self.shards.keys().map(|shard| self.folder.join(shard.to_string())).collect()
     }
 
-    /// Gives the `merged` campaign a reservation if shards lacked time. Removes the shards' folders, unless it has
-    /// gaps that someone may want to fill.
-    pub fn close(self, merged: &mut Campaign) -> Result<(), CampaignError> {
-        let times = Vec::from_iter(self.shards.values().filter_map(|received| received.origin.shortened_to));
-        if let Some(least) = times.iter().min() {
-            let what = format!(
-                "{} started late or started over, with as little as {} s of --for left",
-                counted(times.len() as u64, "part"),
-                least.as_secs()
-            );
-            merged.summary.reservations.push(ReservationKind::NotJudged.because(what));
-        }
-
+    /// Removes the shards' folders, unless the `merged` campaign has gaps that someone may want to fill.
+    pub fn close(self, merged: &Campaign) -> Result<(), CampaignError> {
         if merged.summary.gaps.is_empty() {
             self.folders().iter().try_for_each(|folder| OutputFolder::at(folder).discard(&["*"]))?;
             std::fs::remove_dir(&self.folder).ok();
         }
         Ok(())
     }
+}
+
+/// Returns a reservation if any of these folders has a shard that lacked time.
+pub(super) fn lack_of_time(folders: &[&Path]) -> Option<Reservation> {
+    let times =
+        Vec::from_iter(folders.iter().filter_map(|it| get_json::<Origin>(&it.join(ORIGIN))?.shortened_to));
+    let least = times.iter().min()?.as_secs();
+    let parts = counted(times.len() as u64, "part");
+    Some(
+        ReservationKind::NotJudged.because(format!(
+            "{parts} started late or started over, with as little as {least} s of --for left"
+        )),
+    )
+}
+
+fn has_runs(folder: &Path) -> bool {
+    Reader::open(folder).and_then(|mut journal| journal.read()).is_ok_and(|first| first.is_some())
 }

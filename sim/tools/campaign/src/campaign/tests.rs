@@ -6,6 +6,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
+use super::journal::JOURNAL;
 use super::*;
 
 const OLD_SETUP: &str = include_str!("release-0.2.0/setup.json");
@@ -144,4 +145,13 @@ fn stored_alert_flags_keep_their_bytes() {
 
     assert_eq!(setup.alerts.labels, [("a".to_owned(), "b=c".to_owned())]);
     assert_eq!(serde_json::to_value(&setup).unwrap()["alerts"].to_string(), flags);
+}
+
+#[test]
+fn a_job_is_not_collected_over_a_whole_result() {
+    let (shard, merged) = (old_folder(), tempfile::tempdir().unwrap());
+    assert!(Inbox::resume(merged.path(), None, "job").is_ok());
+
+    drop(Campaign::merge(&[shard.path().to_owned()], &build("0.5.0"), merged.path(), None).unwrap());
+    assert!(matches!(Inbox::resume(merged.path(), None, "job"), Err(CampaignError::Collected(_))));
 }

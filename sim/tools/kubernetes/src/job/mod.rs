@@ -88,14 +88,14 @@ impl<'a> Job<'a> {
             self.heard_at = Instant::now();
             let followed = self.follow_logs(listener);
             let is_left = self.is_attached && listener.is_interrupted();
-            if is_left || followed.as_ref().is_err_and(KubernetesError::is_on_the_way) {
+            if is_left || followed.as_ref().is_err_and(KubernetesError::is_transport_error) {
                 return followed;
             }
 
             // A part that seems lost may have ended while nobody read its log.
             let unfinished = self.watch.unfinished();
             let drained = self.drain_keeper(listener);
-            self.has_unread_results = drained.as_ref().is_err_and(KubernetesError::is_on_the_way);
+            self.has_unread_results = drained.as_ref().is_err_and(KubernetesError::is_transport_error);
             if listener.is_interrupted() {
                 return followed;
             }
@@ -151,6 +151,7 @@ impl<'a> Job<'a> {
     /// Reads the rest of the keeper's results. If any are missing, it waits for a keeper that is being replaced.
     fn drain_keeper(&mut self, listener: &mut dyn JobListener) -> Result<()> {
         let began = Instant::now();
+        let mut was_delivering = false;
         loop {
             match self.read_keeper(self.is_attached, listener) {
                 Err(KubernetesError::Kubectl(..)) if self.is_collected(listener) => return Ok(()),
@@ -160,9 +161,31 @@ impl<'a> Job<'a> {
                     listener.progress("waiting for the keeper", "");
                     self.read_logs(POLL, listener)?;
                 }
+                Ok(())
+                    if began.elapsed() < self.timeout
+                        && !listener.is_interrupted()
+                        && self.is_delivering(listener)? =>
+                {
+                    listener.progress("waiting for the last runs to reach the keeper", "");
+                    self.read_logs(POLL, listener)?;
+                    was_delivering = true;
+                }
+                // The part may have delivered and gone since the reading.
+                Ok(()) if was_delivering => was_delivering = false,
                 outcome => return outcome,
             }
         }
+    }
+
+    /// Returns true if all parts have ended, but one whose runs are incomplete still has its pod, and so its copy of them.
+    fn is_delivering(&self, listener: &dyn JobListener) -> Result<bool> {
+        if self.keeper.is_none() || !self.watch.is_done() || self.is_collected(listener) {
+            return Ok(false);
+        }
+        let objects = self.list("pods")?;
+        let running =
+            of_kind(&objects, "Pod").filter(|it| !is_keeper(it)).map(Pod).filter(|pod| pod.is_running());
+        Ok(running.filter_map(|pod| pod.index()).any(|index| !listener.has_all_of(index as u32 + 1)))
     }
 
     /// Passes on the keeper's new results, if there is a keeper.
