@@ -9,7 +9,7 @@ use std::process::Command;
 
 use expect_test::{Expect, expect, expect_file};
 use records::Shape;
-use trial_reports::{BenchRecord, write_bench};
+use trial_reports::{BenchRecord, bench_files};
 
 use crate::harness::binary;
 
@@ -24,8 +24,7 @@ fn reports(test: &str) -> PathBuf {
         let runs = vec![records::run("", &[("orders", shape, &[])])];
         let record = BenchRecord { runs, best: Some(0), ..records::interrupted() };
         let report = folder.join(name);
-        std::fs::create_dir_all(&report).expect("creation succeeds");
-        write_bench(&record, &report).expect("the write succeeds");
+        trial_files::OutputFolder::at(&report).put_all(&bench_files(&record)).expect("the write succeeds");
     }
     folder
 }
