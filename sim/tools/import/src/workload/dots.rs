@@ -15,7 +15,7 @@ pub(super) fn restore(history: &mut History, cluster: &[TopicLoad]) {
     let mut names = SortedMap::new();
     for name in labels.iter().filter(|name| name.contains('.')).chain(cluster.iter().map(|topic| &topic.name))
     {
-        names.insert(name.replace('.', "_"), name);
+        names.insert(flattened(name), name);
     }
     names.retain(|label, name| label != *name && labels.contains(label));
 
@@ -42,6 +42,11 @@ pub(super) fn restore(history: &mut History, cluster: &[TopicLoad]) {
     }
 }
 
+/// Returns the spelling that all names of a topic share.
+pub(super) fn flattened(topic: &str) -> String {
+    topic.replace('.', "_")
+}
+
 /// Two spellings follow each other after an upgrade. If they cover more than `seconds_max`, they are copies.
 fn join_days(a: Day, b: Day, seconds_max: f64) -> Day {
     if a.seconds + b.seconds > seconds_max {
@@ -53,6 +58,7 @@ fn join_days(a: Day, b: Day, seconds_max: f64) -> Day {
         bytes_in: a.bytes_in + b.bytes_in,
         bytes_out: a.bytes_out + b.bytes_out,
         peak: a.peak.max(b.peak),
+        ..a
     }
 }
 

@@ -49,6 +49,7 @@ pub(super) fn workload(history: &History, cluster: Option<Vec<TopicLoad>>) -> Re
 
     check::result(history, &topics)?;
     let mut notes = overview(history, &topics);
+    notes.extend(check::low_rates(history, &topics));
     notes.extend(remarks.iter().map(|(what, names)| format!("{what}: {}", first_few(names))));
     Ok(Workload { topics, notes, files: Vec::new() })
 }
@@ -73,13 +74,20 @@ fn overview(history: &History, topics: &[TopicLoad]) -> Vec<String> {
 
     let apart: f64 = topics.iter().map(|topic| topic.peak).sum();
     let together = history.cluster.iter().map(|day| day.peak).fold(0.0, f64::max);
-    if together <= 0.0 {
+    let are_all_counted = history.uncounted.is_empty();
+    if !are_all_counted {
+        notes.push(format!(
+            "rates taken from offsets, since no counter has their records: {}",
+            first_few(&history.uncounted)
+        ));
+    }
+    if together <= 0.0 && are_all_counted {
         notes.push(
             "no counter of records rises, so all topics are idle; if they are not, see --metric".to_owned(),
         );
     } else if apart < together / 2.0 {
         notes.push(format!("with the topics that are left out, the peak was {} records/s", rate(together)));
-    } else if topics.len() > 1 && length > 2.0 * history.window {
+    } else if are_all_counted && topics.len() > 1 && length > 2.0 * history.window {
         notes.push(format!(
             "the topics' peaks add up to {} records/s, which is {:.2} times the {} that they reached together",
             rate(apart),
@@ -170,16 +178,20 @@ impl<'a> TopicHistory<'a> {
             remark("no retention, since the metrics lack sizes (--bootstrap reads it)");
             return None;
         };
+        let first_size = self.history.first_logs.get(self.name).and_then(|logs| logs.bytes);
         if is_idle {
-            remark("idle, and taken to keep their present size");
+            remark(if first_size.is_some_and(|first| size > first) {
+                "taken for idle although their logs grow, since no metric counts their records"
+            } else {
+                "idle, and taken to keep their present size"
+            });
             return Some(Retention::Forever(size as u64));
         }
 
         // Sizes and counters are sampled at different moments, which only a long history makes up for.
         let is_long = sum(&self.days, |day| day.seconds) > 30.0 * self.history.window;
-        let first_size = self.history.first_logs.get(self.name).and_then(|logs| logs.bytes).unwrap_or(0.0);
-        let has_deleted =
-            logs.is_some_and(|logs| logs.has_deleted) || (is_long && size - first_size < 0.8 * written);
+        let has_deleted = logs.is_some_and(|logs| logs.has_deleted)
+            || (is_long && size - first_size.unwrap_or(0.0) < 0.8 * written);
         if !has_deleted {
             remark("no retention, since the logs are still growing (--bootstrap reads it)");
             return None;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
-use super::check::drop_gauges;
+use super::gauges::drop_gauges;
 use super::history::{History, LENGTH_MAX, extent};
 use super::labels::{Labels, Matcher, label, terms};
 use super::names::{MetricNames, no_rates};
@@ -73,6 +73,10 @@ pub(super) fn read(
     let start = time.start.max(time.end - since.unwrap_or(LENGTH_MAX));
     let mut history = History::new(start..time.end, &metrics, &scraping);
     history.count(&metrics, &scraping);
+    if records == Metric::Records && metrics.contains_key(&Metric::EndOffset) {
+        history.compare(&metrics, &scraping);
+        history.adopt(history.of_offsets(&metrics, &scraping));
+    }
     history.notes.extend(notes);
     Ok((history, accounts))
 }

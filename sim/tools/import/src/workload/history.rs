@@ -4,7 +4,10 @@ use std::ops::Range;
 
 use trial_sorted::{SortedMap, SortedSet};
 
+use super::dots::flattened;
+use super::estimate::sum;
 use super::labels::label;
+use super::offsets::Rise;
 use super::series::{Metric, Metrics, Sample, Scraping, Series, median};
 
 pub(super) const DAY: f64 = 86_400.0;
@@ -18,17 +21,24 @@ pub(super) struct Day {
     pub records: f64,
     pub bytes_in: f64,
     pub bytes_out: f64,
+    /// The records of the time that `bytes_in` covers.
+    pub records_beside_in: f64,
+    /// The same for `bytes_out`.
+    pub records_beside_out: f64,
     /// Records per second in the busiest window.
     pub peak: f64,
 }
 
 impl Day {
-    pub fn add(&mut self, metric: Metric, amount: f64) {
-        match metric {
-            Metric::BytesIn => self.bytes_in += amount,
-            Metric::BytesOut => self.bytes_out += amount,
-            _ => self.records += amount,
-        }
+    /// Adds what a metric shows of a time, in which the topic got `records`.
+    pub fn add(&mut self, metric: Metric, own: Window, records: Window) {
+        let (amount, beside) = match metric {
+            Metric::BytesIn => (&mut self.bytes_in, &mut self.records_beside_in),
+            Metric::BytesOut => (&mut self.bytes_out, &mut self.records_beside_out),
+            _ => return self.records += own.amount,
+        };
+        *amount += own.amount;
+        *beside += records.amount * (own.seconds / records.seconds).min(1.0);
     }
 
     pub fn cover(&mut self, seconds: f64, rate: f64) {
@@ -62,6 +72,12 @@ pub(super) struct History {
     pub cluster: Vec<Day>,
     pub first_logs: SortedMap<String, Logs>,
     pub last_logs: SortedMap<String, Logs>,
+    /// The flattened names of the topics whose records are counted up to the end.
+    pub current: SortedSet<String>,
+    /// The topics whose records come from offsets, unlike those of the others.
+    pub uncounted: Vec<String>,
+    /// By the flattened name of the topic.
+    pub rises: SortedMap<String, Rise>,
     pub notes: Vec<String>,
 }
 
@@ -84,39 +100,33 @@ impl History {
 
     /// Adds the traffic that raw counters show.
     pub fn count(&mut self, metrics: &Metrics, scraping: &Scraping) {
-        let History { window, time: Range { start, end }, .. } = *self;
+        let window = self.window;
         let day_of = |index: usize| (index as f64 * window / DAY) as usize;
         let mut together = self.windows();
 
-        for metric in [scraping.records, Metric::BytesIn, Metric::BytesOut] {
-            for (topic, all) in by_topic(metrics, metric) {
-                let life = extent(&all);
-                let life = life.start.max(start)..life.end.min(end);
-                let mut brokers = SortedMap::new();
-                for series in all {
-                    let known = brokers.entry(scraping.key(series)).or_insert_with(|| self.windows());
-                    // The larger of two copies would count a burst twice, if they put it into different windows.
-                    for (known, copy) in known.iter_mut().zip(self.spread(series, metric, &life, scraping)) {
-                        if copy.seconds > known.seconds + 0.001 {
-                            *known = copy;
-                        }
-                    }
-                }
+        let kinds = [scraping.records, Metric::BytesIn, Metric::BytesOut];
+        let counters = kinds.map(|metric| by_topic(metrics, metric));
+        for topic in SortedSet::from_iter(counters.iter().flat_map(|topics| topics.keys().copied())) {
+            let life = counters[0].get(topic).map_or(0.0..0.0, |all| extent(all));
+            self.current.extend((self.time.end - life.end <= scraping.lookback()).then(|| flattened(topic)));
 
+            let mut records = self.windows();
+            for (metric, topics) in kinds.into_iter().zip(&counters) {
+                let Some(all) = topics.get(topic) else { continue };
+                let sources = self.sources(all, metric, life.start, scraping);
                 let days = self.days(topic);
                 for (index, together) in together.iter_mut().enumerate() {
-                    let sum = brokers
-                        .values()
-                        .map(|windows| windows[index])
-                        .fold(Window::default(), Window::beside);
-                    days[day_of(index)].add(metric, sum.amount);
+                    let sum = Window::total(&sources, index);
+                    days[day_of(index)].add(metric, sum, records[index]);
                     if metric == scraping.records {
                         days[day_of(index)].cover(sum.seconds, sum.amount / window);
                         *together = together.beside(sum);
+                        records[index] = sum;
                     }
                 }
             }
         }
+        self.complete_bytes();
 
         for (index, sum) in together.iter().enumerate() {
             self.cluster[day_of(index)].cover(sum.seconds, sum.amount / window);
@@ -126,15 +136,55 @@ impl History {
         }
     }
 
+    /// Estimates the bytes of the time in which only records were counted.
+    pub fn complete_bytes(&mut self) {
+        for days in self.topics.values_mut() {
+            let covered = sum(days, |day| day.records_beside_in);
+            if covered <= 0.0 || covered > 0.99 * sum(days, |day| day.records) {
+                continue;
+            }
+
+            // Where only the counter of reads is missing, nobody has read the topic yet.
+            let watched = |day: &Day| day.records_beside_in.max(day.records_beside_out);
+            let written = sum(days, |day| day.bytes_in) / covered;
+            let read = sum(days, |day| day.bytes_out) / sum(days, watched);
+            for day in days {
+                day.bytes_in += written * (day.records - day.records_beside_in);
+                day.bytes_out += read * (day.records - watched(day));
+            }
+        }
+    }
+
+    /// Returns the windows of each broker or partition of a topic, with the increases after the time `from`.
+    pub fn sources(
+        &self,
+        all: &[&Series],
+        metric: Metric,
+        from: f64,
+        scraping: &Scraping,
+    ) -> Vec<Vec<Window>> {
+        let life = extent(all);
+        let life = life.start.max(self.time.start).max(from)..life.end.min(self.time.end);
+        let mut sources = SortedMap::new();
+        for series in all {
+            let known = sources.entry(scraping.key(series)).or_insert_with(|| self.windows());
+            // The larger of two copies would count a burst twice, if they put it into different windows.
+            for (known, copy) in known.iter_mut().zip(self.spread(series, metric, &life, scraping)) {
+                if copy.seconds > known.seconds + 0.001 {
+                    *known = copy;
+                }
+            }
+        }
+        sources.into_values().collect()
+    }
+
     /// Takes rates from kafka_exporter, which sees all partitions at one moment. Offsets also count the markers of
     /// transactions, so they apply only where the timing of scrapes can explain the difference.
     fn prefer_offsets(&mut self, metrics: &Metrics, scraping: &Scraping) {
         if !metrics.get(&Metric::EndOffset).is_some_and(|all| all.iter().any(|it| it.samples.len() > 1)) {
             return self.notes.push("so few scrapes give only rough rates for slow topics".to_owned());
         }
-        let exporter = Scraping { records: Metric::EndOffset, identity: vec!["partition"], ..*scraping };
-        let mut offsets = History::new(self.time.clone(), &Metrics::new(), &exporter);
-        offsets.count(metrics, &exporter);
+        let offsets = self.of_offsets(metrics, scraping);
 
         let blur = 2.0 * scraping.interval / (self.time.end - self.time.start);
         for (topic, days) in &mut self.topics {
@@ -186,12 +236,16 @@ impl History {
 }
 
 #[derive(Clone, Copy, Default)]
-struct Window {
-    seconds: f64,
-    amount: f64,
+pub(super) struct Window {
+    pub seconds: f64,
+    pub amount: f64,
 }
 
 impl Window {
+    pub fn total(sources: &[Vec<Window>], index: usize) -> Window {
+        sources.iter().map(|windows| windows[index]).fold(Window::default(), Window::beside)
+    }
+
     fn beside(self, other: Window) -> Window {
         Window { seconds: self.seconds.max(other.seconds), amount: self.amount + other.amount }
     }
@@ -203,7 +257,7 @@ pub(super) fn extent(all: &[&Series]) -> Range<f64> {
     ends.fold(f64::MAX..0.0, |time, sample| time.start.min(sample.at)..time.end.max(sample.at))
 }
 
-fn by_topic(metrics: &Metrics, metric: Metric) -> SortedMap<&str, Vec<&Series>> {
+pub(super) fn by_topic(metrics: &Metrics, metric: Metric) -> SortedMap<&str, Vec<&Series>> {
     let mut topics: SortedMap<&str, Vec<&Series>> = SortedMap::new();
     for series in metrics.get(&metric).into_iter().flatten() {
         topics.entry(label(&series.labels, "topic")).or_default().push(series);

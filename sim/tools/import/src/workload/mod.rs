@@ -9,9 +9,11 @@ mod check;
 mod dots;
 mod estimate;
 mod export;
+mod gauges;
 mod history;
 mod labels;
 mod names;
+mod offsets;
 mod series;
 mod server;
 

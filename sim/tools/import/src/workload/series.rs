@@ -142,6 +142,11 @@ impl Scraping {
         Ok(Scraping { records, identity, interval: interval.round().max(1.0) })
     }
 
+    /// Returns the same for offsets, of which each partition has one.
+    pub fn of_offsets(&self) -> Scraping {
+        Scraping { records: Metric::EndOffset, identity: vec!["topic", "partition"], ..*self }
+    }
+
     pub fn key<'a>(&self, series: &'a Series) -> Vec<&'a str> {
         self.identity.iter().map(|name| label(&series.labels, name)).collect()
     }

@@ -6,11 +6,12 @@ use std::ops::Range;
 
 use serde::de::DeserializeOwned;
 use trial_remote::HttpApi;
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 
-use super::check::drop_gauges;
+use super::dots::flattened;
 use super::estimate::in_words;
-use super::history::{DAY, History};
+use super::gauges::drop_gauges;
+use super::history::{DAY, History, Window};
 use super::labels::{Labels, Matcher, label, quoted};
 use super::names::{MetricNames, no_rates};
 use super::series::{Answer, BEANS, Metric, Metrics, NO_RATES, QueryResult, Scraping, Series};
@@ -21,6 +22,10 @@ use crate::ImportError;
 const RAW_SAMPLES_MAX: f64 = 100_000.0;
 /// A history of fewer windows is always fetched raw, since `rate()` is too low where the data begins.
 const RAW_WINDOWS: f64 = 30.0;
+/// The most doubtful topics whose raw samples are fetched for a check.
+const CHECKED_MAX: usize = 5;
+/// The most topics that one query names, since a URL's length is limited.
+const NAMED_MAX: usize = 20;
 
 /// A name under which a metric is found.
 struct Selector {
@@ -59,7 +64,7 @@ pub(super) fn read(
     let scraping =
         Scraping::new(records, &Vec::from_iter(&all), &server.probe(records, &busiest, time.end)?, matchers)?;
     let mut history = History::new(time.clone(), &server.gauges(&time, &scraping)?, &scraping);
-    server.forget_gauges(&busiest, &time, &mut history.notes)?;
+    server.forget_gauges(busiest, &scraping, &mut history)?;
 
     let length = time.end - time.start;
     let is_short = length < RAW_WINDOWS * scraping.window();
@@ -71,6 +76,9 @@ pub(super) fn read(
         }
         Some(Err(error)) if is_short || !server.is_over_limit.get() => return Err(error),
         _ => server.add_days(&mut history, &scraping, progress)?,
+    }
+    if records == Metric::Records {
+        server.consult_offsets(&mut history, &scraping, progress)?;
     }
 
     if now - time.end > scraping.lookback() {
@@ -133,29 +141,81 @@ impl Server<'_> {
         Err(unusable(NO_RATES))
     }
 
-    /// Returns the matcher to add for the busiest topic.
+    /// Returns the name of the busiest topic.
     fn busiest(&self, metric: Metric, end: f64) -> Result<String, ImportError> {
         let busiest = self.query(&format!("topk(1,{})", self.over("last_over_time", metric, 60.0)), end)?;
-        Ok(format!(",topic={}", quoted(busiest.first().map_or("", |it| label(&it.labels, "topic")))))
+        Ok(busiest.first().map_or("", |it| label(&it.labels, "topic")).to_owned())
     }
 
-    /// Checks the counters on up to a day of one topic, since `rate()` takes every fall for a restart.
+    /// Returns the raw samples of up to the last day of some topics.
+    fn recent(
+        &self,
+        metrics: &[Metric],
+        topics: &[String],
+        time: &Range<f64>,
+    ) -> Result<Metrics, ImportError> {
+        let mut seconds = DAY.min(time.end - time.start);
+        loop {
+            let raw =
+                |&metric| Ok((metric, self.raw(metric, &only(topics), &(time.end - seconds..time.end))?));
+            match metrics.iter().map(raw).collect::<Result<Metrics, ImportError>>() {
+                Err(_) if self.is_over_limit.get() && seconds > 600.0 => seconds = (seconds / 4.0).ceil(),
+                found => return found,
+            }
+        }
+    }
+
+    /// Reads the offsets of the topics whose counters are missing or seem too low. This ends the use of other metrics.
+    fn consult_offsets(
+        &mut self,
+        history: &mut History,
+        scraping: &Scraping,
+        progress: &dyn Fn(&str),
+    ) -> Result<(), ImportError> {
+        let time = history.time.clone();
+        let [uncounted, low] = history.doubtful_topics();
+        for topic in low.chunks(1).take(CHECKED_MAX) {
+            history.compare(&self.recent(&[Metric::Records, Metric::EndOffset], topic, &time)?, scraping);
+        }
+        if uncounted.is_empty() {
+            return Ok(());
+        }
+
+        self.selectors.retain(|selector| selector.metric == Metric::EndOffset);
+        for selector in self.selectors.iter_mut().filter(|_| uncounted.len() <= NAMED_MAX) {
+            selector.text += &only(&uncounted);
+        }
+        let exporter = scraping.of_offsets();
+        let mut offsets = History::new(time.clone(), &Metrics::new(), &exporter);
+        if time.end - time.start < RAW_WINDOWS * exporter.window() {
+            offsets.count(&self.counters(&exporter, &time)?, &exporter);
+        } else {
+            self.add_days(&mut offsets, &exporter, progress)?;
+        }
+        history.adopt(offsets);
+        Ok(())
+    }
+
+    /// Checks the counters of the `busiest` topic and of the most doubtful ones, since `rate()` takes every fall for a
+    /// restart.
     fn forget_gauges(
         &mut self,
-        topic: &str,
-        time: &Range<f64>,
-        notes: &mut Vec<String>,
+        busiest: String,
+        scraping: &Scraping,
+        history: &mut History,
     ) -> Result<(), ImportError> {
-        let mut seconds = DAY.min(time.end - time.start);
-        let mut counters = loop {
-            let raw = |metric| Ok((metric, self.raw(metric, topic, &(time.end - seconds..time.end))?));
-            match Metric::COUNTERS.into_iter().map(raw).collect::<Result<Metrics, ImportError>>() {
-                Err(_) if self.is_over_limit.get() && seconds > 600.0 => seconds = (seconds / 4.0).ceil(),
-                counters => break counters?,
+        let mut topics = vec![busiest];
+        for metric in Metric::COUNTERS.into_iter().filter(|metric| self.selectors(*metric).next().is_some()) {
+            let falls = self.over("resets", metric, RAW_WINDOWS * scraping.window());
+            let last = self.over("last_over_time", metric, scraping.lookback());
+            for doubtful in [format!("({falls})>1"), format!("({last})%1>0")] {
+                let found = self.query(&format!("topk(1,{doubtful})"), history.time.end)?;
+                topics.extend(found.iter().map(|it| label(&it.labels, "topic").to_owned()));
             }
-        };
+        }
 
-        for name in drop_gauges(&mut counters, notes)? {
+        let mut counters = self.recent(&Metric::COUNTERS, &topics, &history.time)?;
+        for name in drop_gauges(&mut counters, &mut history.notes)? {
             self.selectors.retain(|selector| selector.name != name);
         }
         Ok(())
@@ -163,6 +223,7 @@ impl Server<'_> {
 
     /// Returns the last samples of a topic, which show the scrape interval.
     fn probe(&self, metric: Metric, topic: &str, end: f64) -> Result<Vec<Series>, ImportError> {
+        let topic = &format!(",topic={}", quoted(topic));
         let recent = self.raw(metric, topic, &(end - 600.0..end))?;
         if recent.iter().any(|series| series.samples.len() > 3) {
             return Ok(recent);
@@ -215,6 +276,11 @@ impl Server<'_> {
                 Err(error) => return Err(error),
             }
         }
+        history.complete_bytes();
+
+        let last = self.over("last_over_time", scraping.records, scraping.lookback());
+        let current = self.query(&format!("count by(topic)({last})"), history.time.end)?;
+        history.current.extend(current.iter().map(|it| flattened(label(&it.labels, "topic"))));
         Ok(())
     }
 
@@ -241,11 +307,16 @@ impl Server<'_> {
 
         let together = self.query(&steps(scraping.records, ""), at)?;
         let peaks = by_topic("max_over_time", scraping.records)?;
-        let counts = by_topic("count_over_time", scraping.records)?;
-        let mut sums = Vec::new();
+        let key = |series: &Series, metric| (label(&series.labels, "topic").to_owned(), metric);
+        let mut sums = SortedMap::<_, Window>::new();
         for metric in [scraping.records, Metric::BytesIn, Metric::BytesOut] {
             if self.selectors(metric).next().is_some() {
-                sums.extend(by_topic("sum_over_time", metric)?.into_iter().map(|sum| (metric, sum)));
+                for sum in by_topic("sum_over_time", metric)? {
+                    sums.entry(key(&sum, metric)).or_default().amount = value(&sum) * window;
+                }
+                for count in by_topic("count_over_time", metric)? {
+                    sums.entry(key(&count, metric)).or_default().seconds = value(&count) * window;
+                }
             }
         }
 
@@ -256,11 +327,13 @@ impl Server<'_> {
         for peak in &peaks {
             history.days(label(&peak.labels, "topic"))[day].cover(0.0, value(peak));
         }
-        for count in &counts {
-            history.days(label(&count.labels, "topic"))[day].seconds += value(count) * window;
-        }
-        for (metric, sum) in &sums {
-            history.days(label(&sum.labels, "topic"))[day].add(*metric, value(sum) * window);
+        for ((topic, metric), sum) in &sums {
+            let records = sums.get(&(topic.clone(), scraping.records)).copied().unwrap_or_default();
+            let day = &mut history.days(topic)[day];
+            day.add(*metric, *sum, records);
+            if *metric == scraping.records {
+                day.seconds += sum.seconds;
+            }
         }
         Ok(())
     }
@@ -323,6 +396,12 @@ impl Server<'_> {
         };
         Err(unusable(format!("it answered {status}{}; {hint}", reason.unwrap_or_default())))
     }
+}
+
+/// Returns the matcher to add for some topics, in either spelling.
+fn only(topics: &[String]) -> String {
+    let patterns = topics.iter().map(|topic| topic.replace(|it: char| !it.is_ascii_alphanumeric(), "."));
+    format!(",topic=~{}", quoted(&Vec::from_iter(patterns).join("|")))
 }
 
 fn value(series: &Series) -> f64 {

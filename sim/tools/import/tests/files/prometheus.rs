@@ -209,3 +209,92 @@ fn an_answer_of_loki_is_no_export_of_metrics() {
         assert_eq!(is_export(file.path()), is_of_metrics);
     }
 }
+
+const OFFSETS: &str = "kafka_topic_partition_current_offset";
+
+fn notes(export: &[String]) -> String {
+    import(export, "", None).expect("the metrics are usable").notes.join("\n")
+}
+
+#[test]
+fn a_topic_without_a_counter_gets_the_rate_of_its_offsets() {
+    let export = [
+        series(RECORDS, "topic='a_b'", HOUR, |at| 10.0 * at),
+        series(OFFSETS, "topic='a.b',partition='0'", HOUR, |at| 20.0 * at),
+        series(OFFSETS, "topic='u',partition='0'", HOUR, |at| 5_000.0 * at.min(1_800.0)),
+        series("kafka_log_log_size", "topic='v',partition='0'", HOUR, |at| 1e4 * at),
+    ];
+    assert_eq!(rates(&export, ""), "a.b 10.0 10.0, u 2500.0 5000.0, v 0.0 0.0");
+    super::assert_has(&notes(&export), &["rates taken from offsets", "although their logs grow", "!too low"]);
+}
+
+#[test]
+fn a_rate_is_found_among_counters_and_by_its_fractions() {
+    let gauges: [fn(f64) -> f64; 3] = [|at| 4_990.0 + at % 120.0, |at| 5_000.3 + 0.07 * at, |_| 5_000.37];
+    for gauge in gauges {
+        let mut export =
+            Vec::from_iter((0..9).map(|n| series(RECORDS, &format!("topic='x{n}'"), HOUR, |at| at)));
+        export.push(series(RECORDS, "topic='a'", HOUR, gauge));
+        super::assert_has(&rates(&export, ""), &["is no counter"]);
+
+        export[9] = export[9].replace("_total", "");
+        super::assert_has(&rates(&export, ""), &["is no counter"]);
+    }
+}
+
+#[test]
+fn averaged_and_computed_counters_may_have_fractions() {
+    for (first, step) in [(50_000.5, 300), (0.5, 60)] {
+        let export = [series(RECORDS, "topic='a'", [0, 3_600, step], |at| first + 2.0 * at)];
+        assert_eq!(rates(&export, ""), "a 2.0 2.0");
+        super::assert_has(&notes(&export), &["has fractions"]);
+    }
+}
+
+#[test]
+fn a_load_before_the_first_scrape_of_a_meter_is_no_contradiction() {
+    for other in ["topic='z',instance='2'", "topic='a',instance='2'"] {
+        let export = [
+            series(RECORDS, other, HOUR, |_| 1.0),
+            series(RECORDS, "topic='a',instance='1'", [300, 3_600, 60], |at| 5e5 + at),
+            series(OFFSETS, "topic='a',partition='0'", HOUR, |at| if at < 300.0 { 0.0 } else { 5e5 + at }),
+        ];
+        super::assert_has(&notes(&export), &["!too low"]);
+    }
+}
+
+#[test]
+fn bytes_are_compared_with_the_records_of_their_own_time() {
+    let late = [3_540, 3_600, 60];
+    let records = |at: f64| 5_000.0 * at.min(1_800.0) + 10.0 * at;
+    for [counted, written, read] in [[HOUR, late, late], [HOUR, late, HOUR], [late, HOUR, HOUR]] {
+        let export = [
+            series(RECORDS, "topic='z'", HOUR, |at| at),
+            series(RECORDS, "topic='a'", counted, records),
+            series(BYTES, "topic='a'", written, |at| 100.0 * records(at)),
+            series(&BYTES.replace("bytesin", "bytesout"), "topic='a'", read, |at| 200.0 * records(at)),
+        ];
+        let topic = import(&export, "", None).unwrap().topics.remove(0);
+        assert_eq!((topic.record_bytes, topic.groups), (100, Some(2.0)));
+    }
+}
+
+#[test]
+fn offsets_show_that_brokers_are_missing() {
+    let export = [
+        series(RECORDS, "topic='a_b'", HOUR, |at| 10.0 * at),
+        series(OFFSETS, "topic='a.b',partition='0'", HOUR, |at| 30.0 * at),
+    ];
+    super::assert_has(&notes(&export), &["too low", "a.b (3.0 times)"]);
+}
+
+#[test]
+fn a_topic_that_was_deleted_today_is_only_left_out() {
+    let export = [
+        series(RECORDS, "topic='a'", HOUR, |at| at),
+        series(RECORDS, "topic='old'", [0, 900, 60], |at| 1_000.0 * at),
+    ];
+    let cluster = vec![TopicLoad { name: "a".to_owned(), ..TopicLoad::default() }];
+    let notes = import(&export, "", Some(cluster)).unwrap().notes.join("\n");
+    super::assert_has(&notes, &["(no longer in the cluster): old"]);
+}
