@@ -2,24 +2,36 @@
 
 use trial_sorted::{SortedMap, SortedSet};
 
-use super::clock::date_time;
+use super::clock::{date_time, length};
 use super::facts::{Event, Evidence, Fact, UNDATED};
+use super::skew::Skew;
 use super::state::State;
 use super::window::{CALM_MS, Window};
 
 const ONE_CLUSTER: &str = "import the unchanged logs of one cluster";
+const CLOCKS: &str =
+    "so the logs' clocks differ; add the metadata log, or import the controllers' logs alone";
 
 /// Returns the first contradiction, with its fix. Those of a moment count only near the window.
 pub(super) fn contradiction(evidence: &Evidence, window: Option<Window>) -> Option<String> {
-    let matters = |fact: &Fact| {
-        fact.at == UNDATED
-            || window.is_none_or(|it| (it.from - CALM_MS..=it.observed_until).contains(&fact.at))
-    };
+    let is_near = |at: i64| window.is_none_or(|it| (it.from - CALM_MS..=it.observed_until).contains(&at));
+    let matters = |fact: &Fact| fact.at == UNDATED || is_near(fact.at);
     let near = Vec::from_iter(evidence.facts.iter().filter(|fact| matters(fact)));
     mixed_topics(&evidence.facts)
         .or_else(|| near.iter().copied().find_map(stranger))
         .or_else(|| two_leaders(&near))
         .or_else(|| use_before_creation(&evidence.facts, &matters))
+        .or_else(|| evidence.skews.iter().find(|it| is_near(it.started) || is_near(it.decided)).map(skewed))
+}
+
+fn skewed(skew: &Skew) -> String {
+    let Skew { broker, controller, started, decided } = *skew;
+    format!(
+        "at {}, controller {controller} admits broker {broker} {}, by {}, {CLOCKS}",
+        date_time(decided),
+        if decided > started { "later than it serves" } else { "earlier than it starts" },
+        length(decided - started)
+    )
 }
 
 /// A topic keeps its name, and a broker never returns to a topic that another of that name has replaced.
@@ -85,8 +97,7 @@ fn use_before_creation(facts: &[Fact], matters: &dyn Fn(&Fact) -> bool) -> Optio
                 let before = state.partition(it);
                 if before.leader.is_some() && before.replicas.is_none() && matters(fact) {
                     return Some(format!(
-                        "{}-{} has a leader before the controller adds it at {}, so the logs' clocks differ; \
-                         add the metadata log, or import the controllers' logs alone",
+                        "{}-{} has a leader before the controller adds it at {}, {CLOCKS}",
                         it.topic,
                         it.index,
                         date_time(fact.at)

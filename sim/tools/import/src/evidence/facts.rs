@@ -5,6 +5,7 @@ use std::ops::Range;
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
+use super::skew::Skew;
 use crate::description::Topic;
 
 /// The time of a fact that has none, such as a line of `kafka-topics --describe`.
@@ -212,6 +213,8 @@ pub(crate) struct Evidence {
     pub(super) parts: Vec<[Mark; 2]>,
     /// The times between those parts.
     pub(super) holes: Vec<Range<i64>>,
+    /// The starts at which two clocks are too far apart.
+    pub(super) skews: Vec<Skew>,
     /// The time around which details are kept. By default, the newest are.
     pub(super) focus: Option<i64>,
     pub(super) notes: SortedSet<String>,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! read: files -> facts
-//!    -> merge, clock, order, succession: one history
+//!    -> merge, clock, skew, order, succession: one history
 //!    -> infer: faults, operators' steps, and the cluster's responses
 //!    -> window: the part to replay
 //!    -> check: an error if the history contradicts itself
@@ -24,6 +24,7 @@ mod node_config;
 mod order;
 mod read;
 mod script;
+mod skew;
 mod state;
 mod steps;
 mod succession;

@@ -8,7 +8,7 @@ use super::facts::{Event, Evidence, Fact, Origin, PartitionFact, Sign, Stage, UN
 
 const SECOND_MS: i64 = 1_000;
 /// The lines of different nodes on one change lie within this time, if their clocks are right.
-const SPREAD_MS: i64 = 2_000;
+pub(super) const SPREAD_MS: i64 = 2_000;
 /// The most lines on one partition at one time that are compared with each other.
 const TIED_MAX: usize = 64;
 
@@ -21,6 +21,7 @@ impl Evidence {
     /// Sorts the facts for good.
     pub(super) fn order(&mut self) {
         self.sort();
+        self.compare_clocks();
         self.delay_effects();
         self.sort();
 

@@ -209,3 +209,38 @@ fn each_file_gets_an_account() {
         read c.properties as a server's properties: understood 2 of 3 settings"#]]
     .assert_eq(&Vec::from_iter(imported.files.iter().map(ToString::to_string)).join("\n"));
 }
+
+const REGISTERS: &str = "Registering a new incarnation of broker 1. New incarnation ID is b.";
+const UNFENCES: &str = "The request from broker 1 to unfence has been granted";
+
+/// Broker 1 starts again at second 20, and serves from second 30 on.
+fn restart(of_controller: &[(u32, &str)]) -> String {
+    let own = [
+        (5, "[BrokerServer id=1] shutting down"),
+        (20, "[SharedServer id=1] Starting SharedServer"),
+        (30, "[BrokerLifecycleManager id=1] The broker has been unfenced"),
+        (30, "[KafkaRaftServer nodeId=1] Kafka Server started"),
+    ];
+    let mut lines = Vec::from(own.map(|(second, text)| (second, 1, text.to_owned())));
+    lines.extend(of_controller.iter().map(|(second, text)| controller(*second, text)));
+    imported(&in_whole_seconds(&lines))
+}
+
+#[test]
+fn a_start_shows_that_the_clock_of_the_controller_is_off() {
+    let elected = (0, "Becoming the active controller at epoch 1");
+    for (registered, unfenced) in [(33, 33), (25, 34), (10, 20)] {
+        assert_has(&restart(&[elected, (registered, REGISTERS), (unfenced, UNFENCES)]), &["clocks differ"]);
+    }
+
+    // These logs do not overlap, so they can show two starts.
+    assert_has(&restart(&[(50, REGISTERS), (50, UNFENCES)]), &["restart = ", "starts at different times"]);
+}
+
+#[test]
+fn a_clock_that_is_slightly_ahead_gives_no_kill() {
+    for second in [29, 30, 31, 32] {
+        let lines = ["Fencing broker 1 because its session has timed out", REGISTERS, UNFENCES];
+        assert_has(&restart(&lines.map(|text| (second, text))), &["restart = ", "!kill = "]);
+    }
+}
