@@ -241,7 +241,7 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
         let results = trial_openmessaging::results(record, driver.unwrap_or("Kafka")).into_iter();
         let mut files = trial_reports::bench_files(record);
         files.extend(results.map(|(name, text)| (format!("openmessaging/{name}"), text)));
-        report::replace(&folder, &[PAGE_FILE, QUEUE_FILE, INTERVAL_LOGS], &files)
+        report::replace(&folder, &[&BENCH_FILES[..], &[QUEUE_FILE, INTERVAL_LOGS]].concat(), &files)
     };
     let page = report_folder(bench).map(write).transpose()?;
     if bench.json {

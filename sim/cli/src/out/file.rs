@@ -1,8 +1,9 @@
 //! An output file that a flag names.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use trial_files::named::{self, Fill};
 
 /// A file that is no input, and that can be written.
@@ -15,6 +16,7 @@ pub struct FlagFile<'a> {
 impl<'a> FlagFile<'a> {
     /// Checks the file, and changes nothing. Call it once the input is read, and before long work.
     pub fn check(flag: &'static str, path: &'a Path) -> Result<FlagFile<'a>> {
+        claim(flag, path)?;
         named::check(path).map(|()| FlagFile { flag, path }).with_context(|| unwritten(flag, path))
     }
 
@@ -35,4 +37,17 @@ impl<'a> FlagFile<'a> {
 /// The start of the error for such a file.
 pub fn unwritten(flag: &str, path: &Path) -> String {
     format!("{flag} {}: cannot be written", path.display())
+}
+
+/// Refuses a file that another flag of this command writes too, since one result would replace the other.
+pub fn claim(flag: &'static str, path: &Path) -> Result<()> {
+    static CLAIMED: Mutex<Vec<(&str, PathBuf)>> = Mutex::new(Vec::new());
+
+    let mut claimed = CLAIMED.lock().expect("no holder panics");
+    let rival = claimed.iter().find(|(other, file)| *other != flag && named::is_same(file, path));
+    if let Some((other, _)) = rival.filter(|_| !named::is_stream(path)) {
+        bail!("{other} and {flag} would both write {}; choose another file", path.display());
+    }
+    claimed.push((flag, path.to_owned()));
+    Ok(())
 }

@@ -27,6 +27,7 @@ pub fn check(folder: &Path, names: &[&str]) -> Result<()> {
             folder.display()
         )
     })?;
+    names.iter().try_for_each(|name| super::file::claim("--report", &folder.join(name)))?;
     Ok(out.check(names)?)
 }
 

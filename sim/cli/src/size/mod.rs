@@ -71,7 +71,7 @@ pub fn size(flags: &Size) -> Result<bool> {
 
     let mut summary = to_text(&record);
     if let Some(folder) = &folder {
-        let page = report::replace(folder, &[PAGE_FILE, STRIMZI_FILE], &files(&record))?;
+        let page = report::replace(folder, &[PAGE_FILE, SIZE_FILE, STRIMZI_FILE], &files(&record))?;
         summary += &format!("\n  report  {}", page.display());
         if record.kubernetes.is_some() {
             summary += &format!("\n  pools   {}", folder.join(STRIMZI_FILE).display());

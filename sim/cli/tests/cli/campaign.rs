@@ -349,11 +349,16 @@ fn a_campaign_spares_a_file_that_has_its_journals_name() {
 #[test]
 fn a_shrink_that_does_not_finish_leaves_its_smallest_scenario() {
     let folder = prepare("shrink-unfinished", FAULTS);
-    // A folder in the place of the result makes the last step fail.
-    fs::create_dir_all(folder.join("out/scenario.toml")).unwrap();
-    trial(&folder, "shrink lone.toml --shrink-runs 10 --report out", 2);
+    let mut shrink = crate::harness::trial_in(&folder)
+        .args("shrink lone.toml --jobs 1 --report out".split(' '))
+        .spawn()
+        .unwrap();
+    crate::harness::wait_until("a first result", || folder.join("out/unfinished.toml").exists());
+    shrink.kill().unwrap();
+    shrink.wait().unwrap();
+
     assert!(trial(&folder, "run out/unfinished.toml", 1).contains("power-loss"));
-    fs::remove_dir(folder.join("out/scenario.toml")).unwrap();
+
     trial(&folder, "shrink lone.toml --shrink-runs 10 --report out", 0);
     assert!(!folder.join("out/unfinished.toml").exists());
 }

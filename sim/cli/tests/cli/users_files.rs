@@ -103,8 +103,14 @@ fn every_command_leaves_the_users_files_and_refuses_only_a_name_that_it_needs() 
     let alone = Vec::from_iter(COMMANDS.iter().enumerate().map(|(index, line)| {
         let folder = root.join(format!("alone-{index}"));
         let (code, said) = trial(&folder, line);
-        assert!(code < 2 || said.contains("no verdict"), "{line}: {said}");
-        (code, files(&folder))
+        let mut own = files(&folder);
+        // The application of this test ends at once, so the test records a try, but never comes to its report.
+        if said.contains("before it connected") {
+            own.extend(["test.json", "report.html"].map(|name| (name.to_owned(), Vec::new())));
+        } else {
+            assert!(code < 2, "{line}: {said}");
+        }
+        (code, own)
     }));
     let all = SortedSet::from_iter(
         alone.iter().flat_map(|(_, files)| files.keys()).filter(|name| !name.ends_with(LEDGER)),
@@ -115,7 +121,7 @@ fn every_command_leaves_the_users_files_and_refuses_only_a_name_that_it_needs() 
 
     for (index, (line, (code, own))) in COMMANDS.iter().zip(&alone).enumerate() {
         let works = |(again, said): (i32, String)| {
-            assert!(again == *code && !said.contains("error: ./"), "{line}: {said}")
+            assert!(again == *code && !said.contains("is in the way"), "{line}: {said}")
         };
         let can_avoid = |name: &str| {
             ["named", "plans/", "failures/", "trial-report/"].iter().any(|it| name.starts_with(it))
@@ -170,6 +176,8 @@ fn a_refused_command_touches_nothing() {
     for (line, why) in [
         ("run green.toml --junit green.toml --report run", "an input"),
         ("run green.toml --junit link", "an input"),
+        ("run green.toml --report run --junit run/report.html", "would both write"),
+        ("run green.toml --junit kept.edn --history ./kept.edn", "would both write"),
         ("run nested.toml --metrics server.properties --history kept.edn", "an input"),
         ("run green.toml --real --broker broker.toml --junit broker.toml", "an input"),
         ("campaign green.toml --fresh --report shard --junit green.toml", "an input"),
