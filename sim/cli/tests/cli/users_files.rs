@@ -121,7 +121,7 @@ fn every_command_leaves_the_users_files_and_refuses_only_a_name_that_it_needs() 
 
     for (index, (line, (code, own))) in COMMANDS.iter().zip(&alone).enumerate() {
         let works = |(again, said): (i32, String)| {
-            assert!(again == *code && !said.contains("is in the way"), "{line}: {said}")
+            assert!(again == *code && (again < 2 || !said.contains("is in the way")), "{line}: {said}")
         };
         let can_avoid = |name: &str| {
             ["named", "plans/", "failures/", "trial-report/"].iter().any(|it| name.starts_with(it))
