@@ -106,6 +106,8 @@ def test_a_job_from_manifests_is_collected_and_left_to_its_owner(site, keeper):
     Path("parts.log").write_text(site.kubectl(f"exec job/{command.split()[2]}-keeper -- trial pod read /trial/results"))
     assert (site.trial(f"campaign merge parts.log {FLAGS}", 1)[0], site.results()) == expected
 
+    assert "already holds a campaign's results" in site.trial(command, 2)[1]
+    shutil.rmtree("out")
     site.kubectl("delete rolebinding exec")
     said = site.trial(command, 2)[1]
     assert "you may not create pods/exec" in said and "its pod was deleted before its log was read" in said
