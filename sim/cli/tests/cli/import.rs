@@ -106,7 +106,7 @@ fn a_properties_file_is_run_served_and_piped() {
     let piped = trial_in(&folder).args(["import", "-", "--brokers", "4"]).stdin(stdin).output().unwrap();
     assert!(text(&piped.stdout).contains("nodes = 4\ncombined = 1\n"));
     assert!(
-        trial(&folder, "import server.properties -o ./server.properties", 2).contains("one of the inputs")
+        trial(&folder, "import server.properties -o ./server.properties", 2).contains("overwrite an input")
     );
 }
 
