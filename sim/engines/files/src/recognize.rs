@@ -9,7 +9,7 @@ use serde_json::Value;
 use self::Sign::{Has, Schema, Starts};
 use crate::pattern;
 
-/// What the start of a file shows.
+/// A mark near the start of a file that shows it to be Trial's.
 #[derive(Clone, Copy)]
 enum Sign {
     Starts(&'static str),
