@@ -13,6 +13,7 @@ pub mod draw;
 
 pub mod layout;
 pub mod live;
+pub mod printed;
 mod run;
 mod spreadsheet;
 pub mod words;

@@ -32,7 +32,7 @@ pub(crate) struct Place {
 }
 
 /// Names the lists whose entries each belong to one cluster.
-pub(crate) fn own_lists(services: impl Iterator<Item = Manifest>) -> Vec<&'static str> {
+pub fn own_lists(services: impl Iterator<Item = Manifest>) -> Vec<&'static str> {
     let tables = services.filter(|service| !service.in_every_cluster).map(|service| service.table);
     OWN_LISTS.into_iter().chain(tables).collect()
 }

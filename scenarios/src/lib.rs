@@ -46,6 +46,7 @@ pub mod write;
 pub use causes::{causes, kafka_faults};
 pub use change::{ChangeError, RemovedFaults, Setting, UNSET};
 pub use check::{KnownNames, Mistake, log_dirs};
+pub use clusters::own_lists;
 pub use corpus::CorpusError;
 pub use machines::Machine;
 pub use plan::OUTSIDE;

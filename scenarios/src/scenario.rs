@@ -21,6 +21,7 @@ use crate::{
 // `read/` knows this type and those of the tables by their names; search there before renaming one.
 /// A cluster with its topics, workloads, faults and expected results.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
     /// The scenario's name: any line of text. Defaults to the name of the file.
@@ -40,15 +41,15 @@ pub struct Scenario {
     pub has_promise: bool,
     /// The simulated time at which producers stop, counted from the start of the run. The run then drains
     /// until the cluster has recovered and all records are read, or `settle` expires.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub duration: Span,
     /// Time for the cluster to form and create topics before the load starts. Defaults to 5 s.
-    #[serde(default = "five_seconds", with = "quantity::span")]
+    #[serde(default = "five_seconds", with = "quantity::SpanText")]
     pub warmup: Span,
     /// Time allowed for recovery after `duration` and the last fault, and once more for the audit. By default it is
     /// 3 minutes more than the longest timeout of a client or a mirror, which counts as at least 305 s (a lost JoinGroup)
     /// and at most an hour. The times of `cluster.recovery` are added.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub settle: Option<Span>,
     /// The brokers. Write `[[cluster]]` for each of several.
     pub cluster: Cluster,
@@ -57,9 +58,11 @@ pub struct Scenario {
     pub(crate) place: crate::clusters::Place,
     /// Regions, such as one that has only clients.
     #[serde(rename = "region", default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<Region>"))]
     pub regions: Vec<Spanned<Region>>,
     /// The network between regions.
     #[serde(rename = "link", default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<Link>"))]
     pub links: Vec<Spanned<Link>>,
     /// CPU, disk and NIC costs of the brokers' machines. Zero by default.
     #[serde(default)]
@@ -69,19 +72,24 @@ pub struct Scenario {
     pub network: Network,
     /// Topics to create before the load starts.
     #[serde(rename = "topic", default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<Topic>"))]
     pub topics: Vec<Spanned<Topic>>,
     /// Initial ACLs. Requires an authorizer.
     #[serde(rename = "acl", default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<AclEntry>"))]
     pub acls: Vec<Spanned<AclEntry>>,
     /// The client workloads.
     #[serde(rename = "workload", default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<Workload>"))]
     pub workloads: Vec<Spanned<Workload>>,
     /// The configs of share groups.
     #[serde(rename = "share_group", default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<ShareGroup>"))]
     pub share_groups: Vec<Spanned<ShareGroup>>,
     /// The user's own application. With it, `cluster` may be left out, and `duration` too unless there are faults
     /// or admin steps.
     #[serde(rename = "app", default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<AppEntry>"))]
     pub apps: Vec<Spanned<AppEntry>>,
     /// The services that the file uses. Each reads a table of its own.
     #[serde(skip)]
@@ -91,14 +99,17 @@ pub struct Scenario {
     pub known_services: Services,
     /// Faults to inject.
     #[serde(rename = "fault", default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<FaultEntry>"))]
     pub faults: Vec<Spanned<FaultEntry>>,
     /// Random faults.
     pub nemesis: Option<NemesisEntry>,
     /// Scheduled admin operations.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<AdminEntry>"))]
     pub admin: Vec<Spanned<AdminEntry>>,
     /// The fencings and elections of a real cluster, with which the run compares itself.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<ObservedEntry>"))]
     pub observed: Vec<Spanned<ObservedEntry>>,
     /// Protocol variants the scenario can run in. By default there is only one.
     #[serde(default)]

@@ -10,6 +10,7 @@ pub const QUEUE_FILE: &str = "queue.json";
 
 /// The same jobs on several kinds of queue.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct QueueRecord {
     /// [`QUEUE_SCHEMA`].
     pub schema: String,
@@ -40,6 +41,7 @@ pub struct QueueRecord {
 
 /// A kind of queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ContenderKind {
     /// Workers in a share group (KIP-932).
@@ -72,6 +74,7 @@ impl ContenderKind {
 
 /// A queue, and how it did.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Contender {
     /// The kind of queue.
     pub kind: ContenderKind,
@@ -93,6 +96,7 @@ pub struct Contender {
 
 /// The results of a contender. Each job is finished, given up or unfinished.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Figures {
     /// Sustained, or overloaded if the backlog kept growing or jobs were left unfinished. Unsteady if it grew by no more
     /// than a few slow jobs can explain.

@@ -15,6 +15,8 @@ const SAMPLES_ABOVE: u64 = 10;
 /// Latencies in nanoseconds, to three significant digits. Serializes to HdrHistogram's own format (V2,
 /// deflated, base64).
 #[derive(Clone, Debug, PartialEq)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "String"))]
 pub struct Histogram(hdrhistogram::Histogram<u64>);
 
 /// An invalid encoded histogram.

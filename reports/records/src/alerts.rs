@@ -7,6 +7,7 @@ use trial_text::format::{counted, listed};
 
 /// The results of `--alerts`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Alerts {
     /// The time between scrapes and between evaluations, in ns of simulated time.
     pub interval_ns: u64,
@@ -18,6 +19,7 @@ pub struct Alerts {
 
 /// The results of one alerting rule.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AlertRecord {
     /// The alert's name, which several rules can share.
     pub name: String,
@@ -39,6 +41,7 @@ pub struct AlertRecord {
 
 /// A period in which an alert fired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Firing {
     /// Start, in ns of simulated time.
     pub from_ns: u64,

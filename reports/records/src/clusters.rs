@@ -8,6 +8,7 @@ use crate::RunRecord;
 
 /// One of several clusters.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ClusterRecord {
     /// Its name.
     pub name: String,
@@ -22,6 +23,7 @@ pub struct ClusterRecord {
 
 /// The traffic from one region to another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LinkTraffic {
     /// The senders' region.
     pub from: String,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// A period in which partitions, a consumer group or the metadata quorum could not do their work.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Outage {
     /// The kind of thing that was out.
     pub kind: OutageKind,
@@ -28,6 +29,7 @@ pub struct Outage {
 
 /// A period in which one client was held up. Times are in ns of simulated time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ClientPeriod {
     /// The client's host.
     pub host: String,
@@ -39,6 +41,7 @@ pub struct ClientPeriod {
 
 /// A period in which a name or an address kept a host from another. Times are in ns of simulated time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AddressProblem {
     /// The problem, for programs.
     pub kind: ReasonKind,
@@ -58,6 +61,7 @@ pub struct AddressProblem {
 
 /// The subject of an [`Outage`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum OutageKind {
     /// Partitions of a user's topic.
@@ -72,6 +76,7 @@ pub enum OutageKind {
 
 /// One reason for an [`Outage`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Reason {
     /// The reason, for programs.
     pub kind: ReasonKind,
@@ -85,6 +90,7 @@ pub struct Reason {
 
 /// The kinds of [`Reason`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ReasonKind {
     /// The partition has no leader, or its leader is down, paused or still starting.
@@ -137,6 +143,7 @@ pub enum ReasonKind {
 
 /// The partition that spent the most time without a working leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Leaderless {
     /// The partition, such as `orders-0`.
     pub partition: String,
@@ -148,6 +155,7 @@ pub struct Leaderless {
 
 /// Records of one partition that went wrong in the same way at about the same time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Anomaly {
     /// The way in which they went wrong.
     pub kind: AnomalyKind,
@@ -165,6 +173,7 @@ pub struct Anomaly {
 
 /// The kinds of [`Anomaly`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum AnomalyKind {
     /// Acknowledged, but not in the log at the end.
@@ -177,6 +186,7 @@ pub enum AnomalyKind {
 
 /// Failed records for which the broker had given another error than the one that the producer reported.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BrokerError {
     /// The error that the application saw, as in [`RunRecord::failures`].
     pub producer_error: String,
@@ -188,6 +198,7 @@ pub struct BrokerError {
 
 /// A transactional id whose producers were fenced and had to start again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Fencing {
     /// `transactional.id`.
     pub transactional_id: String,
@@ -199,6 +210,7 @@ pub struct Fencing {
 
 /// A consumer group, or the consumers of one workload without a group. Times are in ns of simulated time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct GroupFigures {
     /// A name for display: `group billing` or `consumers of orders`.
     pub name: String,

@@ -5,6 +5,7 @@ use trial_text::format::{counted, precise_span, span};
 
 /// The most that a group may be behind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum LagBound {
     /// A bound on [`LagSample::records`].
@@ -15,6 +16,7 @@ pub enum LagBound {
 
 /// The lag of one group over a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct GroupLag {
     /// `group.id`, or `workload 2` for consumers without one.
     pub group: String,
@@ -36,6 +38,7 @@ pub struct GroupLag {
 
 /// A group's lag at one time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LagSample {
     /// The time.
     pub at_ns: u64,
@@ -49,6 +52,7 @@ pub struct LagSample {
 
 /// A time from which a group gets more records, takes longer over each, or lacks members.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LoadChange {
     /// The time.
     pub at_ns: u64,

@@ -5,6 +5,7 @@ use trial_text::format::{listed, moment};
 
 /// A change in a cluster's metadata. Hosts have the scenario's names.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum MetadataChange {
     /// This host became the active controller.
@@ -31,6 +32,7 @@ pub enum MetadataChange {
 
 /// A change with its time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TimedChange {
     /// The time since the start of the run, in ns.
     pub at_ns: u64,
@@ -40,6 +42,7 @@ pub struct TimedChange {
 
 /// A change in the real cluster, in the run, or in both.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ComparedChange {
     /// The result of the comparison.
     pub agreement: Agreement,
@@ -51,6 +54,7 @@ pub struct ComparedChange {
 
 /// The ways in which a run can agree with a real cluster on one change, or not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Agreement {
     /// Both had it at about the same time.

@@ -6,6 +6,7 @@ use trial_sorted::Sort;
 
 /// A change to a run, in the terms of the flags that make it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct RunEdit {
     /// The values of `--set`.
@@ -21,6 +22,7 @@ pub struct RunEdit {
 
 /// A setting that decided a branch or a wait, by the word of the node that has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct DecidedSetting {
     /// Kafka's name.
     pub name: String,
@@ -36,6 +38,7 @@ pub struct DecidedSetting {
 
 /// The part of a chain's first sentence that blames one thing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Blame {
     /// A `key=value`, a client's host, a record's `PRODUCER:NUMBER` or a fault of Kafka. It is `None` for
     /// something that no change takes away.
@@ -46,6 +49,7 @@ pub struct Blame {
 
 /// The outcome of testing the suspects for one harm.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Proof {
     /// The suspects without which the harm goes or clearly shrinks.
     pub causes: Vec<ProvedCause>,
@@ -59,6 +63,7 @@ pub struct Proof {
 
 /// Something without which a harm goes or clearly shrinks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ProvedCause {
     /// The kind of thing that it is.
     pub kind: SuspectKind,
@@ -76,6 +81,7 @@ pub struct ProvedCause {
 
 /// The kinds of things that can be causes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum SuspectKind {
     /// An injected fault.
@@ -94,6 +100,7 @@ pub enum SuspectKind {
 
 /// The part of a cause in a harm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum CauseRole {
     /// The harm goes without it. Several such causes did the harm only together.
@@ -108,6 +115,7 @@ pub enum CauseRole {
 
 /// A change that was tried and prevents a harm.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Cure {
     /// A sentence with the change, its result and its cost.
     pub what: String,
@@ -124,6 +132,7 @@ pub struct Cure {
 
 /// The work that went into the proofs and cures of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ProofEffort {
     /// The number of times that the run was repeated.
     pub reruns: u32,
@@ -135,6 +144,7 @@ pub struct ProofEffort {
 
 /// The reasons for which a proof ends early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum CutShort {
     /// The repetitions were used up.

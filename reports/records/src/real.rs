@@ -8,6 +8,7 @@ pub const REAL_ENGINE: &str = "real";
 
 /// The comparison of one real run with several simulated ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RealRecord {
     /// The brokers' name and release.
     pub software: String,
@@ -27,6 +28,7 @@ pub struct RealRecord {
 
 /// The verdict and the harm of one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Outcome {
     /// Pass or fail.
     pub verdict: crate::Verdict,

@@ -14,6 +14,7 @@ pub const SCHEMA: &str = "trial.run/1";
 
 /// The overall result of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
     /// Every invariant and every expectation held.
@@ -25,6 +26,7 @@ pub enum Verdict {
 
 /// The results of one run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RunRecord {
     /// [`SCHEMA`].
     pub schema: String,
@@ -155,6 +157,7 @@ pub struct RunRecord {
     pub share_groups: Vec<crate::ShareGroupRecord>,
     /// The figures of each service.
     #[serde(flatten)]
+    #[cfg_attr(feature = "schemars", schemars(skip))]
     pub services: crate::ServiceRecords,
     /// Each cluster's own results, if there are several. The other fields are then about all of them together.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -258,6 +261,7 @@ impl RunRecord {
 
 /// A range of lost records from one producer, acknowledged at consecutive offsets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LostRecords {
     /// The producer's number.
     pub producer: u32,
@@ -273,6 +277,7 @@ pub struct LostRecords {
 
 /// Details of a run against an external cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct GuestRecord {
     /// Bootstrap servers.
     pub bootstrap: String,
@@ -301,6 +306,7 @@ impl GuestRecord {
 
 /// Transaction outcomes, as seen by clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Transactions {
     /// Committed transactions.
     pub committed: u64,
@@ -312,6 +318,7 @@ pub struct Transactions {
 
 /// External client traffic, counted from requests and responses. A record sent twice counts twice.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct OutsideTraffic {
     /// Connections opened.
     pub connections: u64,
@@ -362,6 +369,7 @@ impl OutsideTraffic {
 
 /// The transactions of external clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct OutsideTransactions {
     /// Committed transactions.
     pub committed: u64,
@@ -373,6 +381,7 @@ pub struct OutsideTransactions {
 
 /// The offset commits of external clients, counted by request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct OffsetCommits {
     /// Accepted OffsetCommit requests.
     pub plain: u64,
@@ -384,6 +393,7 @@ pub struct OffsetCommits {
 
 /// The results of one pipeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct PipelineRecord {
     /// The pipeline's consumer group.
     pub group: String,
@@ -409,6 +419,7 @@ pub struct PipelineRecord {
 
 /// A property that did not hold.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ViolationRecord {
     /// The property's name.
     pub property: String,
@@ -430,6 +441,7 @@ pub struct ViolationRecord {
 
 /// The number of violations of one property that match one known cause, or none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ViolationCount {
     /// [`ViolationRecord::property`].
     pub property: String,
@@ -441,6 +453,7 @@ pub struct ViolationCount {
 
 /// A kind of harm without which a scenario fails.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(tag = "is", rename_all = "kebab-case")]
 pub enum ExpectedHarm {
     /// `expect.violations`.
@@ -463,6 +476,7 @@ pub enum ExpectedHarm {
 
 /// A known fault of Kafka, unclean election or power failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CauseRecord {
     /// The name, as in `expect.allow`.
     pub name: String,
@@ -511,6 +525,7 @@ impl CauseRecord {
 
 /// Something that a setting allows, such as records that expired unread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Note {
     /// The number of records or events.
     pub count: u64,
@@ -523,6 +538,7 @@ pub struct Note {
 
 /// A scenario's expectation and its result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Expectation {
     /// A readable description, e.g. `reaches leader-elected`.
     pub what: String,
@@ -537,6 +553,7 @@ pub struct Expectation {
 
 /// Produce and end-to-end latency.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Latencies {
     /// From the intended send time to the acknowledgement.
     pub produce: Distribution,
@@ -546,6 +563,7 @@ pub struct Latencies {
 
 /// A distribution of times in ns of simulated time (HDR, three significant digits).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Distribution {
     /// Number of samples.
     pub count: u64,
@@ -569,6 +587,7 @@ pub struct Distribution {
 
 /// The size of the produced data before and after batching and compression.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CompressionFigures {
     /// Uncompressed key and value bytes of the acknowledged records.
     pub record_bytes: u64,
@@ -611,6 +630,7 @@ impl CompressionFigures {
 
 /// A period in which a partition had records waiting but acknowledged none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Unavailability {
     /// The partition, such as `topic-0`.
     pub partition: String,
@@ -628,6 +648,7 @@ pub struct Unavailability {
 
 /// Time series of a run. Every vector has one entry per interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Series {
     /// The length of an interval, in ns of simulated time.
     pub interval_ns: u64,
@@ -655,6 +676,7 @@ pub struct Series {
 
 /// Host states, faults and trace events over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Timeline {
     /// One lane per host, brokers first.
     pub lanes: Vec<Lane>,
@@ -666,6 +688,7 @@ pub struct Timeline {
 
 /// One host's lane.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Lane {
     /// The host's name.
     pub host: String,
@@ -687,6 +710,7 @@ pub struct Lane {
 
 /// A period that a process spent in one state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct StateSpan {
     /// Start, in ns of simulated time.
     pub from_ns: u64,
@@ -698,6 +722,7 @@ pub struct StateSpan {
 
 /// The state of a host's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum LaneState {
     /// Running.
@@ -710,6 +735,7 @@ pub enum LaneState {
 
 /// A fault that waited for a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AimedFault {
     /// The fault and its trigger, in words.
     pub what: String,
@@ -721,6 +747,7 @@ pub struct AimedFault {
 
 /// A fault on the timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct FaultSpan {
     /// Start, in ns of simulated time.
     pub from_ns: u64,
@@ -744,6 +771,7 @@ impl FaultSpan {
 
 /// A trace event on the timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TimelineEvent {
     /// Time of the event, in ns of simulated time.
     pub at_ns: u64,

@@ -6,6 +6,7 @@ use trial_text::format::counted;
 
 /// Something that a run was asked to try, but did not try or could not judge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Reservation {
     /// Its kind.
     pub kind: ReservationKind,
@@ -15,6 +16,7 @@ pub struct Reservation {
 
 /// The kinds of [`Reservation`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ReservationKind {
     /// The engine left out a written fault or admin step.

@@ -5,6 +5,7 @@ use trial_text::format::{counted, span};
 
 /// The restarts of one host by the scenario's supervisor.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Restarts {
     /// The host.
     pub host: String,
@@ -24,6 +25,7 @@ impl Restarts {
 
 /// The producer ids that one broker remembers. An id counts once for each of its replicas that has it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ProducerIds {
     /// The broker's host.
     pub host: String,

@@ -147,6 +147,7 @@ impl<'de> Deserialize<'de> for ServiceRecords {
 /// Rows that a service wrote, with hashes by which two runs can be compared: the committed records of a stream,
 /// or the last row of each key of a table.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ResultSet {
     /// The sink topic.
     pub topic: String,
@@ -170,6 +171,7 @@ pub struct ResultSet {
 
 /// A record of a sink topic. Rows sort by event time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ResultRow {
     /// Event time, in milliseconds since the epoch.
     pub timestamp_ms: i64,

@@ -7,6 +7,7 @@ use super::Distribution;
 
 /// The outcomes of a share group's records, and the load on its workers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ShareGroupRecord {
     /// The group.
     pub group: String,

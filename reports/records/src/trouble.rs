@@ -6,6 +6,7 @@ use crate::OutageKind;
 
 /// Something that went wrong. Times are in ns of simulated time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(tag = "is", rename_all = "kebab-case")]
 pub enum Trouble {
     /// A checker's property did not hold.
@@ -77,6 +78,7 @@ pub enum Trouble {
 
 /// Records that a service dropped or made too many of.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Mishandled {
     /// The way in which they were mishandled.
     pub how: Mishandling,
@@ -105,6 +107,7 @@ pub struct Mishandled {
 
 /// An input record that a service suspects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SuspectInput {
     /// Its partition, such as `orders-0`.
     pub partition: String,
@@ -118,6 +121,7 @@ pub struct SuspectInput {
 
 /// A setting that a service suspects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SuspectSetting {
     /// The setting, as `key=value`.
     pub setting: String,
@@ -127,6 +131,7 @@ pub struct SuspectSetting {
 
 /// The way in which one of its violations came about, as a service tells it. `trial why` starts from it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Account {
     /// The property that was violated.
     pub property: String,
@@ -159,6 +164,7 @@ impl Mishandled {
 
 /// The kinds of [`Mishandled`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Mishandling {
     /// Dropped because their window had closed.
@@ -175,6 +181,7 @@ pub enum Mishandling {
 
 /// A single record that may be to blame, by its id in the history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SuspectRecord {
     /// The host of its producer.
     pub host: String,

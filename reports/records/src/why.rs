@@ -12,6 +12,7 @@ const FAULTS_MAX: usize = 40;
 
 /// The chains of causes of a run, and the part that each fault played.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Explanation {
     /// The chains, gravest first.
     pub chains: Vec<Chain>,
@@ -30,6 +31,7 @@ pub struct Explanation {
 
 /// The way from one harm back to the settings and faults behind it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Chain {
     /// The harm and its proved causes, or else a guess that is called one.
     pub headline: String,
@@ -77,6 +79,7 @@ pub struct Chain {
 
 /// One link of a [`Chain`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ChainStep {
     /// The time that it is about, in ns of simulated time.
     pub at_ns: u64,
@@ -86,6 +89,7 @@ pub struct ChainStep {
 
 /// A row in the table of which faults mattered.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct FaultWeight {
     /// The number for `--without-fault`.
     pub number: usize,

@@ -10,6 +10,7 @@ pub const SELF_RUN: &str = "self-run";
 
 /// The factors from a prediction to the ends of its band, which `docs/accuracy.md` describes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ErrorBand {
     /// The good end for a p99.
     pub p99_low: f64,
@@ -23,6 +24,7 @@ pub struct ErrorBand {
 
 /// The answer's load on a managed service.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ManagedCluster {
     /// The name of the service.
     pub offer: String,
@@ -61,6 +63,7 @@ pub struct ManagedCluster {
 
 /// The consumers of one group, for a given time per record.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ConsumerPlan {
     /// The topic of a list whose partitions get the most records. The other figures are then for it alone.
     #[serde(default)]
@@ -91,6 +94,7 @@ pub struct ConsumerPlan {
 
 /// The future of a load that grows.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Growth {
     /// The growth in a year, as a share of the load.
     pub per_year: f64,
@@ -114,6 +118,7 @@ impl Growth {
 
 /// A limit that a growing load reaches.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Milestone {
     /// The event in words.
     pub what: String,
@@ -125,6 +130,7 @@ pub struct Milestone {
 
 /// One more group that reads old records from the disks, beside the peak load.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Replay {
     /// The stretch of history that it reads.
     pub history_s: f64,
@@ -150,6 +156,7 @@ pub struct Replay {
 
 /// The reassignment that gives new brokers their share, at the peak load and without a throttle.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Expansion {
     /// The number of new brokers.
     pub added_brokers: u32,
@@ -165,6 +172,7 @@ pub struct Expansion {
 
 /// The resources of a broker in Kubernetes, with one pod on each machine.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BrokerPod {
     /// The name of the `Kafka` resource.
     pub cluster: String,
@@ -197,6 +205,7 @@ pub struct BrokerPod {
 
 /// A topic's needs, and its part of the bill. Bytes are as stored, and prices are 0 if the machines have none.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TopicCost {
     /// The topic.
     pub name: String,

@@ -10,6 +10,7 @@ pub const SCHEMA: &str = "trial.size/1";
 
 /// A cluster for a load, with the evidence: the given one, or the cheapest that a search found.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SizeRecord {
     /// [`SCHEMA`].
     pub schema: String,
@@ -125,6 +126,7 @@ pub struct SizeRecord {
 
 /// A change that lowers the bill.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Saving {
     /// The change in words.
     pub change: String,
@@ -138,6 +140,7 @@ pub struct Saving {
 
 /// The model's error for one run's p99.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RunBand {
     /// The factor to the good end.
     pub low: f64,
@@ -151,6 +154,7 @@ pub struct RunBand {
 
 /// The brokers of an answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SizedCluster {
     /// Brokers, machine and disks in words.
     pub name: String,
@@ -183,6 +187,7 @@ pub struct SizedCluster {
 
 /// The runs at the peak load in the slowest state, each with another seed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Spread {
     /// The condition of the cluster.
     pub state: ClusterHealth,
@@ -199,6 +204,7 @@ pub struct Spread {
 
 /// The condition of a cluster during a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ClusterHealth {
     /// All brokers are up.
@@ -212,6 +218,7 @@ pub enum ClusterHealth {
 
 /// The result of a run, held against the goal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum GoalVerdict {
     /// The load is carried within the latency goal.
@@ -227,6 +234,7 @@ pub enum GoalVerdict {
 
 /// One simulated measurement.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SizingRun {
     /// The condition of the cluster.
     pub state: ClusterHealth,
@@ -254,6 +262,7 @@ pub struct SizingRun {
 
 /// Runs in one state, by rising load.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LoadCurve {
     /// The condition of the cluster.
     pub state: ClusterHealth,
@@ -265,6 +274,7 @@ pub struct LoadCurve {
 
 /// A reason why the cluster cannot do more.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CapacityLimit {
     /// A stable name, such as `network` or `disk_space`.
     pub key: String,
@@ -293,6 +303,7 @@ pub struct CapacityLimit {
 
 /// The longest time a record waits when machines lose power.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Interruption {
     /// The failure.
     pub state: ClusterHealth,
@@ -306,6 +317,7 @@ pub struct Interruption {
 
 /// The return of failed brokers at the peak load.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Restore {
     /// The run while they catch up. Its state is the failure that they return from.
     pub run: SizingRun,
@@ -322,6 +334,7 @@ pub struct Restore {
 
 /// A rule of thumb.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Rule {
     /// The rule.
     pub rule: String,
@@ -333,6 +346,7 @@ pub struct Rule {
 
 /// Another cluster, or the same one with other settings.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Alternative {
     /// The difference from the answer.
     pub change: String,
@@ -347,6 +361,7 @@ pub struct Alternative {
 
 /// One item of the monthly bill.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CostItem {
     /// The item.
     pub item: String,
@@ -361,6 +376,7 @@ pub struct CostItem {
 
 /// The resource that an item of a bill pays for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum CostKind {
     /// Machines, brokers, units and partitions.

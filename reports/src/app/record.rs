@@ -9,6 +9,7 @@ pub const SCHEMA: &str = "trial.test/1";
 
 /// All tries of one application.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TestRecord {
     /// [`SCHEMA`].
     pub schema: &'static str,
@@ -50,6 +51,7 @@ pub struct TestRecord {
 
 /// The verdict on an application.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum TestVerdict {
     /// Faults hit it, and it kept its promise in every try.
@@ -63,6 +65,7 @@ pub enum TestVerdict {
 
 /// One run of the application on a new cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TryRecord {
     /// The name for `--only`, such as `kill-after:EndTxn`. Tries that differ only in timing or seed share it.
     pub name: String,
@@ -109,6 +112,7 @@ pub struct TryRecord {
 
 /// The way a try ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum TryOutcome {
     /// The promise held.
@@ -124,6 +128,7 @@ pub enum TryOutcome {
 
 /// All harm of one kind in a try.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct HarmRecord {
     /// `lost`, `partial`, `twice`, `invented`, `changed` or `out-of-order`.
     pub kind: &'static str,
@@ -139,6 +144,7 @@ pub struct HarmRecord {
 
 /// An input or an output with its content, which may be cut short.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ShownRecord {
     /// `input` or `output`.
     pub role: &'static str,
@@ -154,6 +160,7 @@ pub struct ShownRecord {
 
 /// A request of the application to Kafka, or of Trial to the application.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RequestRecord {
     /// The simulated time at which it was sent. For a fetch, it is that of the response.
     pub at_ns: u64,
@@ -167,6 +174,7 @@ pub struct RequestRecord {
 
 /// A try that a test would make.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct PlannedTry {
     /// See [`TryRecord::name`].
     pub name: String,
@@ -176,6 +184,7 @@ pub struct PlannedTry {
 
 /// A step in the course of a try.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TryEvent {
     /// The simulated time.
     pub at_ns: u64,
@@ -185,6 +194,7 @@ pub struct TryEvent {
 
 /// A line that the application printed.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct OutputLine {
     /// The simulated time at which Trial read it.
     pub at_ns: u64,

@@ -7,6 +7,7 @@ use super::{Histogram, HistogramError};
 
 /// An encoded [`Histogram`], for records that hold many.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct PackedHistogram(String);
 

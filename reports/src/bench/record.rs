@@ -13,6 +13,7 @@ pub const BENCH_SCHEMA: &str = "trial.bench/1";
 
 /// One benchmark: a question, its answer, and the runs behind it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BenchRecord {
     /// [`BENCH_SCHEMA`].
     pub schema: String,
@@ -41,6 +42,7 @@ pub struct BenchRecord {
 
 /// The system under test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BenchTarget {
     /// The kind of system.
     pub kind: TargetKind,
@@ -59,6 +61,7 @@ pub struct BenchTarget {
 /// The factors from a simulated figure to the lowest and the highest that a real cluster is expected to show.
 /// `docs/accuracy.md` says how often they held.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Bands {
     /// For the highest rate.
     pub throughput: [f64; 2],
@@ -73,6 +76,7 @@ pub struct Bands {
 
 /// The bands of one run's produce latencies.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RunBands {
     /// The kind of cluster whose errors apply: `calm`, `near_limit` or `many_partitions`.
     pub regime: String,
@@ -84,6 +88,7 @@ pub struct RunBands {
 
 /// The band of one simulated latency.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LatencyBand {
     /// The time spent lingering and on round trips, in ns.
     pub known_ns: u64,
@@ -95,6 +100,7 @@ pub struct LatencyBand {
 
 /// The kind of system under test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum TargetKind {
     /// A cluster in the simulated world. All times are simulated.
@@ -119,6 +125,7 @@ impl TargetKind {
 
 /// An effective setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BenchSetting {
     /// The component it applies to: `producer`, `consumer`, `topic`, `broker`, `load` or `machine`.
     pub of: String,
@@ -132,6 +139,7 @@ pub struct BenchSetting {
 
 /// One run: one load at one rate with one choice of settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BenchRun {
     /// A distinguishing label, such as `50000/s`, `batch.size=65536` or `zstd 3`. Empty if this is the only
     /// run.
@@ -163,6 +171,7 @@ pub struct BenchRun {
 
 /// One part's share in a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct PartUse {
     /// Records acknowledged during the measurement.
     pub acked_records: u64,
@@ -174,6 +183,7 @@ pub struct PartUse {
 
 /// The longest delays that brokers imposed on clients for exceeding a quota.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Throttled {
     /// The longest delay of a producer, in ns.
     pub produce_ns: u64,
@@ -210,6 +220,7 @@ impl std::fmt::Display for Throttled {
 
 /// Indicates whether a run's figures can be trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum RunState {
     /// The rate was reached, and no backlog grew.
@@ -225,6 +236,7 @@ pub enum RunState {
 
 /// The results of one workload.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LoadResult {
     /// The workload's name; its topic's name by default.
     pub name: String,
@@ -255,6 +267,7 @@ pub struct LoadResult {
 
 /// The results of one consumer group.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct GroupResult {
     /// `group.id`; empty for consumers without one.
     pub name: String,
@@ -270,6 +283,7 @@ pub struct GroupResult {
 
 /// One sampling interval of a run, during warm-up or measurement.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BenchInterval {
     /// Start, in ns since the run began.
     pub from_ns: u64,
@@ -310,6 +324,7 @@ pub struct BenchInterval {
 
 /// Utilization of a simulated machine, in thousandths of its capacity.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct MachineUse {
     /// Host name.
     pub name: String,

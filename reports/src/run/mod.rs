@@ -20,7 +20,7 @@ mod tables;
 mod why;
 
 pub use files::{RUN_FILES, run_files, to_json};
-pub use history::{history_edn, history_ndjson};
+pub use history::{HistoryLine, history_edn, history_ndjson};
 pub(crate) use junit::CaseResult;
 pub use junit::{CaseFailure, Junit, JunitCase};
 pub use page::to_html;

@@ -13,6 +13,7 @@ use crate::text::meant;
 
 /// Allows or denies a user's operations on one resource.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AclEntry {
     /// The user to allow, or `*` for everyone.

@@ -14,6 +14,7 @@ use crate::text::meant;
 
 /// The conditions a run must meet to pass.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Expect {
     /// `"all"`, or the names of the properties to check.
@@ -25,12 +26,14 @@ pub struct Expect {
     /// Causes whose violations do not fail the run: `"power-loss"`, `"unclean-election"`, `"disks-destroyed"`, the
     /// name of a known fault of Kafka, or `"kafka-faults"` for all of those faults.
     #[serde(default, deserialize_with = "crate::causes::cause_list")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub allow: Vec<CauseKind>,
     /// True to fail a run even if only a known bug of Kafka breaks its promise.
     #[serde(default)]
     pub fail_on_kafka_bugs: bool,
     /// Known faults of Kafka that must strike unless they are mended. Their violations do not fail the run.
     #[serde(default, deserialize_with = "crate::causes::fault_list")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub shows: Vec<KafkaFault>,
     /// Trace event kinds that must occur after the load starts.
     #[serde(default)]
@@ -39,7 +42,7 @@ pub struct Expect {
     #[serde(default)]
     pub alerts: Vec<String>,
     /// The longest time from a fault until each of `alerts` fires.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub alerts_within: Option<Span>,
     /// Alerts that must not fire.
     #[serde(default)]
@@ -78,21 +81,23 @@ pub struct Expect {
     /// The most producer ids that any one broker may remember at a time, as `ProducerIdCount` counts them.
     pub producer_ids_max: Option<u64>,
     /// The longest allowed outage of a partition, a consumer group or the quorum.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub outage_max: Option<Span>,
     /// Like `outage_max`, but counts only the time in which producers waited for a partition.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub write_outage_max: Option<Span>,
     /// The most time that any one partition may spend without a working leader, over the whole run.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub leaderless_max: Option<Span>,
     /// Upper limit on p99 produce latency. A number without a unit is in simulated milliseconds.
     #[serde(default, deserialize_with = "milliseconds")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>", extend("type" = ["number", "string"])))]
     pub p99_ms_max: Option<Span>,
 }
 
 /// Expected results for one pipeline.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedPipeline {
     /// The pipeline's `group.id`.
@@ -112,6 +117,8 @@ pub struct ExpectedPipeline {
 
 /// The checkers to run.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
 pub enum CheckerSelection {
     /// Every checker.
     #[default]

@@ -18,6 +18,8 @@ const WAIT_MIN: Span = Span::from_secs(1);
 
 /// The bounds on lag, by group.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "String", extend("type" = ["integer", "string", "object"])))]
 pub struct LagBounds(SortedMap<String, LagBound>);
 
 impl LagBounds {

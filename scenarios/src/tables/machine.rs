@@ -18,6 +18,7 @@ const VOLUME_BYTES: u64 = 1 << 40;
 /// The brokers' machines. With a `type`, the other keys change single resources of that type. Without one, a
 /// broker has one thread, and omitted costs are zero.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Machine {
     /// A machine type, such as `m6i.2xlarge`.
@@ -28,30 +29,30 @@ pub struct Machine {
     /// A volume type, such as `gp3`.
     pub volume: Option<String>,
     /// The size of each broker's volume. Defaults to 1 TiB.
-    #[serde(with = "quantity::bytes::option")]
+    #[serde(with = "quantity::OptionalBytesText")]
     pub volume_size: Option<u64>,
     /// Hardware threads.
     pub cores: Option<u32>,
     /// CPU time for the same work, in percent of an m6i's.
     pub cpu_percent: Option<u32>,
     /// Main memory.
-    #[serde(with = "quantity::bytes::option")]
+    #[serde(with = "quantity::OptionalBytesText")]
     pub memory: Option<u64>,
     /// The size of the page cache.
-    #[serde(with = "quantity::bytes::option")]
+    #[serde(with = "quantity::OptionalBytesText")]
     pub cache: Option<u64>,
     /// Fixed latency of each fsync, regardless of size.
-    #[serde(with = "quantity::span::option")]
+    #[serde(with = "quantity::OptionalSpanText")]
     pub fsync: Option<Span>,
     /// Device bandwidth in bytes per second. An fsync waits until its data is written.
-    #[serde(with = "quantity::bandwidth::option")]
+    #[serde(with = "quantity::OptionalBandwidthText")]
     pub disk: Option<u64>,
     /// Device operations per second.
     pub iops: Option<u32>,
     /// The file system of the logs: `xfs` (the default) or `ext4`.
     pub filesystem: Option<String>,
     /// NIC bandwidth in bytes per second, in each direction.
-    #[serde(with = "quantity::bandwidth::option")]
+    #[serde(with = "quantity::OptionalBandwidthText")]
     pub nic: Option<u64>,
     /// Burst credits at the start: `spent` (the default) or `full`.
     pub credits: Option<String>,
@@ -60,15 +61,15 @@ pub struct Machine {
     /// True if all connections cost what TLS costs.
     pub tls: Option<bool>,
     /// The extra one-way latency between racks.
-    #[serde(with = "quantity::span::option")]
+    #[serde(with = "quantity::OptionalSpanText")]
     pub zone_latency: Option<Span>,
     /// The type of each client's machine.
     pub clients: Option<String>,
     /// Page cache write bandwidth in bytes per second. Only without a type.
-    #[serde(with = "quantity::bandwidth::option")]
+    #[serde(with = "quantity::OptionalBandwidthText")]
     pub page_cache: Option<u64>,
     /// CPU time for each message a broker sends or receives. Only without a type.
-    #[serde(with = "quantity::span::option")]
+    #[serde(with = "quantity::OptionalSpanText")]
     pub cpu_per_message: Option<Span>,
     /// The machines that a scenario's `type` stands for.
     #[serde(skip)]

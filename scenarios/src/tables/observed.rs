@@ -15,10 +15,11 @@ const NO_LEADER: &str = "none";
 
 /// A change that a real cluster went through. The run compares itself with it.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ObservedEntry {
     /// Time since the start of the run.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub at: Span,
     /// The broker that the controller fenced.
     pub fenced: Option<String>,

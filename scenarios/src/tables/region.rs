@@ -17,6 +17,7 @@ const NAME_BYTES_MAX: usize = 40;
 
 /// A site or data center. A region that a cluster names needs no entry.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Region {
     /// Its name: letters, digits, `-` and `_`.
@@ -25,18 +26,19 @@ pub struct Region {
 
 /// The network between two regions. Without one, they are as close as any two hosts of `[network]`.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Link {
     /// The two regions.
     pub between: Vec<String>,
     /// One-way latency, in place of that of `[network]`.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub latency: Span,
     /// Maximum extra latency, uniformly distributed. Defaults to zero.
-    #[serde(default, with = "quantity::span")]
+    #[serde(default, with = "quantity::SpanText")]
     pub jitter: Span,
     /// Bytes per second in each direction, which all traffic shares. Unlimited by default.
-    #[serde(default, with = "quantity::bandwidth::option")]
+    #[serde(default, with = "quantity::OptionalBandwidthText")]
     pub bandwidth: Option<u64>,
 }
 

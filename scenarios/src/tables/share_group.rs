@@ -21,6 +21,7 @@ const AUTO_CREATE: &str = "errors.deadletterqueue.auto.create.topics.enable";
 
 /// The configs of a share group. The operator sets them before it creates the topics.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ShareGroup {
     /// The `group` of a share workload, or the `group.id` of real share consumers.
@@ -33,6 +34,7 @@ pub struct ShareGroup {
 
 /// Expected results for one share group.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedShareGroup {
     /// The group.

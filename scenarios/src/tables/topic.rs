@@ -13,6 +13,7 @@ use crate::check::Problems;
 
 /// A topic of a scenario.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Topic {
     /// The topic name.

@@ -11,6 +11,7 @@ use crate::check::Problems;
 /// The variants of a scenario: every combination of the listed values. The first value in each list is the
 /// default.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Variants {
     /// The `group.protocol` of all subscribing consumers. If omitted, they use their own config or Kafka's
@@ -24,6 +25,7 @@ pub struct Variants {
 
 /// The consumer group rebalance protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ProtocolChoice {
     /// JoinGroup and SyncGroup, with client-side assignment.

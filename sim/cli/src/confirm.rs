@@ -9,6 +9,7 @@ use trial_confirm::{Experiment, Failure, Fitting, RealError};
 use trial_files::OutputFolder;
 use trial_node::Span;
 use trial_reports::layout::Summary;
+use trial_reports::printed::{Confirmation, TriedFix};
 use trial_reports::{CauseRecord, Cure, RunRecord, Verdict};
 use trial_runner::proof::edited;
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
@@ -105,12 +106,14 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
             try_cure(&args, &spec, &cures(&past, &spec)?, &failures, tries.len() + undecided.len(), &folder)?;
     }
     if args.json {
-        let cure = cured.map(|(cure, it)| json!({ "what": cure.what, "edit": cure.edit, "holds": it.is_cured(), "run": it.record }));
+        let cure = cured.as_ref().map(|(cure, it)| TriedFix {
+            what: &cure.what,
+            edit: &cure.edit,
+            holds: it.is_cured(),
+            run: &it.record,
+        });
         let tries = Vec::from_iter(tries.iter().map(|it| &it.record));
-        say!(
-            "{}",
-            json!({ "schema": "trial.confirm/1", "confirmed": is_confirmed, "tries": tries, "cure": cure })
-        );
+        say!("{}", json!(Confirmation { schema: "trial.confirm/1", confirmed: is_confirmed, tries, cure }));
     }
     Ok(is_confirmed)
 }

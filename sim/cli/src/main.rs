@@ -42,6 +42,7 @@ mod manual;
 mod pod;
 mod replay;
 mod run;
+mod schema;
 mod serve;
 mod shrink;
 mod size;

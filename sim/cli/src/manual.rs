@@ -15,6 +15,7 @@ use trial_scenarios::catalog;
 use crate::args::Arguments;
 use crate::input;
 use crate::out::say;
+use crate::schema::Schema;
 
 #[derive(Debug, Subcommand)]
 pub enum Manual {
@@ -22,6 +23,8 @@ pub enum Manual {
     Pages { folder: PathBuf },
     /// Print the completion script for a shell.
     Completions { shell: Shell },
+    /// Print the JSON Schema of a file that Trial reads, or of a JSON output.
+    Schema { name: Schema },
     /// Print all flags as Markdown.
     Flags,
     /// Print all faults as Markdown.
@@ -56,6 +59,7 @@ pub fn manual(part: &Manual) -> Result<bool> {
             clap_complete::generate(*shell, &mut command, "trial", &mut script);
             say!("{}", String::from_utf8(script)?);
         }
+        Manual::Schema { name } => say!("{}", name.text().trim_end()),
         Manual::Metrics => {
             say!("| metric | meaning |\n|---|---|");
             for metric in Metric::ALL {

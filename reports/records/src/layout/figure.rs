@@ -27,6 +27,7 @@ pub struct Topology {
 
 /// A source, processor or sink.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TopologyNode {
     /// The name that Kafka Streams would give it.
     pub name: String,

@@ -14,6 +14,7 @@ const NAMES_MAX: usize = 4;
 
 /// The extent to which a run was held to a promise. Each part of the promise is among the run's expectations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct PromiseRecord {
     /// The failure under which it must hold.
     pub survive: Survive,
@@ -29,6 +30,7 @@ pub struct PromiseRecord {
 
 /// The time for which a fault kept a record waiting.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Recovery {
     /// The time, in ns.
     pub ns: u64,

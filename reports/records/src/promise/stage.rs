@@ -63,6 +63,7 @@ pub struct Damage {
 
 /// A setting that may break a promise. `trial why` names it only if the harm goes in runs with its cure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Weakness {
     /// The setting, as `key=value`.
     pub setting: String,

@@ -10,6 +10,7 @@ use trial_text::quantity::{format_span, parse_span};
 
 /// A promise with its optional parts, written as in `exactly-once, ordered, recover in 30s`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(try_from = "String", into = "String")]
 pub struct Terms {
     /// The delivery guarantee; `None` exempts a part from the file's promise.
@@ -22,6 +23,7 @@ pub struct Terms {
 
 /// The failure of servers under which a promise must hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(try_from = "String", into = "String")]
 pub enum Survive {
     /// This many brokers or controllers of a cluster at once. It may be zero.

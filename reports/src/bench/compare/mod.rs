@@ -41,6 +41,7 @@ pub struct Side {
 
 /// A comparison of benchmarks. All value lists are in the order of [`Comparison::sides`].
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Comparison {
     /// [`COMPARE_SCHEMA`].
     pub schema: String,
@@ -60,6 +61,7 @@ pub struct Comparison {
 
 /// A description of one side of a comparison.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ComparedSide {
     /// The folder or file.
     pub name: String,
@@ -75,6 +77,7 @@ pub struct ComparedSide {
 
 /// A setting that differs between sides.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct DifferentSetting {
     /// The component that the setting applies to.
     pub of: String,
@@ -86,6 +89,7 @@ pub struct DifferentSetting {
 
 /// One workload, compared across matching runs.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ComparedLoad {
     /// A distinguishing label; empty if there is only one workload.
     pub name: String,
@@ -101,6 +105,7 @@ pub struct ComparedLoad {
 
 /// One figure, compared across all sides.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ComparedFigure {
     /// [`Figure::name`].
     pub name: String,
@@ -117,6 +122,7 @@ pub struct ComparedFigure {
 
 /// A figure's difference from the baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Difference {
     /// Relative change: 0.1 means 10 % more. `None` if the baseline is 0.
     pub change: Option<f64>,

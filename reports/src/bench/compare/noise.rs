@@ -31,6 +31,7 @@ pub(crate) struct Measured {
 
 /// The result of testing a difference for significance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Judgement {
     /// The difference exceeds noise.

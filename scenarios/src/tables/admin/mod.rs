@@ -30,17 +30,18 @@ const DEFAULT_CLIENT: &str = "<default>";
 
 /// Admin operations to send at a given time through Kafka's admin API.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AdminEntry {
     /// Time since the start of the run.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub at: Span,
     /// The broker to send the requests to. By default the admin client chooses. `delete_records` always goes to
     /// the leader.
     pub via: Option<String>,
     /// The time after which the operator gives up on an operation, which may still take effect. Defaults to 60 s.
     /// For a roll it limits each wait, and defaults to `settle`.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub timeout: Option<Span>,
     /// Topics to delete.
     #[serde(default)]

@@ -14,6 +14,7 @@ use crate::text::meant;
 
 /// New offsets for one group. Set exactly one of `to`, `shift_by` and `by_duration`.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ResetEntry {
     /// The group. It must have no members at that time.
@@ -26,7 +27,7 @@ pub struct ResetEntry {
     /// The number of offsets to move forward, or back if negative.
     pub shift_by: Option<i64>,
     /// Moves to the first record that is at most this old.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub by_duration: Option<Span>,
 }
 

@@ -15,6 +15,7 @@ const TIME_MAX: Span = Span::from_secs(24 * 3_600);
 
 /// A rolling restart. Each node gets SIGTERM, and starts again when it has stopped.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RollEntry {
     /// The brokers and controllers, in order. Defaults to all brokers, from the first.
@@ -23,13 +24,13 @@ pub struct RollEntry {
     #[serde(default)]
     pub wait: RollWait,
     /// A further wait between two nodes. Defaults to 0.
-    #[serde(default, with = "quantity::span")]
+    #[serde(default, with = "quantity::SpanText")]
     pub pause: Span,
     /// The time from a node's exit to its start. Defaults to 0.
-    #[serde(default, with = "quantity::span")]
+    #[serde(default, with = "quantity::SpanText")]
     pub downtime: Span,
     /// The time after which SIGKILL follows SIGTERM. By default it never does.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub grace_period: Option<Span>,
     /// Broker configs that each node gets as it restarts, and keeps.
     #[serde(default)]
@@ -38,6 +39,7 @@ pub struct RollEntry {
 
 /// The condition on which a roll goes on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum RollWait {
     /// The node is ready, and all replicas are in sync.

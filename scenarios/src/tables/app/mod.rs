@@ -19,10 +19,12 @@ use crate::check::{Basis, Problems};
 
 /// A user's own application, which `trial test` starts.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AppEntry {
     /// The program and its arguments, or one string for `sh`. It runs in the folder of the scenario's file.
     #[serde(deserialize_with = "command")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub command: Vec<String>,
     /// Its name in the results. Defaults to that of its script, jar or program.
     pub name: Option<String>,
@@ -90,16 +92,16 @@ pub struct AppEntry {
     #[serde(default)]
     pub env: SortedMap<String, String>,
     /// The real time for which it may wait while it starts. Defaults to 2 min.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub start_timeout: Option<Span>,
     /// The longest time for which it holds a record back, as for a retry. Defaults to 65 min in a topic, and else to 6 min.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub max_delay: Option<Span>,
     /// The short downtime after a kill. Defaults to 5 s.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub min_downtime: Option<Span>,
     /// The limit of the long one, and of pauses. By default, they outlast its session and its transactions.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub max_downtime: Option<Span>,
     /// The only tries to make.
     #[serde(default)]
@@ -131,6 +133,7 @@ pub struct AppEntry {
 
 /// A topic that Trial fills for an application. The keys have the same meaning as in `[[app]]`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AppInput {
     /// The topic.

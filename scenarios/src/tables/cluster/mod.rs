@@ -23,6 +23,7 @@ pub use supervisor::Supervisor;
 
 /// The brokers of a scenario.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
     /// Its name, which each of several clusters needs. In cluster `A`, hosts are named `a-broker-1` and so on.
@@ -33,6 +34,7 @@ pub struct Cluster {
     pub regions: Vec<String>,
     /// The version of Kafka that brokers and clients follow, from `"3.9"` to `"4.4"`. Defaults to `"4.1"`.
     #[serde(default, deserialize_with = "version::kafka")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub kafka: Option<KafkaVersion>,
     /// The number of brokers, 1 to 99. Their hosts are named `broker-1` and up.
     pub nodes: u32,
@@ -85,9 +87,11 @@ pub struct Cluster {
     pub recovery: Option<Recovery>,
     /// Known faults of Apache Kafka to fix in brokers and clients, by name, or `"all"`.
     #[serde(default, deserialize_with = "crate::causes::fault_list")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub mend: Vec<KafkaFault>,
     /// A fixed bug of Apache Kafka to put back. Needs a build with the feature `known-bugs`.
     #[serde(default, deserialize_with = "crate::causes::bug")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub bug: Option<KnownBug>,
 }
 

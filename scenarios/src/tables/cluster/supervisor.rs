@@ -13,19 +13,20 @@ const RESTART_AFTER_MAX: Span = Span::from_secs(3_600);
 
 /// The restart policy of the brokers and controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Supervisor {
     /// The time from an exit to the next start, from 100 ms to 1 h.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub restart_after: Span,
     /// Doubles the delay with each exit, up to this. By default the delay stays the same.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub restart_after_max: Option<Span>,
     /// Kills a broker that accepts no clients this long after its start. Defaults to `liveness_probe`.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub startup_probe: Option<Span>,
     /// Kills a server that has been paused for this long. By default nothing is killed.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub liveness_probe: Option<Span>,
 }
 

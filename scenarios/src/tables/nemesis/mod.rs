@@ -16,6 +16,7 @@ use crate::plan::host_names;
 
 /// Random faults, drawn from the seed, in addition to any `[[fault]]`. All of them heal by `duration`.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NemesisEntry {
     /// The kinds from which each seed picks some: fault types, `late_request`, `repeated_request`,
@@ -23,12 +24,13 @@ pub struct NemesisEntry {
     /// `slow_follower` must be listed. So must those that wait for a request (`aimed`), unless the scenario has an
     /// `[[app]]` or a promise.
     #[serde(default = "repairable", deserialize_with = "attacks")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub kinds: Vec<Attack>,
     /// The typical time between faults, at least 100 ms. Defaults to 2 s.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub every: Option<Span>,
     /// The longest fault, at least 100 ms. Defaults to 15 s.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub lasts_max: Option<Span>,
     /// The most faults at once. Each seed picks its own limit up to this. Defaults to 3.
     pub at_once_max: Option<u32>,
@@ -37,6 +39,7 @@ pub struct NemesisEntry {
     /// `"readers"`, `"quotas"`, `"topics"` and `"expiry"`. `[]` keeps the cluster as written, which is the default
     /// with a promise.
     #[serde(default = "usual_aspects", deserialize_with = "aspects")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub vary: Vec<Aspect>,
     /// Spares the producers in half of the seeds, and judges `acked_min` and `outputs_min` only in those.
     /// `--nemesis` and campaigns set it for a scenario that has such bounds.
@@ -53,10 +56,11 @@ pub struct NemesisEntry {
 
 /// A point at which a run leaves the faults of its seed. Up to there, the run stays the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Branch {
     /// Time since the start of the run.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub at: Span,
     /// The seed for the faults from then on.
     pub seed: u32,

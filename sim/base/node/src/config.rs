@@ -7,6 +7,7 @@ use trial_text::quantity::{parse_bandwidth, parse_bytes, parse_count, parse_span
 
 /// A config value: a string, an integer or a boolean.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(
     untagged,
     expecting = "a config value must be a quoted string, an integer, true or false; names with dots also \

@@ -43,6 +43,7 @@ pub enum SettingValue {
 
 /// The kind of a [`Decision`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum DecisionEffect {
     /// Things stood still until a timer ran out. Less would have been quicker.
     Waited,

@@ -4,6 +4,7 @@ use serde::Deserialize;
 
 /// The delivery guarantee for each input record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Promise {
     /// Nothing is lost or written twice.
@@ -17,6 +18,7 @@ pub enum Promise {
 
 /// The part of an application's outputs that must equal a run without faults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Comparison {
     /// The number of outputs for each input id, and those of their fields that runs without faults agree on.

@@ -58,3 +58,27 @@ impl<'de, K: Deserialize<'de> + Ord, V: Deserialize<'de>> Visitor<'de> for MapVi
         Ok(map)
     }
 }
+
+/// Gives a collection the JSON Schema of its counterpart in `std`.
+macro_rules! schema_as {
+    ($own:ident as $counterpart:ident<$($item:ident),*>) => {
+        #[cfg(feature = "schemars")]
+        #[allow(clippy::disallowed_types, reason = "no such collection is made")]
+        impl<$($item: schemars::JsonSchema),*> schemars::JsonSchema for $own<$($item),*> {
+            fn inline_schema() -> bool {
+                true
+            }
+
+            fn schema_name() -> std::borrow::Cow<'static, str> {
+                std::collections::$counterpart::<$($item),*>::schema_name()
+            }
+
+            fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+                std::collections::$counterpart::<$($item),*>::json_schema(generator)
+            }
+        }
+    };
+}
+
+schema_as!(SortedMap as BTreeMap<K, V>);
+schema_as!(SortedSet as BTreeSet<T>);

@@ -1,7 +1,10 @@
 //! Parses and formats durations, sizes and bandwidths such as `"250ms"`, `"64MB"` and `"1Gbit/s"`. Values are
 //! stored as integers.
 
+mod fields;
 mod parse;
+
+pub use self::fields::*;
 
 use crate::Span;
 
@@ -114,92 +117,6 @@ pub fn format_bytes(bytes: u64) -> String {
     let whole = BYTE_UNITS.iter().find(|(_, factor)| bytes > 0 && bytes.is_multiple_of(*factor));
     let (unit, factor) = whole.unwrap_or(&("B", 1));
     format!("{}{unit}", bytes / factor)
-}
-
-macro_rules! as_text {
-    ($(#[$doc:meta])* $module:ident, $type:ty, $parse:ident, $format:ident, $wanted:ident) => {
-        $(#[$doc])*
-        pub mod $module {
-            #[allow(unused_imports, reason = "only some expansions use the import")]
-            use super::*;
-            use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-
-            /// Serializes the quantity as text, for `#[serde(with)]`.
-            ///
-            /// # Errors
-            /// Fails if the serializer does.
-            pub fn serialize<S: Serializer>(value: &$type, serializer: S) -> Result<S::Ok, S::Error> {
-                $format(*value).serialize(serializer)
-            }
-
-            /// Deserializes the quantity from text, for `#[serde(with)]`.
-            ///
-            /// # Errors
-            /// Fails if the deserializer does or the text is not a valid quantity.
-            pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<$type, D::Error> {
-                struct Text;
-                impl de::Visitor<'_> for Text {
-                    type Value = $type;
-
-                    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                        f.write_str($wanted)
-                    }
-
-                    fn visit_str<E: de::Error>(self, text: &str) -> Result<$type, E> {
-                        $parse(text).map_err(E::custom)
-                    }
-                }
-                deserializer.deserialize_str(Text)
-            }
-
-            /// Support for `Option` fields, which also need `#[serde(default)]`.
-            pub mod option {
-                use super::*;
-
-                #[derive(Deserialize)]
-                struct Quantity(#[serde(deserialize_with = "super::deserialize")] $type);
-
-                /// Serializes the quantity as text, for `#[serde(with)]`.
-                ///
-                /// # Errors
-                /// Fails if the serializer does.
-                pub fn serialize<S: Serializer>(
-                    value: &Option<$type>,
-                    serializer: S,
-                ) -> Result<S::Ok, S::Error> {
-                    value.map($format).serialize(serializer)
-                }
-
-                /// Deserializes the quantity from text, for `#[serde(with)]`.
-                ///
-                /// # Errors
-                /// Fails if the deserializer does or the text is not a valid quantity.
-                pub fn deserialize<'de, D: Deserializer<'de>>(
-                    deserializer: D,
-                ) -> Result<Option<$type>, D::Error> {
-                    Ok(Option::<Quantity>::deserialize(deserializer)?.map(|quantity| quantity.0))
-                }
-            }
-        }
-    };
-}
-
-as_text! {
-    /// `#[serde(with = "trial_text::quantity::span")]` on a [`Span`].
-    span, Span, parse_span, format_span, SPAN
-}
-as_text! {
-    /// `#[serde(with = "trial_text::quantity::signed_span")]` on an `i64` of nanoseconds.
-    signed_span, i64, parse_signed_span, format_signed_span, SIGNED_SPAN
-}
-as_text! {
-    /// `#[serde(with = "trial_text::quantity::bandwidth")]` on a `u64` of bytes per second.
-    bandwidth, u64, parse_bandwidth, format_bandwidth, BANDWIDTH
-}
-
-as_text! {
-    /// `#[serde(with = "trial_text::quantity::bytes")]` on a `u64` of bytes.
-    bytes, u64, parse_bytes, format_bytes, BYTES
 }
 
 #[cfg(test)]

@@ -4,25 +4,14 @@ mod args;
 mod runs;
 
 use anyhow::{Context, Result, bail, ensure};
-use serde::Serialize;
 use trial_explain::Parting;
+use trial_reports::printed::Compared;
 use trial_reports::{Checked, Comparison, Side, check, compare_html, compare_text};
 
 pub use self::args::CompareArgs;
 use self::runs::{are_repeatable, needs_running, runs};
 use crate::out::file::FlagFile;
 use crate::out::{complain, say};
-
-/// The `--json` output.
-#[derive(Serialize)]
-struct JsonOutput<'a> {
-    #[serde(flatten)]
-    comparison: &'a Comparison,
-    failed: &'a [String],
-    undecided: &'a [String],
-    #[serde(skip_serializing_if = "Option::is_none")]
-    parting: Option<Parting>,
-}
 
 /// Compares the reports. Returns true if no `--fail-if` condition is met.
 pub fn compare(args: &CompareArgs) -> Result<bool> {
@@ -36,7 +25,8 @@ pub fn compare(args: &CompareArgs) -> Result<bool> {
     let comparison = match (trial_reports::compare(&sides), &parting) {
         // A session without workloads has no figures, but can still part from another.
         (Err(_), Some(parting)) if args.fail_if.is_empty() && args.html.is_none() => {
-            let json = serde_json::json!({ "schema": "trial.compare/1", "parting": parting });
+            let json =
+                serde_json::json!(Compared::Sessions { schema: trial_reports::COMPARE_SCHEMA, parting });
             say!("{}", if args.json { json.to_string() } else { parting.to_string() });
             return Ok(true);
         }
@@ -48,7 +38,12 @@ pub fn compare(args: &CompareArgs) -> Result<bool> {
     }
 
     if args.json {
-        let printed = JsonOutput { comparison: &comparison, failed: &holds, undecided: &undecided, parting };
+        let printed = Compared::Figures {
+            comparison: &comparison,
+            failed: &holds,
+            undecided: &undecided,
+            parting: parting.as_ref(),
+        };
         say!("{}", serde_json::to_string(&printed).context("cannot serialize the comparison")?);
     } else {
         say!("{}", compare_text(&comparison).trim_end());

@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result, anyhow, bail};
 use trial_app::{Keeper, Obstacle, Progress, Secrets, Subject, TestPlan};
 use trial_reports::app::{TestRecord, TestVerdict};
+use trial_reports::printed::TryList;
 use trial_text::format::count;
 
 pub use self::args::{Caller, TestArgs};
@@ -131,7 +132,7 @@ fn list(args: &TestArgs, subject: &Subject) -> Result<()> {
         with_progress(&subject.name(), &Secrets::of(&plan), |show| trial_app::list(&plan, &STOP, show))?;
 
     if args.json {
-        say!("{}", serde_json::json!({ "schema": "trial.tries/1", "tries": tries }));
+        say!("{}", serde_json::json!(TryList { schema: "trial.tries/1", tries: &tries }));
     } else {
         let width = tries.iter().map(|it| it.name.len()).max().unwrap_or(0);
         for it in tries {

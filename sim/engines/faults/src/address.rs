@@ -22,6 +22,7 @@ pub enum AddressFault<T> {
 
 /// The value of `dns_failure`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct DnsFailure<T> {
     /// The hosts whose names do not resolve.
@@ -33,6 +34,7 @@ pub struct DnsFailure<T> {
 
 /// The value of `wrong_listener`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct WrongListener<T> {
     /// The brokers that advertise a wrong address.
@@ -50,12 +52,13 @@ pub struct WrongListener<T> {
 
 /// The value of `idle_timeout`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct IdleTimeout<T> {
     /// The links, from the host that connects to the one that accepts.
     pub on: Links<T>,
     /// The time without traffic after which a connection is forgotten.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub after: Span,
     /// True if later data is answered with a reset, and not dropped.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

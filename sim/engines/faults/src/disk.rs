@@ -12,6 +12,7 @@ use crate::target::parse_partition;
 
 /// The TOML table shared by all disk faults. [`DiskForm::checked`] rejects keys that do not apply.
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DiskForm<T> {
     on: T,
@@ -21,7 +22,7 @@ pub(crate) struct DiskForm<T> {
     partition: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     ops: Option<Vec<OpForm>>,
-    #[serde(default, with = "quantity::bytes::option", skip_serializing_if = "Option::is_none")]
+    #[serde(default, with = "quantity::OptionalBytesText", skip_serializing_if = "Option::is_none")]
     capacity: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     file: Option<String>,
@@ -30,6 +31,7 @@ pub(crate) struct DiskForm<T> {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 enum OpForm {
     Read,

@@ -117,6 +117,7 @@ pub type ResolvedFault = Fault<Hosts>;
 
 /// The links that a fault affects. A host's link to itself is never affected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum Links<T = Target> {
     /// Both ways between any two hosts of different groups. Hosts in no group are not touched.
     #[serde(rename = "between")]

@@ -19,6 +19,8 @@ mod nemesis;
 mod plan;
 mod syntax;
 mod target;
+#[cfg(feature = "schemars")]
+mod target_form;
 mod words;
 
 pub use address::{AddressFault, DnsFailure, IdleTimeout, WrongListener};

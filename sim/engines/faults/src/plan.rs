@@ -20,6 +20,8 @@ use crate::target::{Hosts, Target};
 /// for = "10s"
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "EntryForm<T>"))]
 #[serde(into = "EntryForm<T>", bound(serialize = "T: Clone + Serialize"))]
 pub struct FaultEntry<T = Target> {
     /// The time of the first injection, from the start of the run. With a trigger, the time at which that is armed.

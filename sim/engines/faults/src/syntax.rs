@@ -61,18 +61,19 @@ macro_rules! faults {
 
         /// A `[[fault]]` table as written: the fault's key stands next to its timing.
         #[derive(Clone, Serialize, Deserialize)]
+        #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
         #[serde(deny_unknown_fields)]
         #[serde(bound(deserialize = "T: Deserialize<'de>", serialize = "T: Clone + Serialize"))]
         pub(crate) struct EntryForm<T> {
-            #[serde(default, with = "quantity::span::option", skip_serializing_if = "Option::is_none")]
+            #[serde(default, with = "quantity::OptionalSpanText", skip_serializing_if = "Option::is_none")]
             pub at: Option<Span>,
-            $( #[serde(skip_serializing_if = "Option::is_none")] pub $key: Option<$form>, )*
+            $( $(#[doc = $doc])+ #[serde(skip_serializing_if = "Option::is_none")] pub $key: Option<$form>, )*
             #[serde(skip_serializing_if = "Option::is_none")]
             pub heal: Option<String>,
             #[serde(rename = "for")]
-            #[serde(default, with = "quantity::span::option", skip_serializing_if = "Option::is_none")]
+            #[serde(default, with = "quantity::OptionalSpanText", skip_serializing_if = "Option::is_none")]
             pub lasts: Option<Span>,
-            #[serde(default, with = "quantity::span::option", skip_serializing_if = "Option::is_none")]
+            #[serde(default, with = "quantity::OptionalSpanText", skip_serializing_if = "Option::is_none")]
             pub every: Option<Span>,
             #[serde(skip_serializing_if = "Option::is_none")]
             pub times: Option<u32>,
@@ -349,24 +350,27 @@ impl FaultKind {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LinkDelayForm<T> {
     on: Links<T>,
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     add: Span,
-    #[serde(default, with = "quantity::span", skip_serializing_if = "is_default")]
+    #[serde(default, with = "quantity::SpanText", skip_serializing_if = "is_default")]
     jitter: Span,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LinkBandwidthForm<T> {
     on: Links<T>,
-    #[serde(with = "quantity::bandwidth")]
+    #[serde(with = "quantity::BandwidthText")]
     limit: u64,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SlowDiskForm<T> {
     on: T,
@@ -374,21 +378,24 @@ pub(crate) struct SlowDiskForm<T> {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClockSkewForm<T> {
     on: T,
-    #[serde(default, with = "quantity::signed_span", skip_serializing_if = "is_default")]
+    #[serde(default, with = "quantity::SignedSpanText", skip_serializing_if = "is_default")]
     offset: i64,
     #[serde(default, skip_serializing_if = "is_default")]
     ppm: i32,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(transparent)]
-pub(crate) struct DelayForm(#[serde(with = "quantity::span")] Span);
+pub(crate) struct DelayForm(#[serde(with = "quantity::SpanText")] Span);
 
 /// Either `{ quorum = <target> }` or `{ partition = "orders-0" }`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(crate) enum LeadershipForm<T> {
     #[serde(rename = "quorum")]
     Quorum(T),

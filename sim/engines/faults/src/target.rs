@@ -19,6 +19,8 @@ use trial_wire::StrBytes;
 ///   `group_coordinator_of`, `transaction_coordinator_of`, `share_coordinator_of` or `instance_of`;
 /// - a list of the above.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "crate::target_form::TargetForm"))]
 pub enum Target {
     /// A broker or client, by host name.
     Host(String),

@@ -22,6 +22,7 @@
 //! one.
 
 mod archive;
+mod columns;
 mod debugger;
 mod describe;
 mod event;
@@ -36,6 +37,8 @@ mod state;
 mod why;
 
 pub use archive::Archive;
+#[cfg(feature = "schemars")]
+pub use columns::Inspection;
 pub use debugger::Debugger;
 pub use describe::list;
 pub use event::*;

@@ -15,6 +15,7 @@ const MILESTONES_MAX: usize = 8;
 
 /// The first difference between two runs, and what came of it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Parting {
     /// True if the trace hashes are equal.
     identical: bool,
@@ -25,6 +26,7 @@ pub struct Parting {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 struct Branch {
     name: String,
     /// The seed, variant and recorded settings that the other run does not share.

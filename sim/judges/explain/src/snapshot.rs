@@ -9,6 +9,7 @@ use trial_records::Frame;
 use trial_sorted::SortedSet;
 use trial_text::format::exact_moment;
 
+use crate::columns::{self, Columns};
 use crate::describe::{api, list, printable};
 use crate::state::until;
 use crate::{Fact, HostIndex, LookupError, PartitionIndex, ProcessState, Protocol, Recording, Roster, State};
@@ -104,15 +105,10 @@ impl Snapshot {
 }
 
 impl View<'_> {
-    fn table(
-        &self,
-        name: &'static str,
-        columns: &'static [&'static str],
-        rows: &mut dyn Iterator<Item = Vec<Value>>,
-    ) -> Table {
+    fn table<C: Columns>(&self, rows: &mut dyn Iterator<Item = Vec<Value>>) -> Table {
         Table {
-            name,
-            columns,
+            name: C::TABLE,
+            columns: C::KEYS,
             rows: rows.take(self.selection.rows_max).collect(),
             is_cut: rows.next().is_some(),
             caveat: None,
@@ -126,7 +122,7 @@ impl View<'_> {
     fn faults(&self) -> Table {
         let faults = self.state.faults.iter().map(|index| &self.roster.faults[*index]);
         let mut rows = faults.map(|it| row![it.number, it.from.0, it.to.map(|to| to.0), &*it.what]);
-        self.table("active_faults", &["fault", "since_ns", "until_ns", "what"], &mut rows)
+        self.table::<columns::ActiveFaults>(&mut rows)
     }
 
     fn hosts(&self) -> Table {
@@ -145,7 +141,7 @@ impl View<'_> {
             ];
             row![self.roster.host(*host), state, since.0, Vec::from_iter(notes.into_iter().flatten())]
         });
-        self.table("hosts", &["host", "state", "since_ns", "notes"], &mut rows)
+        self.table::<columns::Hosts>(&mut rows)
     }
 
     fn partitions(&self) -> Table {
@@ -155,7 +151,7 @@ impl View<'_> {
             let [isr, elr, replicas] = [&it.isr, &it.elr, &it.replicas].map(|hosts| self.names(hosts));
             Some(row![self.roster.partition(*partition), leader, it.epoch.0, isr, elr, replicas])
         });
-        self.table("partitions", &["partition", "leader", "epoch", "isr", "elr", "replicas"], &mut rows)
+        self.table::<columns::Partitions>(&mut rows)
     }
 
     fn logs(&self) -> Table {
@@ -177,8 +173,7 @@ impl View<'_> {
                 log.flushed.0
             ])
         });
-        let columns = &["partition", "replica", "start", "end", "high_watermark", "last_stable", "flushed"];
-        self.table("logs", columns, &mut rows)
+        self.table::<columns::Logs>(&mut rows)
     }
 
     fn groups(&self) -> Table {
@@ -193,8 +188,7 @@ impl View<'_> {
             let hosts = self.names(&self.outside_members(&group.name, None));
             row![&*group.name, group.state(), protocol, group.epoch, group.members, coordinator, hosts]
         });
-        let columns = &["group", "state", "protocol", "epoch", "members", "coordinator", "external_hosts"];
-        self.with_outside_column(self.table("groups", columns, &mut rows))
+        self.with_outside_column(self.table::<columns::Groups>(&mut rows))
     }
 
     /// Lists the hosts of a group's external members, or of those that own a partition.
@@ -232,8 +226,7 @@ impl View<'_> {
             (committed.is_some() || !owners.is_empty())
                 .then(|| row![&**group, roster.partition(partition), committed, lag, self.names(&owners)])
         });
-        let table =
-            self.table("group_offsets", &["group", "partition", "committed", "lag", "owners"], &mut rows);
+        let table = self.table::<columns::GroupOffsets>(&mut rows);
         Table { caveat: self.unknown_owners(), ..table }
     }
 
@@ -262,29 +255,19 @@ impl View<'_> {
             let client = self.state.transactors.get(&it.id).map(|client| self.roster.host(*client));
             row![&*it.id, &*it.state, since, id.0, epoch.0, self.roster.host(*host), partitions, client]
         });
-        let columns = &[
-            "id",
-            "state",
-            "since_ns",
-            "producer_id",
-            "epoch",
-            "coordinator",
-            "partitions",
-            "external_host",
-        ];
-        self.with_outside_column(self.table("open_transactions", columns, &mut rows))
+        self.with_outside_column(self.table::<columns::OpenTransactions>(&mut rows))
     }
 
     fn requests(&self) -> Table {
         let mut rows = self.state.calls.values().map(|(from, call)| {
             row![call.sent.0, self.roster.host(*from), self.roster.host(call.to), api(call.api)]
         });
-        self.table("requests_in_flight", &["sent_ns", "from", "to", "api"], &mut rows)
+        self.table::<columns::RequestsInFlight>(&mut rows)
     }
 
     fn events(&self) -> Table {
         let mut rows = self.state.recent.iter().map(|event| row![event.at.0, self.roster.describe(event)]);
-        self.table("latest_events", &["at_ns", "what"], &mut rows)
+        self.table::<columns::LatestEvents>(&mut rows)
     }
 }
 

@@ -15,6 +15,7 @@ const DEFAULT_DATABASE: &str = "database";
 
 /// A table of a simulated database. With `rows` or a rate, sources read it. Without them, a sink writes to it.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Table {
     /// Its name, which may start with a schema: `orders` or `shop.orders`.
@@ -40,32 +41,35 @@ pub struct Table {
     pub source: bool,
     /// The rate of new rows, such as `"20/s"`. Defaults to none.
     #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub inserts: Option<Rate>,
     /// The rate of changes to random rows. Defaults to none.
     #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub updates: Option<Rate>,
     /// The rate at which random rows are deleted. Defaults to none.
     #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub deletes: Option<Rate>,
     /// The number of rows that each transaction changes. They share one timestamp. Defaults to 1.
     pub rows_per_transaction: Option<u32>,
     /// The longest time for which a late transaction stays open. Defaults to 0, so that all commit at once.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub late_by: Option<Span>,
     /// The percentage of transactions that are late. Defaults to 10.
     pub late_percent: Option<u8>,
     /// Timestamps are rounded down to this, from 1 ms up. Defaults to 1 ms.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub resolution: Option<Span>,
     /// True if its timestamps ignore `clock_skew`. Defaults to false.
     #[serde(default)]
     pub steady_clock: bool,
     /// The time for which the database's log keeps its changes for Debezium. Defaults to the shortest of the
     /// database's other tables, or else to for ever.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub log_retention: Option<Span>,
     /// The time that the database takes for each row that a sink writes. Defaults to 0.
-    #[serde(default, with = "quantity::span")]
+    #[serde(default, with = "quantity::SpanText")]
     pub row_time: Span,
     /// Later times per row, as in `[{ at = "30s", row_time = "200ms" }]`.
     #[serde(default)]
@@ -74,18 +78,20 @@ pub struct Table {
 
 /// A step in a table's time per row.
 #[derive(Clone, Copy, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RowTimeChange {
     /// Time since the start of the run.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub at: Span,
     /// The time for each row that is begun from then on.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub row_time: Span,
 }
 
 /// The type of a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ColumnType {
     /// A 32-bit integer.

@@ -6,17 +6,18 @@ use trial_text::quantity;
 
 /// A step that moves producers and consumer groups to another cluster. The report says what it cost.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct FailoverStep {
     /// The time of the loss, from which the time away counts. The loss itself is a `[[fault]]`.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub at: Span,
     /// The cluster that the clients leave. Defaults to the first.
     pub from: Option<String>,
     /// The cluster that they move to. Without it they stay, and the step only measures how `from` rides out the loss.
     pub to: Option<String>,
     /// The time that somebody needs to notice and act. Defaults to zero.
-    #[serde(default, with = "quantity::span")]
+    #[serde(default, with = "quantity::SpanText")]
     pub notice: Span,
     /// The topics whose producers move. Unless `groups` is set, the groups that read them move too. By default
     /// everything moves, except that a step back takes only what came from there.
@@ -27,7 +28,7 @@ pub struct FailoverStep {
     #[serde(default)]
     pub offsets: Offsets,
     /// With `offsets = "timestamp"`, how long before `at` a group goes on. Defaults to 1 minute.
-    #[serde(default = "one_minute", with = "quantity::span")]
+    #[serde(default = "one_minute", with = "quantity::SpanText")]
     pub rewind: Span,
     /// True to stop all writes to `from` before any begin on `to`. It needs a `[directory]`. Defaults to false.
     #[serde(default)]
@@ -37,12 +38,13 @@ pub struct FailoverStep {
     pub catch_up: bool,
     /// The most by which a campaign delays the faults and the steps. The first step's counts. Defaults to 1 minute,
     /// MirrorMaker's time between checkpoints.
-    #[serde(default = "one_minute", with = "quantity::span")]
+    #[serde(default = "one_minute", with = "quantity::SpanText")]
     pub spread: Span,
 }
 
 /// The place at which a moved group goes on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema, serde::Serialize))]
 #[serde(rename_all = "kebab-case")]
 pub enum Offsets {
     /// The offsets that it has on the new cluster, or else `auto.offset.reset`.
@@ -56,6 +58,7 @@ pub enum Offsets {
 
 /// Bounds on what a failover costs. A figure that could not be measured misses its bound.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedFailover {
     /// The `[[failover]]`, counted from 1. By default the bounds hold for each.
@@ -67,20 +70,20 @@ pub struct ExpectedFailover {
     /// The most acknowledged records of a topic that never reach the other side.
     pub lost_max: Option<u64>,
     /// The longest stretch of time whose records are lost.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub rpo_max: Option<Span>,
     /// The most records that a group reads again.
     pub read_again_max: Option<u64>,
     /// The most records that a group skips. With it, a skip is no violation of `failover-skip`.
     pub skipped_max: Option<u64>,
     /// The longest time until a topic's producers are back.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub producers_away_max: Option<Span>,
     /// The longest time until a group's consumers are back.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub consumers_away_max: Option<Span>,
     /// The default for both of these.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub rto_max: Option<Span>,
 }
 

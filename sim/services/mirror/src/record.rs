@@ -17,6 +17,7 @@ pub struct MirrorRecords(pub Vec<MirrorRecord>);
 
 /// The figures of one flow, taken from the logs of its two clusters.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct MirrorRecord {
     /// The source cluster.
     pub from: String,
@@ -37,6 +38,7 @@ pub struct MirrorRecord {
 
 /// The fate of some records of the source.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CopyFigures {
     /// The records that have a copy.
     pub copied: u64,
@@ -54,6 +56,7 @@ pub struct CopyFigures {
 
 /// The figures of one topic.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TopicRecord {
     /// Its name on the source.
     pub topic: String,
@@ -66,6 +69,7 @@ pub struct TopicRecord {
 
 /// The checkpoints of one group.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct GroupRecord {
     /// Its id.
     pub group: String,
@@ -77,6 +81,7 @@ pub struct GroupRecord {
 
 /// The highest lag since the point before.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LagPoint {
     /// The simulated time, in ns.
     pub at_ns: u64,

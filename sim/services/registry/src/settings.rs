@@ -7,6 +7,8 @@ use trial_formats::Release;
 
 /// The versions with which a new one must be compatible, and in which direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "String"))]
 #[serde(try_from = "String", into = "&str")]
 pub enum Level {
     /// Any schema is accepted.

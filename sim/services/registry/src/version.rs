@@ -8,6 +8,8 @@ use trial_formats::Release;
 
 /// A version as an image's tag has it, such as `7.9`, `8.1.1`, `7.6.1-1-ubi8` or `latest`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "String"))]
 #[serde(try_from = "String")]
 pub struct RegistryVersion {
     tag: String,

@@ -9,6 +9,7 @@ use crate::table::ExpectedStore;
 
 /// The figures of a scenario's object store. They include the reads of the final audit.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct StoreRecord {
     /// The number of segments that it got in full.
     pub uploaded: u64,

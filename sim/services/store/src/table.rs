@@ -17,13 +17,14 @@ const GET_PRICE: f64 = 0.0004;
 /// The object store of tiered storage, on the host `object-store`. A cluster can have one, so `[object_store]` means
 /// the same. A cluster with a tiered topic has one even without the table.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct StoreTable {
     /// The time that it takes for any request, up to an hour. Defaults to 30 ms.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub latency: Option<Span>,
     /// The rate at which it stores or serves the bytes of one request. Defaults to 80 MB/s.
-    #[serde(default, with = "quantity::bandwidth::option")]
+    #[serde(default, with = "quantity::OptionalBandwidthText")]
     pub bandwidth: Option<u64>,
     /// The price of 1,000 writes, in dollars. Defaults to 0.005.
     pub put_price: Option<f64>,
@@ -33,6 +34,7 @@ pub struct StoreTable {
 
 /// Expected results for the object store.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedStore {
     /// The minimum number of segments that are uploaded.

@@ -26,12 +26,14 @@ const TRANSACTIONAL_ID: &str = "bank";
 /// Clients that transfer money between accounts, writing two records per transaction. Their hosts are
 /// `bank-0`, `bank-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct BankEntry {
     /// The topic to write to.
     pub topic: String,
     /// The clients.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
     /// The number of accounts, at least 2. Defaults to 10.
     #[serde(default = "ten")]

@@ -11,16 +11,17 @@ use super::steering::Steering;
 
 /// The clients of a workload. In a scenario file, these fields stand among those of the workload's kind.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct ClientSet {
     /// The number of clients. Defaults to 1.
     #[serde(default = "one", rename = "clients")]
     pub count: u32,
     /// The time at which the clients start. By default they run from the beginning.
-    #[serde(with = "quantity::span::option")]
+    #[serde(with = "quantity::OptionalSpanText")]
     pub start: Option<Span>,
     /// The time at which the clients shut down cleanly. By default they run to the end.
-    #[serde(with = "quantity::span::option")]
+    #[serde(with = "quantity::OptionalSpanText")]
     pub stop: Option<Span>,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
@@ -30,6 +31,7 @@ pub struct ClientSet {
     pub bootstrap: Option<Vec<String>>,
     /// The time for which the clients cache an address, or `"forever"`. Defaults to `dns_ttl` in `[network]`.
     #[serde(deserialize_with = "dns_ttl")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub dns_ttl: Option<Span>,
     /// A promise that holds up to these clients in place of the file's, or `"none"`.
     pub promise: Option<Terms>,

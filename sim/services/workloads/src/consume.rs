@@ -24,6 +24,7 @@ use super::view::{ClientView, ConsumerView};
 
 /// Consumers that share a topic's partitions. Their hosts are `consume-0`, `consume-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ConsumeEntry {
     /// The topic to read.
@@ -35,9 +36,10 @@ pub struct ConsumeEntry {
     pub group: Option<String>,
     /// The clients.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
     /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
-    #[serde(default, with = "quantity::span")]
+    #[serde(default, with = "quantity::SpanText")]
     pub processing_time: Span,
     /// Later times per record, as in `[{ at = "30s", processing_time = "240ms" }]`.
     #[serde(default)]

@@ -34,9 +34,10 @@ macro_rules! kinds {
         /// A scenario's `[[workload]]` entry: a set of clients doing the same job. Dereferences to its
         /// [`Kind`]. The scenario reader selects the variant by the entry's `kind`.
         #[derive(Clone, Debug, Deserialize)]
+        #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(tag = "kind"))]
+        #[allow(missing_docs, reason = "a comment here would replace the entry's own in the JSON Schema")]
         pub enum Workload {
             $(
-                #[doc = concat!("`kind = \"", $name, "\"`")]
                 #[serde(rename = $name)]
                 $kind($entry),
             )*

@@ -29,12 +29,14 @@ const TRANSACTIONAL_ID: &str = "lists";
 
 /// Clients that read and append to lists in transactions. Their hosts are `lists-0`, `lists-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ListsEntry {
     /// The topic; each partition is one list.
     pub topic: String,
     /// The clients.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
     /// The total transaction rate across all clients, such as `"20/s"`.
     pub rate: String,

@@ -7,6 +7,7 @@ use serde::Deserialize;
 /// The scenario's reader takes the file in, and rewrites the field to `{ path = "…", text = "…" }`. A scenario that
 /// is saved therefore needs no other file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NamedFile {
     /// The file as the scenario names it, from the scenario's folder. Text that stands in the scenario has none.

@@ -6,13 +6,14 @@ use trial_text::quantity;
 
 /// A step in a workload's time per record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ProcessingTimeChange {
     /// Time since the start of the run.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub at: Span,
     /// The time for each record that is begun from then on.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub processing_time: Span,
 }
 

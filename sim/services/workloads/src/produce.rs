@@ -29,12 +29,14 @@ use super::writer::log_delivery;
 
 /// Producers that send records at a steady rate. Their hosts are `produce-0`, `produce-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ProduceEntry {
     /// The topic to write to.
     pub topic: String,
     /// The clients.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
     /// The total record rate across all clients, such as `"1000/s"`.
     pub rate: String,

@@ -8,13 +8,15 @@ use super::config::Rate;
 
 /// A step in a workload's rate.
 #[derive(Clone, Copy, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RateChange {
     /// Time since the start of the run.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub at: Span,
     /// The rate from then on. `None` is a pause, written as `"0/s"`.
     #[serde(deserialize_with = "rate_or_pause")]
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub rate: Option<Rate>,
 }
 

@@ -27,6 +27,7 @@ const MODE: &str = "share.acknowledgement.mode";
 
 /// Workers in a share group, which needs Kafka 4.2 or later. Their hosts are `share-0`, `share-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ShareEntry {
     /// The topic to read.
@@ -35,10 +36,11 @@ pub struct ShareEntry {
     pub group: String,
     /// The clients.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
     /// The time spent on each record. A worker acknowledges the records of a poll when it has done them all.
     /// Defaults to zero.
-    #[serde(default, with = "quantity::span")]
+    #[serde(default, with = "quantity::SpanText")]
     pub processing_time: Span,
     /// Later times per record, as in `[{ at = "30s", processing_time = "240ms" }]`.
     #[serde(default)]
@@ -54,7 +56,7 @@ pub struct ShareEntry {
     pub on_failure: OnFailure,
     /// The interval at which a busy worker acknowledges what it has done, and renews its locks on the rest. By
     /// default it does neither.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub renew_every: Option<Span>,
     /// Kafka share consumer configs.
     #[serde(default)]
@@ -63,6 +65,7 @@ pub struct ShareEntry {
 
 /// A worker's answer to a record on which it has failed.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema, serde::Serialize))]
 #[serde(rename_all = "kebab-case")]
 pub enum OnFailure {
     /// The record is delivered again, up to the delivery limit.

@@ -6,6 +6,8 @@ use serde::{Deserialize, Deserializer, de};
 
 /// An item of `skip_records`: `7`, or `"2:7"` for record 7 of producer 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "String", extend("type" = ["integer", "string"])))]
 pub struct SkippedRecord {
     /// The run-wide number of the producer. A workload with one client needs none.
     pub producer: Option<u32>,

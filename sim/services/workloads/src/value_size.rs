@@ -8,6 +8,8 @@ const BYTES_MAX: u32 = 256 << 20;
 
 /// A range of sizes in bytes, written as `200`, `"2MiB"` or `"100..10kB"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "String", extend("type" = ["integer", "string"])))]
 #[serde(try_from = "String")]
 pub struct ValueSize {
     /// The smallest size.

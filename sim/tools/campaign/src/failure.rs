@@ -20,6 +20,7 @@ const NAME_MAX: usize = 60;
 
 /// A way in which a run fails, without the times, offsets and hosts that differ from run to run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum RunFailure {
     /// A property does not hold.
@@ -30,6 +31,7 @@ pub enum RunFailure {
         cause: Option<String>,
         /// For `liveness` without a known cause, the kind of thing that did not recover.
         #[serde(default, serialize_with = "label::write_symptom", deserialize_with = "label::read_symptom")]
+        #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
         symptom: Option<Symptom>,
     },
     /// This expectation is not met. Its sentence is only ever compared as a whole.

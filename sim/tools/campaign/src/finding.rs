@@ -8,6 +8,7 @@ use crate::command::shell_words;
 
 /// The sentences on one failure.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Finding {
     /// Its proved causes or else a guess, then what happened.

@@ -7,6 +7,7 @@ use trial_scenarios::Scenario;
 use super::outcome::Outcome;
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct FaultChange {
     pub name: &'static str,
     pub title: &'static str,
@@ -18,6 +19,7 @@ pub(super) struct FaultChange {
 
 /// The kinds of group that an application meets only if it asks for them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(super) enum NewGroup {
     ShareGroup,

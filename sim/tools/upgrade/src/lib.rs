@@ -31,6 +31,7 @@ pub type RepeatCommand = fn(RunSpec, &Mask) -> String;
 
 /// The differences between two versions. It displays as a summary for a terminal.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Upgrade {
     schema: &'static str,
     scenario: String,
@@ -51,6 +52,7 @@ pub struct Upgrade {
 
 /// A default, with the effect of its old value under the second version.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 struct TriedDefault {
     name: &'static str,
     from: String,

@@ -15,6 +15,7 @@ type BySeed = SortedMap<u64, u64>;
 
 /// The sum of the runs with one version and one set of defaults.
 #[derive(Debug, Default, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Outcome {
     pub kafka: &'static str,
     pub runs: u64,
@@ -26,8 +27,10 @@ pub(super) struct Outcome {
     harms: SortedMap<String, BySeed>,
     /// The runs in which each known fault struck.
     #[serde(serialize_with = "as_sums")]
+    #[cfg_attr(feature = "schemars", schemars(with = "SortedMap<String, u64>"))]
     faults: SortedMap<String, BySeed>,
     #[serde(serialize_with = "as_lists")]
+    #[cfg_attr(feature = "schemars", schemars(with = "SortedMap<String, Vec<u64>>"))]
     times_ns: SortedMap<&'static str, BySeed>,
     /// The highest lag of any query's task.
     query_lag: BySeed,
@@ -37,6 +40,7 @@ pub(super) struct Outcome {
 
 /// One figure of two outcomes.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Difference {
     pub figure: String,
     pub values: [String; 2],

@@ -18,6 +18,7 @@ use crate::plan::{FaultPlanError, value};
 
 /// The request of a client at which a fault strikes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(try_from = "TriggerForm", into = "TriggerForm")]
 pub struct Trigger {
     /// The side of the broker's work on which it strikes.
@@ -128,6 +129,7 @@ impl fmt::Display for Trigger {
 
 /// A `when` table as written.
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, expecting = "a table such as { before = \"OffsetCommit\" }")]
 struct TriggerForm {
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -12,6 +12,7 @@ use crate::store::TargetState;
 /// A cluster of Kafka Connect workers. It is implied by any `[[connector]]`. A Kafka cluster can have one, so
 /// `[connect]` means the same.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ConnectTable {
     /// The number of workers, 1 to 20. The hosts are `connect-0`, `connect-1`, and so on. Defaults to 2.
@@ -26,6 +27,7 @@ pub struct ConnectTable {
 
 /// A connector, which the workers' leader creates as if it had been posted to the REST API.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ConnectorTable {
     /// Its name. Defaults to the one in its file or config.
@@ -36,13 +38,13 @@ pub struct ConnectorTable {
     #[serde(default)]
     pub config: SortedMap<String, Value>,
     /// The time at which it is created. Defaults to the start of the load.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub start: Option<Span>,
     /// The state in which it is created. Defaults to `running`.
     pub initial_state: Option<InitialState>,
     /// The time after which it or a task is restarted once it has failed, as an operator would. By default, and in
     /// Connect itself, nothing restarts them.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub auto_restart: Option<Span>,
     /// When a generator or a stand-in makes up records: `during-load`, `always` or `never`. Defaults to `during-load`.
     #[serde(default)]
@@ -53,6 +55,7 @@ pub struct ConnectorTable {
 
 /// The time in which a source makes up records.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema, serde::Serialize))]
 #[serde(rename_all = "kebab-case")]
 pub enum Generates {
     /// Until the scenario's `duration` is over.
@@ -66,6 +69,7 @@ pub enum Generates {
 
 /// The state in which a connector is created.
 #[derive(Clone, Copy, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum InitialState {
     /// It runs.
@@ -78,6 +82,7 @@ pub enum InitialState {
 
 /// Expected results for the workers.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedConnect {
     /// The minimum number of rebalances.
@@ -88,6 +93,7 @@ pub struct ExpectedConnect {
 
 /// Expected results for a connector.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedConnector {
     /// The connector. Defaults to each of them.
@@ -99,10 +105,10 @@ pub struct ExpectedConnector {
     /// The maximum number of times that it or a task fails.
     pub failures_max: Option<u64>,
     /// The longest time for which a task may run on no worker, once it has started.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub down_max: Option<Span>,
     /// The longest time for which a task may be on two workers.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub twice_max: Option<Span>,
 }
 

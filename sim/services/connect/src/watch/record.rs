@@ -7,6 +7,7 @@ use trial_text::format::{count, counted, span};
 
 /// The figures of a group of workers. Times are in ns of simulated time.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct ConnectRecord {
     /// The number of workers.
@@ -23,6 +24,7 @@ pub struct ConnectRecord {
 
 /// The figures of one connector.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct ConnectorRecord {
     /// Its name.

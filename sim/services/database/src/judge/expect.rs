@@ -8,6 +8,7 @@ use super::record::{Figures, TablesRecord};
 
 /// Expected results for the connectors that use tables. A bound is not met if its figure could not be counted.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedRows {
     /// The connector. Defaults to all of them together.

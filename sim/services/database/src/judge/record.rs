@@ -7,11 +7,13 @@ use trial_text::format::{count, counted};
 
 /// The figures of a scenario's tables: first the tables, then the sources, then each sink with its copies.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct TablesRecord(pub Vec<Figures>);
 
 /// The figures of one stage on the way of the rows.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Figures {
     /// A table that the database fills.
@@ -26,6 +28,7 @@ pub enum Figures {
 
 /// Counts the committed changes of a table.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TableFigures {
     /// Its name.
     pub table: String,
@@ -43,6 +46,7 @@ pub struct TableFigures {
 
 /// Counts a table's changes by their fate in a source connector.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SourceFigures {
     /// The connector.
     pub connector: String,
@@ -64,6 +68,7 @@ pub struct SourceFigures {
 
 /// Counts the records of a sink's topics by their fate.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SinkFigures {
     /// The connector.
     pub connector: String,
@@ -83,6 +88,7 @@ pub struct SinkFigures {
 
 /// Counts the rows of a source's table by their state in a sink's.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CopyFigures {
     /// The sink.
     pub connector: String,

@@ -48,10 +48,11 @@ pub struct Directory;
 /// A directory. With it, clients move when it tells them to, and not by the clock. Its host is `directory`, in the
 /// region of its `cluster`.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct DirectoryTable {
     /// The time between two questions of one client, from 100 ms to 5 minutes. Defaults to 1 s.
-    #[serde(default = "one_second", with = "quantity::span")]
+    #[serde(default = "one_second", with = "quantity::SpanText")]
     pub refresh: Span,
     /// The user to authenticate as in each cluster, from its `users`.
     pub user: Option<String>,

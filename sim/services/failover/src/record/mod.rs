@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// A figure of one run, of which less is better.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Cost {
     /// Its name, which is the same in every run.
     pub name: String,
@@ -18,11 +19,13 @@ pub struct Cost {
 
 /// The cost of each `[[failover]]`, in the order of the file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct FailoverRecord(pub Vec<StepCost>);
 
 /// The cost of one step. Times are in ns of simulated time.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct StepCost {
     /// The time of the loss.
     pub at_ns: u64,
@@ -42,6 +45,7 @@ pub struct StepCost {
 
 /// The cost for one topic.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TopicCost {
     /// Its name in the old cluster.
     pub topic: String,
@@ -65,6 +69,7 @@ pub struct TopicCost {
 
 /// The cost for one consumer group.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct GroupCost {
     /// Its id.
     pub group: String,
@@ -84,6 +89,7 @@ pub struct GroupCost {
 
 /// A number, or the reason why there is none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(untagged)]
 pub enum Figure {
     /// A count, or a time in ns.

@@ -33,6 +33,7 @@ pub struct Ksql;
 /// A server with ksqlDB's REST API, for real clients. A scenario can have one, so
 /// `[ksql]` means the same.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct KsqlTable {
     /// The number of servers, which can only be 1. Its host is `ksql-0`.

@@ -35,6 +35,7 @@ pub(super) struct KsqlWatcher {
 
 /// The figures of a scenario's ksqlDB port.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct KsqlRecord {
     /// The number of acknowledged statements that change definitions.
     pub definitions: u64,

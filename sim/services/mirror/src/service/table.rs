@@ -13,6 +13,7 @@ use crate::MirrorRecord;
 
 /// MirrorMaker 2, which copies one cluster's topics and group offsets to another.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct MirrorTable {
     /// The name of the source cluster, which is also its alias.
@@ -26,7 +27,7 @@ pub struct MirrorTable {
     #[serde(default = "one")]
     pub workers: u32,
     /// The time at which its connectors are created. Defaults to the start of the load.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub start: Option<Span>,
     /// The user to authenticate as, on each of the two clusters that has SASL.
     pub user: Option<String>,
@@ -43,6 +44,7 @@ fn one() -> u32 {
 
 /// Expected results for each mirror that `from` and `to` fit.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedMirror {
     /// The source cluster. Defaults to any.
@@ -54,7 +56,7 @@ pub struct ExpectedMirror {
     /// The maximum number of copies beyond a record's first.
     pub duplicates_max: Option<u64>,
     /// The longest that a record may wait for its copy.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub lag_max: Option<Span>,
     /// The maximum number of records that wait for their copies at once.
     pub lag_records_max: Option<u64>,

@@ -14,6 +14,7 @@ pub(crate) struct QueryRecords(pub Vec<QueryRecord>);
 
 /// One persistent query, which is one Kafka Streams application.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct QueryRecord {
     /// The name of its `[[query]]`.
     pub name: String,
@@ -48,6 +49,7 @@ pub struct QueryRecord {
 
 /// A pull query that was repeated during the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct PullRecord {
     /// The times that it was asked.
     pub asked: u64,
@@ -59,6 +61,7 @@ pub struct PullRecord {
 
 /// One sub-topology on one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TaskRecord {
     /// The two numbers, as in `1_0`.
     pub id: String,
@@ -76,6 +79,7 @@ pub struct TaskRecord {
 
 /// The start of a task on an instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RestorationRecord {
     /// The instance's host.
     pub instance: String,
@@ -89,6 +93,7 @@ pub struct RestorationRecord {
 
 /// The size of one task's store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct StoreRecord {
     /// The store's name.
     pub name: String,

@@ -15,6 +15,7 @@ use crate::{InstanceConfig, PullConfig, Settings};
 
 /// A SQL script that runs on several instances, as on a cluster of ksqlDB servers.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct QueryEntry {
     /// The name, in lower case. The hosts are `<name>-0`, `<name>-1`, and so on. Defaults to `query`.
@@ -27,15 +28,15 @@ pub struct QueryEntry {
     #[serde(default = "one")]
     pub instances: u32,
     /// The time at which the instances start. Defaults to `warmup`.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub start: Option<Span>,
     /// The time at which they shut down cleanly. By default they run to the end.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub stop: Option<Span>,
     /// If false, an instance finds an empty disk after each restart. Defaults to true.
     pub keep_state: Option<bool>,
     /// The time between repetitions of each pull query in `sql`. Defaults to 1 s.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub pull_every: Option<Span>,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
@@ -81,6 +82,7 @@ pub(crate) struct Application {
 
 /// Expected results for one `[[query]]`.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedQuery {
     /// The query's name. Defaults to `query`.
@@ -95,13 +97,15 @@ pub struct ExpectedQuery {
     /// The maximum number of records that are dropped because their window has closed.
     pub late_max: Option<u64>,
     /// The longest time for which a pull query may go unanswered, once it has had an answer.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub unanswered_max: Option<Span>,
     /// The name of a query whose last persistent query must end with the same rows.
     pub same_as: Option<String>,
     /// All the rows that its result must end with, in any order. Each is a table of columns and values.
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<Vec<SortedMap<String, serde_json::Value>>>"))]
     pub rows: Option<Vec<toml::Table>>,
     /// Some of the rows that its result must end with.
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<Vec<SortedMap<String, serde_json::Value>>>"))]
     pub rows_include: Option<Vec<toml::Table>>,
     /// The stream or table that has those rows. Defaults to the one that its last persistent query writes.
     pub rows_of: Option<String>,

@@ -10,6 +10,7 @@ use super::table::ExpectedRegistry;
 
 /// The figures of a scenario's registry, and of the workloads that use it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct RegistryRecord {
     /// The number of versions that it acknowledged.
@@ -32,6 +33,7 @@ pub struct RegistryRecord {
 
 /// A schema that a producer could not register.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Refusal {
     /// The time, in ns of simulated time.
     pub at_ns: u64,

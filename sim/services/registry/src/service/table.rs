@@ -16,6 +16,7 @@ const TIMEOUT_MAX: Span = Span::from_secs(3_600);
 /// A schema registry, which keeps its schemas in the topic `_schemas`. A cluster can have one, so `[registry]`
 /// means the same.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RegistryTable {
     /// The start of its hosts' names, which sets them apart from those in other clusters.
@@ -33,10 +34,10 @@ pub struct RegistryTable {
     #[serde(default)]
     pub compatibility: Level,
     /// The time that a write waits for Kafka, and again to read its own record (`kafkastore.timeout.ms`). Defaults to 500 ms.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub store_timeout: Option<Span>,
     /// The time after which a silent leader is replaced (`kafkagroup.session.timeout.ms`). Defaults to 10 s.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub session_timeout: Option<Span>,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
@@ -45,12 +46,13 @@ pub struct RegistryTable {
     #[serde(default)]
     pub clients: u32,
     /// The time between a client's registrations. Defaults to 1 s.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub register_every: Option<Span>,
 }
 
 /// Expected results for the registry.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedRegistry {
     /// The minimum number of versions that it acknowledges.

@@ -9,6 +9,7 @@ use super::table::ExpectedRest;
 
 /// The figures of a scenario's REST proxy.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RestRecord {
     /// The number of requests that it answered.
     pub answered: u64,

@@ -19,6 +19,7 @@ const INSTANCE_TIMEOUT_MAX: Span = Span::from_secs(86_400);
 
 /// A REST proxy with Confluent's API. A cluster can have one, so `[rest]` means the same.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RestTable {
     /// The start of its hosts' names, which sets them apart from those in other clusters.
@@ -30,7 +31,7 @@ pub struct RestTable {
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
     /// The time after which an idle consumer instance is deleted (`consumer.instance.timeout.ms`). Defaults to 5 minutes.
-    #[serde(default, with = "quantity::span::option")]
+    #[serde(default, with = "quantity::OptionalSpanText")]
     pub instance_timeout: Option<Span>,
     /// Kafka configs of the proxy's producer.
     #[serde(default)]
@@ -58,6 +59,7 @@ pub struct RestTable {
 
 /// A client's answer to a read that failed or timed out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema, serde::Serialize))]
 #[serde(rename_all = "kebab-case")]
 pub enum OnFailure {
     /// Reads again from the same consumer instance.
@@ -69,6 +71,7 @@ pub enum OnFailure {
 
 /// Expected results for the REST proxy.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedRest {
     /// The minimum number of different records that its clients receive.

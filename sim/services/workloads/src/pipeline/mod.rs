@@ -33,6 +33,7 @@ use plain::Plain;
 /// Clients that read one topic as a consumer group and write to another. Their hosts are `pipeline-0`,
 /// `pipeline-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct PipelineEntry {
     /// The topic to read.
@@ -44,15 +45,16 @@ pub struct PipelineEntry {
     pub group: String,
     /// The clients.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
     /// The delivery guarantee. Defaults to `exactly-once`.
     #[serde(default)]
     pub semantics: Promise,
     /// The length of a transaction, or the time between offset commits. Defaults to 100 ms.
-    #[serde(default = "hundred_millis", with = "quantity::span")]
+    #[serde(default = "hundred_millis", with = "quantity::SpanText")]
     pub commit_interval: Span,
     /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
-    #[serde(default, with = "quantity::span")]
+    #[serde(default, with = "quantity::SpanText")]
     pub processing_time: Span,
     /// Later times per record, as in `[{ at = "30s", processing_time = "240ms" }]`.
     #[serde(default)]

@@ -33,10 +33,12 @@ use walk::Walk;
 /// names the topic for one area of the protocol, which no other workload may use. A run on a real cluster leaves it out.
 /// A nemesis that varies `clients` runs it in a quarter of the seeds, unless it has `enabled = true`. Its host is `probe-0`.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ProbeEntry {
     /// The clients.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
     /// The topic to write, read, search and shorten.
     pub partitions: Option<String>,

@@ -9,6 +9,7 @@ use super::cell::Cell;
 
 /// A field. It has exactly one source of values, from `value` to `event_time`.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Field {
     pub(super) name: String,
@@ -40,6 +41,7 @@ pub(crate) struct Field {
 
 /// Rare values that replace the usual ones.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(super) struct Outliers {
     percent: Percent,
@@ -50,6 +52,8 @@ pub(super) struct Outliers {
 
 /// An inclusive range of numbers.
 #[derive(Clone, Copy, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "Vec<f64>"))]
 #[serde(try_from = "Vec<f64>")]
 pub(super) struct Range {
     pub low: f64,

@@ -20,6 +20,7 @@ pub use generator::RecordGenerator;
 
 /// The `[workload.records]` table of a produce workload.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct StructuredRecords {
     /// Up to 200 fields.
@@ -85,6 +86,7 @@ impl StructuredRecords {
 
 /// The encoding of a key or value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 enum Format {
     Json,
@@ -102,6 +104,7 @@ enum Format {
 }
 
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 struct LiteralRow {
     key: Option<Json>,
@@ -111,15 +114,18 @@ struct LiteralRow {
 
 /// Sets the timestamps of some records back.
 #[derive(Clone, Copy, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 struct Lateness {
     percent: Percent,
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     by: Span,
 }
 
 /// A probability, written as a percentage.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "f64", extend("type" = ["number", "string"])))]
 #[serde(try_from = "Json")]
 struct Percent {
     per_million: u64,

@@ -12,6 +12,7 @@ const CHAIN_MAX: usize = 64;
 
 /// A schema as a scenario gives it. Like a [`NamedFile`](crate::NamedFile), it holds the text of every file.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SchemaFile {
     /// The file as the scenario names it.
@@ -153,6 +154,8 @@ impl Linker<'_> {
 
 /// A valid schema that a workload writes or reads with.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schemars", schemars(with = "SchemaFile"))]
 #[serde(try_from = "SchemaFile")]
 pub struct UserSchema {
     pub(super) own: Linked,

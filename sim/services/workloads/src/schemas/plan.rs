@@ -18,10 +18,11 @@ const SAMPLES: u64 = 20;
 
 /// A new version of a producer's values, from some time on.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SchemaChange {
     /// The time since the start of the run.
-    #[serde(with = "quantity::span")]
+    #[serde(with = "quantity::SpanText")]
     pub at: Span,
     schema: Option<UserSchema>,
     #[serde(default)]

@@ -26,6 +26,7 @@ struct RuleOutcome {
 
 /// The alerts of all runs.
 #[derive(Debug, Default, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AlertTotals {
     /// The runs in which records were late, refused or lost.
     pub harmed: u64,
@@ -39,6 +40,7 @@ pub struct AlertTotals {
 
 /// The firings of one rule in all runs.
 #[derive(Debug, Default, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RuleTotals {
     name: String,
     fired: u64,

@@ -28,6 +28,7 @@ pub(super) struct RunEvidence {
 
 /// The evidence of all runs.
 #[derive(Debug, Default, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Evidence {
     /// The promise and its ends, in words.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,6 +53,7 @@ pub struct Evidence {
 
 /// A run with aimed faults.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AimedRun {
     /// The faults, in words.
     pub name: String,
@@ -65,6 +67,7 @@ pub struct AimedRun {
 
 /// The slowest recovery of a campaign.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct WorstRecovery {
     /// Its length and its place.
     #[serde(flatten)]

@@ -17,6 +17,7 @@ use crate::{Breakdown, CampaignError, Job, Pool};
 
 /// The result of the aimed faults on a changed scenario.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Margin {
     /// The change, such as `acks=1` or `2 brokers`.
     pub name: String,

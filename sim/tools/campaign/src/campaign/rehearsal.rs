@@ -71,6 +71,7 @@ impl Rehearsal {
 
 /// The run in which one figure was worst.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct WorstCase {
     /// The figure in that run. One that was not measured counts as the worst.
     #[serde(flatten)]

@@ -24,6 +24,7 @@ const EXAMPLES: usize = 3;
 
 /// The totals of a campaign. Their size does not grow with the number of runs.
 #[derive(Debug, Default, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CampaignSummary {
     schema: &'static str,
     /// The scenario's name.
@@ -81,6 +82,7 @@ pub struct CampaignSummary {
 
 /// The runs that one build of Trial made. A seed may give another run in another build.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BuildRuns {
     /// The build's version.
     pub version: String,
@@ -100,6 +102,7 @@ pub struct BuildRuns {
 
 /// The runs in which clients missed or repeated records as a setting allows.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AllowedHarm {
     /// The number of runs.
     pub runs: u64,
@@ -111,6 +114,7 @@ pub struct AllowedHarm {
 
 /// The runs that fail for one reason.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct FailureGroup {
     /// The cause or the property, and the name of the group's folder.
     pub name: String,
@@ -141,6 +145,7 @@ pub struct FailureGroup {
 
 /// A failing run with its causes and cures.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ProvedRun {
     /// The command that repeats it.
     pub repeat: String,
@@ -151,6 +156,7 @@ pub struct ProvedRun {
 
 /// The coverage of one part of the protocol.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Area {
     /// The state machine, or `event`.
     pub name: &'static str,

@@ -45,6 +45,7 @@ pub(super) struct CaseSession {
 
 /// The measures that shrinking reduces, the most important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CaseSize {
     /// True if a nemesis still draws the faults, which `faults` then does not count.
     #[serde(default)]

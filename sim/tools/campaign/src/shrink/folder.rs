@@ -27,6 +27,7 @@ pub fn case_files(is_session: bool) -> Vec<&'static str> {
 
 /// The description of a folder with a shrunk case.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Saved {
     /// The failure that was kept.
     pub failure: RunFailure,

@@ -70,6 +70,7 @@ fn results_of(record: &RunRecord) -> Vec<(String, ResultSet)> {
 
 /// The results of one query in all runs.
 #[derive(Debug, Default, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ResultTotals {
     name: String,
     /// The runs that had the most common input.

@@ -14,6 +14,7 @@ const LINES_MAX: usize = 12;
 
 /// The place where two results part.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Parting {
     topic: String,
     sides: [Side; 2],
@@ -25,6 +26,7 @@ pub(super) struct Parting {
 
 /// The first run with one of the results.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Side {
     pub seed: u64,
     /// The number of runs with this result.

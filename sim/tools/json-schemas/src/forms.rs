@@ -1,0 +1,64 @@
+//! Fits a derived schema to TOML, and to the short forms that the reader of scenarios takes.
+//!
+//! The reader also takes other spellings of a key. The schema has only the documented one, so that an editor offers one.
+
+use schemars::Schema;
+use schemars::transform::transform_subschemas;
+use serde_json::{Value, json};
+
+use crate::part;
+
+/// Removes `null`, which TOML lacks, and the defaults that say nothing.
+pub(crate) fn for_toml(schema: &mut Schema) {
+    if let Some(Value::Array(types)) = schema.get_mut("type") {
+        types.retain(|name| name != "null");
+        if let [only] = &types.clone()[..] {
+            schema.insert("type".to_owned(), only.clone());
+        }
+    }
+
+    if let Some(Value::Array(choices)) = schema.get("anyOf").cloned()
+        && let [Value::Object(some), none] = &choices[..]
+        && none["type"] == "null"
+    {
+        schema.remove("anyOf");
+        for (keyword, value) in some {
+            schema.ensure_object().entry(keyword).or_insert(value.clone());
+        }
+    }
+
+    if schema
+        .get("default")
+        .is_some_and(|default| [json!(null), json!(""), json!([]), json!({})].contains(default))
+    {
+        schema.remove("default");
+    }
+    transform_subschemas(&mut for_toml, schema);
+}
+
+pub(crate) fn add_short_forms(schema: &mut Schema) {
+    one_item_for_a_list(schema);
+
+    let cluster = json!({ "$ref": "#/definitions/Cluster" });
+    let clusters = part(schema, "/properties/cluster");
+    *clusters = json!({ "description": clusters["description"], "anyOf": [cluster, { "type": "array", "items": cluster }] });
+
+    // A string stands for the main key of these tables, and the reader fills in the `text` of a `path`.
+    for table in ["AppInput", "NamedFile", "SchemaFile"] {
+        let table = part(schema, &format!("/definitions/{table}"));
+        table["type"] = json!(["string", "object"]);
+        table["required"].as_array_mut().expect("the main key is required").retain(|key| key != "text");
+    }
+}
+
+fn one_item_for_a_list(schema: &mut Schema) {
+    transform_subschemas(&mut one_item_for_a_list, schema);
+
+    let Some(Value::Object(keys)) = schema.get_mut("properties") else { return };
+    for list in keys.values_mut().filter(|key| key["type"] == "array" && key["items"].is_object()) {
+        let list = list.as_object_mut().expect("it has a type");
+        let item = list.remove("items");
+        list.remove("type");
+        list.insert("anyOf".to_owned(), json!([{ "type": "array", "items": item }, item]));
+    }
+}
