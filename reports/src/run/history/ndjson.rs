@@ -1,8 +1,8 @@
 //! Exports the history as newline-delimited JSON, one event per line, in order.
 
 use serde_json::json;
+use trial_node::TopicPartition;
 use trial_node::{ClientEvent, Content, GroupEvent, Offset, Time, TransactionEvent, TransactionOutcome};
-use trial_node::{TopicPartition, TransactionId};
 
 use super::line::{Event, HistoryLine, Polled, Source, Transfer};
 

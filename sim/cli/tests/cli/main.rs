@@ -43,6 +43,7 @@ mod relay;
 mod released;
 mod reservations;
 mod rolls;
+mod schemas;
 mod secrets;
 mod seen;
 mod serve;

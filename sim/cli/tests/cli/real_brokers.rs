@@ -100,6 +100,9 @@ fn a_failure_that_the_broker_lacks_is_not_reproduced() {
     let words = "confirm small.toml --set cluster.config.message.max.bytes=10 --broker broker.toml --tries 1";
     expect(&folder, words, 1, &["not reproduced in 1 try", "the brokers did not get message.max.bytes"]);
 
+    let printed = command(&folder, &format!("{words} --json")).output().unwrap().stdout;
+    crate::schemas::assert_valid("confirm", &[serde_json::from_slice(&printed).unwrap()]);
+
     expect(&folder, &words.replace("broker.toml", "nope.toml"), 2, &["--broker nope.toml"]);
     assert!(folder.join("trial-report/small-1-confirm/try-1/record.json").exists());
 }

@@ -9,6 +9,7 @@ import sys
 import time
 from pathlib import Path
 
+import jsonschema
 import pytest
 
 QUIRKY = [sys.executable, str(Path(__file__).with_name("quirky.py"))]
@@ -20,9 +21,22 @@ def run(command, only="kill-after:Produce", promise="at-least-once", scenario=()
     return subprocess.run(arguments, capture_output=True, text=True, check=False)
 
 
+def valid(name, printed):
+    """Parses an output, which must have the JSON Schema of this name."""
+    output = json.loads(printed)
+    jsonschema.validate(output, json.loads(subprocess.check_output([os.environ["TRIAL"], "manual", "schema", name])))
+    return output
+
+
 def verdict(command, **options):
     ran = run(command, **options)
-    return json.loads(ran.stdout) | {"code": ran.returncode, "stderr": ran.stderr}
+    return valid("test", ran.stdout) | {"code": ran.returncode, "stderr": ran.stderr}
+
+
+def test_the_list_of_tries_has_its_schema():
+    listed = valid("tries", run([*QUIRKY, "none"], scenario=["--list"]).stdout)
+
+    assert "kill-after:Produce" in [planned["name"] for planned in listed["tries"]]
 
 
 @pytest.mark.parametrize(

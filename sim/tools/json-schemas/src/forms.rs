@@ -43,8 +43,12 @@ pub(crate) fn add_short_forms(schema: &mut Schema) {
     let clusters = part(schema, "/properties/cluster");
     *clusters = json!({ "description": clusters["description"], "anyOf": [cluster, { "type": "array", "items": cluster }] });
 
+    part(schema, "/definitions/Cluster/properties")["region"] =
+        json!({ "type": "string", "description": "Short for `regions` with one region." });
+    part(schema, "/definitions/CheckerSelection")["type"] = json!(["string", "array"]);
+
     // A string stands for the main key of these tables, and the reader fills in the `text` of a `path`.
-    for table in ["AppInput", "NamedFile", "SchemaFile"] {
+    for table in ["AppInput", "NamedFile", "UserSchema"] {
         let table = part(schema, &format!("/definitions/{table}"));
         table["type"] = json!(["string", "object"]);
         table["required"].as_array_mut().expect("the main key is required").retain(|key| key != "text");
