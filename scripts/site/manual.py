@@ -1,6 +1,7 @@
-"""Turns docs/ into the sources of an mdBook, with a link to the web page wherever a built-in scenario is named.
+"""Turns docs/ into the sources of an mdBook.
 
-Usage: python3 scripts/site/manual.py FOLDER      scripts/site/build calls it
+Usage: python3 scripts/site/manual.py FOLDER [--in-site]      scripts/site/book calls it
+With --in-site, each name of a built-in scenario gets a link that runs it in the web page.
 """
 
 import html
@@ -64,13 +65,13 @@ def moved_link(file: Path, link: re.Match[str]) -> str:
     return f"[{link['label']}]({sources}/{target.relative_to(ROOT)}{anchor})" if sources else link["label"]
 
 
-def chapter(file: Path) -> str:
+def chapter(file: Path, in_site: bool) -> str:
     def rewrite(found: re.Match[str]) -> str:
         if found["target"] and ":" not in found["target"]:
             return moved_link(file, found)
 
         named = SCENARIO.fullmatch(found["code"] or "")
-        if named and named["name"] in CATALOG:
+        if in_site and named and named["name"] in CATALOG:
             return f"{found[0]} ({run_link(PLACES[file], named['name'], named['seed'] or '1')})"
         return found[0]
 
@@ -87,13 +88,15 @@ def catalog_chapter(place: Path) -> str:
     return "\n".join(lines) + "\n"
 
 
-def summary() -> str:
+def summary(in_site: bool) -> str:
     """Lists the chapters in the order of the manual's first page."""
     index = (DOCS / "README.md").read_text("utf-8")
     files = [file for file in PLACES if file.suffix == ".md" and file != DOCS / "README.md"]
     files.sort(key=lambda file: len(index.partition(f"({os.path.relpath(file, DOCS)})")[0]))
 
-    lines = ["# Summary", "", "[The manual](index.md)", "[Run a scenario](catalog.md)"]
+    lines = ["# Summary", "", "[The manual](index.md)"]
+    if in_site:
+        lines.append("[Run a scenario](catalog.md)")
     for folder, part in PARTS.items():
         lines += ["", f"# {part}", ""]
         for file in (file for file in files if PLACES[file].parent.name == folder):
@@ -102,17 +105,18 @@ def summary() -> str:
     return "\n".join(lines) + "\n"
 
 
-def main(book: Path) -> None:
+def main(book: Path, in_site: bool) -> None:
     sources = book / "src"
     shutil.rmtree(sources, ignore_errors=True)
     for file, place in PLACES.items():
         (sources / place).parent.mkdir(parents=True, exist_ok=True)
-        (sources / place).write_bytes(chapter(file).encode() if file.suffix == ".md" else file.read_bytes())
+        (sources / place).write_bytes(chapter(file, in_site).encode() if file.suffix == ".md" else file.read_bytes())
 
-    (sources / "catalog.md").write_text(catalog_chapter(Path("catalog.md")), "utf-8")
-    (sources / "SUMMARY.md").write_text(summary(), "utf-8")
+    if in_site:
+        (sources / "catalog.md").write_text(catalog_chapter(Path("catalog.md")), "utf-8")
+    (sources / "SUMMARY.md").write_text(summary(in_site), "utf-8")
     (book / "book.toml").write_text(BOOK, "utf-8")
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]))
+    main(Path(sys.argv[1]), in_site="--in-site" in sys.argv[2:])
