@@ -38,6 +38,7 @@ title = "Trial"
 create-missing = false
 
 [output.html]
+additional-css = ["book.css"]
 no-section-label = true
 smart-punctuation = false
 input-404 = ""
@@ -116,6 +117,7 @@ def main(book: Path, in_site: bool) -> None:
         (sources / "catalog.md").write_text(catalog_chapter(Path("catalog.md")), "utf-8")
     (sources / "SUMMARY.md").write_text(summary(in_site), "utf-8")
     (book / "book.toml").write_text(BOOK, "utf-8")
+    shutil.copy(ROOT / "scripts/site/book.css", book)
 
 
 if __name__ == "__main__":
