@@ -33,8 +33,8 @@ pub struct Scenario {
     /// The guarantee from each acknowledged write to its last reader: `"exactly-once"`, `"at-least-once"` or
     /// `"at-most-once"`. It can go on as in `"exactly-once, ordered, recover in 30s"`.
     pub promise: Option<Terms>,
-    /// The failure under which the promise must hold: `"broker"` (the default), `"zone"`, `"none"`, or a number as in
-    /// `"2 brokers"`.
+    /// The failure under which the promise must hold: `"broker"`, `"zone"`, `"none"`, or a number as in
+    /// `"2 brokers"`. Defaults to `"broker"`.
     pub survive: Option<Survive>,
     /// True if the file or one of its workloads or services promises anything.
     #[serde(skip)]
@@ -43,12 +43,12 @@ pub struct Scenario {
     /// until the cluster has recovered and all records are read, or `settle` expires.
     #[serde(with = "quantity::SpanText")]
     pub duration: Span,
-    /// Time for the cluster to form and create topics before the load starts. Defaults to 5 s.
+    /// Time for the cluster to form and create topics before the load starts.
     #[serde(default = "five_seconds", with = "quantity::SpanText")]
     pub warmup: Span,
-    /// Time allowed for recovery after `duration` and the last fault, and once more for the audit. By default it is
-    /// 3 minutes more than the longest timeout of a client or a mirror, which counts as at least 305 s (a lost JoinGroup)
-    /// and at most an hour. The times of `cluster.recovery` are added.
+    /// Time allowed for recovery after `duration` and the last fault, and once more for the audit. By default
+    /// it is the longest timeout of a client or a mirror, plus 3 minutes and the times of `cluster.recovery`.
+    /// That timeout counts as at least 305 s (a lost JoinGroup) and at most an hour.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub settle: Option<Span>,
     /// The brokers. Write `[[cluster]]` for each of several.
@@ -86,7 +86,7 @@ pub struct Scenario {
     #[serde(rename = "share_group", default)]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<ShareGroup>"))]
     pub share_groups: Vec<Spanned<ShareGroup>>,
-    /// The user's own application. With it, `cluster` may be left out, and `duration` too unless there are faults
+    /// Your own application. With it, `cluster` may be left out, and `duration` too unless there are faults
     /// or admin steps.
     #[serde(rename = "app", default)]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<AppEntry>"))]

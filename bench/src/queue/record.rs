@@ -8,15 +8,15 @@ pub const QUEUE_SCHEMA: &str = "trial.queue/1";
 /// The record's file in a report.
 pub const QUEUE_FILE: &str = "queue.json";
 
-/// The same jobs on several kinds of queue.
+/// The result of `trial bench --queue`: the same jobs on several kinds of queue.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct QueueRecord {
-    /// [`QUEUE_SCHEMA`].
+    /// `trial.queue/1`.
     pub schema: String,
     /// The commit that the binary was built from, or `unknown`.
     pub commit: String,
-    /// Start time in UTC (RFC 3339); `None` if all times are simulated.
+    /// Start time in UTC (RFC 3339); absent if all times are simulated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started: Option<String>,
     /// The jobs and the workers, in words.
@@ -27,7 +27,7 @@ pub struct QueueRecord {
     pub workers: u32,
     /// The rate at which jobs were sent, in jobs per 1,000 s.
     pub offered_per_1000_s: u64,
-    /// The time for which they were sent, in ns.
+    /// The time for which jobs were sent, in ns.
     pub measured_ns: u64,
     /// The findings, in a few sentences.
     pub answer: String,
@@ -80,13 +80,13 @@ pub struct Contender {
     pub kind: ContenderKind,
     /// The cluster, whose kind says whether times are simulated or real.
     pub target: BenchTarget,
-    /// The partitions of its topic; `None` for RabbitMQ.
+    /// The partitions of its topic; absent for RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partitions: Option<u32>,
-    /// The delays that quotas imposed; `None` if there were none.
+    /// The delays that quotas imposed; absent if there were none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub throttled: Option<Throttled>,
-    /// The CPU use of the clients, in thousandths of a core; `None` if they are simulated.
+    /// The CPU use of the clients, in thousandths of a core; absent if they are simulated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_cpu_permille: Option<u64>,
     /// The results.
@@ -98,10 +98,10 @@ pub struct Contender {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Figures {
-    /// Sustained, or overloaded if the backlog kept growing or jobs were left unfinished. Unsteady if it grew by no more
-    /// than a few slow jobs can explain.
+    /// `sustained`, or `overloaded` if the backlog kept growing or jobs were left unfinished. It is
+    /// `unsteady` if the run was too short to tell: a few slow jobs can explain the backlog's growth.
     pub state: RunState,
-    /// The jobs with a successful attempt.
+    /// The jobs with a successful attempt. Finished, given up and unfinished jobs add up to `jobs`.
     pub finished: u64,
     /// The jobs whose last attempt failed.
     pub given_up: u64,

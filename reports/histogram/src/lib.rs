@@ -12,8 +12,7 @@ const LONGEST_NS: u64 = 3_600_000_000_000;
 /// Minimum number of samples above a percentile for it to be reported.
 const SAMPLES_ABOVE: u64 = 10;
 
-/// Latencies in nanoseconds, to three significant digits. Serializes to HdrHistogram's own format (V2,
-/// deflated, base64).
+/// Latencies in ns, to three significant digits, as a base64 string in HdrHistogram's compressed V2 format.
 #[derive(Clone, Debug, PartialEq)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[cfg_attr(feature = "schemars", schemars(with = "String"))]

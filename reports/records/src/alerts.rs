@@ -23,11 +23,11 @@ pub struct Alerts {
 pub struct AlertRecord {
     /// The alert's name, which several rules can share.
     pub name: String,
-    /// The rule's `severity` label.
+    /// The rule's `severity` label; null if it has none.
     pub severity: Option<String>,
     /// The rule's PromQL expression.
     pub expression: String,
-    /// The rule's `for`, as written.
+    /// The rule's `for`, as written; null if it has none.
     pub waits_for: Option<String>,
     /// The periods in which the rule fired for at least one series.
     pub firings: Vec<Firing>,
@@ -45,9 +45,10 @@ pub struct AlertRecord {
 pub struct Firing {
     /// Start, in ns of simulated time.
     pub from_ns: u64,
-    /// The time at which it cleared; `None` if the run ended first.
+    /// The time at which it cleared; null if the run ended first.
     pub to_ns: Option<u64>,
-    /// The fault before the expression became true, as an index into [`crate::Timeline::faults`].
+    /// The fault that came before the expression became true, as an index into `timeline.faults`; null if
+    /// there was none.
     pub fault: Option<usize>,
     /// The time from that fault's start to `from_ns`.
     pub after_fault_ns: Option<u64>,

@@ -15,7 +15,7 @@ pub struct ClusterRecord {
     /// The regions of its servers.
     pub regions: Vec<String>,
     /// The time from which faults kept all of its servers down for good, in ns of simulated time. It was then
-    /// neither drained nor audited.
+    /// neither drained nor audited. Null unless it was lost for good.
     pub lost_at_ns: Option<u64>,
     /// Its own results. The fault plan, the checkpoints and the explanation are only in the record of the whole run.
     pub record: RunRecord,
@@ -31,7 +31,7 @@ pub struct LinkTraffic {
     pub to: String,
     /// The bytes of all requests and responses, retransmissions included.
     pub bytes: u64,
-    /// The same by the cluster of the sending host, if there are several.
+    /// Those bytes by the cluster of the sending host, if there are several clusters.
     #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
     pub bytes_by_cluster: SortedMap<String, u64>,
 }

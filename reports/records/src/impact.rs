@@ -8,21 +8,22 @@ use serde::{Deserialize, Serialize};
 pub struct Outage {
     /// The kind of thing that was out.
     pub kind: OutageKind,
-    /// The topic, or the [`GroupFigures::name`], or `metadata quorum`.
+    /// The topic, the group's `name` in `groups`, or `metadata quorum`.
     pub name: String,
-    /// The affected partitions. Those of a topic share an entry if they have the same reasons and faults, and
-    /// times within 2 s of the first, which was out longest.
+    /// The affected partitions. The outage's times are those of the first, which was out longest. Partitions
+    /// of a topic share an entry if they have the same reasons and faults, and their times are within 2 s of
+    /// the first's.
     pub partitions: Vec<String>,
     /// Start, in ns of simulated time.
     pub from_ns: u64,
-    /// End, in ns of simulated time; `None` if the run ended first.
+    /// End, in ns of simulated time; null if the run ended first.
     pub to_ns: Option<u64>,
     /// The reasons, earliest first. They can overlap.
     pub reasons: Vec<Reason>,
-    /// The faults behind the reasons, as indexes into [`crate::Timeline::faults`]. The first had begun by `from_ns`;
-    /// later ones made the outage last.
+    /// The faults behind the reasons, as indexes into `timeline.faults`; 0 is the report's F1. The first had
+    /// begun by `from_ns`; later ones made the outage last.
     pub faults: Vec<usize>,
-    /// True if no client needed what was out.
+    /// Present and true if no client needed what was out.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unnoticed: bool,
 }
@@ -39,15 +40,15 @@ pub struct ClientPeriod {
     pub to_ns: u64,
 }
 
-/// A period in which a name or an address kept a host from another. Times are in ns of simulated time.
+/// A period in which a name or an address kept a host from reaching another. Times are in ns of simulated time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AddressProblem {
-    /// The problem, for programs.
+    /// The kind of problem.
     pub kind: ReasonKind,
     /// The host that connects.
     pub host: String,
-    /// The host that it wanted; `None` for any of its bootstrap list.
+    /// The host that it wanted; null for any of its bootstrap list.
     pub peer: Option<String>,
     /// The problem, in words that follow the host's name.
     pub what: String,
@@ -55,11 +56,11 @@ pub struct AddressProblem {
     pub from_ns: u64,
     /// End.
     pub to_ns: u64,
-    /// The faults behind it, as indexes into [`crate::Timeline::faults`].
+    /// The faults behind it, as indexes into `timeline.faults`.
     pub faults: Vec<usize>,
 }
 
-/// The subject of an [`Outage`].
+/// The kind of thing that was out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -74,11 +75,11 @@ pub enum OutageKind {
     InternalTopic,
 }
 
-/// One reason for an [`Outage`].
+/// One reason for an outage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Reason {
-    /// The reason, for programs.
+    /// The kind of reason.
     pub kind: ReasonKind,
     /// The reason in words.
     pub what: String,
@@ -88,7 +89,7 @@ pub struct Reason {
     pub to_ns: u64,
 }
 
-/// The kinds of [`Reason`].
+/// The kinds of reason for an outage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -167,11 +168,11 @@ pub struct Anomaly {
     pub from_ns: u64,
     /// The last acknowledgement, in ns of simulated time.
     pub to_ns: u64,
-    /// The faults behind it, as indexes into [`crate::Timeline::faults`].
+    /// The faults behind it, as indexes into `timeline.faults`.
     pub faults: Vec<usize>,
 }
 
-/// The kinds of [`Anomaly`].
+/// The ways in which records go wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -184,11 +185,11 @@ pub enum AnomalyKind {
     OutOfOrder,
 }
 
-/// Failed records for which the broker had given another error than the one that the producer reported.
+/// Failed records for which the broker and the producer reported different errors.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BrokerError {
-    /// The error that the application saw, as in [`RunRecord::failures`].
+    /// The error that the application saw, as in `failures`.
     pub producer_error: String,
     /// The broker's last error while the records waited.
     pub broker_error: String,
@@ -214,9 +215,10 @@ pub struct Fencing {
 pub struct GroupFigures {
     /// A name for display: `group billing` or `consumers of orders`.
     pub name: String,
-    /// `group.id`.
+    /// The `group.id`; null for consumers without a group.
     pub group: Option<String>,
-    /// The time from the first request for a coordinator until a member had partitions, if one ever did.
+    /// The time from the first request for a coordinator until a member had partitions; null without a group,
+    /// or if no member ever got any.
     pub join_ns: Option<u64>,
     /// Records read, repeats included.
     pub read_records: u64,
@@ -228,11 +230,11 @@ pub struct GroupFigures {
     pub poll_timeouts: u64,
     /// The highest lag: acknowledged offsets beyond the consumers' positions.
     pub lag_max: u64,
-    /// The lag, at most once per second: (from, offsets), valid until the next entry.
+    /// The lag, at most once per second: (from ns, offsets), valid until the next entry.
     pub lag: Vec<(u64, u64)>,
-    /// The periods in which a member was joining or rejoining: (from, to).
+    /// The periods in which a member was joining or rejoining: (from ns, to ns).
     pub rebalances: Vec<(u64, u64)>,
-    /// The periods of more than a second in which records waited and no member read any: (from, to).
+    /// The periods of more than a second in which records waited and no member read any: (from ns, to ns).
     pub stalls: Vec<(u64, u64)>,
     /// The periods of more than a second that a member spent on the records of one poll.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -8,9 +8,9 @@ use trial_text::format::{counted, precise_span, span};
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum LagBound {
-    /// A bound on [`LagSample::records`].
+    /// The most records that may wait.
     Records(u64),
-    /// A bound on [`LagSample::wait_ns`].
+    /// The longest time for which a record may wait, in ns.
     WaitNs(u64),
 }
 
@@ -30,7 +30,7 @@ pub struct GroupLag {
     pub expected: bool,
     /// About one sample a second.
     pub samples: Vec<LagSample>,
-    /// The records that waited in each partition at the peak, most first.
+    /// The records that waited in each partition at the peak, most first: (partition, records).
     pub partitions: Vec<(String, u64)>,
     /// The scenario's changes that gave it more to do.
     pub changes: Vec<LoadChange>,
@@ -44,9 +44,9 @@ pub struct LagSample {
     pub at_ns: u64,
     /// The offsets below the high watermarks that it had not processed.
     pub records: u64,
-    /// The time for which the oldest of them had waited.
+    /// The time for which the oldest unprocessed record had waited.
     pub wait_ns: u64,
-    /// The sum of those high watermarks.
+    /// The sum of its partitions' high watermarks.
     pub written: u64,
 }
 
@@ -56,9 +56,9 @@ pub struct LagSample {
 pub struct LoadChange {
     /// The time.
     pub at_ns: u64,
-    /// The key for `--set` that makes it.
+    /// The scenario's key for the change, as `--set` takes it.
     pub key: String,
-    /// A clause in the past tense.
+    /// The change in words.
     pub what: String,
 }
 

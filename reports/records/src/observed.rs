@@ -18,7 +18,7 @@ pub enum MetadataChange {
     Leader {
         /// The partition.
         partition: String,
-        /// The leader, or `None` if the partition went offline.
+        /// The leader, or null if the partition went offline.
         broker: Option<String>,
     },
     /// A partition got another ISR.
@@ -46,13 +46,13 @@ pub struct TimedChange {
 pub struct ComparedChange {
     /// The result of the comparison.
     pub agreement: Agreement,
-    /// The real cluster's change, unless only the run had one.
+    /// The real cluster's change; null if only the run had one.
     pub cluster: Option<TimedChange>,
-    /// The run's change that corresponds to it, if any.
+    /// The run's matching change; null if it had none.
     pub run: Option<TimedChange>,
 }
 
-/// The ways in which a run can agree with a real cluster on one change, or not.
+/// The result of comparing one change in a run with a real cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use trial_node::DecisionEffect;
 use trial_sorted::Sort;
 
-/// A change to a run, in the terms of the flags that make it.
+/// A change to a run, as the values of the flags that make it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default)]
@@ -20,7 +20,7 @@ pub struct RunEdit {
     pub mend: Vec<String>,
 }
 
-/// A setting that decided a branch or a wait, by the word of the node that has it.
+/// A setting that decided what a broker or client did, or how long it waited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct DecidedSetting {
@@ -28,9 +28,9 @@ pub struct DecidedSetting {
     pub name: String,
     /// The value in force.
     pub value: String,
-    /// A value with which it would have gone the other way.
+    /// A value that would have led to the opposite decision.
     pub other: String,
-    /// The way it went.
+    /// The decision.
     pub effect: DecisionEffect,
     /// The hosts of the clients that have it; empty for a setting of brokers or topics.
     pub clients: Vec<String>,
@@ -40,8 +40,8 @@ pub struct DecidedSetting {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Blame {
-    /// A `key=value`, a client's host, a record's `PRODUCER:NUMBER` or a fault of Kafka. It is `None` for
-    /// something that no change takes away.
+    /// A `key=value`, a client's host, a record's `PRODUCER:NUMBER` or a Kafka bug; null for something that
+    /// no change takes away.
     pub suspect: Option<String>,
     /// A clause that can follow `because`.
     pub clause: String,
@@ -67,13 +67,14 @@ pub struct Proof {
 pub struct ProvedCause {
     /// The kind of thing that it is.
     pub kind: SuspectKind,
-    /// A `key=value`, the number of a fault, step or workload, a record's id, or a fault of Kafka.
+    /// A `key=value`, the number of a fault, step or workload, a record's id, or a Kafka bug.
     pub name: String,
     /// Its part in the harm.
     pub role: CauseRole,
     /// The time at which it first came into play, in ns of simulated time. Settings have none.
     pub at_ns: Option<u64>,
-    /// The whole change that took the harm away, with [`Proof::left_out`]. For [`CauseRole::Enough`], it undoes all such causes.
+    /// The whole change that took the harm away, including the proof's `left_out`. If `role` is `enough`, it
+    /// undoes all causes with that role.
     pub undone_by: RunEdit,
     /// A sentence with that change and the runs that were made.
     pub evidence: String,
@@ -90,11 +91,11 @@ pub enum SuspectKind {
     Step,
     /// A config, or a field of the scenario.
     Setting,
-    /// The clients of a workload, or their conduct.
+    /// The clients of a workload, or their behavior.
     Client,
     /// A single record.
     Record,
-    /// A known fault or flaw of Apache Kafka.
+    /// A known bug or flaw of Apache Kafka.
     Kafka,
 }
 
@@ -113,7 +114,7 @@ pub enum CauseRole {
     Prolonged,
 }
 
-/// A change that was tried and prevents a harm.
+/// A fix: a change that was tried and prevents a harm.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Cure {
@@ -130,15 +131,15 @@ pub struct Cure {
     pub command: Option<String>,
 }
 
-/// The work that went into the proofs and cures of a run.
+/// The work that went into the proofs and fixes of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ProofEffort {
     /// The number of times that the run was repeated.
     pub reruns: u32,
-    /// The limit of that number.
+    /// The most reruns that were allowed.
     pub reruns_max: u32,
-    /// The reason why not everything was tried, if so.
+    /// The reason why the proof ended early; null if it did not.
     pub cut_short: Option<CutShort>,
 }
 

@@ -18,11 +18,11 @@ pub struct RealRecord {
     pub outcome: Outcome,
     /// The simulated runs, from the real run's seed upwards.
     pub simulated: Vec<Outcome>,
-    /// The number of those that [are like](Outcome::count_alike) the real one.
+    /// The number of simulated runs that are like the real one.
     pub alike: usize,
-    /// The known faults of Kafka whose violations in the simulator the real run has too.
+    /// The known Kafka bugs whose simulated violations the real run has too.
     pub shown: Vec<String>,
-    /// The checkers that need to look into a broker, and the events in `expect.reached` that do.
+    /// The checkers, and the events in `expect.reached`, that were skipped because they need a broker's inner state.
     pub not_judged: Vec<String>,
 }
 
@@ -40,7 +40,7 @@ pub struct Outcome {
     pub stuck: bool,
     /// The violations of the properties that both kinds of run judge.
     pub violations: u64,
-    /// Those properties, and the expectations that were not met.
+    /// The names of the violated properties, and the expectations that were not met.
     pub failures: trial_sorted::SortedSet<String>,
     /// The longest time until an acknowledgement, in ns.
     pub slowest_write_ns: u64,

@@ -17,9 +17,9 @@ pub const SCHEMA: &str = "trial.run/1";
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
-    /// Every invariant and every expectation held.
+    /// Any violations were expected, and every expectation was met.
     Pass,
-    /// An invariant or expectation failed.
+    /// There was an unexpected violation or an unmet expectation, or the run was `stopped`.
     #[default]
     Fail,
 }
@@ -28,14 +28,15 @@ pub enum Verdict {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RunRecord {
-    /// [`SCHEMA`].
+    /// `trial.run/1`.
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
     /// The scenario's one-sentence description.
     pub about: String,
-    /// The engine: `world` or `turmoil` (simulated time), `tcp`, `remote` (an external cluster) or `real` (brokers
-    /// that Trial started). With the last three, all "simulated" times in this record are real.
+    /// The engine: `world` (the simulator), `turmoil` (simulated sockets), `tcp` (loopback sockets), `remote`
+    /// (a real cluster) or `real` (brokers that Trial started). With `tcp` and `remote`, all "simulated"
+    /// times in this record are real. With `real`, they are on the brokers' clock.
     pub engine: String,
     /// The hardware cost profile; `zero-cost` makes all operations free.
     pub profile: String,
@@ -44,7 +45,7 @@ pub struct RunRecord {
     /// The scenario variant, e.g. `group.protocol=consumer, transaction.version=1`; empty if there are none.
     #[serde(default)]
     pub variant: String,
-    /// The version of Kafka that the scenario or a flag chose; empty if none did, which means 4.1.
+    /// The version of Kafka that the scenario or a flag chose, such as `4.4`; absent if none did, which means 4.1.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub kafka: String,
     /// The commit that the binary was built from, or `unknown`.
@@ -64,8 +65,8 @@ pub struct RunRecord {
     /// A sentence for each default of Trial that is kinder than Kafka's, and that mattered.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kinder_defaults: Vec<String>,
-    /// The rolling hash over every input and effect, as 32 hex digits. Not reproducible for real-time runs,
-    /// and empty for external clusters.
+    /// The rolling hash over every input and effect, as 32 hex digits. On one engine, equal hashes mean
+    /// identical runs. It never repeats with `tcp`, and is empty with `remote` and `real`.
     pub trace_hash: String,
     /// Duration of the run, in ns of simulated time.
     pub simulated_ns: u64,
@@ -76,12 +77,12 @@ pub struct RunRecord {
     pub events: u64,
     /// Requests sent.
     pub rpcs: u64,
-    /// Records scheduled: the rate times the time from warm-up to the end of the load. Exceeds `sent_records`
-    /// if producers were down, or blocked until the end.
+    /// Records that `produce` workloads planned: the rate times the time from warm-up to the end of the load.
+    /// With no other workloads, it exceeds `sent_records` if producers were down, or blocked until the end.
     pub scheduled_records: u64,
-    /// Records handed to producers.
+    /// Records that all workloads handed to producers, including records written again.
     pub sent_records: u64,
-    /// Records acknowledged.
+    /// Records acknowledged, including those in transactions that later aborted.
     pub acked_records: u64,
     /// The same by topic, in the record of one cluster. The JSON form leaves it out.
     #[serde(skip)]
@@ -90,7 +91,7 @@ pub struct RunRecord {
     pub failed_records: u64,
     /// Failed records, by Kafka error name.
     pub failures: SortedMap<String, u64>,
-    /// The brokers' errors behind those failures.
+    /// The brokers' errors behind `failures`.
     #[serde(default)]
     pub broker_errors: Vec<BrokerError>,
     /// Acknowledged records missing from the log in the final audit, regardless of `acks`. With `acks=all`
@@ -114,45 +115,47 @@ pub struct RunRecord {
     /// The records that services dropped, failed on or made too many of.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mishandled: Vec<crate::Mishandled>,
-    /// The services' accounts of their violations.
+    /// The services' own explanations of their violations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accounts: Vec<crate::Account>,
-    /// The properties and expectations that stand in this cluster's record, but are about several clusters.
+    /// The properties and expectations in this record that are about several clusters, such as those of
+    /// failovers. The first cluster's record holds them, but they fail only the whole run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub between_clusters: Vec<String>,
     /// The periods in which a producer's `send()` blocked, so that later records were overdue.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocked_sends: Vec<crate::ClientPeriod>,
-    /// The parts of those periods in which the producer reported that `buffer.memory` was used up.
+    /// The parts of `blocked_sends` in which the producer reported that `buffer.memory` was used up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub full_buffers: Vec<crate::ClientPeriod>,
-    /// The periods in which a name or an address kept one host from another, earliest first.
+    /// The periods in which a name or an address kept one host from reaching another, earliest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub address_problems: Vec<crate::AddressProblem>,
-    /// The consumer groups.
+    /// One entry per consumer group, and per `consume` workload without a group.
     #[serde(default)]
     pub groups: Vec<GroupFigures>,
     /// The transactional ids whose producers were fenced.
     #[serde(default)]
     pub fenced: Vec<Fencing>,
-    /// The lag of each group that has a bound.
+    /// The lag of each group that `expect.lag_max` judged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lags: Vec<crate::GroupLag>,
     /// The hosts that a supervisor restarted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub restarts: Vec<crate::Restarts>,
-    /// The producer ids of each broker, if there are many or the scenario is about them.
+    /// The producer ids of each broker, as `ProducerIdCount` counts them. Absent unless a count reaches
+    /// 10,000, or the scenario has `records_per_producer` or `producer_ids_max`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub producer_ids: Vec<crate::ProducerIds>,
     /// Records that consumers read (a record read by two consumers counts twice).
     pub read_records: u64,
-    /// Transaction outcomes, as seen by clients.
+    /// Transaction outcomes, as seen by clients. A transaction is not counted if its process died before it ended.
     #[serde(default)]
     pub transactions: Transactions,
-    /// Results per pipeline.
+    /// Results per pipeline, in the order of the file.
     #[serde(default)]
     pub pipelines: Vec<PipelineRecord>,
-    /// Results per share group.
+    /// Results per share group whose members have fetched.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub share_groups: Vec<crate::ShareGroupRecord>,
     /// The figures of each service.
@@ -171,13 +174,14 @@ pub struct RunRecord {
     /// The external cluster, if the run used one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guest: Option<GuestRecord>,
-    /// The comparison with the simulator, if the brokers were real ones that Trial started.
+    /// The comparison with the simulator; only with `--real`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real: Option<crate::RealRecord>,
     /// The comparison with the scenario's `[[observed]]` entries, by time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<crate::ComparedChange>,
-    /// The first few violations of each property and known cause, in the order in which they were found.
+    /// The first five violations of each property and known cause, in the order in which they were found.
+    /// `violation_counts` counts them all.
     pub violations: Vec<ViolationRecord>,
     /// The number of all violations, by property and known cause.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -185,25 +189,26 @@ pub struct RunRecord {
     /// The kinds of harm that the scenario demands.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expected_harms: Vec<ExpectedHarm>,
-    /// The known faults of Kafka that struck, and other known causes of violations, earliest first.
+    /// The known Kafka bugs that struck, and other known causes of violations, earliest first.
     #[serde(default)]
     pub causes: Vec<CauseRecord>,
     /// Losses and duplicates that a setting allows. They are not violations.
     #[serde(default)]
     pub notes: Vec<Note>,
-    /// Sentences on restarts, producer ids and what the end of the run cut short. They do not affect the verdict.
+    /// Sentences on unfinished admin steps, slow consumers, restarts and producer ids. They do not affect the verdict.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<String>,
-    /// The reason why Trial stopped the run early: it reached its memory budget. The checks at the end of a run were
-    /// then not made.
+    /// The reason why the run is undecided: it reached its memory budget before the final checks, or a run on
+    /// real brokers could not be judged. `verdict` is then `fail`, but only `violations` say anything about
+    /// the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
-    /// The names of the Kafka faults that were mended, or just `all`.
+    /// The names of the Kafka bugs that were fixed for this run, or just `all`.
     #[serde(default)]
     pub mended: Vec<String>,
     /// The scenario's expectations and whether they were met.
     pub expectations: Vec<Expectation>,
-    /// The results of the alert rules, if any were given.
+    /// The results of the alert rules; only with `--alerts`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alerts: Option<Alerts>,
     /// Names of the enabled checkers.
@@ -218,7 +223,7 @@ pub struct RunRecord {
     /// Every outage, earliest first.
     #[serde(default)]
     pub outages: Vec<Outage>,
-    /// The partition that was without a leader for longest.
+    /// The partition that was without a leader for longest; null if none was.
     #[serde(default)]
     pub leaderless: Option<Leaderless>,
     /// The command that repeats the run, for the page. The JSON form leaves it out, so that it does not depend
@@ -230,7 +235,7 @@ pub struct RunRecord {
     pub confirm: Option<String>,
     /// The parts of the outages in which producers waited, per partition.
     pub unavailability: Vec<Unavailability>,
-    /// One entry per [`Series::interval_ns`] of simulated time.
+    /// Counts and latencies over time.
     pub series: Series,
     /// Host states, faults and trace events over time.
     pub timeline: Timeline,
@@ -244,7 +249,7 @@ pub struct RunRecord {
     pub drawn_scenario: Option<String>,
     /// Intermediate trace hashes, for finding where two runs diverge: (events, ns of simulated time, hash).
     pub checkpoints: Vec<(u64, u64, String)>,
-    /// The chains of causes, if the run was repeated with recording on.
+    /// The chains of causes; only in a red run that could be explained.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<crate::Explanation>,
     /// The frames of the page's slider. The JSON form leaves them out.
@@ -291,7 +296,7 @@ pub struct GuestRecord {
     pub prefix: String,
     /// Checkers skipped because they need access to broker internals.
     pub not_judged: Vec<String>,
-    /// Parts of the scenario that were skipped.
+    /// Skipped parts of the scenario, and topic settings that the cluster refused, with the reasons.
     pub skipped: Vec<String>,
     /// Resources that could not be cleaned up, with the reason.
     pub left_behind: Vec<String>,
@@ -357,7 +362,7 @@ pub struct OutsideTraffic {
     /// Answered requests to commit offsets.
     #[serde(default)]
     pub offset_commits: OffsetCommits,
-    /// [`OutsideTraffic::NOT_JUDGED`].
+    /// The limits of the verdict, in words.
     #[serde(default)]
     pub not_judged: String,
 }
@@ -391,7 +396,7 @@ pub struct OffsetCommits {
     pub refused: u64,
 }
 
-/// The results of one pipeline.
+/// The results of one pipeline. The counts are what a `read_committed` consumer finds at the end.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct PipelineRecord {
@@ -405,9 +410,9 @@ pub struct PipelineRecord {
     pub to: String,
     /// Records in the input topic.
     pub inputs: u64,
-    /// Inputs below the group's committed offsets.
+    /// Inputs below the group's committed offsets ("read" in the summary).
     pub committed: u64,
-    /// Records written, excluding aborted transactions.
+    /// Output records, including duplicates but not aborted ones ("written" in the summary).
     pub outputs: u64,
     /// Inputs below the committed offset that have no output.
     pub lost: u64,
@@ -431,7 +436,7 @@ pub struct ViolationRecord {
     pub trace: Vec<String>,
     /// True if the scenario expects this violation or allows its cause.
     pub expected: bool,
-    /// The name of the violation's entry in [`RunRecord::causes`], if the cause is known.
+    /// The `name` of its entry in `causes`; null if the cause is not known.
     #[serde(default)]
     pub cause: Option<String>,
     /// The facts for code to act on. The JSON form leaves them out.
@@ -443,11 +448,11 @@ pub struct ViolationRecord {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ViolationCount {
-    /// [`ViolationRecord::property`].
+    /// The property's name.
     pub property: String,
-    /// [`ViolationRecord::cause`].
+    /// The `name` of the entry in `causes`; null if the cause is not known.
     pub cause: Option<String>,
-    /// Their number, including those that [`RunRecord::violations`] leaves out.
+    /// Their number, including those that `violations` leaves out.
     pub count: u64,
 }
 
@@ -456,41 +461,41 @@ pub struct ViolationCount {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(tag = "is", rename_all = "kebab-case")]
 pub enum ExpectedHarm {
-    /// `expect.violations`.
+    /// The violations that `expect.violations` lists.
     Violations,
-    /// `expect.shows`.
+    /// The Kafka bugs that `expect.shows` lists.
     KafkaFault,
-    /// `expect.failed_min`.
+    /// Failed records, which `expect.failed_min` demands.
     Failed,
-    /// A pipeline's `lost_min`.
+    /// Lost records, which a pipeline's `lost_min` demands.
     PipelineLost {
         /// The pipeline's consumer group.
         group: String,
     },
-    /// A pipeline's `duplicated_min`.
+    /// Duplicates, which a pipeline's `duplicated_min` demands.
     PipelineDuplicated {
         /// The pipeline's consumer group.
         group: String,
     },
 }
 
-/// A known fault of Kafka, unclean election or power failure.
+/// A known cause of violations, such as a Kafka bug, an unclean election or a power failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CauseRecord {
     /// The name, as in `expect.allow`.
     pub name: String,
-    /// The fault's number in `docs/found-in-kafka.md`, if it is a known fault of Kafka.
+    /// The bug's number in `docs/found-in-kafka.md`; null if the cause is not a Kafka bug.
     pub kafka_fault: Option<u8>,
     /// A one-sentence description.
     pub title: String,
     /// The first occurrence, in ns of simulated time.
     pub at_ns: u64,
-    /// The facts of the first few occurrences.
+    /// The facts of up to three occurrences.
     pub evidence: Vec<String>,
     /// The number of occurrences.
     pub count: u64,
-    /// The number of violations that match its signature.
+    /// The number of violations that match it, including unlisted ones.
     pub violations: u64,
     /// True if the scenario allows these violations.
     pub allowed: bool,
@@ -557,11 +562,11 @@ pub struct Expectation {
 pub struct Latencies {
     /// From the intended send time to the acknowledgement.
     pub produce: Distribution,
-    /// From the intended send time to a consumer's read.
+    /// From the intended send time to each read. Records sent before their consumers had the partition are left out.
     pub end_to_end: Distribution,
 }
 
-/// A distribution of times in ns of simulated time (HDR, three significant digits).
+/// A distribution of times in ns of simulated time (HDR, three significant digits). All values are 0 if `count` is 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Distribution {
@@ -581,11 +586,11 @@ pub struct Distribution {
     pub p99_99: u64,
     /// Maximum.
     pub max: u64,
-    /// Points of the whole curve: (quantile in millionths, value).
+    /// Points of the whole curve: (quantile in millionths, ns). Quantiles run from 0 to 1,000,000.
     pub curve: Vec<(u32, u64)>,
 }
 
-/// The size of the produced data before and after batching and compression.
+/// The size of the produced data before and after batching and compression. The ratio is `record_bytes / batch_bytes`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CompressionFigures {
@@ -628,25 +633,29 @@ impl CompressionFigures {
     }
 }
 
-/// A period in which a partition had records waiting but acknowledged none.
+/// A part of an outage in which a partition had records waiting but acknowledged none. A record starts to
+/// wait when the producer gets it. If `send()` was blocked, it starts when it is due; if the producer was
+/// paused, when that resumes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Unavailability {
     /// The partition, such as `topic-0`.
     pub partition: String,
-    /// The faults that caused it, as described on the timeline, separated by semicolons.
+    /// The faults that caused it, worded as in `timeline.faults` and separated by `; `.
     pub fault: String,
-    /// The reasons in words, separated by semicolons.
+    /// The reasons in words, separated by `; `.
     #[serde(default)]
     pub reason: String,
-    /// Start of the outage, in ns of simulated time: the last acknowledgement, or the time the first waiting
-    /// record was handed to a producer, whichever is later.
+    /// The last acknowledgement before the gap, or the time at which the first record started to wait,
+    /// whichever is later.
     pub from_ns: u64,
-    /// The first acknowledgement after the outage; `None` if there was none.
+    /// The first acknowledgement after the gap, or the time of recovery if none followed; null if the
+    /// partition did not recover.
     pub to_ns: Option<u64>,
 }
 
-/// Time series of a run. Every vector has one entry per interval.
+/// Time series of a run. Each array has one entry per interval: entry `i` starts at `i * interval_ns`, and
+/// the last one ends with the run. A latency is 0 if its interval has no records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Series {
@@ -741,7 +750,7 @@ pub struct AimedFault {
     pub what: String,
     /// The number of requests that it hit.
     pub fired: u64,
-    /// The time of the first, in ns of simulated time.
+    /// The time of the first hit, in ns of simulated time; null if it never fired.
     pub first_ns: Option<u64>,
 }
 
@@ -775,9 +784,10 @@ impl FaultSpan {
 pub struct TimelineEvent {
     /// Time of the event, in ns of simulated time.
     pub at_ns: u64,
-    /// The host that emitted the event.
+    /// The host that emitted the event; empty for a note that belongs to no host, such as one about this list.
     pub host: String,
-    /// The event kind, e.g. `leader-elected`.
+    /// The kind of event as in `expect.reached`, such as `leader-elected`. It can also be a note, such as
+    /// `partition-offline`, `partition-online` or `supervisor-restart`.
     pub kind: String,
     /// The full trace line.
     pub what: String,

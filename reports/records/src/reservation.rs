@@ -14,7 +14,7 @@ pub struct Reservation {
     pub what: String,
 }
 
-/// The kinds of [`Reservation`].
+/// The kinds of reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -23,7 +23,7 @@ pub enum ReservationKind {
     FaultSkipped,
     /// A written fault found no target, or its request never came.
     FaultMissed,
-    /// A setting that decides what is delivered was not obeyed.
+    /// A setting that decides what is delivered is not supported.
     SettingIgnored,
     /// A documented difference from the original could change the result of an expectation.
     KnownDifference,

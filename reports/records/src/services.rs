@@ -144,8 +144,8 @@ impl<'de> Deserialize<'de> for ServiceRecords {
     }
 }
 
-/// Rows that a service wrote, with hashes by which two runs can be compared: the committed records of a stream,
-/// or the last row of each key of a table.
+/// The rows that a service wrote: the committed records of a stream, or the last row of each key of a table.
+/// Campaigns compare runs by the hashes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ResultSet {
@@ -155,17 +155,17 @@ pub struct ResultSet {
     pub is_table: bool,
     /// The number of rows.
     pub row_count: u64,
-    /// A hash of their keys and values, in any order.
+    /// A hash of the rows' keys and values, regardless of their order.
     pub digest: String,
-    /// The same for the records that producers wrote upstream, with their timestamps.
+    /// A hash of the records that producers wrote upstream, with their timestamps.
     pub input_digest: String,
-    /// The same with their partitions.
+    /// Like `input_digest`, with the records' partitions.
     #[serde(default)]
     pub placement_digest: String,
     /// True if its writer, or one that feeds it, ended with unread input.
     #[serde(default)]
     pub is_partial: bool,
-    /// The first rows by event time.
+    /// The first ten rows by event time.
     pub rows: Vec<ResultRow>,
 }
 

@@ -9,7 +9,7 @@ use super::Distribution;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ShareGroupRecord {
-    /// The group.
+    /// The `group.id`.
     pub group: String,
     /// The records that a worker accepted.
     pub accepted: u64,
@@ -21,19 +21,19 @@ pub struct ShareGroupRecord {
     pub unfinished: u64,
     /// The deliveries that were not a record's first.
     pub redelivered: u64,
-    /// Those of them that a replaced leader made after the record was finished.
+    /// The redeliveries that a replaced leader made after the record was finished.
     pub by_deposed_leaders: u64,
-    /// The acknowledgements that were refused because the worker no longer held the record.
+    /// The acknowledged records that were answered with `INVALID_RECORD_STATE`, because the worker no longer held them.
     pub refused: u64,
     /// The records in the dead letter queue.
     pub dead_letters: u64,
-    /// The records that were archived after the write to that queue had failed.
+    /// The records that were archived after the write to the dead letter queue had failed.
     pub dead_letters_lost: u64,
-    /// The most workers that fetched at one time.
+    /// The most workers that had a share session at one time.
     pub workers: u64,
     /// The average number of workers that held records, in hundredths.
     pub busy_hundredths: u64,
-    /// The average number of workers that held none, in hundredths.
+    /// The average number of workers that held no records, in hundredths.
     pub idle_hundredths: u64,
     /// From the intended send time until the acceptance reached a broker.
     #[serde(default)]

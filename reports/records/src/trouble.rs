@@ -16,7 +16,7 @@ pub enum Trouble {
     },
     /// An expectation of the scenario was not met.
     Unmet {
-        /// [`crate::Expectation::what`].
+        /// The expectation's `what`.
         what: String,
     },
     /// Acknowledged records are not in the log, or inputs of a pipeline have no output.
@@ -35,7 +35,7 @@ pub enum Trouble {
     Outage {
         /// The kind of thing that was out.
         kind: OutageKind,
-        /// [`crate::Outage::name`].
+        /// The outage's `name`.
         name: String,
         /// The partition that was asked about, if only one was.
         partition: Option<String>,
@@ -46,7 +46,7 @@ pub enum Trouble {
     },
     /// Records waited, and no member of a group read any.
     Stall {
-        /// [`crate::GroupFigures::name`].
+        /// The group's `name` in `groups`.
         group: String,
         /// Its start.
         from_ns: u64,
@@ -55,7 +55,7 @@ pub enum Trouble {
     },
     /// A group's lag went above its bound.
     Lag {
-        /// [`crate::GroupLag::group`].
+        /// The `group` of its entry in `lags`.
         group: String,
     },
     /// A write took long.
@@ -69,9 +69,9 @@ pub enum Trouble {
     },
     /// A service mishandled records.
     Mishandled {
-        /// The way in which it did.
+        /// The way in which they were mishandled.
         how: Mishandling,
-        /// [`Mishandled::by`].
+        /// The query or share group, as in `mishandled`.
         by: String,
     },
 }
@@ -82,13 +82,13 @@ pub enum Trouble {
 pub struct Mishandled {
     /// The way in which they were mishandled.
     pub how: Mishandling,
-    /// The part that did it, such as `query per_window`.
+    /// The query or share group that did it, such as `query per_window`.
     pub by: String,
     /// The number of records.
     pub count: u64,
     /// The time by which the first of them was mishandled, in ns of simulated time.
     pub first_ns: u64,
-    /// A clause about the first of them, or about the way in which it came to that.
+    /// A clause about the first of them, or about how it happened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub example: Option<String>,
     /// The error for which the service stopped for good, if it did.
@@ -100,7 +100,7 @@ pub struct Mishandled {
     /// The service's settings that may be to blame.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub settings: Vec<SuspectSetting>,
-    /// A process whose work was cut short, from the start of that work until another took it up.
+    /// The host that held a task from `from_ns` and lost it with uncommitted work. The task started again at `to_ns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interrupted: Option<crate::ClientPeriod>,
 }
@@ -115,7 +115,7 @@ pub struct SuspectInput {
     pub offset: i64,
     /// The facts that set it apart, such as its key and event time.
     pub marks: String,
-    /// Its effect, as a predicate.
+    /// Its effect, in words.
     pub effect: String,
 }
 
@@ -125,11 +125,12 @@ pub struct SuspectInput {
 pub struct SuspectSetting {
     /// The setting, as `key=value`.
     pub setting: String,
-    /// Its effect, as a predicate.
+    /// Its effect, in words that follow the setting.
     pub effect: String,
 }
 
-/// The way in which one of its violations came about, as a service tells it. `trial why` starts from it.
+/// A service's own explanation of an entry in `violations`, which has the same `property` and `at_ns`.
+/// `trial why` starts from it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Account {
@@ -162,7 +163,7 @@ impl Mishandled {
     }
 }
 
-/// The kinds of [`Mishandled`].
+/// The ways in which records are mishandled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -191,7 +192,7 @@ pub struct SuspectRecord {
     pub number: u64,
     /// The time at which it was sent, in ns of simulated time.
     pub sent_ns: u64,
-    /// A noun phrase with its key and place, and what sets it apart.
+    /// Its key, its place and what sets it apart, in words.
     pub what: String,
 }
 

@@ -14,17 +14,17 @@ const FAULTS_MAX: usize = 40;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Explanation {
-    /// The chains, gravest first.
+    /// One chain for each harm, gravest first.
     pub chains: Vec<Chain>,
     /// The faults that were injected, by number.
     pub faults: Vec<FaultWeight>,
     /// For a green session with external clients: what its verdict covers, its faults, and what to ask next.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside: Option<Chain>,
-    /// The changes that prevent the first chain's harm, safe ones first; `None` if none was sought.
+    /// The fixes for the first chain's harm, safe ones first; absent if none was sought.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cures: Option<Vec<crate::Cure>>,
-    /// The repetitions behind the proofs and cures; `None` if everything here is a guess.
+    /// The repetitions behind the proofs and fixes; absent if everything here is a guess.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effort: Option<crate::ProofEffort>,
 }
@@ -33,7 +33,7 @@ pub struct Explanation {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Chain {
-    /// The harm and its proved causes, or else a guess that is called one.
+    /// The harm and its proved causes, or else a guess that is marked as one.
     pub headline: String,
     /// The cluster in which the harm came about, if there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,7 +41,7 @@ pub struct Chain {
     /// The harm alone, as a clause.
     #[serde(default)]
     pub harm: String,
-    /// The harm in a form that can be measured in other runs.
+    /// The harm for programs; `is` names its kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trouble: Option<crate::Trouble>,
     /// The time by which the harm had begun or become certain, in ns of simulated time. No cause is later.
@@ -51,20 +51,22 @@ pub struct Chain {
     pub steps: Vec<ChainStep>,
     /// The properties and expectations whose failure it explains.
     pub explains: Vec<String>,
-    /// The settings that it suspects, as `key=value`. A proof takes out those that it rules out, and adds its own.
+    /// The settings behind the harm, as `key=value`: the proved ones if the chain has a `proof`, and
+    /// otherwise the suspected ones.
     pub settings: Vec<String>,
-    /// The numbers of the faults that it names.
+    /// The numbers of the faults behind the harm: the proved ones if the chain has a `proof`, and otherwise
+    /// the suspected ones.
     pub faults: Vec<usize>,
-    /// The hosts of the clients whose conduct it suspects, such as a slow consumer.
+    /// The hosts of the clients that it suspects, such as a slow consumer. They are not proved causes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clients: Vec<String>,
-    /// The single records that it suspects.
+    /// The single records that it suspects. They are not proved causes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub records: Vec<crate::SuspectRecord>,
-    /// The clauses in which it blames its suspects.
+    /// The clauses in which it blames its suspects. They are not proved.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blames: Vec<crate::Blame>,
-    /// The settings that decided something, those nearest to the harm first.
+    /// The settings that decided something, those nearest to the harm first. They are not proved causes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub decided: Vec<crate::DecidedSetting>,
     /// The outcome of testing its suspects, if they were tested.
@@ -77,7 +79,7 @@ pub struct Chain {
     pub complete: bool,
 }
 
-/// One link of a [`Chain`].
+/// One link of a chain of causes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ChainStep {
@@ -87,7 +89,7 @@ pub struct ChainStep {
     pub what: String,
 }
 
-/// A row in the table of which faults mattered.
+/// A fault, and whether it mattered.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct FaultWeight {
@@ -99,9 +101,9 @@ pub struct FaultWeight {
     pub what: String,
     /// True if a chain names it.
     pub in_chain: bool,
-    /// True if it is a proved cause, false if the harm stays without it; `None` if neither was shown.
+    /// True if it is a proved cause, false if the harm stays without it; null if neither was shown.
     pub mattered: Option<bool>,
-    /// The result of the run without it.
+    /// The result of the run without it; null if that was not tested.
     pub without: Option<String>,
 }
 

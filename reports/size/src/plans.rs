@@ -51,7 +51,7 @@ pub struct ManagedCluster {
     /// Clauses about its price that a comparison needs, such as `has tiered storage`.
     #[serde(default)]
     pub remarks: Vec<String>,
-    /// The sum of `costs`; `None` if it cannot take the load.
+    /// The sum of `costs`; null if it cannot take the load.
     pub usd_per_month: Option<f64>,
     /// The monthly bill.
     pub costs: Vec<CostItem>,
@@ -65,7 +65,7 @@ pub struct ManagedCluster {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ConsumerPlan {
-    /// The topic of a list whose partitions get the most records. The other figures are then for it alone.
+    /// For a list of topics, the one whose partitions get the most records. The other figures are then for it alone.
     #[serde(default)]
     pub topic: Option<String>,
     /// The time per record.
@@ -86,7 +86,7 @@ pub struct ConsumerPlan {
     pub simulated_consumers: u32,
     /// The median from sending until the record's batch is processed.
     pub processed_p50_ns: Option<u64>,
-    /// The p99 of the same.
+    /// The p99 from sending until the record's batch is processed.
     pub processed_p99_ns: Option<u64>,
     /// True if the run was too short for the longest waits to build up.
     pub is_cut_short: bool,
@@ -134,7 +134,7 @@ pub struct Milestone {
 pub struct Replay {
     /// The stretch of history that it reads.
     pub history_s: f64,
-    /// The size of that, as stored.
+    /// The stored size of that history.
     pub bytes: u64,
     /// The number of its consumers.
     pub consumers: u32,
@@ -142,13 +142,13 @@ pub struct Replay {
     pub is_remote: bool,
     /// True if they hold themselves back to `bytes_per_s`.
     pub is_paced: bool,
-    /// The configs that they have besides the answer's.
+    /// Their configs, in addition to those of the answer.
     pub settings: SortedMap<String, String>,
     /// Their speed together.
     pub bytes_per_s: f64,
     /// Extrapolated: seconds until they have read `bytes`.
     pub extrapolated_read_s: Option<f64>,
-    /// Extrapolated: seconds until they reach the newest record; `None` if they never do at the peak.
+    /// Extrapolated: seconds until they reach the newest record; null if they never do at the peak.
     pub extrapolated_catch_up_s: Option<f64>,
     /// The peak load meanwhile.
     pub run: SizingRun,
@@ -164,7 +164,7 @@ pub struct Expansion {
     pub bytes_each: u64,
     /// The speed at which each copies, including the records that keep arriving.
     pub bytes_per_s: f64,
-    /// Extrapolated: seconds until all are in sync; `None` if they never are at the peak.
+    /// Extrapolated: seconds until all are in sync; null if they never are at the peak.
     pub extrapolated_s: Option<f64>,
     /// The peak load meanwhile.
     pub run: SizingRun,
@@ -211,7 +211,7 @@ pub struct TopicCost {
     pub name: String,
     /// The bytes per second that its producers send at the peak.
     pub peak_bytes_per_s: f64,
-    /// The same on average.
+    /// The bytes per second that its producers send on average.
     pub average_bytes_per_s: f64,
     /// The billed traffic of its producers, followers and consumers, on average.
     pub between_zones_bytes_per_s: f64,
@@ -229,7 +229,7 @@ pub struct TopicCost {
     pub is_kept_forever: bool,
     /// The most that all its replicas take on the brokers.
     pub disk_bytes: u64,
-    /// The most that it takes in the object store; `None` unless it is tiered.
+    /// The most that it takes in the object store; null unless it is tiered.
     pub store_bytes: Option<u64>,
     /// Its part of the machines.
     pub brokers_usd: f64,
@@ -237,6 +237,6 @@ pub struct TopicCost {
     pub storage_usd: f64,
     /// Its traffic.
     pub traffic_usd: f64,
-    /// The sum of those three.
+    /// The sum of `brokers_usd`, `storage_usd` and `traffic_usd`.
     pub usd_per_month: f64,
 }

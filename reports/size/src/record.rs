@@ -8,11 +8,13 @@ use crate::{BrokerPod, ConsumerPlan, ErrorBand, Expansion, Growth, ManagedCluste
 /// The value of [`SizeRecord::schema`].
 pub const SCHEMA: &str = "trial.size/1";
 
-/// A cluster for a load, with the evidence: the given one, or the cheapest that a search found.
+/// The result of `trial size`: the given cluster or the cheapest that a search found, with the evidence.
+/// Loads are in records per second, and headroom is a share of the peak. Keys that begin with `extrapolated_`
+/// were not run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SizeRecord {
-    /// [`SCHEMA`].
+    /// `trial.size/1`.
     pub schema: String,
     /// The commit that Trial was built from.
     pub commit: String,
@@ -24,24 +26,25 @@ pub struct SizeRecord {
     pub met: bool,
     /// True if the user stopped the search. Parts of the record may then be empty.
     pub interrupted: bool,
-    /// The peak load.
+    /// The peak load, in records per second.
     pub rate: f64,
     /// The mean size of a record before compression.
     pub record_bytes: u64,
-    /// True if no sample of the records was given, so that no ratio of compression says anything about them.
+    /// True if no sample of the records was given. The saving of a codec is then only an example.
     #[serde(default)]
     pub made_up_records: bool,
     /// The goal for the p99 of producing.
     pub p99_goal_ns: Option<u64>,
     /// The cluster.
     pub cluster: SizedCluster,
-    /// The load it could take on top, as a share of the peak: the lower of the next two. Negative if it falls
-    /// short.
+    /// The extra load that it could take in its weakest state, as a share of the peak: the lower of
+    /// `throughput_headroom` and `space_headroom`. Negative if it falls short.
     pub headroom: Option<f64>,
-    /// The load that it could carry on top within the goal.
+    /// The extra load that it could carry within the goal, as a share of the peak.
     #[serde(default)]
     pub throughput_headroom: Option<f64>,
-    /// The load that its disks have room for on top; `None` if a given cluster's retention is not known.
+    /// The extra load that its disks have room for, as a share of the peak; null if a given cluster's
+    /// retention is not known.
     pub space_headroom: Option<f64>,
     /// The chance that real machines meet the goal at the peak, from the model's errors on published runs.
     #[serde(default)]
@@ -65,11 +68,12 @@ pub struct SizeRecord {
     pub rests_on: Vec<String>,
     /// Rules of thumb, applied to the cluster.
     pub rules: Vec<Rule>,
-    /// Other clusters and settings.
+    /// Cheaper and safer clusters and settings, each of which was run. `--sweep` adds more.
     pub alternatives: Vec<Alternative>,
-    /// The monthly bill; empty if the machine has no price.
+    /// The monthly bill for machines, volumes, an object store and traffic between zones; empty if the
+    /// machine has no price.
     pub costs: Vec<CostItem>,
-    /// Kafka configs, by the file they belong in.
+    /// Configs for brokers and clients, by the file they belong in.
     pub settings: SortedMap<String, SortedMap<String, String>>,
     /// The model's error on published runs, for the slowest run at the peak.
     #[serde(default)]
@@ -80,19 +84,19 @@ pub struct SizeRecord {
     /// The same load on managed services.
     #[serde(default)]
     pub managed: Vec<ManagedCluster>,
-    /// The consumers for a given time per record.
+    /// The consumers for a given time per record. Null unless asked for.
     #[serde(default)]
     pub consumers: Option<ConsumerPlan>,
-    /// The times at which a growing load reaches the cluster's limits.
+    /// The times at which a growing load reaches the cluster's limits. Null unless asked for.
     #[serde(default)]
     pub growth: Option<Growth>,
-    /// A replay at full speed, then a paced one if that lowers p99.
+    /// A replay at full speed, then a paced one if that lowers p99. Empty unless asked for.
     #[serde(default)]
     pub replays: Vec<Replay>,
-    /// The time that new brokers need to take their share.
+    /// The time that new brokers need to take their share. Null unless asked for.
     #[serde(default)]
     pub expansion: Option<Expansion>,
-    /// The brokers' pods.
+    /// The brokers' pods, whose node pools are in `node-pools.yaml`. Null unless asked for.
     #[serde(default)]
     pub kubernetes: Option<BrokerPod>,
     /// The verdict on the cluster, in one short sentence.
@@ -104,22 +108,22 @@ pub struct SizeRecord {
     /// Reasons to doubt the answer, or to act later.
     #[serde(default)]
     pub warnings: Vec<String>,
-    /// The headroom with the largest volumes that can be ordered; `None` if the disks are given.
+    /// The headroom with the largest volumes that can be ordered; null if the disks are given.
     #[serde(default)]
     pub grown_headroom: Option<f64>,
-    /// The topics of a list, the dearest first.
+    /// For a list of topics, each one's needs and its part of the bill, the most expensive first.
     #[serde(default)]
     pub topics: Vec<TopicCost>,
-    /// The changes that lower the bill, the largest first.
+    /// The changes that lower the bill, the largest first. Each held in one run at the peak.
     #[serde(default)]
     pub savings: Vec<Saving>,
     /// The options and costs that were left out for lack of a price.
     #[serde(default)]
     pub unpriced: Vec<String>,
-    /// True if this is the cluster that a careful operator would buy.
+    /// True if Trial recommends this cluster.
     #[serde(default)]
     pub is_recommended: bool,
-    /// The record of that cluster if it is another one, without alternatives and savings.
+    /// The record of the recommended cluster if that is another one, without alternatives and savings.
     #[serde(default)]
     pub recommended: Option<Box<SizeRecord>>,
 }
@@ -134,7 +138,7 @@ pub struct Saving {
     pub flags: String,
     /// The saving.
     pub usd_per_month: f64,
-    /// True if that rests on made-up records.
+    /// True if the saving rests on made-up records.
     pub is_guess: bool,
 }
 
@@ -164,7 +168,7 @@ pub struct SizedCluster {
     pub brokers: u32,
     /// Less than `brokers` if only a slice of the cluster was run, with its share of the load.
     pub simulated_brokers: u32,
-    /// The volume type; `None` for local disks.
+    /// The volume type; null for local disks.
     pub volume: Option<String>,
     /// Disk space per broker.
     pub disk_bytes: u64,
@@ -175,12 +179,12 @@ pub struct SizedCluster {
     /// The size of a stored record, in percent of its value.
     #[serde(default)]
     pub stored_percent: f64,
-    /// Machines, disks and traffic between zones.
+    /// The price of 30 days for machines, disks and traffic between zones.
     pub usd_per_month: Option<f64>,
     /// The time for which brokers keep records, if older ones are in an object store.
     #[serde(default)]
     pub local_retention_s: Option<f64>,
-    /// The most that this store holds.
+    /// The most that the object store holds.
     #[serde(default)]
     pub store_bytes: Option<u64>,
 }
@@ -197,7 +201,7 @@ pub struct Spread {
     pub p99_low_ns: u64,
     /// The highest p99.
     pub p99_high_ns: u64,
-    /// A further run, long enough for stalls to come by themselves; `None` without a latency goal, or if the
+    /// A further run, long enough for stalls to come by themselves; null without a latency goal, or if the
     /// load is too high for one.
     pub long_run: Option<SizingRun>,
 }
@@ -238,20 +242,20 @@ pub enum GoalVerdict {
 pub struct SizingRun {
     /// The condition of the cluster.
     pub state: ClusterHealth,
-    /// The offered load.
+    /// The offered load, in records per second.
     pub rate: f64,
     /// The load that was acknowledged, replicated and read.
     pub carried: f64,
     /// The result.
     pub verdict: GoalVerdict,
-    /// The median of producing; `None` if overloaded, when it only reflects the length of the run.
+    /// The median produce latency; null if overloaded, because it would only reflect the length of the run.
     pub p50_ns: Option<u64>,
-    /// The p99 of producing; `None` if overloaded.
+    /// The p99 of producing; null if overloaded.
     pub p99_ns: Option<u64>,
-    /// The p99 from producer to consumer; `None` if overloaded, or if nobody reads.
+    /// The p99 from producer to consumer; null if overloaded, or if nobody reads.
     #[serde(default)]
     pub end_to_end_p99_ns: Option<u64>,
-    /// `None` if overloaded.
+    /// The model's error for this run's p99; null if overloaded.
     #[serde(default)]
     pub band: Option<RunBand>,
     /// The utilization of each resource on the host where it is highest.
@@ -284,9 +288,9 @@ pub struct CapacityLimit {
     pub capacity: f64,
     /// The change that raises the limit.
     pub remedy: String,
-    /// A run that fails at the limit; `None` if the limit is computed or extrapolated.
+    /// A run that fails at the limit; null if the limit is computed or extrapolated.
     pub before: Option<SizingRun>,
-    /// The same run with the remedy; `None` if that did not help, so that the limit is only a suspicion.
+    /// The same run with the remedy; null if that did not help, so that the limit is only a suspicion.
     pub raised: Option<SizingRun>,
     /// The disk space per broker in that run, if the limit is disk space.
     #[serde(default)]
@@ -307,7 +311,7 @@ pub struct CapacityLimit {
 pub struct Interruption {
     /// The failure.
     pub state: ClusterHealth,
-    /// The wait with the answer's settings; `None` if records failed or never got through.
+    /// The wait with the answer's settings; null if records failed or never got through.
     pub wait_ns: Option<u64>,
     /// The wait with `settings`.
     pub shortened_ns: Option<u64>,
@@ -328,7 +332,7 @@ pub struct Restore {
     pub gain_bytes_per_s: f64,
     /// Extrapolated: seconds until all replicas are back after an outage of ten minutes.
     pub extrapolated_outage_s: Option<f64>,
-    /// Extrapolated: the same for brokers that return with empty disks.
+    /// Extrapolated: seconds until all replicas are back if the brokers return with empty disks.
     pub extrapolated_empty_s: Option<f64>,
 }
 

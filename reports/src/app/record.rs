@@ -11,15 +11,15 @@ pub const SCHEMA: &str = "trial.test/1";
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TestRecord {
-    /// [`SCHEMA`].
+    /// `trial.test/1`.
     pub schema: &'static str,
-    /// The build of Trial.
+    /// The commit that the binary was built from.
     pub commit: String,
-    /// A short name for the application, such as `pipeline.py`.
+    /// The application's name, script, jar, class or program, such as `pipeline.py`. Several are joined with `+`.
     pub app: String,
-    /// The promise that it was held to, such as `exactly-once`.
+    /// The promise that it was held to: `exactly-once`, `at-least-once` or `at-most-once`.
     pub promise: String,
-    /// The real brokers on which the tries ran, unless they were simulated.
+    /// The name and release of the real brokers on which the tries ran; absent if they were simulated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub brokers: Option<String>,
     /// The verdict.
@@ -28,11 +28,11 @@ pub struct TestRecord {
     pub reservations: Vec<crate::Reservation>,
     /// The harm and its moment in the most telling failed try, or the reason why there is no verdict.
     pub why: Option<String>,
-    /// That try's mistake and its usual fix, if the requests show it.
+    /// The mistake behind `why` and its usual fix, if the requests show it.
     pub fix: Option<String>,
     /// The name of that mistake, such as `early-commit`.
     pub mistake: Option<String>,
-    /// The command that repeats that try.
+    /// The command that repeats the most telling failed try.
     pub repeat: Option<String>,
     /// The position of that try in `tries`.
     #[serde(skip)]
@@ -43,9 +43,9 @@ pub struct TestRecord {
     pub not_checked: Vec<String>,
     /// The tries, in the order of their list.
     pub tries: Vec<TryRecord>,
-    /// The HTML report, if one was written.
+    /// The path of `report.html`; null if none was written.
     pub report: Option<PathBuf>,
-    /// The real time of the whole sweep.
+    /// The real time of all tries.
     pub wall_ns: u64,
 }
 
@@ -67,7 +67,8 @@ pub enum TestVerdict {
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TryRecord {
-    /// The name for `--only`, such as `kill-after:EndTxn`. Tries that differ only in timing or seed share it.
+    /// The name for `--only`, such as `kill-after:EndTxn`. Tries that differ only in timing, downtime, input
+    /// or seed share it.
     pub name: String,
     /// The fault, in words.
     pub about: String,
@@ -86,7 +87,7 @@ pub struct TryRecord {
     /// Its share of [`TestRecord::reservations`].
     #[serde(skip)]
     pub reservations: Vec<crate::Reservation>,
-    /// The number of inputs that were committed, or of ids that an application without input acknowledged.
+    /// The number of committed inputs. For an application that reads no topic, it counts the inputs that it accepted.
     pub inputs: u64,
     /// The number of committed outputs.
     pub outputs: u64,
@@ -102,7 +103,7 @@ pub struct TryRecord {
     pub requests: Vec<RequestRecord>,
     /// The last lines of the application's output.
     pub output: Vec<OutputLine>,
-    /// The recording, for `trial why` and `trial inspect`.
+    /// The path of the recording, for `trial why` and `trial inspect`.
     pub session: Option<PathBuf>,
     /// The simulated time that the try took.
     pub simulated_ns: u64,
@@ -138,11 +139,11 @@ pub struct HarmRecord {
     pub examples: Vec<String>,
     /// The first one's record, such as `out-0@8`, for `trial why --record`.
     pub record: Option<String>,
-    /// The inputs and outputs of the first ones.
+    /// The inputs and outputs of the first 20 cases.
     pub records: Vec<ShownRecord>,
 }
 
-/// An input or an output with its content, which may be cut short.
+/// An input or an output with its content, which is cut at 2,000 characters.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ShownRecord {
@@ -176,7 +177,7 @@ pub struct RequestRecord {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct PlannedTry {
-    /// See [`TryRecord::name`].
+    /// The name for `--only`, such as `kill-after:EndTxn`.
     pub name: String,
     /// The fault, in words.
     pub about: String,

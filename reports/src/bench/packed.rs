@@ -5,6 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Histogram, HistogramError};
 
+/// Latencies in ns, as a base64 string in HdrHistogram's compressed V2 format.
+///
 /// An encoded [`Histogram`], for records that hold many.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]

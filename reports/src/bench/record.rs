@@ -15,11 +15,11 @@ pub const BENCH_SCHEMA: &str = "trial.bench/1";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BenchRecord {
-    /// [`BENCH_SCHEMA`].
+    /// `trial.bench/1`.
     pub schema: String,
     /// The commit that the binary was built from, or `unknown`.
     pub commit: String,
-    /// Start time in UTC (RFC 3339); `None` for simulated benchmarks.
+    /// Start time in UTC (RFC 3339); absent for simulated benchmarks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started: Option<String>,
     /// The system under test.
@@ -35,7 +35,7 @@ pub struct BenchRecord {
     pub settings: Vec<BenchSetting>,
     /// The runs, in order. Empty only if the benchmark was interrupted before the first.
     pub runs: Vec<BenchRun>,
-    /// The run that the answer refers to, as an index into [`BenchRecord::runs`].
+    /// The run that the answer refers to, as an index into `runs`; absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub best: Option<usize>,
 }
@@ -44,7 +44,7 @@ pub struct BenchRecord {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BenchTarget {
-    /// The kind of system.
+    /// The kind of system. Times are real unless it is `simulated`.
     pub kind: TargetKind,
     /// A short description for the headline: `Apache Kafka at localhost:9092, 3 brokers`.
     pub name: String,
@@ -69,7 +69,7 @@ pub struct Bands {
     pub p50: [f64; 2],
     /// For the p99 latency of that run.
     pub p99: [f64; 2],
-    /// One entry for each of [`BenchRecord::runs`]; empty in older files.
+    /// One entry for each of the benchmark's `runs`; absent in older files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub runs: Vec<RunBands>,
 }
@@ -142,7 +142,7 @@ pub struct BenchSetting {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct BenchRun {
     /// A distinguishing label, such as `50000/s`, `batch.size=65536` or `zstd 3`. Empty if this is the only
-    /// run.
+    /// run. Runs with the same name are repetitions.
     pub name: String,
     /// Indicates whether the figures can be trusted.
     pub state: RunState,
@@ -152,10 +152,10 @@ pub struct BenchRun {
     pub measured_ns: u64,
     /// Results per workload, in the order the workloads were defined.
     pub loads: Vec<LoadResult>,
-    /// Real CPU time of the client process during the measurement, in ns; `None` for simulated clients.
+    /// Real CPU time of the client process during the measurement, in ns; absent for simulated clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_cpu_ns: Option<u64>,
-    /// The delays that quotas imposed during warm-up and measurement; `None` if there were none.
+    /// The delays that quotas imposed during warm-up and measurement; absent if there were none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub throttled: Option<Throttled>,
     /// Utilization of each broker's machine, for a simulated cluster.
@@ -164,7 +164,7 @@ pub struct BenchRun {
     /// Utilization of each client's machine, for a simulated cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clients: Vec<MachineUse>,
-    /// The parts of a load that one leader conducted, in order.
+    /// The parts of a load that ran under one leader, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<PartUse>,
 }
@@ -234,13 +234,13 @@ pub enum RunState {
     Interrupted,
 }
 
-/// The results of one workload.
+/// The results of one workload. Except in `series`, counts cover the measurement only.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LoadResult {
     /// The workload's name; its topic's name by default.
     pub name: String,
-    /// Offered rate in records per 1,000 seconds; `None` if unthrottled.
+    /// Offered rate in records per 1,000 seconds; absent if unthrottled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub offered_per_1000_s: Option<u64>,
     /// Records acknowledged during the measurement.
@@ -249,7 +249,8 @@ pub struct LoadResult {
     pub acked_bytes: u64,
     /// Batches acknowledged.
     pub batches: u64,
-    /// Size of the acknowledged batches as sent, after compression.
+    /// Size of the acknowledged batches as sent, after compression. The compression ratio is
+    /// `acked_bytes / batch_bytes`.
     pub batch_bytes: u64,
     /// Failed records, by Kafka error name.
     pub failed: SortedMap<String, u64>,
@@ -261,7 +262,7 @@ pub struct LoadResult {
     pub waiting: Histogram,
     /// Results per consumer group, including consumers without a group.
     pub groups: Vec<GroupResult>,
-    /// One entry per [`BenchInterval::length_ns`].
+    /// One entry per interval, including the warm-up.
     pub series: Vec<BenchInterval>,
 }
 
@@ -301,23 +302,23 @@ pub struct BenchInterval {
     pub backlog: u64,
     /// Records acknowledged but not read at the end of the interval, summed over all groups.
     pub lag: u64,
-    /// Median produce latency, in ns; `None` if nothing was acknowledged.
+    /// Median produce latency, in ns; null if nothing was acknowledged.
     pub produce_p50_ns: Option<u64>,
-    /// p99 produce latency, in ns; the maximum if there are few samples.
+    /// p99 produce latency, in ns; the maximum if there are few samples. Null if nothing was acknowledged.
     pub produce_p99_ns: Option<u64>,
-    /// Median end-to-end latency, in ns.
+    /// Median end-to-end latency, in ns; null if nothing was read.
     pub end_to_end_p50_ns: Option<u64>,
-    /// p99 end-to-end latency, in ns.
+    /// p99 end-to-end latency, in ns; null if nothing was read.
     pub end_to_end_p99_ns: Option<u64>,
-    /// Client CPU usage, in thousandths of a core; `None` for simulated clients.
+    /// Client CPU usage, in thousandths of a core; null for simulated clients.
     pub client_cpu_permille: Option<u64>,
     /// Size of the acknowledged batches as sent; 0 if not recorded.
     #[serde(default)]
     pub batch_bytes: u64,
-    /// Produce latency histogram, for interval logs and comparisons; `None` if not recorded.
+    /// Produce latency histogram, for interval logs and comparisons; absent if not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub produce: Option<PackedHistogram>,
-    /// End-to-end latency histogram, across all groups.
+    /// End-to-end latency histogram, across all groups; absent if not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end_to_end: Option<PackedHistogram>,
 }

@@ -17,21 +17,21 @@ use crate::text::meant;
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Expect {
-    /// `"all"`, or the names of the properties to check.
+    /// `"all"`, or the names of the properties to check. Defaults to `"all"`.
     #[serde(default)]
     pub checkers: CheckerSelection,
     /// Properties this scenario is meant to violate. All of them must be violated, and no others.
     #[serde(default)]
     pub violations: Vec<String>,
-    /// Causes whose violations do not fail the run: `"power-loss"`, `"unclean-election"`, `"disks-destroyed"`, the
-    /// name of a known fault of Kafka, or `"kafka-faults"` for all of those faults.
+    /// Causes whose violations do not fail the run: `"power-loss"`, `"unclean-election"`,
+    /// `"disks-destroyed"`, the name of a known Kafka bug, or `"kafka-faults"` for all of those bugs.
     #[serde(default, deserialize_with = "crate::causes::cause_list")]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub allow: Vec<CauseKind>,
     /// True to fail a run even if only a known bug of Kafka breaks its promise.
     #[serde(default)]
     pub fail_on_kafka_bugs: bool,
-    /// Known faults of Kafka that must strike unless they are mended. Their violations do not fail the run.
+    /// Known Kafka bugs that must strike unless `cluster.mend` fixes them. Their violations do not fail the run.
     #[serde(default, deserialize_with = "crate::causes::fault_list")]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub shows: Vec<KafkaFault>,
@@ -102,8 +102,8 @@ pub struct Expect {
 pub struct ExpectedPipeline {
     /// The pipeline's `group.id`.
     pub group: String,
-    /// The minimum number of records written. Defaults to 1, including for pipelines not listed here,
-    /// unless input expired before the pipeline read it.
+    /// The minimum number of records written. The default also holds for pipelines not listed here, unless
+    /// input expired before the pipeline read it. Defaults to `1`.
     pub outputs_min: Option<u64>,
     /// The minimum number of records lost.
     pub lost_min: Option<u64>,

@@ -28,7 +28,7 @@ pub struct Machine {
     pub machines: Option<PathBuf>,
     /// A volume type, such as `gp3`.
     pub volume: Option<String>,
-    /// The size of each broker's volume. Defaults to 1 TiB.
+    /// The size of each broker's volume. Defaults to `"1TiB"`.
     #[serde(with = "quantity::OptionalBytesText")]
     pub volume_size: Option<u64>,
     /// Hardware threads.
@@ -49,21 +49,22 @@ pub struct Machine {
     pub disk: Option<u64>,
     /// Device operations per second.
     pub iops: Option<u32>,
-    /// The file system of the logs: `xfs` (the default) or `ext4`.
+    /// The file system of the logs: `xfs` or `ext4`. Defaults to `"xfs"`.
     pub filesystem: Option<String>,
     /// NIC bandwidth in bytes per second, in each direction.
     #[serde(with = "quantity::OptionalBandwidthText")]
     pub nic: Option<u64>,
-    /// Burst credits at the start: `spent` (the default) or `full`.
+    /// Burst credits at the start: `spent` or `full`. Defaults to `"spent"`.
     pub credits: Option<String>,
-    /// `full` (the default), or `empty` for a page cache that absorbs the first writes.
+    /// The state of the logs at the start: `full`, or `empty` for a page cache that absorbs the first writes.
+    /// Defaults to `"full"`.
     pub logs: Option<String>,
-    /// True if all connections cost what TLS costs.
+    /// True if all connections cost what TLS costs. Defaults to `false`.
     pub tls: Option<bool>,
-    /// The extra one-way latency between racks.
+    /// The extra one-way latency between racks. Only with a type. Defaults to `"550us"`.
     #[serde(with = "quantity::OptionalSpanText")]
     pub zone_latency: Option<Span>,
-    /// The type of each client's machine.
+    /// The type of each client's machine. By default it is like a broker's, with an m6i's CPU speed and 25 Gbit/s.
     pub clients: Option<String>,
     /// Page cache write bandwidth in bytes per second. Only without a type.
     #[serde(with = "quantity::OptionalBandwidthText")]

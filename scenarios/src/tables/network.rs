@@ -9,16 +9,16 @@ use trial_text::quantity;
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Network {
-    /// One-way latency of every message. Defaults to 100 µs.
+    /// One-way latency of every message.
     #[serde(default = "hundred_micros", with = "quantity::SpanText")]
     pub latency: Span,
-    /// Maximum extra latency, uniformly distributed. Defaults to zero.
+    /// Maximum extra latency, uniformly distributed.
     #[serde(default, with = "quantity::SpanText")]
     pub jitter: Span,
     /// Bandwidth of each link in bytes per second. Unlimited by default.
     #[serde(default, with = "quantity::OptionalBandwidthText")]
     pub bandwidth: Option<u64>,
-    /// The time for which a process caches an address, or `"forever"`. Defaults to 30 s, as in a JVM.
+    /// The time for which a process caches an address, as a JVM does, or `"forever"`. Defaults to `"30s"`.
     #[serde(default, deserialize_with = "trial_workloads::dns_ttl")]
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub dns_ttl: Option<Span>,

@@ -34,7 +34,7 @@ pub struct Link {
     /// One-way latency, in place of that of `[network]`.
     #[serde(with = "quantity::SpanText")]
     pub latency: Span,
-    /// Maximum extra latency, uniformly distributed. Defaults to zero.
+    /// Maximum extra latency, uniformly distributed.
     #[serde(default, with = "quantity::SpanText")]
     pub jitter: Span,
     /// Bytes per second in each direction, which all traffic shares. Unlimited by default.

@@ -43,17 +43,17 @@ pub struct ExpectedShareGroup {
     pub accepted_min: Option<u64>,
     /// The minimum number of records that reach the delivery limit.
     pub exhausted_min: Option<u64>,
-    /// The maximum number of those.
+    /// The maximum number of records that reach the delivery limit.
     pub exhausted_max: Option<u64>,
     /// The minimum number of deliveries that are not a record's first.
     pub redelivered_min: Option<u64>,
-    /// The maximum number of those.
+    /// The maximum number of deliveries that are not a record's first.
     pub redelivered_max: Option<u64>,
     /// The minimum number of records written to the dead letter queue.
     pub dead_letters_min: Option<u64>,
     /// The minimum number of workers that are idle on average.
     pub idle_workers_min: Option<u64>,
-    /// The maximum number of those.
+    /// The maximum number of workers that are idle on average.
     pub idle_workers_max: Option<u64>,
 }
 

@@ -18,7 +18,7 @@ pub struct Variants {
     /// default, `classic`.
     #[serde(default)]
     pub group_protocol: Vec<ProtocolChoice>,
-    /// The `transaction.version` feature level, 1 or 2 (KIP-890). Defaults to 2.
+    /// The `transaction.version` feature level, 1 or 2 (KIP-890). Defaults to `2`.
     #[serde(default)]
     pub transaction_version: Vec<i16>,
 }

@@ -35,7 +35,7 @@ pub struct TopologyNode {
     pub topic: Option<String>,
     /// The store that it writes.
     pub store: Option<String>,
-    /// The clauses that it carries out.
+    /// The SQL clauses that it carries out.
     pub notes: Vec<String>,
     /// The nodes that get its records.
     pub children: Vec<String>,

@@ -12,19 +12,19 @@ pub use terms::{HarmKind, Survive, Terms};
 /// The most names in a sentence.
 const NAMES_MAX: usize = 4;
 
-/// The extent to which a run was held to a promise. Each part of the promise is among the run's expectations.
+/// The promise that a run was held to. Each part of it is among the run's `expectations`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct PromiseRecord {
     /// The failure under which it must hold.
     pub survive: Survive,
-    /// The stages at which it was judged, each with its promise.
+    /// The stages at which it was judged: (stage, promise).
     pub ends: Vec<(String, Terms)>,
     /// The longest time for which a fault kept a record waiting.
     pub recovery: Option<Recovery>,
     /// The settings that may have broken it.
     pub weaknesses: Vec<Weakness>,
-    /// The known faults of Kafka that alone broke it. The run then passes.
+    /// The known Kafka bugs that alone broke it. The run then passes.
     pub kafka_bugs: Vec<String>,
 }
 

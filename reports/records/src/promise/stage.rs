@@ -61,15 +61,15 @@ pub struct Damage {
     pub property: Option<Property>,
 }
 
-/// A setting that may break a promise. `trial why` names it only if the harm goes in runs with its cure.
+/// A setting that may break a promise. `trial why` names it only if the harm goes in runs with its fix.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Weakness {
     /// The setting, as `key=value`.
     pub setting: String,
-    /// Its effect, as a predicate in the past tense.
+    /// Its effect, in words that follow the setting.
     pub effect: String,
-    /// The values of `--set` that take it away together.
+    /// The fix, as values of `--set` that must be given together.
     pub cure: Vec<String>,
 }
 

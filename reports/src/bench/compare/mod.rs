@@ -39,17 +39,17 @@ pub struct Side {
     pub records: Vec<BenchRecord>,
 }
 
-/// A comparison of benchmarks. All value lists are in the order of [`Comparison::sides`].
+/// A comparison of benchmarks. All value lists are in the order of `sides`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Comparison {
-    /// [`COMPARE_SCHEMA`].
+    /// `trial.compare/1`.
     pub schema: String,
     /// The benchmarks compared; the first is the baseline.
     pub sides: Vec<ComparedSide>,
     /// One sentence for each side after the baseline, listing the differences that exceed noise.
     pub answers: Vec<String>,
-    /// Caveats for interpreting the figures.
+    /// Caveats, such as simulated versus real time, overloaded runs or different loads.
     pub notes: Vec<String>,
     /// Settings that differ between sides.
     pub settings: Vec<DifferentSetting>,
@@ -71,7 +71,7 @@ pub struct ComparedSide {
     pub answer: String,
     /// The Trial commit that ran the benchmark.
     pub commit: String,
-    /// Start time; `None` for simulated benchmarks.
+    /// Start time; null for simulated benchmarks.
     pub started: Option<String>,
 }
 
@@ -83,7 +83,7 @@ pub struct DifferentSetting {
     pub of: String,
     /// The setting's name.
     pub name: String,
-    /// The value on each side; `None` if not recorded.
+    /// The value on each side; null if not recorded.
     pub values: Vec<Option<String>>,
 }
 
@@ -91,7 +91,7 @@ pub struct DifferentSetting {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ComparedLoad {
-    /// A distinguishing label; empty if there is only one workload.
+    /// The run and workload; empty if there is only one.
     pub name: String,
     /// The number of runs on each side.
     pub repetitions: Vec<usize>,
@@ -107,13 +107,13 @@ pub struct ComparedLoad {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ComparedFigure {
-    /// [`Figure::name`].
+    /// The figure's name.
     pub name: String,
     /// The unit of the values.
     pub unit: &'static str,
-    /// The value on each side; `None` if it was not measured or has too few samples.
+    /// The value on each side; null if it was not measured or has too few samples.
     pub values: Vec<Option<f64>>,
-    /// The difference from the baseline, for each of the other sides.
+    /// The difference from the baseline, for each of the other sides; null where either has no value.
     pub differences: Vec<Option<Difference>>,
     /// The figure being compared.
     #[serde(skip)]
@@ -124,7 +124,7 @@ pub struct ComparedFigure {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Difference {
-    /// Relative change: 0.1 means 10 % more. `None` if the baseline is 0.
+    /// Relative change: 0.1 means 10 % more. Null if the baseline is 0.
     pub change: Option<f64>,
     /// The result of the significance test.
     pub judgement: Judgement,

@@ -40,7 +40,7 @@ pub enum Judgement {
     Noise,
     /// There are too few intervals and repetitions to tell.
     Unknown,
-    /// The two figures do not measure the same thing.
+    /// The figure is a latency, and one side was overloaded.
     Incomparable,
 }
 

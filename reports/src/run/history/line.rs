@@ -101,7 +101,7 @@ pub(super) enum Event<'a> {
         producer: u32,
         /// The producer's number for the transaction.
         transaction: u64,
-        /// The number of the consumer.
+        /// The number of the consumer, or null if none takes part.
         consumer: Option<u32>,
     },
     /// The application asked to commit or abort.
@@ -160,9 +160,9 @@ pub(super) enum Event<'a> {
         epoch: i32,
         /// The commit's id.
         commit: u64,
-        /// The producer and its number for the transaction.
+        /// The transaction: (producer, its number for the transaction). Null outside a transaction.
         transaction: Option<(u32, u64)>,
-        /// Each partition with its next offset.
+        /// The offsets: (partition, next offset).
         offsets: Vec<(String, i64)>,
     },
     /// The coordinator accepted a commit. Transactional offsets take effect when the transaction commits.
@@ -172,7 +172,7 @@ pub(super) enum Event<'a> {
         /// The commit's id.
         commit: u64,
     },
-    /// A commit failed.
+    /// A commit failed, or its outcome is unknown.
     CommitFailed {
         /// The number of the consumer.
         consumer: u32,
@@ -185,6 +185,7 @@ pub(super) enum Event<'a> {
     },
 }
 
+/// A pipeline's input record.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Source {
@@ -194,6 +195,7 @@ pub(super) struct Source {
     pub offset: i64,
 }
 
+/// One side of a bank transfer.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Transfer {
@@ -203,10 +205,13 @@ pub(super) struct Transfer {
     pub amount: i64,
 }
 
+/// A record that a consumer received.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(untagged)]
 pub(super) enum Polled {
+    /// The offset, the producer and the sequence.
     Known(i64, u32, u64),
+    /// Only the offset, because the producer is unknown.
     Foreign([i64; 1]),
 }

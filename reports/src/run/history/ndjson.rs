@@ -6,7 +6,7 @@ use trial_node::{ClientEvent, Content, GroupEvent, Offset, Time, TransactionEven
 
 use super::line::{Event, HistoryLine, Polled, Source, Transfer};
 
-/// Renders the history as one JSON object per line. `docs/reference/formats.md` describes the fields.
+/// Renders the history as one JSON object per line. `docs/reference/json.md` describes the fields.
 pub fn history_ndjson(history: &[(Time, ClientEvent)]) -> String {
     let mut text = String::new();
     for (at, event) in history {

@@ -39,8 +39,8 @@ pub struct AdminEntry {
     /// The broker to send the requests to. By default the admin client chooses. `delete_records` always goes to
     /// the leader.
     pub via: Option<String>,
-    /// The time after which the operator gives up on an operation, which may still take effect. Defaults to 60 s.
-    /// For a roll it limits each wait, and defaults to `settle`.
+    /// The time after which the operator gives up on an operation, which may still take effect. For a roll it
+    /// limits each wait, and the default is `settle` instead. Defaults to `"60s"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub timeout: Option<Span>,
     /// Topics to delete.

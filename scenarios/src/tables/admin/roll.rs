@@ -20,13 +20,13 @@ const TIME_MAX: Span = Span::from_secs(24 * 3_600);
 pub struct RollEntry {
     /// The brokers and controllers, in order. Defaults to all brokers, from the first.
     pub nodes: Option<Vec<String>>,
-    /// The condition for going on to the next node: `"in-sync"` (the default), `"ready"` or `"started"`.
+    /// The condition for going on to the next node: `"in-sync"`, `"ready"` or `"started"`. Defaults to `"in-sync"`.
     #[serde(default)]
     pub wait: RollWait,
-    /// A further wait between two nodes. Defaults to 0.
+    /// A further wait between two nodes.
     #[serde(default, with = "quantity::SpanText")]
     pub pause: Span,
-    /// The time from a node's exit to its start. Defaults to 0.
+    /// The time from a node's exit to its start.
     #[serde(default, with = "quantity::SpanText")]
     pub downtime: Span,
     /// The time after which SIGKILL follows SIGTERM. By default it never does.

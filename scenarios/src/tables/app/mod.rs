@@ -17,7 +17,7 @@ use trial_text::quantity;
 use crate::Scenario;
 use crate::check::{Basis, Problems};
 
-/// A user's own application, which `trial test` starts.
+/// Your own application, which `trial test` starts.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -28,7 +28,7 @@ pub struct AppEntry {
     pub command: Vec<String>,
     /// Its name in the results. Defaults to that of its script, jar or program.
     pub name: Option<String>,
-    /// The number of processes. Their hosts are `app-0`, `app-1`, and so on, through all `[[app]]`. Defaults to 1.
+    /// The number of processes. Their hosts are `app-0`, `app-1`, and so on, through all `[[app]]`. Defaults to `1`.
     pub instances: Option<u32>,
     /// Marks a stand-in for a service that the others call. No try is aimed at it.
     #[serde(default)]
@@ -41,7 +41,7 @@ pub struct AppEntry {
     pub tables: Vec<AppInput>,
     /// In place of `in`: the path or URL to which each input is posted. A method may come first.
     pub http: Option<String>,
-    /// The headers of those requests.
+    /// The headers of the `http` requests.
     #[serde(rename = "header", default)]
     pub headers: SortedMap<String, String>,
     /// In place of `in`: a shell command that gets one input on stdin, and exits with 0 if it was accepted.
@@ -52,13 +52,13 @@ pub struct AppEntry {
     /// The topics that it writes.
     #[serde(rename = "out", default)]
     pub output_topics: Vec<String>,
-    /// Its promise: `exactly-once` (the default), `at-least-once` or `at-most-once`.
+    /// Its promise: `exactly-once`, `at-least-once` or `at-most-once`. Defaults to `"exactly-once"`.
     pub promise: Option<Promise>,
-    /// The number of partitions of those of its topics that have no `[[topic]]`. Defaults to 3.
+    /// The number of partitions for each of its topics that has no `[[topic]]`. Defaults to `3`.
     pub partitions: Option<u32>,
     /// A file with the input, relative to the scenario's file.
     pub input: Option<PathBuf>,
-    /// The number of inputs to generate instead.
+    /// The number of inputs to generate, instead of `input`. Defaults to `120`.
     pub records: Option<usize>,
     /// An Avro, Protobuf or JSON Schema file, relative to the scenario's file. Trial writes the input's values in it.
     pub schema: Option<PathBuf>,
@@ -66,17 +66,17 @@ pub struct AppEntry {
     pub message: Option<String>,
     /// Like `schema`, for the input's keys.
     pub key_schema: Option<PathBuf>,
-    /// The JSON field that identifies a record. Defaults to `id`.
+    /// The JSON field that identifies a record. Defaults to `"id"`.
     pub id: Option<String>,
-    /// The field that holds the id in inputs, if it is another one than in outputs.
+    /// The field that holds the id in inputs, if it differs from that in outputs.
     pub in_id: Option<String>,
-    /// Identifies records by their key instead.
+    /// Identifies records by their key, instead of `id`.
     #[serde(default)]
     pub id_key: bool,
-    /// Identifies records by this header instead.
+    /// Identifies records by this header, instead of `id`.
     pub id_header: Option<String>,
-    /// The part of its outputs that must equal a run without faults: `values` (the default), `ids`, `outputs`
-    /// or `table`.
+    /// The part of its outputs that must equal a run without faults: `values`, `ids`, `outputs` or `table`.
+    /// Defaults to `"values"`.
     pub compare: Option<Comparison>,
     /// Also demands that the records of each key stay in order.
     #[serde(default)]
@@ -91,16 +91,17 @@ pub struct AppEntry {
     /// More environment variables.
     #[serde(default)]
     pub env: SortedMap<String, String>,
-    /// The real time for which it may wait while it starts. Defaults to 2 min.
+    /// The real time for which it may wait while it starts. Defaults to `"2m"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub start_timeout: Option<Span>,
     /// The longest time for which it holds a record back, as for a retry. Defaults to 65 min in a topic, and else to 6 min.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub max_delay: Option<Span>,
-    /// The short downtime after a kill. Defaults to 5 s.
+    /// The short downtime after a kill. Defaults to `"5s"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub min_downtime: Option<Span>,
-    /// The limit of the long one, and of pauses. By default, they outlast its session and its transactions.
+    /// The limit of the long downtime after a kill, and of pauses. By default, they outlast its session and
+    /// its transactions.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub max_downtime: Option<Span>,
     /// The only tries to make.
@@ -109,9 +110,9 @@ pub struct AppEntry {
     /// The tries to leave out.
     #[serde(default)]
     pub skip: Vec<String>,
-    /// The number of tries at once.
+    /// The number of tries at once. By default it follows from the cores and the application.
     pub jobs: Option<usize>,
-    /// The highest speed of its clock. Defaults to 100.
+    /// The most times that its clock may run faster than real time. Defaults to `100`.
     pub speed: Option<u32>,
     /// Stops at the first failure.
     #[serde(default)]
@@ -119,7 +120,7 @@ pub struct AppEntry {
     /// Accepts no pass with reservations.
     #[serde(default)]
     pub strict: bool,
-    /// The report folder, relative to the scenario's file.
+    /// The report folder, relative to the scenario's file. By default it is `trial-report/NAME-test`.
     pub report: Option<PathBuf>,
     /// A file for the results as JUnit XML, relative to the scenario's file.
     pub junit: Option<PathBuf>,
@@ -140,7 +141,8 @@ pub struct AppInput {
     pub topic: String,
     /// A file with its records.
     pub input: Option<PathBuf>,
-    /// The number of records to generate instead.
+    /// The number of records to generate, instead of `input`. By default a table gets one for each key of the
+    /// generated inputs, and another topic gets the application's `records`.
     pub records: Option<usize>,
     /// The schema of its values.
     pub schema: Option<PathBuf>,
@@ -148,7 +150,7 @@ pub struct AppInput {
     pub message: Option<String>,
     /// The schema of its keys.
     pub key_schema: Option<PathBuf>,
-    /// The JSON field that identifies its records.
+    /// The JSON field that identifies its records. By default they are identified as in `[[app]]`.
     pub id: Option<String>,
 }
 

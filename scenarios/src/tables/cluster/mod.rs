@@ -38,8 +38,7 @@ pub struct Cluster {
     pub kafka: Option<KafkaVersion>,
     /// The number of brokers, 1 to 99. Their hosts are named `broker-1` and up.
     pub nodes: u32,
-    /// The number of controllers on machines of their own, up to 9. Their hosts are named `controller-1` and
-    /// up. Defaults to 0.
+    /// The number of controllers on machines of their own, up to 9. Their hosts are named `controller-1` and up.
     #[serde(default)]
     pub controllers: u32,
     /// The number of brokers, counted from `broker-1`, that are also controllers. By default all are, or none
@@ -49,7 +48,8 @@ pub struct Cluster {
     /// in `broker-0`. Servers beyond the list count on from its highest id, or from 1.
     #[serde(default)]
     pub node_ids: Vec<i32>,
-    /// The cluster id that clients are told.
+    /// The cluster id that clients are told. A cluster's `name` goes in front of the default.
+    /// Defaults to `"trial-cluster-000000001"`.
     pub id: Option<String>,
     /// Broker configs, by their Kafka names.
     #[serde(default)]
@@ -85,7 +85,7 @@ pub struct Cluster {
     pub supervisor: Option<Supervisor>,
     /// The time that brokers take to load their logs, as in `{ clean = "10s", unclean = "10m" }`. By default it is none.
     pub recovery: Option<Recovery>,
-    /// Known faults of Apache Kafka to fix in brokers and clients, by name, or `"all"`.
+    /// Known bugs of Apache Kafka to fix in brokers and clients, by name, or `"all"`.
     #[serde(default, deserialize_with = "crate::causes::fault_list")]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub mend: Vec<KafkaFault>,

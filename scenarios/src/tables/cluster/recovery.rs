@@ -16,16 +16,16 @@ const TIME_MAX: Span = Span::from_secs(24 * 3_600);
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Recovery {
-    /// The time to load them after a clean stop. Defaults to 0.
+    /// The time to load the logs after a clean stop.
     #[serde(default, with = "quantity::SpanText")]
     pub clean: Span,
-    /// The time to recover them after any other stop. Defaults to `clean`.
+    /// The time to recover the logs after any other stop. By default it equals `clean`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub unclean: Option<Span>,
     /// Adds to `unclean` the time to read the run's own unflushed segments at this speed, such as `"50KiB/s"`.
     #[serde(default, with = "quantity::OptionalBandwidthText")]
     pub rate: Option<u64>,
-    /// The time to close them at the end of a controlled shutdown. Defaults to 0.
+    /// The time to close the logs at the end of a controlled shutdown.
     #[serde(default, with = "quantity::SpanText")]
     pub shutdown: Span,
 }

@@ -22,7 +22,7 @@ pub struct Supervisor {
     /// Doubles the delay with each exit, up to this. By default the delay stays the same.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub restart_after_max: Option<Span>,
-    /// Kills a broker that accepts no clients this long after its start. Defaults to `liveness_probe`.
+    /// Kills a broker that accepts no clients this long after its start. By default it equals `liveness_probe`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub startup_probe: Option<Span>,
     /// Kills a server that has been paused for this long. By default nothing is killed.

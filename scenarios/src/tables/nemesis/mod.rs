@@ -26,13 +26,13 @@ pub struct NemesisEntry {
     #[serde(default = "repairable", deserialize_with = "attacks")]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub kinds: Vec<Attack>,
-    /// The typical time between faults, at least 100 ms. Defaults to 2 s.
+    /// The typical time between faults, at least 100 ms. Defaults to `"2s"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub every: Option<Span>,
-    /// The longest fault, at least 100 ms. Defaults to 15 s.
+    /// The longest fault, at least 100 ms. Defaults to `"15s"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub lasts_max: Option<Span>,
-    /// The most faults at once. Each seed picks its own limit up to this. Defaults to 3.
+    /// The most faults at once. Each seed picks its own limit up to this. Defaults to `3`.
     pub at_once_max: Option<u32>,
     /// The parts of the scenario that also vary with the seed: by default `"topology"`, `"latency"` and
     /// `"settings"`; on request `"quorum"`, `"logs"`, `"clients"`, `"operations"`, `"records"`, `"groups"`,

@@ -14,11 +14,11 @@ use trial_text::quantity::{parse_bandwidth, parse_bytes, parse_count, parse_span
                  need quotes, as in \"linger.ms\" = 5"
 )]
 pub enum Value {
-    /// `"all"`.
+    /// A string, such as `"all"`.
     Text(String),
-    /// `2`.
+    /// An integer.
     Number(i64),
-    /// `true`.
+    /// True or false.
     Switch(bool),
 }
 

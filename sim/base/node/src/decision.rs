@@ -41,13 +41,13 @@ pub enum SettingValue {
     Word(&'static str),
 }
 
-/// The kind of a [`Decision`].
+/// The kind of decision that a setting made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum DecisionEffect {
-    /// Things stood still until a timer ran out. Less would have been quicker.
+    /// Things stood still until a timer ran out. A lower value would have been quicker.
     Waited,
-    /// A limit on time or retries ended an attempt or expelled someone. More would have waited.
+    /// A limit on time or retries ended an attempt or expelled someone. A higher value would have given it longer.
     GaveUp,
     /// A limit or rule turned something down, or blocked it.
     Refused,

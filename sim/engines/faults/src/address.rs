@@ -20,7 +20,7 @@ pub enum AddressFault<T> {
     IdleTimeout(IdleTimeout<T>),
 }
 
-/// The value of `dns_failure`.
+/// Names that do not resolve.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -32,7 +32,7 @@ pub struct DnsFailure<T> {
     pub from: Option<T>,
 }
 
-/// The value of `wrong_listener`.
+/// An advertised listener that does not lead to its broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -45,12 +45,12 @@ pub struct WrongListener<T> {
     /// The brokers that take the connections, in turn. Without any, connections fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leads_to: Option<T>,
-    /// True if they fail by silence, and not by a refusal.
+    /// True if connections get no answer, instead of being refused.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub silent: bool,
 }
 
-/// The value of `idle_timeout`.
+/// A load balancer or NAT that forgets idle connections.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]

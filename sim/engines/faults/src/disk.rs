@@ -10,32 +10,46 @@ use crate::plan::{FaultPlanError, value};
 use crate::syntax::FaultKind;
 use crate::target::parse_partition;
 
-/// The TOML table shared by all disk faults. [`DiskForm::checked`] rejects keys that do not apply.
+/// A disk fault. Without `dir` or `partition`, it affects all of a host's files.
+///
+/// [`DiskForm::checked`] rejects keys that do not apply.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DiskForm<T> {
+    /// The hosts whose disks it hits.
     on: T,
+    /// Limits the fault to one log directory, such as `"d1"`. The path `/mnt/a/kafka` is written `"mnt-a-kafka"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     dir: Option<String>,
+    /// Limits the fault to one partition, such as `"orders-0"`. It does not go with `dir`.
     #[serde(skip_serializing_if = "Option::is_none")]
     partition: Option<String>,
+    /// For `disk_error`: the operations that fail with EIO. By default all do.
     #[serde(skip_serializing_if = "Option::is_none")]
     ops: Option<Vec<OpForm>>,
+    /// For `disk_full`: the size beyond which writes fail with ENOSPC. By default the disk is full at once.
     #[serde(default, with = "quantity::OptionalBytesText", skip_serializing_if = "Option::is_none")]
     capacity: Option<u64>,
+    /// For `bit_rot` and `file_lost`: the file's name or suffix. With `"*"`, `file_lost` removes all files.
+    /// Defaults to `"log"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     file: Option<String>,
+    /// For `bit_rot`: the number of bits that flip. Defaults to `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     bits: Option<u32>,
 }
 
+/// An operation on a disk.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 enum OpForm {
+    /// A read.
     Read,
+    /// A write.
     Write,
+    /// An fsync.
     Sync,
 }
 

@@ -59,26 +59,35 @@ macro_rules! faults {
             }
         }
 
-        /// A `[[fault]]` table as written: the fault's key stands next to its timing.
+        /// One fault with its timing. Give exactly one type of fault, such as `kill`, and `at` or `when`.
         #[derive(Clone, Serialize, Deserialize)]
         #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
         #[serde(deny_unknown_fields)]
         #[serde(bound(deserialize = "T: Deserialize<'de>", serialize = "T: Clone + Serialize"))]
         pub(crate) struct EntryForm<T> {
+            /// The time of the first injection, from the start of the run. With `when`, it is optional: the
+            /// fault waits for its request from this time on.
             #[serde(default, with = "quantity::OptionalSpanText", skip_serializing_if = "Option::is_none")]
             pub at: Option<Span>,
             $( $(#[doc = $doc])+ #[serde(skip_serializing_if = "Option::is_none")] pub $key: Option<$form>, )*
+            /// For `exec`: the shell command that undoes it.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub heal: Option<String>,
+            /// The time from the injection until the fault heals. By default it never does, except for a
+            /// `restart`, and a `kill` under a supervisor.
             #[serde(rename = "for")]
             #[serde(default, with = "quantity::OptionalSpanText", skip_serializing_if = "Option::is_none")]
             pub lasts: Option<Span>,
+            /// The time from one injection to the next. It needs `times`, and does not go with `when`.
             #[serde(default, with = "quantity::OptionalSpanText", skip_serializing_if = "Option::is_none")]
             pub every: Option<Span>,
+            /// The number of injections, including the first. It needs `every`.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub times: Option<u32>,
+            /// The request at which the fault strikes, as in `{ after = "EndTxn", nth = 5 }`.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub when: Option<Trigger>,
+            /// The cluster in which its roles, topics and groups are looked up. Defaults to the first.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub cluster: Option<String>,
         }
@@ -349,56 +358,73 @@ impl FaultKind {
     }
 }
 
+/// Extra latency on some links.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LinkDelayForm<T> {
+    /// The links.
     on: Links<T>,
+    /// The time that is added to each message.
     #[serde(with = "quantity::SpanText")]
     add: Span,
+    /// The most that is added on top, at random. Defaults to `"0s"`.
     #[serde(default, with = "quantity::SpanText", skip_serializing_if = "is_default")]
     jitter: Span,
 }
 
+/// A limit on the bandwidth of some links.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LinkBandwidthForm<T> {
+    /// The links.
     on: Links<T>,
+    /// The most that they carry in each direction, such as `"10MB/s"`.
     #[serde(with = "quantity::BandwidthText")]
     limit: u64,
 }
 
+/// Disks that take longer.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SlowDiskForm<T> {
+    /// The hosts whose disks are slow.
     on: T,
+    /// The factor on every disk cost in `[machine]`, at least 1.
     factor: u32,
 }
 
+/// Wall clocks that are wrong. Give `offset`, `ppm` or both.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClockSkewForm<T> {
+    /// The hosts whose clocks are wrong.
     on: T,
+    /// The jump of the clock, such as `"5s"` or `"-5s"`. Defaults to `"0s"`.
     #[serde(default, with = "quantity::SignedSpanText", skip_serializing_if = "is_default")]
     offset: i64,
+    /// The drift in parts per million, above -1,000,000. A negative one slows the clock. Defaults to `0`.
     #[serde(default, skip_serializing_if = "is_default")]
     ppm: i32,
 }
 
+/// The time by which a response is late.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub(crate) struct DelayForm(#[serde(with = "quantity::SpanText")] Span);
 
-/// Either `{ quorum = <target> }` or `{ partition = "orders-0" }`.
+/// The leadership to transfer: `{ quorum = "controller" }` or `{ partition = "orders-0" }`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(crate) enum LeadershipForm<T> {
+    /// This host resigns if it leads the quorum.
     #[serde(rename = "quorum")]
     Quorum(T),
+    /// A preferred leader election runs for this partition, such as `"orders-0"`.
     #[serde(rename = "partition")]
     Partition(String),
 }

@@ -9,7 +9,7 @@ use trial_sorted::Sort;
 use trial_text::dashed;
 use trial_wire::StrBytes;
 
-/// The target of a fault, as written in a plan.
+/// The hosts that a fault hits: a host, a role, or a list of these.
 ///
 /// In TOML this is one of:
 /// - a host name, such as `"broker-1"` or `"produce-0"`;

@@ -15,7 +15,7 @@ macro_rules! tables {
         pub struct Inspection {
             /// `trial.inspect/1`.
             schema: String,
-            /// The instant.
+            /// The instant, in ns of simulated time.
             at_ns: u64,
             $(#[$about] $table: Vec<$row>,)*
         }

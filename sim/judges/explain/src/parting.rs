@@ -19,22 +19,29 @@ const MILESTONES_MAX: usize = 8;
 pub struct Parting {
     /// True if the trace hashes are equal.
     identical: bool,
-    /// The time of the first recorded difference.
+    /// The time of the first recorded difference; null if there is none.
     at_ns: Option<u64>,
+    /// The number of recorded events before the first difference.
     common_events: usize,
+    /// The two runs.
     runs: [Branch; 2],
 }
 
+/// One of two runs, from their first difference on.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 struct Branch {
+    /// The run's name.
     name: String,
     /// The seed, variant and recorded settings that the other run does not share.
     settings: Vec<String>,
+    /// Its first event after the common ones; null if it has no more.
     first_event: Option<String>,
-    /// The first milestones after the parting that the other run lacks, whatever their time.
+    /// Up to eight later milestones that the other run lacks, whatever their time.
     own_milestones: Vec<String>,
+    /// Its result, in words.
     outcome: String,
+    /// The headline of its explanation; null if it has none.
     why: Option<String>,
 }
 

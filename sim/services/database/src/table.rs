@@ -22,53 +22,53 @@ pub struct Table {
     pub name: String,
     /// The column of its primary key, which it must have. It counts up from 1. A sink's table may list several, between commas.
     pub key: Option<String>,
-    /// Its database, which is a host of that name. Defaults to `database`.
+    /// Its database, which is a host of that name. Defaults to `"database"`.
     pub database: Option<String>,
-    /// The column that gets the time at which the row's last transaction began. Defaults to `updated_at`.
+    /// The column that gets the time at which the row's last transaction began. Defaults to `"updated_at"`.
     pub timestamp: Option<String>,
     /// More columns, each `int`, `long`, `double`, `boolean`, `text`, `json` or `bytes`. A sink's table takes any
     /// columns.
     #[serde(default)]
     pub columns: SortedMap<String, ColumnType>,
-    /// The only values of some of those columns, as in `{ kind = ["order", "refund"] }`. Others get any values.
+    /// The allowed values for some of the `columns`, as in `{ kind = ["order", "refund"] }`. Others get any values.
     #[serde(default)]
     pub values: SortedMap<String, Vec<Value>>,
-    /// The number of rows at the start. Defaults to 0.
+    /// The number of rows at the start.
     #[serde(default)]
     pub rows: u32,
     /// True if sources read it although it has neither rows nor changes. Such a table is otherwise one for sinks.
     #[serde(default)]
     pub source: bool,
-    /// The rate of new rows, such as `"20/s"`. Defaults to none.
+    /// The rate of new rows, such as `"20/s"`. Defaults to `"0/s"`.
     #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub inserts: Option<Rate>,
-    /// The rate of changes to random rows. Defaults to none.
+    /// The rate of changes to random rows. Defaults to `"0/s"`.
     #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub updates: Option<Rate>,
-    /// The rate at which random rows are deleted. Defaults to none.
+    /// The rate at which random rows are deleted. Defaults to `"0/s"`.
     #[serde(default, deserialize_with = "trial_workloads::rate_or_pause")]
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub deletes: Option<Rate>,
-    /// The number of rows that each transaction changes. They share one timestamp. Defaults to 1.
+    /// The number of rows that each transaction changes. They share one timestamp. Defaults to `1`.
     pub rows_per_transaction: Option<u32>,
-    /// The longest time for which a late transaction stays open. Defaults to 0, so that all commit at once.
+    /// The longest time for which a late transaction stays open. With zero, all commit at once. Defaults to `"0s"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub late_by: Option<Span>,
-    /// The percentage of transactions that are late. Defaults to 10.
+    /// The percentage of transactions that are late. Defaults to `10`.
     pub late_percent: Option<u8>,
-    /// Timestamps are rounded down to this, from 1 ms up. Defaults to 1 ms.
+    /// Timestamps are rounded down to this, from 1 ms up. Defaults to `"1ms"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub resolution: Option<Span>,
-    /// True if its timestamps ignore `clock_skew`. Defaults to false.
+    /// True if its timestamps ignore `clock_skew`.
     #[serde(default)]
     pub steady_clock: bool,
     /// The time for which the database's log keeps its changes for Debezium. Defaults to the shortest of the
     /// database's other tables, or else to for ever.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub log_retention: Option<Span>,
-    /// The time that the database takes for each row that a sink writes. Defaults to 0.
+    /// The time that the database takes for each row that a sink writes.
     #[serde(default, with = "quantity::SpanText")]
     pub row_time: Span,
     /// Later times per row, as in `[{ at = "30s", row_time = "200ms" }]`.

@@ -16,7 +16,7 @@ pub struct FailoverStep {
     pub from: Option<String>,
     /// The cluster that they move to. Without it they stay, and the step only measures how `from` rides out the loss.
     pub to: Option<String>,
-    /// The time that somebody needs to notice and act. Defaults to zero.
+    /// The time that somebody needs to notice and act.
     #[serde(default, with = "quantity::SpanText")]
     pub notice: Span,
     /// The topics whose producers move. Unless `groups` is set, the groups that read them move too. By default
@@ -24,25 +24,25 @@ pub struct FailoverStep {
     pub topics: Option<Vec<String>>,
     /// The groups that move. Without `topics`, no producer does.
     pub groups: Option<Vec<String>>,
-    /// The place at which a group goes on: `synced`, `checkpoints` or `timestamp`. Defaults to `synced`.
+    /// The position at which a moved group resumes: `synced`, `checkpoints` or `timestamp`.
     #[serde(default)]
     pub offsets: Offsets,
-    /// With `offsets = "timestamp"`, how long before `at` a group goes on. Defaults to 1 minute.
+    /// With `offsets = "timestamp"`, how long before `at` a group resumes.
     #[serde(default = "one_minute", with = "quantity::SpanText")]
     pub rewind: Span,
-    /// True to stop all writes to `from` before any begin on `to`. It needs a `[directory]`. Defaults to false.
+    /// True to stop all writes to `from` before any begin on `to`. It needs a `[directory]`.
     #[serde(default)]
     pub planned: bool,
-    /// True if a planned move also waits until the mirror and the groups have reached the last record. Defaults to true.
+    /// True if a planned move also waits until the mirror and the groups have reached the last record.
     #[serde(default = "yes")]
     pub catch_up: bool,
-    /// The most by which a campaign delays the faults and the steps. The first step's counts. Defaults to 1 minute,
-    /// MirrorMaker's time between checkpoints.
+    /// The most by which a campaign delays the faults and the steps. Only the first step's value counts. The
+    /// default is MirrorMaker's time between checkpoints.
     #[serde(default = "one_minute", with = "quantity::SpanText")]
     pub spread: Span,
 }
 
-/// The place at which a moved group goes on.
+/// The position at which a moved group resumes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema, serde::Serialize))]
 #[serde(rename_all = "kebab-case")]
@@ -82,7 +82,7 @@ pub struct ExpectedFailover {
     /// The longest time until a group's consumers are back.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub consumers_away_max: Option<Span>,
-    /// The default for both of these.
+    /// The default for `producers_away_max` and `consumers_away_max`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub rto_max: Option<Span>,
 }

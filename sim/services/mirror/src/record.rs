@@ -15,7 +15,7 @@ const ROWS_MAX: usize = 50;
 #[serde(transparent)]
 pub struct MirrorRecords(pub Vec<MirrorRecord>);
 
-/// The figures of one flow, taken from the logs of its two clusters.
+/// The figures of one direction of a mirror, taken from the logs of its two clusters.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct MirrorRecord {
@@ -32,7 +32,7 @@ pub struct MirrorRecord {
     pub topics: Vec<TopicRecord>,
     /// The groups that got checkpoints.
     pub groups: Vec<GroupRecord>,
-    /// The lag over time.
+    /// The lag over time, in up to 1,000 points.
     pub lag: Vec<LagPoint>,
 }
 
@@ -75,7 +75,7 @@ pub struct GroupRecord {
     pub group: String,
     /// The number of its checkpoints.
     pub checkpoints: u64,
-    /// The most records that it would have read again in a partition, had it moved just before or after one of them.
+    /// The most records that it would have read again in a partition, had it moved just before or after a checkpoint.
     pub read_again_max: u64,
 }
 

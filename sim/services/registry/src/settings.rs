@@ -5,7 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use trial_formats::Release;
 
-/// The versions with which a new one must be compatible, and in which direction.
+/// The versions with which a new one must be compatible, and in which direction: `NONE`, `BACKWARD`,
+/// `FORWARD` or `FULL`. The last three can end in `_TRANSITIVE`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[cfg_attr(feature = "schemars", schemars(with = "String"))]

@@ -27,7 +27,7 @@ pub struct StoreRecord {
     pub bytes_in: u64,
     /// The bytes that were read.
     pub bytes_out: u64,
-    /// The price of the requests.
+    /// The price of the requests, in US dollars.
     pub request_dollars: f64,
 }
 

@@ -20,15 +20,15 @@ const GET_PRICE: f64 = 0.0004;
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct StoreTable {
-    /// The time that it takes for any request, up to an hour. Defaults to 30 ms.
+    /// The time that it takes for any request, up to an hour. Defaults to `"30ms"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub latency: Option<Span>,
-    /// The rate at which it stores or serves the bytes of one request. Defaults to 80 MB/s.
+    /// The rate at which it stores or serves the bytes of one request. Defaults to `"80MB/s"`.
     #[serde(default, with = "quantity::OptionalBandwidthText")]
     pub bandwidth: Option<u64>,
-    /// The price of 1,000 writes, in dollars. Defaults to 0.005.
+    /// The price of 1,000 writes, in dollars. Defaults to `0.005`.
     pub put_price: Option<f64>,
-    /// The price of 1,000 reads, in dollars. Defaults to 0.0004. Deletions are free.
+    /// The price of 1,000 reads, in dollars. Deletions are free. Defaults to `0.0004`.
     pub get_price: Option<f64>,
 }
 

@@ -35,7 +35,7 @@ pub struct BankEntry {
     #[serde(default)]
     #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
-    /// The number of accounts, at least 2. Defaults to 10.
+    /// The number of accounts, at least 2.
     #[serde(default = "ten")]
     pub accounts: u32,
     /// The total transaction rate across all clients, such as `"20/s"`.
@@ -43,11 +43,11 @@ pub struct BankEntry {
     /// Later rates, as in `[{ at = "20s", rate = "50/s" }]`. `"0/s"` is a pause.
     #[serde(default)]
     pub rate_changes: Vec<RateChange>,
-    /// The percentage of transactions to abort on purpose. Defaults to 0.
+    /// The percentage of transactions to abort on purpose.
     #[serde(default)]
     pub abort_percent: u8,
     /// The producer epoch of each client's first transaction, up to 32766. The client uses up the earlier
-    /// epochs first, with one InitProducerId each, as if it had been running for a while. Defaults to 0.
+    /// epochs first, with one InitProducerId each, as if it had been running for a while.
     #[serde(default)]
     pub first_epoch: i16,
     /// Kafka producer configs.

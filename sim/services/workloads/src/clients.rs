@@ -9,12 +9,14 @@ use trial_text::quantity;
 
 use super::steering::Steering;
 
-/// The clients of a workload. In a scenario file, these fields stand among those of the workload's kind.
+/// The clients of a workload.
+///
+/// In a scenario file, these fields stand among those of the workload's kind.
 #[derive(Clone, Debug, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct ClientSet {
-    /// The number of clients. Defaults to 1.
+    /// The number of clients.
     #[serde(default = "one", rename = "clients")]
     pub count: u32,
     /// The time at which the clients start. By default they run from the beginning.
@@ -25,15 +27,15 @@ pub struct ClientSet {
     pub stop: Option<Span>,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// With `false`, the clients keep their hosts and numbers but do nothing. Defaults to `true`.
+    /// With `false`, the clients keep their hosts and numbers but do nothing.
     pub enabled: bool,
     /// The brokers in `bootstrap.servers`, by host name. Defaults to all.
     pub bootstrap: Option<Vec<String>>,
-    /// The time for which the clients cache an address, or `"forever"`. Defaults to `dns_ttl` in `[network]`.
+    /// The time for which the clients cache an address, or `"forever"`. By default it equals `network.dns_ttl`.
     #[serde(deserialize_with = "dns_ttl")]
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub dns_ttl: Option<Span>,
-    /// A promise that holds up to these clients in place of the file's, or `"none"`.
+    /// The promise for the path up to these clients, or `"none"`. By default the file's promise holds.
     pub promise: Option<Terms>,
     /// Set if a service decides when the clients run.
     #[serde(skip)]

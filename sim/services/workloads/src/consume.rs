@@ -38,19 +38,19 @@ pub struct ConsumeEntry {
     #[serde(default)]
     #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
-    /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
+    /// The time spent on each record, during which the client neither polls nor commits.
     #[serde(default, with = "quantity::SpanText")]
     pub processing_time: Span,
     /// Later times per record, as in `[{ at = "30s", processing_time = "240ms" }]`.
     #[serde(default)]
     pub processing_time_changes: Vec<ProcessingTimeChange>,
-    /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
+    /// Subscribes with a rebalance listener that finishes work in progress.
     #[serde(default = "yes")]
     pub rebalance_listener: bool,
     /// The reader's schema for the values: an Avro, Protobuf or JSON Schema file, or its text. By default, values are
     /// read as they were written. It needs a `[registry]`.
     pub schema: Option<UserSchema>,
-    /// The same for the keys.
+    /// Like `schema`, for the keys.
     pub key_schema: Option<UserSchema>,
     /// True to decode the values with schemas from the registry, and false to decode nothing. By default, it decodes
     /// what has a schema here or in a produce workload of the topic.

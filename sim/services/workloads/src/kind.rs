@@ -31,8 +31,9 @@ use super::value_size::ValueSize;
 /// Defines the [`Workload`] enum from a list of kind names and entry types.
 macro_rules! kinds {
     ($($name:literal => $kind:ident($entry:ident),)*) => {
-        /// A scenario's `[[workload]]` entry: a set of clients doing the same job. Dereferences to its
-        /// [`Kind`]. The scenario reader selects the variant by the entry's `kind`.
+        /// A set of clients that do the same job, which `kind` selects.
+        ///
+        /// Dereferences to its [`Kind`].
         #[derive(Clone, Debug, Deserialize)]
         #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(tag = "kind"))]
         #[allow(missing_docs, reason = "a comment here would replace the entry's own in the JSON Schema")]

@@ -43,7 +43,7 @@ pub struct ListsEntry {
     /// Later rates, as in `[{ at = "20s", rate = "50/s" }]`. `"0/s"` is a pause.
     #[serde(default)]
     pub rate_changes: Vec<RateChange>,
-    /// The percentage of transactions to abort on purpose. Defaults to 0.
+    /// The percentage of transactions to abort on purpose.
     #[serde(default)]
     pub abort_percent: u8,
     /// Kafka consumer configs.

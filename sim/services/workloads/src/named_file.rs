@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-/// A field of a scenario that takes either text or the name of a file, as in `sql = "orders.sql"`.
+/// Either text or the name of a file, as in `sql = "orders.sql"`.
 ///
 /// The scenario's reader takes the file in, and rewrites the field to `{ path = "…", text = "…" }`. A scenario that
 /// is saved therefore needs no other file.
@@ -10,7 +10,7 @@ use serde::Deserialize;
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NamedFile {
-    /// The file as the scenario names it, from the scenario's folder. Text that stands in the scenario has none.
+    /// The file's path from the scenario's folder; absent for text that is written in the scenario.
     pub path: Option<String>,
     /// The text.
     pub text: String,

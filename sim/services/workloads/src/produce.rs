@@ -47,10 +47,10 @@ pub struct ProduceEntry {
     pub keys: Option<u64>,
     /// Makes some keys hot, from 51 to 99: with 80, 80% of the records have 20% of the keys, and so on within those.
     pub key_skew: Option<u8>,
-    /// The size of each value, from 0 to `"256MiB"`, or a range such as `"100B..10kB"`. Defaults to 200 bytes.
+    /// The size of each value, from 0 to `"256MiB"`, or a range such as `"100B..10kB"`. Defaults to `200`.
     #[serde(default)]
     pub value_bytes: ValueSize,
-    /// The percentage of records that have no value, and so delete their key from a compacted topic. Defaults to 0.
+    /// The percentage of records that have no value, and so delete their key from a compacted topic.
     #[serde(default)]
     pub tombstone_percent: u8,
     /// Keys and values with fields, instead of `keys` and `value_bytes`; see `docs/reference/records.md`.
@@ -58,7 +58,7 @@ pub struct ProduceEntry {
     /// The schema of the values: an Avro, Protobuf or JSON Schema file, or its text. Fields that `records` does not
     /// give are random. It needs a `[registry]`; see "Write and read with schemas" in `docs/how-to/registry.md`.
     pub schema: Option<UserSchema>,
-    /// The same for the keys.
+    /// Like `schema`, for the keys.
     pub key_schema: Option<UserSchema>,
     /// Later versions of the values, as in `[{ at = "20s", schema = "order-v2.avsc" }]`. A change can also give new `fields`.
     #[serde(default)]

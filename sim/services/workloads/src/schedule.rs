@@ -14,7 +14,7 @@ pub struct RateChange {
     /// Time since the start of the run.
     #[serde(with = "quantity::SpanText")]
     pub at: Span,
-    /// The rate from then on. `None` is a pause, written as `"0/s"`.
+    /// The rate from then on, such as `"50/s"`. `"0/s"` is a pause.
     #[serde(deserialize_with = "rate_or_pause")]
     #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub rate: Option<Rate>,

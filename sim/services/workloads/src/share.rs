@@ -39,19 +39,18 @@ pub struct ShareEntry {
     #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
     /// The time spent on each record. A worker acknowledges the records of a poll when it has done them all.
-    /// Defaults to zero.
     #[serde(default, with = "quantity::SpanText")]
     pub processing_time: Span,
     /// Later times per record, as in `[{ at = "30s", processing_time = "240ms" }]`.
     #[serde(default)]
     pub processing_time_changes: Vec<ProcessingTimeChange>,
-    /// The percentage of attempts that fail by chance. Defaults to 0.
+    /// The percentage of attempts that fail by chance.
     #[serde(default)]
     pub fail_percent: u8,
-    /// The percentage of records on which every attempt fails. Defaults to 0.
+    /// The percentage of records on which every attempt fails.
     #[serde(default)]
     pub poison_percent: u8,
-    /// `"release"` (the default) has a record delivered again after a failure, and `"reject"` gives it up.
+    /// `"release"` has a record delivered again after a failure, and `"reject"` gives it up.
     #[serde(default)]
     pub on_failure: OnFailure,
     /// The interval at which a busy worker acknowledges what it has done, and renews its locks on the rest. By

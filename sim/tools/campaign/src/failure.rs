@@ -34,9 +34,11 @@ pub enum RunFailure {
         #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
         symptom: Option<Symptom>,
     },
-    /// This expectation is not met. Its sentence is only ever compared as a whole.
+    /// This expectation is not met.
+    ///
+    /// Its sentence is only ever compared as a whole.
     Expectation(String),
-    /// The run came to no verdict, at this place or for this reason.
+    /// The run crashed, at this place or for this reason.
     Crash(#[serde(deserialize_with = "label::read_crash")] String),
     /// The run made no progress.
     Hang,

@@ -15,7 +15,7 @@ pub struct Finding {
     pub why: Vec<String>,
     /// The evidence for the causes.
     pub proof: Vec<String>,
-    /// The changes that prevent it, each followed by its command.
+    /// The fixes, each followed by its command.
     pub cures: Vec<String>,
 }
 

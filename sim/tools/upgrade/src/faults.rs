@@ -6,14 +6,17 @@ use trial_scenarios::Scenario;
 
 use super::outcome::Outcome;
 
+/// A known Kafka bug that only one of the versions has.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct FaultChange {
+    /// The bug's name, as in `expect.allow`.
     pub name: &'static str,
+    /// A one-sentence description.
     pub title: &'static str,
     /// The runs in which it struck, under the version that has it.
     pub runs: u64,
-    /// The kind of group that it needs, if the scenario has none.
+    /// The kind of group that the bug needs, if the scenario has none; otherwise null.
     pub needs_unused: Option<NewGroup>,
 }
 
@@ -22,7 +25,9 @@ pub(super) struct FaultChange {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(super) enum NewGroup {
+    /// A share group (KIP-932).
     ShareGroup,
+    /// A streams group (KIP-1071).
     StreamsGroup,
 }
 

@@ -29,24 +29,35 @@ type Result<T> = std::result::Result<T, UpgradeError>;
 /// Writes the command that repeats a run. If the run's scenario is a stored one, it has no file yet.
 pub type RepeatCommand = fn(RunSpec, &Mask) -> String;
 
-/// The differences between two versions. It displays as a summary for a terminal.
+/// The differences between two versions of Kafka.
+///
+/// It displays as a summary for a terminal.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Upgrade {
+    /// `trial.upgrade/1`.
     schema: &'static str,
+    /// The scenario's name.
     scenario: String,
+    /// The first seed that was run under each version.
     first_seed: u64,
+    /// The last seed that was run under each version.
     last_seed: u64,
-    /// The version under which a nemesis drew the faults of all runs.
+    /// The version under which a nemesis drew the faults of all runs; null if none did.
     faults_drawn_under: Option<&'static str>,
+    /// The results under the first version.
     from: Outcome,
+    /// The results under the second version.
     to: Outcome,
-    /// The two side by side.
+    /// The figures of the two versions side by side: the rows of the table.
     figures: Vec<Difference>,
-    /// The known faults that a new cluster can meet only under the first version.
+    /// The known bugs that a new cluster can meet only under the first version.
     faults_that_go: Vec<FaultChange>,
+    /// The known bugs that a new cluster can meet only under the second version.
     faults_that_come: Vec<FaultChange>,
+    /// The defaults that change.
     defaults: Vec<TriedDefault>,
+    /// Sentences on what the comparison cannot show.
     not_modelled: Vec<&'static str>,
 }
 
@@ -54,12 +65,15 @@ pub struct Upgrade {
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 struct TriedDefault {
+    /// The setting's name.
     name: &'static str,
+    /// Its default in the first version.
     from: String,
+    /// Its default in the second version.
     to: String,
     /// The values for `--set` that put the old default back.
     set: Vec<String>,
-    /// `None` if the second version does not take the old value.
+    /// The figures that the old value changes; null if the second version does not take that value.
     differences: Option<Vec<Difference>>,
 }
 

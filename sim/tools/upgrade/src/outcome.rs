@@ -17,22 +17,28 @@ type BySeed = SortedMap<u64, u64>;
 #[derive(Debug, Default, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Outcome {
+    /// The version of Kafka.
     pub kafka: &'static str,
+    /// The number of runs.
     pub runs: u64,
+    /// The number of runs that failed.
     pub failed_runs: u64,
     /// The command that repeats the first run that failed.
     pub first_failure: Option<String>,
+    /// The records acknowledged in all runs.
     pub acked_records: u64,
-    /// The harmed records and the violations by kind, whether or not the scenario expects them.
+    /// The numbers of harmed records and of violations, by kind and then by seed, whether or not the scenario
+    /// expects them.
     harms: SortedMap<String, BySeed>,
-    /// The runs in which each known fault struck.
+    /// The number of runs in which each known Kafka bug struck.
     #[serde(serialize_with = "as_sums")]
     #[cfg_attr(feature = "schemars", schemars(with = "SortedMap<String, u64>"))]
     faults: SortedMap<String, BySeed>,
+    /// Times by name, such as `write, p99` or `longest outage`, with one value for each run that has it.
     #[serde(serialize_with = "as_lists")]
     #[cfg_attr(feature = "schemars", schemars(with = "SortedMap<String, Vec<u64>>"))]
     times_ns: SortedMap<&'static str, BySeed>,
-    /// The highest lag of any query's task.
+    /// The highest lag of any query's task, by seed.
     query_lag: BySeed,
     #[serde(skip)]
     failed: BySeed,
@@ -42,8 +48,11 @@ pub(super) struct Outcome {
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Difference {
+    /// The figure's name.
     pub figure: String,
+    /// Its two values as text. A count is the sum of all runs, and a time or lag is their median.
     pub values: [String; 2],
+    /// True if the figure is a time.
     pub is_time: bool,
     /// False if the difference is small, or may be chance.
     pub differs: bool,

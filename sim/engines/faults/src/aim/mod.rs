@@ -127,21 +127,30 @@ impl fmt::Display for Trigger {
     }
 }
 
-/// A `when` table as written.
+/// The request at which a fault strikes. Give either `before` or `after`.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, expecting = "a table such as { before = \"OffsetCommit\" }")]
 struct TriggerForm {
+    /// A kind of request, such as `"Produce"`. The fault strikes when it is about to leave the client's host.
     #[serde(skip_serializing_if = "Option::is_none")]
     before: Option<String>,
+    /// A kind of request, such as `"EndTxn"`. The fault strikes when the broker has handled it without an
+    /// error, and the response is about to reach the client. A Fetch or ShareFetch counts only if it brings
+    /// records. A Produce with `acks=0` counts once it has left.
     #[serde(skip_serializing_if = "Option::is_none")]
     after: Option<String>,
+    /// The number of the matching request that fires the fault, counted from the fault's `at`. Defaults to `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     nth: Option<u32>,
+    /// Matches only requests from this host, or with this `client.id`.
     #[serde(skip_serializing_if = "Option::is_none")]
     client: Option<String>,
+    /// Matches only messages that name this topic, or its id. Within a fetch session, a request names only
+    /// the partitions that have changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     topic: Option<String>,
+    /// Matches only requests that name this group.
     #[serde(skip_serializing_if = "Option::is_none")]
     group: Option<String>,
 }

@@ -15,7 +15,7 @@ use crate::store::TargetState;
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ConnectTable {
-    /// The number of workers, 1 to 20. The hosts are `connect-0`, `connect-1`, and so on. Defaults to 2.
+    /// The number of workers, 1 to 20. The hosts are `connect-0`, `connect-1`, and so on.
     #[serde(default = "two")]
     pub workers: u32,
     /// The workers' properties, as in `connect-distributed.properties`. Those without effect get a note.
@@ -40,16 +40,16 @@ pub struct ConnectorTable {
     /// The time at which it is created. Defaults to the start of the load.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub start: Option<Span>,
-    /// The state in which it is created. Defaults to `running`.
+    /// The state in which it is created. Defaults to `"running"`.
     pub initial_state: Option<InitialState>,
     /// The time after which it or a task is restarted once it has failed, as an operator would. By default, and in
     /// Connect itself, nothing restarts them.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub auto_restart: Option<Span>,
-    /// When a generator or a stand-in makes up records: `during-load`, `always` or `never`. Defaults to `during-load`.
+    /// When a generator or a stand-in makes up records: `during-load`, `always` or `never`.
     #[serde(default)]
     pub generates: Generates,
-    /// A promise that holds up to this connector in place of the file's, or `"none"`.
+    /// The promise for the path up to this connector, or `"none"`. By default the file's promise holds.
     pub promise: Option<Terms>,
 }
 

@@ -35,11 +35,11 @@ pub struct ConnectorRecord {
     pub records: u64,
     /// The number of records that it skipped because of errors.
     pub skipped: u64,
-    /// The time of the first of them.
+    /// The time of the first skipped record; null if there was none.
     pub first_skipped_ns: Option<u64>,
     /// The number of times that it or a task failed.
     pub failures: u64,
-    /// The error of the last failure.
+    /// The error of the last failure; null if there was none.
     pub last_error: Option<String>,
     /// The longest time for which a task that had started ran on no worker. A worker's death counts up to 1 s late,
     /// and its pause from the first timer that it misses.

@@ -27,7 +27,7 @@ pub struct ExpectedRows {
     pub written_min: Option<u64>,
     /// The minimum number of records that are only in a sink's dead letter queue.
     pub dead_letters_min: Option<u64>,
-    /// The maximum number of those.
+    /// The maximum number of records that are only in a sink's dead letter queue.
     pub dead_letters_max: Option<u64>,
     /// The maximum number of records that a sink skips.
     pub skipped_max: Option<u64>,

@@ -11,18 +11,18 @@ use trial_text::format::{count, counted};
 #[serde(transparent)]
 pub struct TablesRecord(pub Vec<Figures>);
 
-/// The figures of one stage on the way of the rows.
+/// The figures of one stage that the rows pass through.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Figures {
     /// A table that the database fills.
     Table(TableFigures),
-    /// A table beside its topic.
+    /// A table compared with the topic that a source writes it to.
     Source(SourceFigures),
-    /// A sink's topics beside its statements.
+    /// A sink's topics compared with the statements that it ran.
     Sink(SinkFigures),
-    /// A table beside a sink's copy of it.
+    /// A table compared with a sink's copy of it.
     Copy(CopyFigures),
 }
 
@@ -34,7 +34,7 @@ pub struct TableFigures {
     pub table: String,
     /// The rows at the end.
     pub rows: u64,
-    /// The inserted rows, with those at the start.
+    /// The inserted rows, including those at the start.
     pub inserts: u64,
     /// The updates.
     pub updates: u64,
@@ -56,13 +56,13 @@ pub struct SourceFigures {
     pub topic: String,
     /// The changes that the topic has in committed records.
     pub delivered: u64,
-    /// The further records of those changes.
+    /// The records that repeat a delivered change.
     pub duplicates: u64,
-    /// The changes that it lacks although the connector has moved past them.
+    /// The changes that the topic lacks although the connector has moved past them.
     pub missed: u64,
     /// The rows whose last change the connector cannot see, such as a deletion when it polls.
     pub unseen: u64,
-    /// The changes that the connector has not come to.
+    /// The changes that the connector has not reached.
     pub waiting: u64,
 }
 
@@ -82,7 +82,7 @@ pub struct SinkFigures {
     pub dead_letters: u64,
     /// The other records that the sink has passed, without tombstones.
     pub skipped: u64,
-    /// The records that it has not come to.
+    /// The records that the sink has not reached.
     pub waiting: u64,
 }
 

@@ -51,7 +51,7 @@ pub struct Directory;
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct DirectoryTable {
-    /// The time between two questions of one client, from 100 ms to 5 minutes. Defaults to 1 s.
+    /// The time between a client's lookups, from 100 ms to 5 minutes.
     #[serde(default = "one_second", with = "quantity::SpanText")]
     pub refresh: Span,
     /// The user to authenticate as in each cluster, from its `users`.

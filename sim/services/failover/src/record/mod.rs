@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Cost {
     /// Its name, which is the same in every run.
     pub name: String,
-    /// Its size, unless it could not be measured.
+    /// Its size; null if it could not be measured.
     pub size: Option<u64>,
     /// The size with its unit, or the reason why there is none.
     pub found: String,
@@ -33,7 +33,7 @@ pub struct StepCost {
     pub notice_ns: u64,
     /// The old cluster.
     pub from: String,
-    /// The new cluster, unless the clients stayed.
+    /// The new cluster; null if the clients stayed.
     pub to: Option<String>,
     /// True if the writes were stopped first.
     pub planned: bool,
@@ -51,19 +51,19 @@ pub struct TopicCost {
     pub topic: String,
     /// The records that the old cluster acknowledged.
     pub acked: u64,
-    /// Those of them that the new cluster lacked at the end of the run.
+    /// The acknowledged records that the new cluster lacked at the end of the run.
     pub lost: Figure,
-    /// The time from the first of those to the loss, or to the last of them if that came later.
+    /// The time from the first lost record to the loss of the cluster, or to the last lost record if that came later.
     pub rpo_ns: Figure,
     /// The acknowledged records that arrived only after the first write in the new cluster.
     pub late: u64,
     /// The records that producers gave up on after the loss.
     pub failed: u64,
-    /// The time without acknowledgements, unless the step is not about its producers.
+    /// The time without acknowledgements; null if the step is not about its producers.
     pub producers_away_ns: Option<Figure>,
-    /// The median time to an acknowledgement before the loss.
+    /// The median produce latency before the loss; null without writes.
     pub latency_p50_ns: Option<u64>,
-    /// The 99th percentile of that time.
+    /// The p99 produce latency before the loss; null without writes.
     pub latency_p99_ns: Option<u64>,
 }
 
@@ -83,7 +83,7 @@ pub struct GroupCost {
     pub unread: u64,
     /// The time without reads.
     pub consumers_away_ns: Figure,
-    /// True if it had offsets in the new cluster just before it moved. `None` if that plays no part.
+    /// True if it had offsets in the new cluster just before it moved. Null if that plays no part.
     pub had_offsets: Option<bool>,
 }
 

@@ -36,11 +36,12 @@ pub struct Ksql;
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct KsqlTable {
-    /// The number of servers, which can only be 1. Its host is `ksql-0`.
+    /// The number of servers, which can only be 1. Its host is `ksql-0`. Defaults to `1`.
     pub instances: Option<u32>,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// The `ksql.service.id` that it reports. Defaults to `default_`. The names of its topics and groups stay the same.
+    /// The `ksql.service.id` that it reports. The names of its topics and groups stay the same.
+    /// Defaults to `"default_"`.
     pub service_id: Option<String>,
     /// The properties that every request starts with, such as `auto.offset.reset`.
     #[serde(default)]

@@ -20,10 +20,10 @@ pub struct MirrorTable {
     pub from: String,
     /// The name of the target cluster. The workers run beside it.
     pub to: String,
-    /// True to run a second mirror with the same settings in the other direction. Defaults to false.
+    /// True to run a second mirror with the same settings in the other direction.
     #[serde(default)]
     pub both_ways: bool,
-    /// The number of workers, 1 to 20. From `A` to `B`, the hosts are `b-mirror-a-0`, and so on. Defaults to 1.
+    /// The number of workers, 1 to 20. From `A` to `B`, the hosts are `b-mirror-a-0`, and so on.
     #[serde(default = "one")]
     pub workers: u32,
     /// The time at which its connectors are created. Defaults to the start of the load.
@@ -34,7 +34,7 @@ pub struct MirrorTable {
     /// The settings of `mm2.properties` for this flow, without a prefix such as `A->B.`.
     #[serde(default)]
     pub config: SortedMap<String, Value>,
-    /// A promise that holds up to its copies in place of the file's, or `"none"`.
+    /// The promise for the path up to its copies, or `"none"`. By default the file's promise holds.
     pub promise: Option<Terms>,
 }
 

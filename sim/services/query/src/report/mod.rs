@@ -18,7 +18,7 @@ pub(crate) struct QueryRecords(pub Vec<QueryRecord>);
 pub struct QueryRecord {
     /// The name of its `[[query]]`.
     pub name: String,
-    /// Its id there, such as `CTAS_TOP_0`.
+    /// Its id within that `[[query]]`, such as `CTAS_TOP_0`.
     pub id: String,
     /// The group id, and the prefix of its internal topics.
     pub application_id: String,
@@ -53,7 +53,7 @@ pub struct QueryRecord {
 pub struct PullRecord {
     /// The times that it was asked.
     pub asked: u64,
-    /// The times that it got all its partitions.
+    /// The times that it got an answer for all its partitions.
     pub answered: u64,
     /// The longest time without an answer, counted from the first.
     pub longest_gap_ns: u64,
@@ -63,13 +63,14 @@ pub struct PullRecord {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct TaskRecord {
-    /// The two numbers, as in `1_0`.
+    /// The sub-topology and the partition, as in `1_0`.
     pub id: String,
-    /// Its share of [`QueryRecord::processed`].
+    /// Its share of the query's `processed`.
     pub processed: u64,
-    /// Its share of [`QueryRecord::late`].
+    /// Its share of the query's `late`.
     pub late: u64,
-    /// `(ns, offsets)` at each sample where the distance to its inputs' high watermarks changed.
+    /// The distance from the furthest processed offsets to the high watermarks, at each change since the task
+    /// first started: (ns, offsets). It is sampled about once a second, and less often after 500 s.
     pub lag: Vec<(u64, u64)>,
     /// Each time that it became active.
     pub restorations: Vec<RestorationRecord>,

@@ -18,24 +18,24 @@ use crate::{InstanceConfig, PullConfig, Settings};
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct QueryEntry {
-    /// The name, in lower case. The hosts are `<name>-0`, `<name>-1`, and so on. Defaults to `query`.
+    /// The name, in lower case. The hosts are `<name>-0`, `<name>-1`, and so on.
     #[serde(default = "default_name")]
     pub name: String,
     /// The statements, separated by semicolons, or the name of a `.sql` file in the scenario's folder.
     #[serde(default)]
     pub sql: NamedFile,
-    /// The number of instances, 1 to 100. Defaults to 1.
+    /// The number of instances, 1 to 100.
     #[serde(default = "one")]
     pub instances: u32,
-    /// The time at which the instances start. Defaults to `warmup`.
+    /// The time at which the instances start. By default it equals `warmup`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub start: Option<Span>,
     /// The time at which they shut down cleanly. By default they run to the end.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub stop: Option<Span>,
-    /// If false, an instance finds an empty disk after each restart. Defaults to true.
+    /// If false, an instance finds an empty disk after each restart. Defaults to `true`.
     pub keep_state: Option<bool>,
-    /// The time between repetitions of each pull query in `sql`. Defaults to 1 s.
+    /// The time between repetitions of each pull query in `sql`. Defaults to `"1s"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub pull_every: Option<Span>,
     /// The user to authenticate as, from `[cluster.users]`.
@@ -46,7 +46,7 @@ pub struct QueryEntry {
     /// The compiled statements.
     #[serde(skip)]
     pub(crate) program: Program,
-    /// A promise that holds up to its results in place of the file's, or `"none"`.
+    /// The promise for the path up to its results, or `"none"`. By default the file's promise holds.
     pub promise: Option<Terms>,
 }
 
@@ -85,12 +85,12 @@ pub(crate) struct Application {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedQuery {
-    /// The query's name. Defaults to `query`.
+    /// The query's name.
     #[serde(default = "default_name")]
     pub name: String,
     /// The minimum number of records that its last persistent query writes.
     pub outputs_min: Option<u64>,
-    /// The maximum number of those records.
+    /// The maximum number of records that its last persistent query writes.
     pub outputs_max: Option<u64>,
     /// The maximum number of records and store entries that differ from processing each input once.
     pub differences_max: Option<u64>,
@@ -107,7 +107,8 @@ pub struct ExpectedQuery {
     /// Some of the rows that its result must end with.
     #[cfg_attr(feature = "schemars", schemars(with = "Option<Vec<SortedMap<String, serde_json::Value>>>"))]
     pub rows_include: Option<Vec<toml::Table>>,
-    /// The stream or table that has those rows. Defaults to the one that its last persistent query writes.
+    /// The stream or table that `rows` and `rows_include` are about. Defaults to the one that its last
+    /// persistent query writes.
     pub rows_of: Option<String>,
 }
 

@@ -41,7 +41,7 @@ pub struct Refusal {
     pub host: String,
     /// The subject.
     pub subject: String,
-    /// The schema's file, or another noun phrase.
+    /// The schema's file, or else a description of it.
     pub schema: String,
     /// The registry's message.
     pub reason: String,

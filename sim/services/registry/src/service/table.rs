@@ -22,30 +22,31 @@ pub struct RegistryTable {
     /// The start of its hosts' names, which sets them apart from those in other clusters.
     #[serde(skip)]
     pub(super) prefix: String,
-    /// The version of Confluent's registry to follow, in quotes, such as the tag of your image. Trial models 7.9.9 and
-    /// 8.3.1, and takes the nearest for any other. Defaults to 8.3.1.
+    /// The version of Confluent's registry to follow, in quotes, such as the tag of your image. Trial models
+    /// 7.9.9 and 8.3.1, and takes the nearest for any other. Defaults to `"8.3.1"`.
     pub version: Option<RegistryVersion>,
-    /// The number of instances, 1 to 10. The hosts are `registry-0`, `registry-1`, and so on. Defaults to 1.
+    /// The number of instances, 1 to 10. The hosts are `registry-0`, `registry-1`, and so on.
     #[serde(default = "one")]
     pub instances: u32,
     /// The number of instances, from `registry-0` on, that may become the leader (`leader.eligibility`). Defaults to all.
     pub eligible: Option<u32>,
-    /// The level of compatibility until a client sets one (`schema.compatibility.level`). Defaults to `BACKWARD`.
+    /// The level of compatibility until a client sets one (`schema.compatibility.level`).
     #[serde(default)]
     pub compatibility: Level,
-    /// The time that a write waits for Kafka, and again to read its own record (`kafkastore.timeout.ms`). Defaults to 500 ms.
+    /// The time that a write waits for Kafka, and again to read its own record (`kafkastore.timeout.ms`).
+    /// Defaults to `"500ms"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub store_timeout: Option<Span>,
-    /// The time after which a silent leader is replaced (`kafkagroup.session.timeout.ms`). Defaults to 10 s.
+    /// The time after which a silent leader is replaced (`kafkagroup.session.timeout.ms`). Defaults to `"10s"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub session_timeout: Option<Span>,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// The number of clients that keep registering new schemas, up to 100. The hosts are `registry-client-0`, and so
-    /// on. Defaults to 0.
+    /// The number of clients that keep registering new schemas, up to 100. The hosts are `registry-client-0`,
+    /// and so on.
     #[serde(default)]
     pub clients: u32,
-    /// The time between a client's registrations. Defaults to 1 s.
+    /// The time between a client's registrations. Defaults to `"1s"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub register_every: Option<Span>,
 }
@@ -63,7 +64,7 @@ pub struct ExpectedRegistry {
     pub elections_min: Option<u64>,
     /// The minimum number of the workloads' schemas that it refuses.
     pub refused_min: Option<u64>,
-    /// The maximum number of those schemas.
+    /// The maximum number of the workloads' schemas that it refuses.
     pub refused_max: Option<u64>,
     /// The minimum number of records that consume workloads decode.
     pub decoded_min: Option<u64>,

@@ -13,7 +13,7 @@ use super::table::ExpectedRest;
 pub struct RestRecord {
     /// The number of requests that it answered.
     pub answered: u64,
-    /// The number of those that got a server error.
+    /// The number of requests that it answered with a server error.
     pub failed: u64,
     /// The number of records that it wrote and Kafka acknowledged.
     pub produced: u64,
@@ -21,7 +21,7 @@ pub struct RestRecord {
     pub served: u64,
     /// The number of the scenario's clients.
     pub clients: u32,
-    /// The number of different records that they received.
+    /// The number of different records that the scenario's clients received.
     pub received: u64,
     /// The number of times that a record reached them again.
     pub received_again: u64,

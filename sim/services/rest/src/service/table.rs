@@ -25,12 +25,12 @@ pub struct RestTable {
     /// The start of its hosts' names, which sets them apart from those in other clusters.
     #[serde(skip)]
     pub(super) prefix: String,
-    /// The number of proxies, 1 to 10. The hosts are `rest-0`, `rest-1`, and so on. Defaults to 1.
+    /// The number of proxies, 1 to 10. The hosts are `rest-0`, `rest-1`, and so on.
     #[serde(default = "one")]
     pub instances: u32,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// The time after which an idle consumer instance is deleted (`consumer.instance.timeout.ms`). Defaults to 5 minutes.
+    /// The time after which an idle consumer instance is deleted (`consumer.instance.timeout.ms`). Defaults to `"5m"`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub instance_timeout: Option<Span>,
     /// Kafka configs of the proxy's producer.
@@ -39,21 +39,20 @@ pub struct RestTable {
     /// Kafka configs of its consumer instances. The request that creates one overrides them.
     #[serde(default)]
     pub consumer: SortedMap<String, Value>,
-    /// The number of clients that read `topic` over HTTP, up to 100. They form the group `rest-readers`. The hosts are
-    /// `rest-client-0`, and so on. Defaults to 0.
+    /// The number of clients that read `topic` over HTTP, up to 100. They form the group `rest-readers`. The
+    /// hosts are `rest-client-0`, and so on.
     #[serde(default)]
     pub clients: u32,
     /// The topic that the clients read.
     pub topic: Option<String>,
-    /// True if the proxy commits for the clients (`auto.commit.enable`). Defaults to false: a client commits the
+    /// True if the proxy commits for the clients (`auto.commit.enable`). Otherwise a client commits the
     /// records of each response.
     #[serde(default)]
     pub auto_commit: bool,
     /// A client's answer to a failed read: `retry` reads on, and `new-instance` starts over from the committed offsets.
-    /// Defaults to `new-instance`.
     #[serde(default)]
     pub on_failure: OnFailure,
-    /// A promise that holds up to its clients in place of the file's, or `"none"`.
+    /// The promise for the path up to its clients, or `"none"`. By default the file's promise holds.
     pub promise: Option<Terms>,
 }
 

@@ -47,19 +47,19 @@ pub struct PipelineEntry {
     #[serde(default)]
     #[cfg_attr(feature = "schemars", schemars(flatten))]
     pub clients: ClientSet,
-    /// The delivery guarantee. Defaults to `exactly-once`.
+    /// The delivery guarantee. Defaults to `"exactly-once"`.
     #[serde(default)]
     pub semantics: Promise,
-    /// The length of a transaction, or the time between offset commits. Defaults to 100 ms.
+    /// The length of a transaction, or the time between offset commits.
     #[serde(default = "hundred_millis", with = "quantity::SpanText")]
     pub commit_interval: Span,
-    /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
+    /// The time spent on each record, during which the client neither polls nor commits.
     #[serde(default, with = "quantity::SpanText")]
     pub processing_time: Span,
     /// Later times per record, as in `[{ at = "30s", processing_time = "240ms" }]`.
     #[serde(default)]
     pub processing_time_changes: Vec<ProcessingTimeChange>,
-    /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
+    /// Subscribes with a rebalance listener that finishes work in progress.
     #[serde(default = "yes")]
     pub rebalance_listener: bool,
     /// Kafka consumer configs.

@@ -7,34 +7,46 @@ use trial_node::Rng;
 use super::Percent;
 use super::cell::Cell;
 
-/// A field. It has exactly one source of values, from `value` to `event_time`.
+/// A field of a record. It has exactly one of `value`, `choice`, `cycle`, `range`, `sequence` and `event_time`.
 #[derive(Clone, Debug, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Field {
+    /// The field's name.
     pub(super) name: String,
+    /// A constant: any TOML value, tables included.
     pub(super) value: Option<Json>,
+    /// Values from which one is drawn at random.
     #[serde(default)]
     pub(super) choice: Vec<Json>,
+    /// Values that are used in turn.
     #[serde(default)]
     pub(super) cycle: Vec<Json>,
+    /// Evenly spread numbers of up to 15 digits, as in `[1, 100]`. Both ends are included.
     pub(super) range: Option<Range>,
+    /// Numbers that count up from this one.
     pub(super) sequence: Option<i64>,
+    /// True for the record's scheduled time less any lateness, in milliseconds since 1970.
     #[serde(default)]
     pub(super) event_time: bool,
+    /// The weight of each value in `choice`. By default all are equally likely.
     #[serde(default)]
     pub(super) weights: Vec<u32>,
+    /// The number of decimal places in the numbers of `range`.
     #[serde(default)]
     pub(super) decimals: u8,
+    /// Turns a whole number into text that starts with this, such as `"user-"`.
     pub(super) prefix: Option<String>,
-    /// The length of an array of such values.
+    /// Makes an array of such values with a length in this range, as in `[1, 3]`, and at most 1,000. Values may repeat.
     pub(super) list: Option<Range>,
-    /// The value is the same throughout a group of records.
+    /// Draws or counts once for each `group` of records.
     #[serde(default)]
     pub(super) shared: bool,
-    /// An earlier field whose value decides this one's.
+    /// An earlier field. The same value is drawn whenever that field is the same, in every topic.
     pub(super) by: Option<String>,
+    /// Replaces some values, as in `{ percent = 1, range = [900, 999] }`.
     pub(super) outliers: Option<Outliers>,
+    /// The percentage of values that are null. Defaults to `0`.
     #[serde(default)]
     pub(super) null_percent: Percent,
 }
@@ -44,13 +56,16 @@ pub(crate) struct Field {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(super) struct Outliers {
+    /// The percentage of values that are replaced.
     percent: Percent,
+    /// The range from which the replacements are drawn.
     pub range: Option<Range>,
+    /// The values from which the replacements are drawn, instead of `range`.
     #[serde(default)]
     pub choice: Vec<Json>,
 }
 
-/// An inclusive range of numbers.
+/// A range of numbers that includes both ends, as in `[1, 100]`.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[cfg_attr(feature = "schemars", schemars(with = "Vec<f64>"))]

@@ -34,26 +34,25 @@ pub struct StructuredRecords {
     key: Option<String>,
     /// A field to take the timestamp from, in milliseconds since 1970.
     timestamp: Option<String>,
-    /// The key's format, one of those of `format`. Defaults to `kafka`.
+    /// The key's format, with the same choices as `format`. Defaults to `"kafka"`.
     key_format: Option<Format>,
-    /// The value's format: `json` (the default), `delimited` (commas), `kafka` (one string, BIGINT or DOUBLE)
-    /// or `int` (as `kafka`, with an INT). With a registry, also `avro`, `protobuf` and `json_sr`.
+    /// The value's format: `json`, `delimited` (commas), `kafka` (one string, BIGINT or DOUBLE) or `int` (as
+    /// `kafka`, with an INT). With a registry, also `avro`, `protobuf` and `json_sr`. Defaults to `"json"`.
     format: Option<Format>,
-    /// The name of the Avro record or Protobuf message, if the schema follows from the fields. Defaults to
-    /// `Value`.
+    /// The name of the Avro record or Protobuf message, if the schema follows from the fields. Defaults to `"Value"`.
     name: Option<String>,
     /// The number of records after which the workload stops.
     count: Option<u64>,
     /// The number of consecutive records that have the same `shared` fields, such as three items of one
     /// purchase.
     group: Option<u64>,
-    /// The share of records without a value.
+    /// The percentage of records without a value. Defaults to `0`.
     #[serde(default)]
     tombstone_percent: Percent,
     /// Sets the timestamps of `percent` of the records back by up to `by`.
     late: Option<Lateness>,
-    /// A number that takes the place of the topic's name. Workloads with the same seed draw the same values
-    /// for fields of the same name.
+    /// The seed for the fields' values, which by default follows from the topic's name. Workloads with the
+    /// same seed draw the same values for fields of the same name.
     seed: Option<u64>,
 }
 
@@ -89,26 +88,35 @@ impl StructuredRecords {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 enum Format {
+    /// JSON without a schema.
     Json,
+    /// Values separated by commas.
     #[serde(alias = "csv")]
     Delimited,
     /// Kafka's serializers for strings, longs and doubles.
     Kafka,
-    /// Like `Kafka`, with 4-byte integers.
+    /// Like `kafka`, with 4-byte integers.
     Int,
+    /// Avro, with its schema in the registry.
     Avro,
+    /// Protobuf, with its schema in the registry.
     #[serde(alias = "proto")]
     Protobuf,
+    /// JSON, with its JSON Schema in the registry.
     #[serde(rename = "json_sr", alias = "json_schema")]
     JsonSr,
 }
 
+/// A literal record.
 #[derive(Clone, Debug, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 struct LiteralRow {
+    /// The key. By default there is none.
     key: Option<Json>,
+    /// The value; text is sent as it stands. A record without one is a tombstone.
     value: Option<Json>,
+    /// The timestamp, in milliseconds since 1970. By default it is the scheduled time less any lateness.
     timestamp: Option<i64>,
 }
 
@@ -117,7 +125,9 @@ struct LiteralRow {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 struct Lateness {
+    /// The percentage of records that are late.
     percent: Percent,
+    /// The most by which a timestamp is set back.
     #[serde(with = "quantity::SpanText")]
     by: Span,
 }

@@ -10,7 +10,9 @@ use trial_text::folded;
 /// The longest chain of references that a registry takes.
 const CHAIN_MAX: usize = 64;
 
-/// A schema as a scenario gives it. Like a [`NamedFile`](crate::NamedFile), it holds the text of every file.
+/// An Avro, Protobuf or JSON Schema: the name of its file, its text, or a table.
+///
+/// Like a [`NamedFile`](crate::NamedFile), it holds the text of every file.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]

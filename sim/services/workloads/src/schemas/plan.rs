@@ -24,7 +24,9 @@ pub struct SchemaChange {
     /// The time since the start of the run.
     #[serde(with = "quantity::SpanText")]
     pub at: Span,
+    /// The new schema of the values: a file, or its text. Give `schema`, `fields` or both.
     schema: Option<UserSchema>,
+    /// New `fields` for `[workload.records]`.
     #[serde(default)]
     fields: Vec<Field>,
 }

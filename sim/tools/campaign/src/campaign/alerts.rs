@@ -30,9 +30,9 @@ struct RuleOutcome {
 pub struct AlertTotals {
     /// The runs in which records were late, refused or lost.
     pub harmed: u64,
-    /// Those of them in which no alert followed a fault.
+    /// The harmed runs in which no alert followed a fault.
     pub missed: u64,
-    /// The command that repeats the first such run.
+    /// The command that repeats the first missed run; null if there is none.
     pub first_missed: Option<String>,
     /// The rules, in the order of their files.
     pub rules: Vec<RuleTotals>,
@@ -42,7 +42,9 @@ pub struct AlertTotals {
 #[derive(Debug, Default, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct RuleTotals {
+    /// The alert's name.
     name: String,
+    /// The runs in which it fired.
     fired: u64,
     /// The runs in which the rule lacked a metric.
     blind: u64,

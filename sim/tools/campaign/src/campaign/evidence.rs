@@ -30,12 +30,12 @@ pub(super) struct RunEvidence {
 #[derive(Debug, Default, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Evidence {
-    /// The promise and its ends, in words.
+    /// The promise and the stages at which it was judged, in words; absent without a promise.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub promise: Option<String>,
     /// The runs with aimed faults.
     pub aimed: Vec<AimedRun>,
-    /// The number of other runs that had each kind of fault.
+    /// The number of runs that had each kind of fault, without those in `aimed`.
     pub fault_kinds: SortedMap<String, u64>,
     /// The number of faults that struck in all runs.
     pub faults: u64,
@@ -45,9 +45,9 @@ pub struct Evidence {
     pub kafka_bugs: SortedMap<String, AllowedHarm>,
     /// The runs that passed with repeated, reordered or dropped records, by harm.
     pub harms: SortedMap<String, AllowedHarm>,
-    /// The defaults that were kinder than Kafka's and mattered.
+    /// Without a promise, the defaults that were kinder than Kafka's and mattered.
     pub kinder_defaults: SortedSet<String>,
-    /// The runs that failed only after several servers had failed together.
+    /// The red runs in which more servers had failed together than `survive` says, or more than one without it.
     pub failed_after_several: u64,
 }
 
@@ -61,7 +61,7 @@ pub struct AimedRun {
     pub seed: u64,
     /// The number of faults that struck.
     pub struck: u64,
-    /// Its verdict.
+    /// True if it passed.
     pub passed: bool,
 }
 

@@ -26,6 +26,7 @@ const EXAMPLES: usize = 3;
 #[derive(Debug, Default, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct CampaignSummary {
+    /// `trial.campaign/1`.
     schema: &'static str,
     /// The scenario's name.
     pub scenario: String,
@@ -35,19 +36,20 @@ pub struct CampaignSummary {
     pub runs: u64,
     /// The runs that failed, crashed or hung.
     pub failed: u64,
-    /// The runs that varied a kept plan.
+    /// The runs that varied one of the kept fault plans.
     pub varied: u64,
-    /// The plans that were the first to reach something.
+    /// The number of fault plans that were kept because they were the first to reach something.
     pub plans_kept: u64,
     /// The runs that lost acknowledged records and passed, because a setting or the scenario allows it.
     pub passed_with_loss: u64,
-    /// The runs that waited only briefly for recovery after an allowed loss.
+    /// The runs that had not recovered 30 s after an allowed loss, and ended there.
     pub passed_with_short_wait: u64,
-    /// The runs that passed with harm that a setting allows, such as records that expired unread.
+    /// The runs that passed with harm that a setting allows, such as records that expired unread. Null if
+    /// there were none.
     pub allowed: Option<AllowedHarm>,
     /// The number of runs that passed with reservations.
     pub passed_with_reservations: u64,
-    /// The reservations of the first such run, and of each later one that has another kind.
+    /// Examples of each kind of reservation in the runs that passed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reservations: Vec<Reservation>,
     /// The number of runs in which each known cause struck without failing the run.
@@ -57,9 +59,9 @@ pub struct CampaignSummary {
     pub evidence: Evidence,
     /// The results with each safeguard taken away.
     pub weakened: Vec<Margin>,
-    /// The results under worse failures than must be survived.
+    /// The results under failures that are worse than `survive` says.
     pub beyond: Vec<Margin>,
-    /// True if the time limit cut any step short.
+    /// True if `--time-limit` cut any step short.
     pub out_of_time: bool,
     /// The worst case of each figure of a failover.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -75,7 +77,7 @@ pub struct CampaignSummary {
     pub results: SortedMap<&'static str, Vec<ResultTotals>>,
     /// For a merged campaign: the shards that are missing or did not finish.
     pub gaps: Vec<String>,
-    /// The runs by the build that made them. It is shown only if another build than this one made some.
+    /// The runs by the build of Trial that made them; absent if this build made them all.
     #[serde(skip_serializing_if = "BuildRuns::are_current")]
     pub versions: Vec<BuildRuns>,
 }
@@ -94,13 +96,13 @@ pub struct BuildRuns {
     pub runs: u64,
     /// The runs that failed, crashed or hung.
     pub failed: u64,
-    /// The lowest seed. The seeds from here to the highest are not all this build's if shards were merged.
+    /// The lowest seed. If shards were merged, other builds may have run some of the seeds from here to `last_seed`.
     pub first_seed: u64,
     /// The highest seed.
     pub last_seed: u64,
 }
 
-/// The runs in which clients missed or repeated records as a setting allows.
+/// The runs that passed in spite of one kind of harm.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AllowedHarm {
@@ -126,16 +128,16 @@ pub struct FailureGroup {
     pub evidence: String,
     /// The number of runs.
     pub runs: u64,
-    /// The first few seeds.
+    /// The first ten seeds.
     pub seeds: Vec<u64>,
     /// The command that repeats the first run.
     pub repeat: String,
-    /// The build that made the first run, if it is not this one. That command may then give another run.
+    /// The build that made the first run, if it is not this one. `repeat` may then give another run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub found_by: Option<String>,
-    /// The small case, once there is one.
+    /// The shrunk case; null until there is one.
     pub shrunk: Option<Saved>,
-    /// The causes and cures of one of its runs, if it has no small case.
+    /// The causes and fixes of one of its runs, if it has no shrunk case.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub example: Option<ProvedRun>,
     /// The plans that failed after the fewest faults, with that number.
@@ -143,13 +145,13 @@ pub struct FailureGroup {
     pub(super) examples: Vec<(usize, SeedPlan)>,
 }
 
-/// A failing run with its causes and cures.
+/// A failing run with its causes and fixes.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ProvedRun {
     /// The command that repeats it.
     pub repeat: String,
-    /// Its causes and cures.
+    /// Its causes and fixes.
     #[serde(flatten)]
     pub finding: crate::Finding,
 }

@@ -25,13 +25,13 @@ pub fn case_files(is_session: bool) -> Vec<&'static str> {
     own.chain(trial_reports::RUN_FILES).collect()
 }
 
-/// The description of a folder with a shrunk case.
+/// A shrunk case, with the failure that it keeps.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Saved {
     /// The failure that was kept.
     pub failure: RunFailure,
-    /// Its causes and cures, as far as they are known.
+    /// Its causes and fixes, as far as they are known.
     #[serde(flatten)]
     pub finding: Finding,
     /// The size of the original.
@@ -40,7 +40,7 @@ pub struct Saved {
     pub after: CaseSize,
     /// The number of candidates tried.
     pub runs: u32,
-    /// True if shrinking stopped at its limit of runs.
+    /// True if shrinking stopped at `--shrink-runs`.
     pub exhausted: bool,
     /// True if a time limit ended the shrinking or the proof.
     #[serde(skip)]

@@ -72,16 +72,17 @@ fn results_of(record: &RunRecord) -> Vec<(String, ResultSet)> {
 #[derive(Debug, Default, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct ResultTotals {
+    /// The query's name.
     name: String,
-    /// The runs that had the most common input.
+    /// The runs that were compared: those that had the most common input.
     runs: u64,
-    /// The runs that had another, and are left out.
+    /// The runs that had another input, and are left out.
     other_input: u64,
-    /// The runs in which the program stopped before it had read its input, which are left out too.
+    /// The runs in which the query stopped before it had read its input, which are left out too.
     partial: u64,
     /// True if the compared runs spread their records over the partitions in different ways.
     other_partitions: bool,
-    /// The number of different results, up to [`RESULTS_MAX`].
+    /// The number of different results, up to 1,000.
     results: usize,
     /// The two most common results side by side.
     parting: Option<Parting>,

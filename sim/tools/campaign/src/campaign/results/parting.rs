@@ -12,15 +12,18 @@ const COLUMN_CHARS: usize = 56;
 /// The most lines for one key or value. `campaign.json` has all of it.
 const LINES_MAX: usize = 12;
 
-/// The place where two results part.
+/// The first difference between two results.
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Parting {
+    /// The topic that holds the results.
     topic: String,
+    /// The two results.
     sides: [Side; 2],
     /// The number of rows of each side that the other lacks.
     unmatched: [usize; 2],
-    /// The earliest of them by event time, and the row that the other side has in its place, if any.
+    /// The earliest unmatched row by event time, and the row that the other side has in its place, or null.
+    /// They are in the order of `sides`.
     first: [Option<ResultRow>; 2],
 }
 
@@ -28,10 +31,13 @@ pub(super) struct Parting {
 #[derive(Debug, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub(super) struct Side {
+    /// The run's seed.
     pub seed: u64,
     /// The number of runs with this result.
     pub runs: u64,
+    /// The number of rows in the result.
     pub rows: u64,
+    /// The command that repeats the run.
     pub repeat: String,
 }
 
