@@ -1,6 +1,8 @@
 //! Renders a comparison of queues for the terminal, and as a page.
 
-use trial_reports::layout::{Block, Column, Grid, PAGE_END, Section, Table, ToHtml, esc, strip, unbroken};
+use trial_reports::layout::{
+    Block, Column, Grid, PAGE_END, Section, Table, ToHtml, esc, prose, strip, unbroken,
+};
 use trial_reports::{PAGE_FILE, ReportFiles, head, latency_chart, settings_section};
 use trial_text::format::{count, precise_span};
 
@@ -68,7 +70,7 @@ impl QueueRecord {
         let header = format!(
             "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}</header>\n",
             esc(&targets),
-            esc(&unbroken(&self.answer)),
+            prose(&unbroken(&self.answer)),
             Block::list_of_class("notes", &self.notes).to_html(),
             strip(facts.into_iter().filter_map(|(name, value)| Some((name, value?))))
         );

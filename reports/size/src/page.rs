@@ -3,7 +3,7 @@
 use crate::outline::sections;
 use crate::summary::key_figures;
 use crate::{SizeRecord, opening, to_strimzi};
-use trial_reports::layout::{PAGE_END, ToHtml, esc, page_start, tiles, unbroken};
+use trial_reports::layout::{PAGE_END, ToHtml, esc, page_start, prose, tiles, unbroken};
 use trial_reports::{PAGE_FILE, ReportFiles};
 
 /// The file with the node pools, which only some answers have.
@@ -32,10 +32,10 @@ pub fn to_html(record: &SizeRecord) -> String {
     out += &format!(
         "<header>\n<p><span class=\"badge {class}\">{verdict}</span></p>\n<h1 class=\"answer\">{}</h1>\n{}{}\
          <p class=\"target note\">{}</p>\n</header>\n",
-        esc(&unbroken(record.first_sentence())),
+        prose(&unbroken(record.first_sentence())),
         tiles(&key_figures(record.shown())),
         opening::blocks(record).iter().map(ToHtml::to_html).collect::<String>(),
-        esc(&record.question)
+        prose(&record.question)
     );
     out.extend(sections(record).map(|section| section.to_html()));
 

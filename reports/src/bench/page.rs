@@ -6,8 +6,8 @@ use super::figures::{
 use super::{BenchRecord, BenchRun, BenchSetting, LoadResult, RunState, Windows};
 use super::{charts, rates};
 use crate::layout::{
-    self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, Tile, ToHtml, esc, page_start, scrolling,
-    unbroken,
+    self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, Tile, ToHtml, esc, page_start, prose,
+    scrolling, unbroken,
 };
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, counted, precise_span, seconds};
@@ -58,7 +58,7 @@ fn header(record: &BenchRecord) -> String {
     let mut out = format!(
         "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n",
         esc(&record.headline()),
-        esc(&unbroken(&record.answer))
+        prose(&unbroken(&record.answer))
     );
     out += &notes(&record.notes);
     if let Some(run) = record.best.and_then(|best| record.runs.get(best)).or(record.runs.first()) {

@@ -6,17 +6,51 @@ pub(crate) const WIDTH: u32 = 1120;
 pub(crate) const LEFT: u32 = 136;
 /// Right margin, for half of the last label.
 pub(crate) const RIGHT: u32 = 20;
+/// The share of the width that a compressed stretch gets.
+const COMPRESSED_SHARE: f64 = 0.12;
 
 /// Simulated time from the start of the run to its end.
 #[derive(Clone, Copy, Debug)]
 pub struct TimeAxis {
     end_ns: u64,
+    /// A stretch that gets little room, so that the rest can be seen.
+    compressed: Option<(u64, u64)>,
 }
 
 impl TimeAxis {
     /// Makes the axis of a run that ends at `end_ns`.
     pub fn new(end_ns: u64) -> TimeAxis {
-        TimeAxis { end_ns: end_ns.max(1) }
+        TimeAxis { end_ns: end_ns.max(1), compressed: None }
+    }
+
+    /// Compresses a stretch, which must be only a part of the run.
+    pub(crate) fn compressing(self, compressed: Option<(u64, u64)>) -> TimeAxis {
+        TimeAxis { compressed, ..self }
+    }
+
+    pub(crate) fn compressed(self) -> Option<(u64, u64)> {
+        self.compressed
+    }
+
+    /// Returns the length of all that is not compressed.
+    fn to_scale_ns(self) -> u64 {
+        self.end_ns - self.compressed.map_or(0, |(from, to)| to - from)
+    }
+
+    /// Returns the share of the width that lies before an instant.
+    pub(crate) fn share(self, ns: u64) -> f64 {
+        let ns = ns.min(self.end_ns);
+        let Some((from, to)) = self.compressed else { return ns as f64 / self.end_ns as f64 };
+
+        let inside = ns.clamp(from, to) - from;
+        COMPRESSED_SHARE * inside as f64 / (to - from) as f64
+            + (1.0 - COMPRESSED_SHARE) * (ns - inside) as f64 / self.to_scale_ns() as f64
+    }
+
+    /// Shades the compressed stretch of a drawing, if there is one.
+    pub(crate) fn shading(self, (top, bottom): (f64, f64)) -> String {
+        let shade = |span| super::lanes::rect("compressed", self, span, (top, bottom - top), "");
+        self.compressed.map(shade).unwrap_or_default()
     }
 
     pub(crate) fn end_ns(self) -> u64 {
@@ -25,19 +59,23 @@ impl TimeAxis {
 
     /// Returns the x coordinate of an instant, clamped to the end of the run.
     pub(crate) fn x(self, ns: u64) -> f64 {
-        let share = ns.min(self.end_ns) as f64 / self.end_ns as f64;
-        f64::from(LEFT) + share * f64::from(WIDTH - LEFT - RIGHT)
+        f64::from(LEFT) + self.share(ns) * f64::from(WIDTH - LEFT - RIGHT)
     }
 
     /// Returns the time that two pixels stand for. Finer detail cannot be seen.
     pub(crate) fn grain_ns(self) -> u64 {
-        (self.end_ns / u64::from((WIDTH - LEFT - RIGHT) / 2)).max(1)
+        (self.to_scale_ns() / u64::from((WIDTH - LEFT - RIGHT) / 2)).max(1)
     }
 
     /// Returns round tick times, with at most 12 steps.
     pub(crate) fn ticks(self) -> Vec<u64> {
         let step = self.step();
-        (0..=self.end_ns / step).map(|i| i * step).collect()
+        let last = self.end_ns / step;
+        let (before, after) = match self.compressed {
+            Some((from, to)) => (from / step, to.div_ceil(step).min(last)),
+            None => (last, last + 1),
+        };
+        (0..=before).chain(after..=last).map(|i| i * step).collect()
     }
 
     /// Formats a tick in the unit that suits the step size.
@@ -61,7 +99,7 @@ impl TimeAxis {
         let coarse = ROUND_S.iter().map(|s| s * 1_000_000_000);
         let days = (0..13).map(|doubling| (14_400u64 << doubling) * 1_000_000_000);
         let mut steps = fine.chain(coarse).chain(days);
-        steps.find(|step| self.end_ns / step <= 12).unwrap_or(self.end_ns)
+        steps.find(|step| self.to_scale_ns() / step <= 12).unwrap_or(self.end_ns)
     }
 }
 

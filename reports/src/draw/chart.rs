@@ -12,7 +12,9 @@ use trial_sorted::Sort;
 
 use super::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
 use crate::FaultSpan;
-use crate::layout::esc;
+use crate::layout::{esc, unmarked};
+
+const X_LABELS_HEIGHT: u32 = 26;
 
 /// A colour role; `style.css` defines the actual colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,23 +108,30 @@ impl Curve {
 }
 
 /// Adapts a [`ValueAxis`] to plotters, keeping our grid lines.
-struct Scale(ValueAxis);
+struct Scale {
+    axis: ValueAxis,
+    /// Places the values, if they are times.
+    time: Option<TimeAxis>,
+}
 
 impl Ranged for Scale {
     type FormatOption = DefaultFormatting;
     type ValueType = f64;
 
     fn map(&self, value: &f64, (from, to): (i32, i32)) -> i32 {
-        let share = (value - self.0.low) / (self.0.high - self.0.low);
+        let share = match self.time {
+            Some(time) => time.share(*value as u64),
+            None => (value - self.axis.low) / (self.axis.high - self.axis.low),
+        };
         from + (share.clamp(0.0, 1.0) * f64::from(to - from)).round() as i32
     }
 
     fn key_points<Hint: KeyPointHint>(&self, hint: Hint) -> Vec<f64> {
-        if hint.weight().allow_light_points() { self.0.light.clone() } else { self.0.bold.clone() }
+        if hint.weight().allow_light_points() { self.axis.light.clone() } else { self.axis.bold.clone() }
     }
 
     fn range(&self) -> Range<f64> {
-        self.0.low..self.0.high
+        self.axis.low..self.axis.high
     }
 }
 
@@ -149,9 +158,10 @@ pub(crate) fn along_time(
         .collect();
     let x_label = |ns: &f64| time.label(*ns as u64);
     let mut svg = String::new();
-    let frame = Frame { height: HEIGHT, top: TOP, right: RIGHT, shade: shade(faults) };
+    let frame = Frame { height: HEIGHT, top: TOP, right: RIGHT, shade: shade(faults), time: Some(time) };
     draw(&mut svg, frame, (&x, &x_label), (y, label), &bands, curves);
-    framed(svg, HEIGHT, what, &band_labels(time, faults, f64::from(TOP) - 5.0))
+    let shading = time.shading((TOP.into(), (HEIGHT - X_LABELS_HEIGHT).into()));
+    framed(svg, HEIGHT, what, &(shading + &band_labels(time, faults, f64::from(TOP) - 5.0)))
 }
 
 /// Draws latency by percentile. x is the number of nines, -log10(1 - quantile).
@@ -166,7 +176,7 @@ pub fn by_percentile(
     const HEIGHT: u32 = 300;
     let mut svg = String::new();
     // The last label, 99.999%, is wide.
-    let frame = Frame { height: HEIGHT, top: 8, right: 36, shade: 0.0 };
+    let frame = Frame { height: HEIGHT, top: 8, right: 36, shade: 0.0, time: None };
     draw(&mut svg, frame, (x, x_label), (y, y_label), &[], curves);
     framed(svg, HEIGHT, what, "")
 }
@@ -178,7 +188,7 @@ fn band_labels(time: TimeAxis, faults: &[FaultSpan], y: f64) -> String {
     for (i, fault) in faults.iter().enumerate() {
         let x = time.x(fault.from_ns);
         if x >= free {
-            let what = esc(&fault.what);
+            let what = esc(&unmarked(&fault.what)).to_string();
             out +=
                 &format!(r#"<text class="fl" x="{x:.1}" y="{y:.1}">F{}<title>{what}</title></text>"#, i + 1);
             free = x + 8.0 * (i + 1).to_string().len() as f64 + 18.0;
@@ -203,13 +213,14 @@ pub(crate) fn shade(faults: &[FaultSpan]) -> f64 {
 
 type Axis<'a> = (&'a ValueAxis, &'a dyn Fn(&f64) -> String);
 
-/// A plot's height, margins and fault band opacity.
+/// A plot's height, margins, fault band opacity and time axis.
 #[derive(Clone, Copy)]
 struct Frame {
     height: u32,
     top: u32,
     right: u32,
     shade: f64,
+    time: Option<TimeAxis>,
 }
 
 fn draw(svg: &mut String, frame: Frame, x: Axis<'_>, y: Axis<'_>, bands: &[(f64, f64)], curves: &[Curve]) {
@@ -230,8 +241,11 @@ fn plot<'a>(
         .margin_top(frame.top)
         .margin_right(frame.right)
         .y_label_area_size(LEFT)
-        .x_label_area_size(26)
-        .build_cartesian_2d(Scale(x.clone()), Scale(y.clone()))?;
+        .x_label_area_size(X_LABELS_HEIGHT)
+        .build_cartesian_2d(
+            Scale { axis: x.clone(), time: frame.time },
+            Scale { axis: y.clone(), time: None },
+        )?;
     chart
         .configure_mesh()
         .bold_line_style(Ink::Grid.rgb())

@@ -4,7 +4,7 @@ use super::axis::{RIGHT, TimeAxis, WIDTH};
 use super::chart::shade;
 use super::lanes;
 use crate::FaultSpan;
-use crate::layout::{esc, shortened};
+use crate::layout::{esc, shortened, unmarked};
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
@@ -58,7 +58,7 @@ pub(crate) fn labels(faults: &[FaultSpan], time: TimeAxis) -> (String, usize) {
     let mut free = Vec::new();
     for (i, fault) in faults.iter().enumerate() {
         let what = if faults.len() <= WORDED_MAX { fault.what.as_str() } else { "" };
-        let words = shortened(format!("F{} {what}", i + 1).trim_end(), 64);
+        let words = shortened(format!("F{} {}", i + 1, unmarked(what)).trim_end(), 64);
         let width = 7.4 * words.chars().count() as f64 + 8.0;
         let right = f64::from(WIDTH - RIGHT);
         let from = time.x(fault.from_ns);

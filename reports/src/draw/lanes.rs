@@ -1,7 +1,7 @@
 //! Draws a host's lane on the timeline.
 
 use super::axis::{LEFT, TimeAxis};
-use crate::layout::{esc, shortened};
+use crate::layout::{esc, shortened, unmarked};
 use crate::{Lane, LaneState};
 use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment};
@@ -213,7 +213,7 @@ pub(crate) fn rect(
 
 /// Renders a shape's tooltip.
 pub(crate) fn title(what: &str, from_ns: u64, to_ns: u64) -> String {
-    let what = esc(what);
+    let what = esc(&unmarked(what)).to_string();
     if from_ns == to_ns {
         format!("<title>{what}, at {}</title>", moment(from_ns))
     } else {

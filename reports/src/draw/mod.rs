@@ -3,7 +3,7 @@
 pub mod axis;
 pub mod chart;
 pub(crate) mod fault_bands;
-mod glyph;
+pub(crate) mod glyph;
 pub mod labels;
 pub(crate) mod lag;
 pub(crate) mod lanes;

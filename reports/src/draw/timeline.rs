@@ -4,7 +4,7 @@ use super::axis::{LEFT, RIGHT, TimeAxis, WIDTH};
 use super::fault_bands::{self, FAULT_ROW};
 use super::glyph::Mark;
 use super::lanes::{self, BROKER_HEIGHT, BarScale, COMPACT_HEIGHT, MARKS_Y, PLAIN_HEIGHT};
-use crate::layout::{esc, shortened};
+use crate::layout::{esc, shortened, unmarked};
 use crate::{Lane, LaneState, Timeline, TimelineEvent, ViolationRecord};
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, counted, moment};
@@ -78,8 +78,9 @@ pub(crate) fn framed(what: &str, time: TimeAxis, (top, bottom): (f64, f64), lane
             &format!(r#"<text class="tick" x="{x:.1}" y="{:.1}">{}</text>"#, bottom + 16.0, time.label(tick));
     }
     format!(
-        "<svg class=\"timeline\" viewBox=\"0 0 {WIDTH} {:.0}\" role=\"img\" aria-label=\"{what}\">{grid}{lanes}</svg>\n",
-        bottom + 24.0
+        "<svg class=\"timeline\" viewBox=\"0 0 {WIDTH} {:.0}\" role=\"img\" aria-label=\"{what}\">{grid}{lanes}{}</svg>\n",
+        bottom + 24.0,
+        time.shading((top, bottom))
     )
 }
 
@@ -190,7 +191,8 @@ fn clustered(events: &[TimelineEvent], time: TimeAxis, width: f64) -> Vec<(&str,
 }
 
 fn cluster_title(mark: Mark, events: &[&TimelineEvent]) -> String {
-    let line = |e: &&TimelineEvent| format!("{} {}", moment(e.at_ns), esc(&shortened(&e.what, 160)));
+    let line =
+        |e: &&TimelineEvent| format!("{} {}", moment(e.at_ns), esc(&shortened(&unmarked(&e.what), 160)));
     let mut lines: Vec<String> = events.iter().take(TITLE_EVENTS_MAX).map(line).collect();
     if events.len() > 1 {
         lines.insert(0, format!("{} times: {}", events.len(), mark.name()));

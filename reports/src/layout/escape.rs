@@ -14,6 +14,28 @@ pub fn esc(text: &str) -> Escaped<'_> {
     Escaped(text)
 }
 
+/// Escapes sentences for an element's content, and shows their `quoted` parts as code.
+pub fn prose(text: &str) -> String {
+    // Escaping neither adds nor removes backticks.
+    replace_backticks(&esc(text).to_string(), "<code>", "</code>")
+}
+
+/// Drops the backticks around `quoted` parts, for a tooltip or a drawing. The result is not escaped yet.
+pub(crate) fn unmarked(text: &str) -> String {
+    replace_backticks(text, "", "")
+}
+
+fn replace_backticks(mut text: &str, open: &str, close: &str) -> String {
+    let mut out = String::new();
+    while let Some((before, rest)) = text.split_once('`')
+        && let Some((code, after)) = rest.split_once('`')
+    {
+        out.extend([before, open, code, close]);
+        text = after;
+    }
+    out + text
+}
+
 impl fmt::Display for Escaped<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for c in self.0.chars() {
@@ -36,6 +58,12 @@ impl fmt::Display for Escaped<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_pair_of_backticks_makes_code() {
+        assert_eq!(prose("set `<a>` or `b`, it`s"), "set <code>&lt;a&gt;</code> or <code>b</code>, it`s");
+        assert_eq!(unmarked("run `a`"), "run a");
+    }
 
     #[test]
     fn escapes_markup() {

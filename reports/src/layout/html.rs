@@ -1,6 +1,6 @@
 //! Renders sections and blocks as HTML.
 
-use super::{Block, Phrase, Row, Section, Table, Text, esc};
+use super::{Block, Phrase, Row, Section, Table, Text, esc, prose};
 use crate::draw::{lag, topology};
 
 /// A part of a page.
@@ -12,10 +12,10 @@ pub trait ToHtml {
 impl ToHtml for Text {
     fn to_html(&self) -> String {
         String::from_iter(self.phrases().iter().map(|phrase| match phrase {
-            Phrase::Words(words) => esc(words).to_string(),
+            Phrase::Words(words) => prose(words),
             Phrase::Code(words) => format!("<code>{}</code>", esc(words)),
-            Phrase::Stressed(words) => format!("<em>{}</em>", esc(words)),
-            Phrase::Bold(words) => format!("<b>{}</b>", esc(words)),
+            Phrase::Stressed(words) => format!("<em>{}</em>", prose(words)),
+            Phrase::Bold(words) => format!("<b>{}</b>", prose(words)),
             Phrase::Aside(remark) => format!(" <small>{}</small>", remark.to_html()),
             Phrase::Verbatim(html) => html.clone(),
         }))

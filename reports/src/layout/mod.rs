@@ -1,14 +1,14 @@
 //! Lays out a report as HTML.
 //!
 //! The [`Text`] in a [`Section`] is escaped here. Only a [`Block::Drawing`] and [`Text::drawn`] take markup; their author
-//! calls [`esc`].
+//! calls [`prose`] for sentences, and [`esc`] for names, commands and attributes.
 
 mod escape;
 mod html;
 mod page;
 
-pub(crate) use escape::NOT_IN_XML;
-pub use escape::{Escaped, esc};
+pub use escape::{Escaped, esc, prose};
+pub(crate) use escape::{NOT_IN_XML, unmarked};
 pub use html::{ToHtml, blocks_to_html, scrolling};
 pub use page::{PAGE_END, Tile, page_start, strip, tiles};
 pub use trial_records::layout::*;

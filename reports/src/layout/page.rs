@@ -1,6 +1,6 @@
 //! The frame of a page, and the parts of its header.
 
-use super::esc;
+use super::{esc, prose};
 
 /// Closes what [`page_start`] opens.
 pub const PAGE_END: &str = "</main>\n</body>\n</html>\n";
@@ -42,7 +42,7 @@ pub fn tiles(tiles: &[Tile]) -> String {
             "<div><span class=\"name\">{}</span><b>{}</b><span class=\"note\">{}</span></div>\n",
             esc(name),
             esc(value),
-            esc(note)
+            prose(note)
         );
     }
     out + "</div>\n"

@@ -8,7 +8,7 @@ use trial_sorted::Sort;
 use super::health::health;
 use super::{Live, LiveNode, LivePartition, NodeState};
 use crate::clock;
-use crate::layout::esc;
+use crate::layout::{esc, prose};
 use trial_text::format::{count, counted};
 
 /// The most rows in a table. Beyond that, the worst are shown.
@@ -72,7 +72,7 @@ fn card(live: &Live, node: &LiveNode, work: &str) -> String {
     let role = if node.is_controller { r#"<span class="tag role">active controller</span>"# } else { "" };
     format!(
         r#"<div class="card {class}" id="{name}"><h3>{name} <span class="tag {class}">{state}</span>{role}</h3><p class="note">{}</p><div class="buttons">{}</div></div>"#,
-        esc(node.halted.as_deref().unwrap_or(work)),
+        prose(node.halted.as_deref().unwrap_or(work)),
         buttons(live, node),
         name = esc(&node.name),
     )

@@ -6,7 +6,7 @@ use super::{Live, StoryKind, network};
 use crate::clock;
 use crate::draw::axis::TimeAxis;
 use crate::draw::timeline;
-use crate::layout::{ToHtml, blocks_to_html, esc};
+use crate::layout::{ToHtml, blocks_to_html, esc, prose};
 use crate::run::latency;
 use trial_text::format::{count, span};
 
@@ -40,7 +40,7 @@ fn header(live: &Live) -> String {
         r#"<header><h1>{} <span class="badge small">a simulated Kafka cluster, at {}</span></h1><p class="story">{}</p><div class="columns"><p id="status" class="{class}" role="status"><b>{headline}</b> {meaning}</p><div class="tiles">{}</div></div>{}</header>"#,
         esc(&record.scenario),
         clock(record.simulated_ns),
-        esc(&record.about),
+        prose(&record.about),
         tiles.concat(),
         notices(live),
     )
@@ -74,7 +74,7 @@ fn active_faults(live: &Live) -> String {
         let age = clock(live.record.simulated_ns - fault.since_ns);
         items += &format!(
             r#"<li><span>{} <span class="note">{age} ago</span></span>{heal}</li>"#,
-            esc(&fault.what)
+            prose(&fault.what)
         );
     }
     if items.is_empty() {
@@ -95,7 +95,7 @@ fn told(live: &Live) -> String {
         items += &format!(
             r#"<li class="{class}"><span class="note">{}</span><span>{}</span></li>"#,
             clock(line.at_ns),
-            esc(&line.text)
+            prose(&line.text)
         );
     }
     items += r#"<li class="reaction"><span class="note">0 s</span><span>The cluster starts.</span></li>"#;

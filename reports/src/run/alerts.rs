@@ -4,7 +4,7 @@ use trial_sorted::SortedMap;
 
 use crate::draw::axis::{LEFT, TimeAxis};
 use crate::draw::{fault_bands, lanes, timeline};
-use crate::layout::{Block, Section, blocks_to_html, esc, shortened};
+use crate::layout::{Block, Section, blocks_to_html, esc, prose, shortened};
 use crate::{AlertRecord, RunRecord};
 
 const LANES_MAX: usize = 50;
@@ -66,9 +66,9 @@ fn entry(rule: &AlertRecord) -> String {
     lines.extend(lines.is_empty().then(|| rule.outcome()));
     lines.extend(rule.about());
 
-    let mut body: String = lines.iter().map(|line| format!("<p>{}</p>", esc(line))).collect();
+    let mut body: String = lines.iter().map(|line| format!("<p>{}</p>", prose(line))).collect();
     body += &blocks_to_html(&Block::left_out(rule.firings.len(), FIRINGS_MAX, "record.json"));
-    body.extend(rule.blind.iter().map(|why| format!("<p class=\"blame\">Blind: {}</p>", esc(why))));
+    body.extend(rule.blind.iter().map(|why| format!("<p class=\"blame\">Blind: {}</p>", prose(why))));
     format!(
         "<div class=\"entry\"><h3>{}</h3><div>{body}<p class=\"note\"><code>{}</code></p></div></div>\n",
         esc(&rule.title()),

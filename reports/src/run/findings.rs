@@ -3,7 +3,7 @@
 use trial_text::format::{count, counted, moment};
 
 use super::overview::command;
-use crate::layout::{Block, Section, Text, ToHtml, blocks_to_html, esc, shortened};
+use crate::layout::{Block, Section, Text, ToHtml, blocks_to_html, prose, shortened};
 use crate::{RunRecord, Verdict, ViolationGroup};
 
 /// The most cards of violations.
@@ -36,7 +36,7 @@ pub(crate) fn digest(record: &RunRecord) -> String {
 
     let mut blocks = Vec::new();
     if let Some(cause) = record.causes.iter().find(|cause| cause.violations > 0 || cause.allowed) {
-        let kind = if cause.kafka_fault.is_some() { "fault of Apache Kafka" } else { "cause of violations" };
+        let kind = if cause.kafka_fault.is_some() { "bug of Apache Kafka" } else { "cause of violations" };
         let matched = format!("This run matches {}, a known {kind}.", cause.name);
         blocks.push(Block::paragraph(Text::bold(&matched).and(format!(" {}", cause.title))));
     }
@@ -171,8 +171,8 @@ pub(crate) fn expectations(record: &RunRecord) -> Section {
         let (class, mark, word) = if met { ("met", "✓", "") } else { ("unmet", "✗", "not met: ") };
         out += &format!(
             "<li class=\"{class}\"><span class=\"mark\">{mark}</span><span class=\"what\">{}</span><span class=\"found\">{word}{}</span></li>\n",
-            esc(what),
-            esc(found)
+            prose(what),
+            prose(found)
         );
     }
     Section::new("expectations", "What the scenario expects", vec![Block::html(out + "</ul>\n")])

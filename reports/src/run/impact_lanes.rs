@@ -4,7 +4,7 @@ use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
 use crate::draw::{TimeAxis, fault_bands, lag_chart, lanes, timeline};
-use crate::layout::{Block, LagChart, Text, esc, shortened};
+use crate::layout::{Block, LagChart, Text, esc, shortened, unmarked};
 use crate::{Outage, OutageKind, RunRecord};
 
 /// The most lanes for groups, and the most for everything else.
@@ -88,7 +88,7 @@ fn lane(name: &str, outages: &[&Outage], time: TimeAxis, y: f64) -> String {
             time,
             span,
             (y, BAR_HEIGHT),
-            &format!("<title>{}</title>", esc(&lines.join("\n"))),
+            &format!("<title>{}</title>", esc(&unmarked(&lines.join("\n")))),
         );
 
         let longest = run.iter().max_by_key(|outage| outage.length_ns(end));
@@ -118,7 +118,7 @@ fn reason_labels(outage: &Outage, time: TimeAxis, y: f64) -> String {
 /// Writes as much of `words` as fits between `x` and `right`, and moves `x` past it.
 fn label(words: &str, x: &mut f64, right: f64, y: f64) -> String {
     let room @ 9.. = ((right - *x) / CHARACTER) as usize else { return String::new() };
-    let words = shortened(words, room);
+    let words = shortened(&unmarked(words), room);
     let text = format!(r#"<text class="reason" x="{x:.1}" y="{y:.1}">{}</text>"#, esc(&words));
     *x += CHARACTER * (words.chars().count() + 3) as f64;
     text

@@ -4,7 +4,7 @@ use trial_sorted::Sort;
 use trial_text::format::{count, counted, listed, span};
 
 use crate::draw::TimeAxis;
-use crate::layout::{Block, Section, blocks_to_html, esc};
+use crate::layout::{Block, Section, blocks_to_html, esc, prose};
 use crate::{Fencing, Outage, OutageKind, RecordCount, RunRecord};
 
 /// Limits for the page. record.json has everything.
@@ -140,7 +140,7 @@ fn entry(heading: &str, note: &str, body: &[Block]) -> Block {
     Block::html(format!(
         "<article class=\"entry\">\n<div><h3>{}</h3><p class=\"note\">{}</p></div>\n<div>{}</div>\n</article>\n",
         esc(heading),
-        esc(note),
+        prose(note),
         blocks_to_html(body)
     ))
 }

@@ -13,6 +13,7 @@ pub(crate) mod latency;
 mod observed;
 mod overview;
 pub(crate) mod page;
+mod quiet;
 mod real;
 mod share_groups;
 mod summary;

@@ -1,7 +1,7 @@
 //! Renders the top of a run report, and the run's key figures.
 
 use super::{findings, why};
-use crate::layout::{self, Block, Section, Tile, esc};
+use crate::layout::{self, Block, Section, Tile, esc, prose};
 use crate::{RunRecord, Verdict};
 use trial_text::format::{bytes, count, counted, moment, span};
 
@@ -31,7 +31,7 @@ pub(crate) fn header(record: &RunRecord) -> String {
         "<header class=\"run\">\n<h1>{} <span class=\"badge {class}\">{}</span></h1>\n<p class=\"about\">{}</p>\n",
         esc(&record.scenario),
         esc(&badge),
-        esc(&record.about)
+        prose(&record.about)
     );
 
     let lead = why::lead(record);
@@ -153,7 +153,7 @@ fn headline(record: &RunRecord) -> String {
     format!(
         "<p class=\"headline\"><b>Longest outage: {}</b>, {} <a href=\"#unavailability\">All outages</a></p>\n",
         esc(&outage.subject(2)),
-        esc(&why)
+        prose(&why)
     )
 }
 

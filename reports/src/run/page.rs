@@ -3,7 +3,7 @@
 use trial_text::format::{bytes, count, counted, moment, seconds_fine, span};
 
 use super::overview::{self, command};
-use super::{alerts, clusters, findings, guest, impact_lanes, impact_sections, latency, real, why};
+use super::{alerts, clusters, findings, guest, impact_lanes, impact_sections, latency, quiet, real, why};
 use crate::draw::{TimeAxis, lag, timeline, topology};
 use crate::layout::{
     Block, Column, PAGE_END, Section, Table, Text, ToHtml, blocks_to_html, page_start, scrolling, shortened,
@@ -21,7 +21,7 @@ const CHECKPOINTS_MAX: usize = 500;
 
 /// Renders a run's HTML report.
 pub fn to_html(record: &RunRecord) -> String {
-    let time = TimeAxis::new(record.simulated_ns);
+    let time = TimeAxis::new(record.simulated_ns).compressing(quiet::stretch(record));
     let mut sections = Vec::new();
     for own in record.with_clusters() {
         for service in own.services.placed(Placement::Lead) {
@@ -114,6 +114,13 @@ fn add_clusters(sections: &mut Vec<Section>, record: &RunRecord, time: TimeAxis)
 /// Renders the timeline. It starts with its drawing, which belongs on the first screen.
 fn over_time(record: &RunRecord, time: TimeAxis) -> Section {
     let mut charts = Vec::new();
+    if let Some((from, to)) = time.compressed() {
+        charts.push(Block::note(format!(
+            "Little changes from {} to {}, so all charts compress that time into the dashed box.",
+            moment(from),
+            moment(to)
+        )));
+    }
     if record.timeline.lanes.is_empty() {
         charts.push(Block::nothing("No host was recorded."));
     } else {

@@ -2,7 +2,7 @@
 
 use trial_text::format::seconds;
 
-use crate::layout::{Block, Section, Text, esc, scrolling};
+use crate::layout::{Block, Section, Text, esc, prose, scrolling};
 use crate::{Chain, RunRecord};
 
 /// The slider's handler. Without it, the page shows one frame.
@@ -15,13 +15,13 @@ pub(crate) fn lead(record: &RunRecord) -> String {
         return String::new();
     };
 
-    let mut cures = String::from_iter(why.no_safe_cure().map(|line| format!("<p>{line}</p>\n")));
+    let mut cures = String::from_iter(why.no_safe_cure().map(|line| format!("<p>{}</p>\n", prose(line))));
     let tried = why.cures.as_deref().unwrap_or_default();
     if !tried.is_empty() {
         let items = String::from_iter(tried.iter().map(|cure| {
             let command = cure.command.iter().map(|command| format!("<br/><code>{}</code>", esc(command)));
             let unranked = if cure.trades_safety { " style=\"list-style-type:'! '\"" } else { "" };
-            format!("<li{unranked}>{}{}</li>\n", esc(&cure.what), String::from_iter(command))
+            format!("<li{unranked}>{}{}</li>\n", prose(&cure.what), String::from_iter(command))
         }));
         cures += &format!("<p>What would have prevented it:</p>\n<ol>\n{items}</ol>\n");
     }
@@ -51,7 +51,7 @@ pub(crate) fn faults(record: &RunRecord) -> Section {
     for (index, row) in why.fault_table().iter().enumerate() {
         let tag = if index == 0 { "th" } else { "td" };
         let cells =
-            row.iter().take(columns).map(|cell| format!("<{tag} class=\"text\">{}</{tag}>", esc(cell)));
+            row.iter().take(columns).map(|cell| format!("<{tag} class=\"text\">{}</{tag}>", prose(cell)));
         table += &format!("<tr>{}</tr>\n", String::from_iter(cells));
     }
     table += "</table>\n";
@@ -67,7 +67,7 @@ fn chain(chain: &Chain) -> String {
 /// Renders a chain with the markup of its `cures`. All else is folded, so that the timeline fits on the screen.
 fn card(chain: &Chain, cures: &str, proof: &[String]) -> String {
     let folded = |title: &str, tag: &str, lines: Vec<&String>| {
-        let items = String::from_iter(lines.iter().map(|line| format!("<li>{}</li>\n", esc(line))));
+        let items = String::from_iter(lines.iter().map(|line| format!("<li>{}</li>\n", prose(line))));
         match lines.is_empty() {
             true => String::new(),
             false => format!("<details><summary>{title}</summary>\n<{tag}>\n{items}</{tag}>\n</details>\n"),
@@ -78,7 +78,7 @@ fn card(chain: &Chain, cures: &str, proof: &[String]) -> String {
     let proof = folded("Tested by running again", "ul", proof.iter().collect());
     format!(
         "<div class=\"violation\">\n<p><b>{}</b></p>\n{cures}{steps}{proof}</div>\n",
-        esc(&chain.headline)
+        prose(&chain.headline)
     )
 }
 

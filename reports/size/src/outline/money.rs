@@ -1,6 +1,6 @@
 //! The answer's bill, and those of managed services.
 
-use trial_reports::layout::{Block, ToHtml, esc};
+use trial_reports::layout::{Block, ToHtml, esc, prose};
 use trial_sorted::Sort;
 use trial_text::format::{listed, precise_span};
 
@@ -188,7 +188,7 @@ fn chart(name: &str, bars: &[Bar<'_>]) -> String {
             "<li><span>{}</span><b>{figure}</b><div>{}</div><small>{}</small></li>\n",
             esc(name),
             parts.iter().map(part).collect::<String>(),
-            esc(remark)
+            prose(remark)
         );
     }
     out + "</ul>\n"

@@ -6,7 +6,7 @@ use crate::bench::charts::quantile_curves;
 use crate::bench::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE};
 use crate::bench::page::{head, notes};
 use crate::draw::chart::{CurveStyle, Ink};
-use crate::layout::{Block, Cell, Column, PAGE_END, Section, Table, Text, ToHtml, esc, unbroken};
+use crate::layout::{Block, Cell, Column, PAGE_END, Section, Table, Text, ToHtml, esc, prose, unbroken};
 
 /// Colours of the first four sides; further sides appear only in tables.
 const INKS: [Ink; 4] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
@@ -20,7 +20,7 @@ pub fn compare_html(comparison: &Comparison) -> String {
         out += &format!("<p class=\"target\"><b>{}</b> {}</p>\n", letter(i), esc(&about(side)));
     }
     for answer in &comparison.answers {
-        out += &format!("<h1 class=\"answer\">{}</h1>\n", esc(&unbroken(answer)));
+        out += &format!("<h1 class=\"answer\">{}</h1>\n", prose(&unbroken(answer)));
     }
     out += &notes(&comparison.notes);
     out += "</header>\n";

@@ -45,7 +45,7 @@ fn failure(group: &FailureGroup) -> Vec<Block> {
     let mut blocks = vec![Block::heading(group.title()), Block::paragraph(&group.evidence)];
 
     if let Some((finding, _)) = proved {
-        for (title, lines) in [("Why", &finding.why), ("Proof", &finding.proof), ("Cures", &finding.cures)] {
+        for (title, lines) in [("Why", &finding.why), ("Proof", &finding.proof), ("Fixes", &finding.cures)] {
             if !lines.is_empty() {
                 blocks.extend([Block::paragraph(Text::bold(title)), Block::list(lines)]);
             }
