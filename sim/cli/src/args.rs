@@ -47,7 +47,7 @@ pub enum Command {
     Campaign(Box<campaign::CampaignArgs>),
     /// Run a scenario under two versions of Kafka, and show what the upgrade changes.
     Upgrade(upgrade::UpgradeArgs),
-    /// Try a simulated failure and its cure on real Apache Kafka.
+    /// Try a simulated failure and its fix on real Apache Kafka.
     Confirm(confirm::ConfirmArgs),
     /// Reduce a failing scenario or session to a small one that fails in the same way.
     Shrink(shrink::ShrinkArgs),

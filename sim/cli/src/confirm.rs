@@ -41,9 +41,9 @@ pub struct ConfirmArgs {
     /// The most runs on real brokers before giving up.
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u16).range(1..))]
     tries: u16,
-    /// Do not try a cure.
-    #[arg(long)]
-    no_cure: bool,
+    /// Do not try a fix.
+    #[arg(long, alias = "no-cure")]
+    no_fix: bool,
     /// The folder for the reports of the real runs. [default: trial-report/NAME-SEED-confirm]
     #[arg(long, value_name = "DIR")]
     report: Option<PathBuf>,
@@ -101,7 +101,7 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
     }
 
     let mut cured = None;
-    if is_confirmed && !args.no_cure {
+    if is_confirmed && !args.no_fix {
         cured =
             try_cure(&args, &spec, &cures(&past, &spec)?, &failures, tries.len() + undecided.len(), &folder)?;
     }
@@ -189,7 +189,7 @@ fn failures_to_seek(
     if let Some(cause) =
         experiment.simulated().flat_map(|it| &it.causes).filter(|it| it.violations > 0).find(is_mended)
     {
-        bail!("{name} cannot be tried: it mends {}, which would strike in real Kafka", cause.name);
+        bail!("{name} cannot be tried: it fixes the bug {}, which would strike in real Kafka", cause.name);
     }
     Ok(failures.iter().filter(|it| it.is_akin(&failures[0])).cloned().collect())
 }
@@ -279,8 +279,8 @@ fn try_cure(
     let mut out = Summary::default();
     let mut cured = None;
     match cures.iter().find(|cure| cure.edit.mend.is_empty()) {
-        None if cures.is_empty() => out.line("cure", "the simulator has none to try"),
-        None => out.line("cure", "it needs a change to Kafka's code, and cannot be tried"),
+        None if cures.is_empty() => out.line("fix", "the simulator has none to try"),
+        None => out.line("fix", "it needs a change to Kafka's code, and cannot be tried"),
         Some(cure) => {
             let experiment = experiment(args, &edited(spec, &cure.edit))?;
             let run =
@@ -288,7 +288,7 @@ fn try_cure(
             let tried = (2..=runs)
                 .try_fold(run(1)?, |last, number| if last.is_cured() { run(number) } else { Ok(last) })?;
 
-            out.line("cure", format!("In the simulator: {}", cure.what));
+            out.line("fix", format!("In the simulator: {}", cure.what));
             out.more(match tried.record.inconclusive() {
                 Some(why) => format!("undecided: {why}"),
                 None if tried.is_cured() => {

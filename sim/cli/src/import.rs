@@ -37,8 +37,8 @@ Reads no records, changes nothing and copies no secrets. Notes say what was assu
 pub struct ImportArgs {
     /// Brokers' properties, compose files, resources for Strimzi or Confluent, values for Bitnami's chart,
     /// Terraform files for Amazon MSK, mm2.properties, connectors' configs, folders of these, exports of
-    /// Prometheus, or - for standard input. For an incident: the metadata log, servers' logs, and the output of
-    /// kafka-topics and kafka-consumer-groups with --describe.
+    /// Prometheus, or - for standard input. For an incident: the metadata log, servers' logs as text or JSON,
+    /// and the output of kafka-topics and kafka-consumer-groups with --describe.
     #[arg(
         value_name = "FILE",
         required_unless_present_any = ["bootstrap", "command_config", "prometheus"],

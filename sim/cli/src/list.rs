@@ -18,11 +18,11 @@ pub struct ListArgs {
     /// List the supported broker and topic configs and their defaults instead.
     #[arg(long, conflicts_with_all = ["scenario", "checkers"])]
     pub configs: bool,
-    /// List the known faults of Apache Kafka that Trial reproduces instead.
-    #[arg(long, conflicts_with_all = ["scenario", "checkers", "configs"])]
+    /// List the known bugs of Apache Kafka that Trial reproduces instead.
+    #[arg(long = "kafka-bugs", alias = "kafka-faults", conflicts_with_all = ["scenario", "checkers", "configs"])]
     pub kafka_faults: bool,
     /// List the fixed bugs of Apache Kafka that a special build can put back instead.
-    #[arg(long, conflicts_with_all = ["scenario", "checkers", "configs", "kafka_faults"])]
+    #[arg(long = "fixed-bugs", alias = "bugs", conflicts_with_all = ["scenario", "checkers", "configs", "kafka_faults"])]
     pub bugs: bool,
 }
 
@@ -51,7 +51,7 @@ fn kafka_faults() {
         let versions = Vec::from_iter([ends.next(), ends.next_back()].into_iter().flatten()).join("-");
         say!("{:>2} {:<31} {versions:<7}  {}", *fault as u8, fault.name(), fault.title());
     }
-    say!("\nThe versions are those in which a new cluster can meet the fault.");
+    say!("\nThe versions are those in which a new cluster can meet the bug.");
     say!("See one with `trial run kafka-NAME`; add `--mend NAME` to see what a fix would change.");
 }
 

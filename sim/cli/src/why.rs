@@ -63,7 +63,7 @@ pub struct WhyArgs {
     /// Explain records that a query or pipeline dropped for any reason.
     #[arg(long, group = "question")]
     pub dropped: bool,
-    /// Explain results beyond what the input calls for.
+    /// Explain why there are more results than the input should give.
     #[arg(long, group = "question")]
     pub surplus: bool,
     /// Explain records that a producer gave up on, or that a query could not process.

@@ -35,7 +35,7 @@ Examples:
   trial bench --bootstrap broker:9092 --parts auto     use all cores; --on kubernetes --parts 8 uses pods
   trial bench --serve --payload orders.jsonl --codecs  compare all codecs and levels on your own data
   trial bench --rate 20k/s --sweep linger.ms=0,5,50    compare values of one setting
-  trial bench --queue --workers 20 --job-time 50ms     give the same jobs to a share group and a consumer group
+  trial bench --queue --processing-time 50ms           give the same jobs to a share group and a consumer group
   trial bench topics.csv                               run the peaks of a list of topics
   trial bench workload.yaml driver.yaml                run unmodified OpenMessaging Benchmark files
   trial bench merge parts.log                          report on the logs of a Job, or on the folders of shards
@@ -188,7 +188,7 @@ pub struct Bench {
     #[command(flatten)]
     pub jobs: super::queue::QueueFlags,
 
-    /// Deal the clients out to this many threads, or pods with --on; `auto` is one thread per core. Above 4, it raises
+    /// Spread the clients over this many threads, or pods with --on; `auto` is one thread per core. Above 4, it raises
     /// the defaults of --producers, --consumers and --partitions.
     #[arg(long, value_name = "N|auto", value_parser = parts, conflicts_with_all = ["share", "rabbitmq", "queue"], help_heading = HEADING)]
     pub parts: Option<PartCount>,
@@ -196,7 +196,7 @@ pub struct Bench {
     pub kubernetes: KubernetesArgs,
     /// Run one part of the load while other machines run the rest; `auto` is as for `trial campaign`. Without --leader,
     /// it needs --topic, and `trial bench merge PART...` combines the reports.
-    #[arg(long, visible_alias = "shard", value_name = "N/PARTS", value_parser = share, conflicts_with_all = ["on", "serve"], help_heading = HEADING)]
+    #[arg(long = "shard", alias = "share", value_name = "K/N", value_parser = share, conflicts_with_all = ["on", "serve"], help_heading = HEADING)]
     pub share: Option<Shard>,
     /// With --shard: the address at which part 1 listens for the others. It then starts them together, makes the
     /// topics and writes the only report.

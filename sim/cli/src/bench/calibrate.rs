@@ -53,7 +53,7 @@ pub struct Calibrate {
     #[arg(long, value_name = "NAME", default_value = "calibrated")]
     name: String,
     /// The machines file to create.
-    #[arg(long, visible_alias = "output", value_name = "FILE", default_value = "calibrated.csv")]
+    #[arg(long = "output", short, alias = "out", value_name = "FILE", default_value = "calibrated.csv")]
     out: PathBuf,
     #[command(flatten)]
     hardware: MachineFlags,
@@ -87,7 +87,7 @@ pub fn calibrate(args: &Calibrate) -> Result<bool> {
     let source =
         format!("trial calibrate of {}, {}", base.name, humantime::format_rfc3339_seconds(SystemTime::now()));
     let machine = calibration.machine(&base, args.name.clone(), source);
-    FlagFile::check("--out", &args.out)?.write(&machine.to_csv())?;
+    FlagFile::check("--output", &args.out)?.write(&machine.to_csv())?;
 
     summarize(&base.name, &fleet.brokers, &calibration);
     if let Some(failure) = &machine.failed_check {
@@ -134,10 +134,10 @@ fn check(args: &Calibrate) -> Result<()> {
     let out = args.out.display();
     ensure!(
         args.dry_run || !args.out.exists(),
-        "--out {out}: exists already; remove it or choose another file"
+        "--output {out}: exists already; remove it or choose another file"
     );
     let folder = args.out.parent().filter(|folder| *folder != Path::new(""));
-    ensure!(folder.is_none_or(Path::is_dir), "--out {out}: its folder does not exist; create it first");
+    ensure!(folder.is_none_or(Path::is_dir), "--output {out}: its folder does not exist; create it first");
     Ok(())
 }
 

@@ -110,7 +110,7 @@ fn preflight(bench: &Bench, plan: &BenchPlan) -> Result<()> {
     Ok(())
 }
 
-/// Merges the reports of a load that was split with `--share`, or takes the result from the logs of a Job.
+/// Merges the reports of a load that was split with `--shard`, or takes the result from the logs of a Job.
 fn merge(parts: &[PathBuf]) -> Result<BenchRecord> {
     let mut of_job = None;
     let reports = crate::kubernetes::read_logs(parts, &mut of_job)?;

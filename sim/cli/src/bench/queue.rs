@@ -45,12 +45,12 @@ pub struct QueueFlags {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=500), help_heading = "Queues")]
     workers: Option<u32>,
     /// Mean time of a usual job; each takes from half to one and a half times as long. [default: 20ms]
-    #[arg(long, visible_alias = "processing-time", value_name = "TIME", value_parser = amounts::span, help_heading = "Queues")]
+    #[arg(long = "processing-time", alias = "job-time", value_name = "TIME", value_parser = amounts::span, help_heading = "Queues")]
     job_time: Option<Span>,
     /// Percentage of jobs that are slow. [default: 0.5]
     #[arg(long, value_name = "PERCENT", help_heading = "Queues")]
     slow_jobs: Option<Chance>,
-    /// Time of a slow job. [default: 100 times --job-time]
+    /// Time of a slow job. [default: 100 times --processing-time]
     #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "Queues")]
     slow_time: Option<Span>,
     /// Percentage of attempts that fail by chance. [default: 2]
@@ -72,7 +72,7 @@ impl QueueFlags {
     pub fn check(&self) -> Result<()> {
         let flags = [
             ("--workers", self.workers.is_some()),
-            ("--job-time", self.job_time.is_some()),
+            ("--processing-time", self.job_time.is_some()),
             ("--slow-jobs", self.slow_jobs.is_some()),
             ("--slow-time", self.slow_time.is_some()),
             ("--failures", self.failures.is_some()),

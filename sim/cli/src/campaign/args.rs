@@ -40,7 +40,7 @@ pub struct CampaignArgs {
     /// The number of seeds, or a range such as 1000-1999. [default: 100, or no limit with --for]
     #[arg(long, value_name = "N|A-B", value_parser = flags::seeds, allow_hyphen_values = true)]
     pub seeds: Option<Range>,
-    /// Stop looking after this much real time, such as 10m. Shrinking comes on top; see --time-limit.
+    /// Stop looking after this much real time, such as 10m. Shrinking takes extra time; see --time-limit.
     #[arg(long = "for", aliases = ["time", "duration"], value_name = "TIME", value_parser = flags::real_time)]
     pub time: Option<Duration>,
     /// Discard the campaign in the folder instead of continuing it.
@@ -146,7 +146,7 @@ pub struct ResultArgs {
     /// End the whole command after this much real time, shrinking included. The runs get two thirds of it.
     #[arg(long, value_name = "TIME", value_parser = flags::real_time)]
     pub time_limit: Option<Duration>,
-    /// Also try worse failures than the promise must survive, and say where it breaks. That is never red.
+    /// Also try worse failures than the promise must survive, and say where it breaks. Those runs never fail the campaign.
     #[arg(long)]
     pub beyond: bool,
     #[command(flatten)]

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
 use clap::Args;
+use clap::error::ContextKind;
 use trial_import::{ContainerOptions, Replacement, ServeOptions};
 use trial_reports::words::shell_word;
 
@@ -113,8 +114,11 @@ fn command(args: &ComposeArgs, plan: &Replacement, mounts: &Mounts) -> Result<Ve
     words.extend(args.project.cluster.iter().map(|name| format!("--cluster={name}")));
     words.extend(args.flags.iter().cloned());
 
-    Arguments::from_words(&words).map_err(|error| {
-        anyhow!("`trial serve` in the container would refuse the flags after --\n{error}")
+    Arguments::from_words(&words).map_err(|mut error| {
+        // Clap would advise a `--`, which the user has typed already, and show the flags that were added here.
+        error.remove(ContextKind::Suggested);
+        error.remove(ContextKind::Usage);
+        anyhow!("the flags after -- go to `trial serve`, which refuses them; `trial serve --help` lists its flags\n{error}")
     })?;
     Ok(words)
 }

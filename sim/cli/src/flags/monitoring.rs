@@ -18,7 +18,7 @@ pub struct LabelArgs {
     /// rules that are written for Kubernetes imply it. [default: kafka/my-cluster]
     #[arg(long, value_name = "NAMESPACE/CLUSTER", require_equals = true)]
     pub kubernetes: Option<Option<Kubernetes>>,
-    /// Add a label to all metrics, as your Prometheus does. `job` applies to brokers and controllers only. Repeatable.
+    /// Add a label to all metrics, as your Prometheus does. `job` applies to brokers and controllers only. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = label)]
     pub metrics_label: Vec<(String, String)>,
     /// Name the brokers' metrics as your exporter does, and leave out those that it lacks: strimzi, kafka-2_0_0,
@@ -32,7 +32,7 @@ pub struct LabelArgs {
 #[derive(Clone, Debug, Default, Args)]
 pub struct AlertArgs {
     /// Say which of these alerts would have fired. Takes a Prometheus rule file, PrometheusRule resources, or a
-    /// folder of them. Needs promtool. Repeatable.
+    /// folder of them. Needs promtool. Can be repeated.
     #[arg(long = "alerts", id = "alerts", value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// The time between scrapes of metrics, and between evaluations of alert rules. [default: 15s]

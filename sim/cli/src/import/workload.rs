@@ -37,10 +37,10 @@ pub struct WorkloadArgs {
     #[arg(long = "match", value_name = "LABELS")]
     matchers: Vec<String>,
     /// Read a metric under this name, as in records=my_messages_total. The kinds are records, bytes-in, bytes-out,
-    /// log-size, replicas, start-offset, end-offset and group-offset. Repeatable.
+    /// log-size, replicas, start-offset, end-offset and group-offset. Can be repeated.
     #[arg(long, value_name = "KIND=NAME")]
     metric: Vec<String>,
-    /// Send this header to Prometheus, as in 'X-Scope-OrgID: shop', or those in @FILE. Repeatable.
+    /// Send this header to Prometheus, as in 'X-Scope-OrgID: shop', or those in @FILE. Can be repeated.
     #[arg(long, value_name = "NAME: VALUE", requires = "prometheus")]
     header: Vec<String>,
     /// Trust the CAs in this PEM file for Prometheus, in place of the system's.

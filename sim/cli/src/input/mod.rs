@@ -271,13 +271,13 @@ pub fn corpus(spec: &RunSpec) -> Result<Option<Bytes>> {
     let Some(file) = &spec.corpus else { return Ok(None) };
     read(file, CORPUS_MIB_MAX)
         .map(Some)
-        .with_context(|| format!("--corpus {}: cannot be read", file.display()))
+        .with_context(|| format!("--payload {}: cannot be read", file.display()))
 }
 
 /// Writes a corpus to a temporary file, for workers that cannot read the pipe that it came from.
 pub fn corpus_copy(text: &[u8]) -> Result<tempfile::NamedTempFile> {
     let copy = tempfile::NamedTempFile::new().and_then(|file| std::fs::write(&file, text).map(|()| file));
-    copy.context("--corpus: cannot write a temporary copy; check TMPDIR")
+    copy.context("--payload: cannot write a temporary copy; check TMPDIR")
 }
 
 /// Keeps every output away from a file, or from the one behind standard input.

@@ -70,7 +70,7 @@ pub struct RunArgs {
     #[command(flatten)]
     pub link: super::link::LinkArgs,
     /// Take record values from this text file instead of the built-in text.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "payload", alias = "corpus", value_name = "FILE")]
     pub corpus: Option<PathBuf>,
     /// Start the scenario's [[app]], and judge it under the scenario's faults as `trial test` does.
     #[arg(long)]
@@ -126,7 +126,7 @@ impl RunArgs {
             ("--history", self.history.is_some()),
             ("--metrics", self.metrics.is_some()),
             ("--alerts and its options", self.alerts.is_given()),
-            ("--corpus", self.corpus.is_some()),
+            ("--payload", self.corpus.is_some()),
             ("a real cluster", self.guest.is_real() || !self.guest.topic.is_empty()),
             ("--link", self.link.is_wanted()),
             ("--events", self.events.is_some()),

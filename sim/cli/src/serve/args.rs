@@ -60,10 +60,10 @@ pub struct ServeArgs {
     #[arg(long, value_name = "HOST[:PORT]")]
     pub advertise: Option<AdvertisedAddress>,
     /// End like Ctrl-C after this much real time, as in 10m.
-    #[arg(long, visible_alias = "for", value_name = "DURATION", value_parser = flags::real_time)]
+    #[arg(long, visible_alias = "for", value_name = "TIME", value_parser = flags::real_time)]
     pub exit_after: Option<Duration>,
     /// End like Ctrl-C when no client has been connected for this much real time. Waits for the first client.
-    #[arg(long, value_name = "DURATION", value_parser = flags::real_time)]
+    #[arg(long, value_name = "TIME", value_parser = flags::real_time)]
     pub exit_when_idle: Option<Duration>,
     /// End like Ctrl-C when standard input closes, as a pipe does when the parent process dies.
     #[arg(long)]
@@ -121,7 +121,7 @@ pub struct ServeArgs {
     /// subject is the client's principal.
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub tls_client_ca: Option<PathBuf>,
-    /// Virtual seconds per real second, from 0.001 to 1000.
+    /// Simulated seconds per real second, from 0.001 to 1000.
     #[arg(long, default_value = "1", value_name = "X", value_parser = time_scale)]
     pub time_scale: TimeScale,
     /// Seed for all randomness in the cluster.

@@ -124,7 +124,7 @@ pub struct GoalFlags {
     /// The most replicas that a broker may hold for each of its cores.
     #[arg(long, default_value_t = 500, value_name = "N", value_parser = value_parser!(u32).range(1..=100_000))]
     pub replicas_per_core: u32,
-    /// The goal must hold at the bad end of the model's band, not only as predicted.
+    /// The goal must hold at the pessimistic end of the model's range of error, not only as predicted.
     #[arg(long)]
     pub bad_end: bool,
     /// The highest monthly price, in US dollars.

@@ -47,7 +47,7 @@ pub struct SqlTestArgs {
     #[arg(long, requires = "test", value_name = "N", value_parser = clap::value_parser!(u32).range(2..=100))]
     partitions: Option<u32>,
     /// Also run each test while its queries and brokers crash.
-    #[arg(long, requires = "test")]
+    #[arg(long, alias = "nemesis", requires = "test")]
     faults: bool,
     /// The seeds of those runs. [default: 1-5]
     #[arg(long, requires = "test", conflicts_with = "seed", value_name = "N|A-B", value_parser = flags::seeds)]

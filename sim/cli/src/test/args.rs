@@ -58,7 +58,7 @@ pub struct TestArgs {
     /// A topic that it writes. Can be repeated.
     #[arg(long = "out", visible_alias = "output-topic", value_name = "TOPIC", value_delimiter = ',')]
     pub output_topics: Vec<String>,
-    /// The promise to hold it to. [default: exactly-once]
+    /// The guarantee that the application must keep. [default: exactly-once]
     #[arg(long, value_parser = promise())]
     pub promise: Option<Promise>,
     /// The number of processes. [default: 1]
@@ -105,7 +105,7 @@ pub struct TestArgs {
     /// The JSON field that identifies a record in inputs and outputs, such as order.id. [default: id]
     #[arg(long, value_name = "FIELD")]
     pub id: Option<String>,
-    /// The field that holds the id in inputs, if it is another one than in outputs.
+    /// The field that holds the id in inputs, if outputs use a different one.
     #[arg(long, value_name = "[TOPIC=]FIELD")]
     pub in_id: Vec<String>,
     /// Identify records by their key.
@@ -138,10 +138,11 @@ pub struct TestArgs {
     /// The longest time for which it holds a record back, as for a retry. [default: 65m in a topic, else 6m]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub max_delay: Option<Span>,
-    /// The short downtime after a kill. [default: 5s]
+    /// The time for which a killed instance stays down in the tries with a quick restart. [default: 5s]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub min_downtime: Option<Span>,
-    /// The limit of the long downtime, and of pauses. [default: beyond its session and its transactions]
+    /// The longest time for which an instance stays down or paused. [default: until its session and its
+    /// transactions have timed out]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub max_downtime: Option<Span>,
     /// Run the application once without faults, and list the tries instead of making them.

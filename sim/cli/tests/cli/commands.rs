@@ -459,7 +459,7 @@ fn bad_input_exits_2_with_its_location() {
     );
     refused(
         &["run", "leader-crash", "--corpus", "nowhere.txt"],
-        expect!["error: --corpus nowhere.txt: cannot be read: No such file or directory (os error 2)"],
+        expect!["error: --payload nowhere.txt: cannot be read: No such file or directory (os error 2)"],
     );
     let corpus = folder.join("short.txt");
     std::fs::write(&corpus, "\n").expect("the write succeeds");

@@ -41,6 +41,7 @@ mod real_registry;
 mod registry;
 mod relay;
 mod released;
+mod renamed;
 mod reservations;
 mod rolls;
 mod schemas;

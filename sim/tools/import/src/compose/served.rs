@@ -69,10 +69,16 @@ pub(super) fn note_unused(family: &[&Container], cluster: &mut Description) {
         has_data |= container.is_server() && container.service.volumes.keys().any(is_data);
     }
 
-    if wiring.replacement.is_none() {
+    let is_in_container = wiring.replacement.is_some();
+    if !is_in_container {
         cluster.leave_out_settings("only containers have these", &Vec::from_iter(fields));
     }
-    if has_data {
+    if has_data && is_in_container {
+        // The container's mounts are read-only, so --data-dir could keep nothing.
+        cluster.notes.push(
+            "the brokers' volumes are not used, so the records are gone when the container stops".to_owned(),
+        );
+    } else if has_data {
         cluster.notes.push(
             "the brokers' volumes are not used; to keep data between sessions, use `trial serve --data-dir DIR`".to_owned(),
         );

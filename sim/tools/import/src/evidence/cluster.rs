@@ -63,7 +63,7 @@ pub(super) fn describe(
     }
     if !has_configs {
         cluster.notes.push(
-            "assumed Kafka's defaults for the brokers; add a server.properties, or a log with a start"
+            "assumed Kafka's defaults for the brokers; add a server.properties, or a broker's log that includes its startup, where it prints its configs"
                 .to_owned(),
         );
     }
