@@ -1,6 +1,6 @@
 //! Turns a run's record into HTML, CSV and JSON reports.
 //!
-//! [`RunRecord`] holds all results of a run; `docs/reference/formats.md` describes its JSON form. [`run_files`] renders
+//! [`RunRecord`] holds all results of a run; `docs/reference/json.md` describes its JSON form. [`run_files`] renders
 //! it as `report.html` (self-contained), `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
 //! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
 //! or the environment.

@@ -39,6 +39,7 @@ class Page:
         self.root: Schema = {}
         self.titles: dict[str, str] = {}
         self.waiting: dict[str, tuple[str, Schema]] = {}
+        self.sharers: dict[str, list[str]] = {}
 
     def load(self, name: str) -> Schema:
         self.root = json.loads((FOLDER / f"{name}.json").read_text(encoding="utf-8"))
@@ -74,6 +75,8 @@ class Page:
             brackets = (2 if is_item else 1) if self.is_toml else 0
             self.titles[identity] = f"`{'[' * brackets}{path}{']' * brackets}`"
             self.waiting[path] = (self.titles[identity], schema)
+        elif self.titles[identity].strip("`[]") != path.strip("[]"):
+            self.sharers.setdefault(self.titles[identity], []).append(f"`{path}`")
         return f"[{'table' if self.is_toml else 'object'}](#{anchor(self.titles[identity])})"
 
     def type_of(self, field: Schema | bool, path: str, is_item: bool = False) -> str:
@@ -81,7 +84,7 @@ class Page:
         if self.is_toml and "title" in schema:
             return str(schema["title"])
         if "const" in schema or "enum" in schema:
-            return ", ".join(map(literal, schema.get("enum", [schema.get("const")])))
+            return " or ".join(map(literal, schema.get("enum", [schema.get("const")])))
 
         if self.choices(schema):
             others = [self.type_of(choice, path, is_item) for choice in self.choices(schema) if choice not in self.forms(schema)]
@@ -157,10 +160,17 @@ class Page:
             text += f"### {title}\n\n{self.sections(fields, child)}"
         return text
 
+    def with_sharers(self, text: str) -> str:
+        """Names, below a heading, the other places that have the same object."""
+        for title, paths in self.sharers.items():
+            heading = f"### {title}\n\n"
+            text = text.replace(heading, f"{heading}This section also describes {', '.join(dict.fromkeys(paths))}.\n\n")
+        return text
+
 
 def scenario_keys() -> str:
     page = Page(is_toml=True)
-    return "### Top level\n\n" + page.sections(page.load("scenario"), "")
+    return "### Top level\n\n" + page.with_sharers(page.sections(page.load("scenario"), ""))
 
 
 def json_fields() -> str:
@@ -170,4 +180,4 @@ def json_fields() -> str:
         schema = page.load(name)
         page.link(schema, name, is_item=False)
         text += f"## `{name}`\n\n{page.sections(schema, name)}"
-    return text
+    return page.with_sharers(text)

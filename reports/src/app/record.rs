@@ -1,4 +1,4 @@
-//! The results of `trial test`. `docs/reference/formats.md` describes their JSON form.
+//! The results of `trial test`. `docs/reference/json.md` describes their JSON form.
 
 use std::path::PathBuf;
 

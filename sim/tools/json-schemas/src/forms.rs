@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::part;
 
-/// Removes `null`, which TOML lacks, and the defaults that say nothing.
+/// Removes `null`, which TOML lacks, and the defaults that are empty or that a table's own keys state.
 pub(crate) fn for_toml(schema: &mut Schema) {
     if let Some(Value::Array(types)) = schema.get_mut("type") {
         types.retain(|name| name != "null");
@@ -29,7 +29,7 @@ pub(crate) fn for_toml(schema: &mut Schema) {
 
     if schema
         .get("default")
-        .is_some_and(|default| [json!(null), json!(""), json!([]), json!({})].contains(default))
+        .is_some_and(|default| default.is_object() || [json!(null), json!(""), json!([])].contains(default))
     {
         schema.remove("default");
     }
@@ -46,6 +46,14 @@ pub(crate) fn add_short_forms(schema: &mut Schema) {
     part(schema, "/definitions/Cluster/properties")["region"] =
         json!({ "type": "string", "description": "Short for `regions` with one region." });
     part(schema, "/definitions/CheckerSelection")["type"] = json!(["string", "array"]);
+
+    // The reader takes a number for text, which people write for these.
+    part(schema, "/definitions/AppEntry/properties/env/additionalProperties")["type"] =
+        json!(["string", "number", "boolean"]);
+    let kinds = part(schema, "/definitions/Workload/oneOf").as_array_mut().expect("the kinds are a list");
+    for rate in kinds.iter_mut().filter_map(|kind| kind.pointer_mut("/properties/rate")) {
+        rate["type"] = json!(["string", "number"]);
+    }
 
     // A string stands for the main key of these tables, and the reader fills in the `text` of a `path`.
     for table in ["AppInput", "NamedFile", "UserSchema"] {

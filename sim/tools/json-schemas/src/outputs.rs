@@ -15,7 +15,7 @@ pub(crate) fn all() -> Vec<(&'static str, Schema)> {
         ("why", of::<trial_records::Explanation>()),
         ("inspect", of::<trial_explain::Inspection>()),
         ("history", of::<trial_reports::HistoryLine<'_>>()),
-        ("campaign", of::<trial_campaign::campaign::CampaignSummary>()),
+        ("campaign", campaign()),
         ("shrink", of::<trial_campaign::shrink::Saved>()),
         ("upgrade", of::<trial_upgrade::Upgrade>()),
         ("test", of::<trial_reports::app::TestRecord>()),
@@ -38,6 +38,16 @@ fn generator() -> SchemaGenerator {
 
 fn of<T: JsonSchema>() -> Schema {
     generator().into_root_schema_for::<T>()
+}
+
+/// A summary keeps the results of services in a map. Left so, the schema would take any later field for such a result.
+fn campaign() -> Schema {
+    let mut schema = of::<trial_campaign::campaign::CampaignSummary>();
+    let mut results = schema.remove("additionalProperties").expect("the map is flattened");
+    results["description"] = "For each query, whether its result was the same in all runs.".into();
+
+    part(&mut schema, "/properties")[trial_query::Queries::MANIFEST.plural] = results;
+    schema
 }
 
 /// A run's record holds the figures of services as plain JSON, so their fields are added to the record at `pointer`.

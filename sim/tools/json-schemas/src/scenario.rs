@@ -59,9 +59,12 @@ pub(crate) fn schema() -> Schema {
         }
     }
 
-    // An application gets a cluster and a duration by default.
+    // `trial test` has defaults for both. Its file has an application, or only faults for the one on its command line.
     let required = schema.remove("required");
-    schema.insert("if".to_owned(), json!({ "required": ["app"] }));
+    schema.insert(
+        "if".to_owned(),
+        json!({ "anyOf": [{ "required": ["app"] }, { "not": { "required": ["workload"] } }] }),
+    );
     schema.insert("else".to_owned(), json!({ "required": required }));
 
     forms::for_toml(&mut schema);
