@@ -22,7 +22,7 @@ pub fn compare(args: &CompareArgs) -> Result<bool> {
     let html = args.html.as_deref().map(|file| FlagFile::check("--html", file)).transpose()?;
 
     let (sides, parting) = sides(args)?;
-    let comparison = match (trial_reports::compare(&sides), &parting) {
+    let mut comparison = match (trial_reports::compare(&sides), &parting) {
         // A session without workloads has no figures, but can still part from another.
         (Err(_), Some(parting)) if args.fail_if.is_empty() && args.html.is_none() => {
             let json =
@@ -32,6 +32,16 @@ pub fn compare(args: &CompareArgs) -> Result<bool> {
         }
         (comparison, _) => comparison?,
     };
+    if let Some([first, second]) = parting.as_ref().map(Parting::outcomes)
+        && first != second
+    {
+        // Without this, "no difference" would stand alone above a run that lost records.
+        comparison.notes.insert(
+            0,
+            format!("That compares only speed. The result of A is \"{first}\", and that of B \"{second}\"."),
+        );
+    }
+
     let Checked { holds, undecided } = check(&sides, &args.fail_if)?;
     if let Some(file) = html {
         file.write(&compare_html(&comparison))?;

@@ -110,6 +110,13 @@ fn settings(Recording { roster, events }: &Recording, record: &RunRecord) -> Sor
         .collect()
 }
 
+impl Parting {
+    /// Returns the result of each run in a few words.
+    pub fn outcomes(&self) -> [&str; 2] {
+        self.runs.each_ref().map(|run| run.outcome.as_str())
+    }
+}
+
 impl fmt::Display for Parting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let common = trial_text::format::counted(self.common_events as u64, "recorded event");
