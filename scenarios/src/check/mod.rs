@@ -113,20 +113,41 @@ impl Scenario {
         self.check_survive(&mut problems);
         self.check_variants(&mut problems);
         self.check_topics(&mut problems);
-        self.check_acls(&mut problems);
+        self.check_entries(&mut problems);
+        self.check_expect(&mut problems);
+        self.check_lag_bounds(&mut problems);
+        self.check_nemesis(&mut problems);
+        problems.errors
+    }
+
+    /// Like [`Scenario::check`] when a service is missing. It skips the tables about the run as a whole, and unless the
+    /// failure `is_contained`, also the entries that could use the service.
+    pub(crate) fn check_without_service(&self, is_contained: bool) -> Vec<CheckError> {
+        let mut problems = Problems::default();
+        self.check_header(&mut problems);
+        self.check_topics(&mut problems);
+        if is_contained {
+            self.check_entries(&mut problems);
+        }
+        problems.errors
+    }
+
+    /// Checks the clients and services, and what happens to them.
+    fn check_entries(&self, problems: &mut Problems) {
+        self.check_acls(problems);
         problems.of_each(&self.workloads, |index, workload, problems| {
             self.check_workload(index, workload, problems)
         });
-        self.check_share_groups(&mut problems);
-        self.check_regions(&mut problems);
+        self.check_share_groups(problems);
+        self.check_regions(problems);
         if self.hosts_are_known() {
             problems.of_each(&self.topics, |_, topic, problems| self.check_assignments(topic, problems));
             problems.of_each(&self.admin, |_, step, problems| {
                 problems.extend_about("admin: ", step.misfits(self))
             });
-            self.check_faults(&mut problems);
-            self.check_node_configs(&mut problems);
-            self.check_observed(&mut problems);
+            self.check_faults(problems);
+            self.check_node_configs(problems);
+            self.check_observed(problems);
         }
         for service in &self.services {
             // A service's own checks know better where a wrong name stands.
@@ -134,10 +155,6 @@ impl Scenario {
             let found = if own.is_empty() { Vec::from_iter(self.taken_host(service)) } else { own };
             problems.errors.extend(found.into_iter().map(CheckError::from));
         }
-        self.check_expect(&mut problems);
-        self.check_lag_bounds(&mut problems);
-        self.check_nemesis(&mut problems);
-        problems.errors
     }
 
     /// Returns the problems of `[cluster]`, which are the same in every variant.

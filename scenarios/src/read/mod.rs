@@ -12,7 +12,9 @@ mod jobs;
 mod lenient;
 mod references;
 mod services;
+mod syntax;
 mod tree;
+mod undeployed;
 
 use std::fmt;
 use std::path::Path;
@@ -63,7 +65,7 @@ impl fmt::Display for ScenarioError {
         for (line, what) in &self.more {
             write!(f, "\n       {}: {what}", place(*line))?;
         }
-        if self.more.len() + 1 >= PROBLEMS_MAX {
+        if self.is_cut_short() {
             write!(f, "\n       stopped after {PROBLEMS_MAX} problems")?;
         }
         Ok(())
@@ -71,6 +73,17 @@ impl fmt::Display for ScenarioError {
 }
 
 impl ScenarioError {
+    /// Lists the line and the message of each problem.
+    pub fn problems(&self) -> impl Iterator<Item = (usize, &str)> {
+        let more = self.more.iter().map(|(line, what)| (*line, what.as_str()));
+        [(self.line, self.what.as_str())].into_iter().chain(more)
+    }
+
+    /// Returns true if there were too many problems to list them all.
+    pub fn is_cut_short(&self) -> bool {
+        self.more.len() + 1 >= PROBLEMS_MAX
+    }
+
     fn new(file: &str, text: &str, mut problems: Vec<(usize, String)>) -> ScenarioError {
         problems.stable_sort();
         problems.dedup();
@@ -118,9 +131,31 @@ impl Services {
         file: &str,
         text: &str,
     ) -> Result<Scenario, ScenarioError> {
-        let (text, left_out) = server_properties::embed(text, file, kafka)?;
-        let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
-        read_tree(TreeOrigin { file, text: &text, left_out, kafka }, root, purpose, self)
+        let read = |text: &str, left_out, root| {
+            read_tree(TreeOrigin { file, text, left_out, kafka }, root, purpose, self)
+        };
+        let unreadable = match server_properties::embed(text, file, kafka) {
+            Ok((text, left_out)) => match syntax::parse(&text) {
+                Ok(root) => return read(&text, left_out, root),
+                Err(problems) => ScenarioError::new(file, &text, problems),
+            },
+            Err(error) => error,
+        };
+
+        // A second reading, without the lines that stopped the first, finds the other problems.
+        let broken = Vec::from_iter(unreadable.problems().map(|(line, _)| line));
+        let rest = syntax::without_values(text, &broken).and_then(|text| {
+            let (text, left_out) = server_properties::embed(&text, file, kafka).ok()?;
+            read(&text, left_out, syntax::parse_rest(&text)?).err()
+        });
+        let others = rest.iter().flat_map(ScenarioError::problems).filter(|(line, _)| !broken.contains(line));
+        let mut all =
+            Vec::from_iter(unreadable.problems().chain(others).map(|(line, what)| (line, what.to_owned())));
+        all.truncate(PROBLEMS_MAX);
+        all.stable_sort_by_key(|(line, _)| *line);
+
+        let (line, what) = all.remove(0);
+        Err(ScenarioError { file: file.to_owned(), line, what, more: all })
     }
 
     /// Validates a scenario that was built in code. `origin` stands for it in error messages.
@@ -212,7 +247,7 @@ fn read_tree(
         }
     }
     for CheckError { from, mistake: Mistake { needle, what, basis } } in
-        check(&mut clusters, services, purpose)
+        check(&mut clusters, services, purpose, &root)
     {
         if findings.problems.len() < PROBLEMS_MAX
             && !basis.is_some_and(|basis| is_unread(basis, &findings.services, &nodes, from))
@@ -257,38 +292,6 @@ fn read_tree(
     scenario.doubts = findings.notes.into_iter().map(|(_, note)| note).collect();
     scenario.ignored_properties = findings.ignored.into_iter().collect();
     Ok(scenario)
-}
-
-/// Parses the TOML, or returns the first syntax error of each line.
-fn parse(text: &str) -> Result<Node, Vec<(usize, String)>> {
-    let (root, errors) = Node::parse(text);
-    let mut problems: Vec<_> =
-        errors.iter().take(PROBLEMS_MAX).map(|error| syntax_problem(text, error)).collect();
-    problems.stable_sort_by_key(|(at, _)| *at);
-    problems.dedup_by_key(|(at, _)| line_of(text, *at));
-    if problems.is_empty() { Ok(root) } else { Err(problems) }
-}
-
-fn syntax_problem(text: &str, error: &toml::de::Error) -> (usize, String) {
-    let at = error.span().map_or(0, |span| span.start);
-    let line = text.lines().nth(line_of(text, at) - 1).unwrap_or_default();
-    let what = match error.message() {
-        "duplicate key" if line.trim_start().starts_with('[') => {
-            "this table appears twice; to repeat a table, use double brackets, as in [[topic]]"
-        }
-        _ if line.contains(['“', '”', '„', '‘', '’']) => {
-            "this line has typographic quotes; use straight ones (\")"
-        }
-        _ if line.contains('\u{a0}') => "this line has a no-break space; use an ordinary one",
-        message if message.starts_with("string values must be quoted") => {
-            "a value with letters or a unit needs quotes, as in \"30s\""
-        }
-        message if message.starts_with("invalid float") && line.contains("kafka") => {
-            "a version needs quotes, as in kafka = \"4.4\""
-        }
-        message => message,
-    };
-    (at, what.to_owned())
 }
 
 /// Lines that were added at the end of a file land in its last table.
@@ -350,18 +353,24 @@ fn deserialize(
 }
 
 /// Checks every variant, the default one last so that it stays selected.
-fn check(clusters: &mut [Scenario], services: Vec<Vec<Undeployed>>, purpose: Purpose<'_>) -> Vec<CheckError> {
-    if let Err(error) = Scenario::deploy_all(clusters, services) {
-        // The rest of the file may refer to the topics and hosts that the service would have had.
-        return vec![error.into()];
-    }
-
+fn check(
+    clusters: &mut [Scenario],
+    services: Vec<Vec<Undeployed>>,
+    purpose: Purpose<'_>,
+    root: &Node,
+) -> Vec<CheckError> {
+    let failed = Scenario::deploy_all(clusters, services);
     clusters.iter_mut().for_each(Scenario::introduce_writers);
     let mut errors = clusters[0].check_written_app();
     if let Purpose::Test(amend) = purpose {
         clusters[0].amend_app(amend);
     }
     Scenario::acquaint(clusters);
+    if !failed.is_empty() {
+        errors.extend(undeployed::check(clusters, failed, root));
+        return errors;
+    }
+
     for scenario in clusters.iter_mut() {
         errors.extend(scenario.check_brokers());
         for variant in scenario.variants.all().into_iter().rev() {

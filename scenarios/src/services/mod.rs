@@ -79,6 +79,14 @@ impl Undeployed {
     }
 }
 
+/// The reason why a service was not deployed.
+pub(crate) struct DeployError {
+    pub table: &'static str,
+    pub problem: Problem,
+    /// False if clients and other services may build on it, as on a registry or on a link between clusters.
+    pub is_contained: bool,
+}
+
 type Deploy = dyn FnOnce(&dyn ScenarioView) -> Result<DeployedService, Problem>;
 
 /// A [`Service`] without the types of its entries.
@@ -114,10 +122,7 @@ impl<S: Service> AnyService for S {
 impl Scenario {
     /// Deploys the services of each cluster: the registry first, so that the others find it, and each service in all
     /// clusters before the next. A cluster's list keeps the order of [`Services`], which is that of the hosts.
-    pub(crate) fn deploy_all(
-        clusters: &mut [Scenario],
-        services: Vec<Vec<Undeployed>>,
-    ) -> Result<(), Problem> {
+    pub(crate) fn deploy_all(clusters: &mut [Scenario], services: Vec<Vec<Undeployed>>) -> Vec<DeployError> {
         let tables = Vec::from_iter(clusters[0].known_services.manifests().map(|service| service.table));
         let rank = |table: &str| tables.iter().position(|known| *known == table);
         let mut turns = Vec::new();
@@ -128,20 +133,28 @@ impl Scenario {
             (!matches!(service.manifest.kind, ServiceKind::SchemaRegistry), rank(service.manifest.table))
         });
 
+        let mut failed = Vec::new();
         for (index, service) in turns {
             Scenario::acquaint(clusters);
-            clusters[index].deploy(service)?;
+            let Err(error) = clusters[index].deploy(service) else { continue };
+            let is_contained = error.is_contained;
+            failed.push(error);
+            if !is_contained {
+                return failed;
+            }
         }
         Scenario::place_workloads(clusters);
         for cluster in clusters.iter_mut() {
-            cluster.deploy_implied()?;
+            if let Err(error) = cluster.deploy_implied() {
+                failed.push(error);
+            }
             cluster.services.stable_sort_by_key(|service| rank(service.manifest.table));
         }
-        Ok(())
+        failed
     }
 
     /// Deploys the services that the cluster needs although the file has no table for them.
-    fn deploy_implied(&mut self) -> Result<(), Problem> {
+    fn deploy_implied(&mut self) -> Result<(), DeployError> {
         for service in self.known_services.0.clone() {
             if let Manifest { table, kind: ServiceKind::Implied { is_needed }, .. } = service.manifest()
                 && self.service(table).is_none()
@@ -158,8 +171,12 @@ impl Scenario {
     }
 
     /// Deploys a service, and adds the topics that it asks for.
-    fn deploy(&mut self, service: Undeployed) -> Result<(), Problem> {
-        let service = (service.deploy)(self)?;
+    fn deploy(&mut self, service: Undeployed) -> Result<(), DeployError> {
+        let Manifest { table, kind, .. } = service.manifest;
+        let is_contained = !self.has_several_clusters() && !matches!(kind, ServiceKind::SchemaRegistry);
+        let service =
+            (service.deploy)(self).map_err(|problem| DeployError { table, problem, is_contained })?;
+
         for topic in &service.inventory.topics {
             let trial_service::ScenarioTopic { name, partitions, replication_factor, config } =
                 topic.get_ref().clone();

@@ -1,0 +1,62 @@
+//! Explains syntax errors, and gets past them so that they do not hide the file's other problems.
+
+use trial_sorted::Sort;
+
+use super::tree::Node;
+use super::{PROBLEMS_MAX, line_of};
+
+/// Valid TOML that no key accepts. The reader then treats its line like any other with a wrong value.
+const NO_VALUE: &str = "[[[{}]]]";
+const DUPLICATE_KEY: &str = "duplicate key";
+
+/// Replaces the values on the `broken` lines. Returns `None` if one of them is no `key = value`.
+pub(super) fn without_values(text: &str, broken: &[usize]) -> Option<String> {
+    let mut patched = String::new();
+    for (number, line) in (1..).zip(text.lines()) {
+        if broken.contains(&number) {
+            let (key, _) = line.split_once('=')?;
+            patched += &format!("{}= {NO_VALUE}\n", key.replace('\u{a0}', " "));
+        } else {
+            patched += &format!("{line}\n");
+        }
+    }
+    Some(patched)
+}
+
+/// Parses the result of [`without_values`]. Returns `None` if an error is left that could put keys in a wrong table.
+pub(super) fn parse_rest(text: &str) -> Option<Node> {
+    let (root, errors) = Node::parse(text);
+    errors.iter().all(|error| error.message() == DUPLICATE_KEY).then_some(root)
+}
+
+/// Parses the TOML, or returns the first syntax error of each line.
+pub(super) fn parse(text: &str) -> Result<Node, Vec<(usize, String)>> {
+    let (root, errors) = Node::parse(text);
+    let mut problems: Vec<_> =
+        errors.iter().take(PROBLEMS_MAX).map(|error| syntax_problem(text, error)).collect();
+    problems.stable_sort_by_key(|(at, _)| *at);
+    problems.dedup_by_key(|(at, _)| line_of(text, *at));
+    if problems.is_empty() { Ok(root) } else { Err(problems) }
+}
+
+fn syntax_problem(text: &str, error: &toml::de::Error) -> (usize, String) {
+    let at = error.span().map_or(0, |span| span.start);
+    let line = text.lines().nth(line_of(text, at) - 1).unwrap_or_default();
+    let what = match error.message() {
+        DUPLICATE_KEY if line.trim_start().starts_with('[') => {
+            "this table appears twice; to repeat a table, use double brackets, as in [[topic]]"
+        }
+        _ if line.contains(['“', '”', '„', '‘', '’']) => {
+            "this line has typographic quotes; use straight ones (\")"
+        }
+        _ if line.contains('\u{a0}') => "this line has a no-break space; use an ordinary one",
+        message if message.starts_with("string values must be quoted") => {
+            "a value with letters or a unit needs quotes, as in \"30s\""
+        }
+        message if message.starts_with("invalid float") && line.contains("kafka") => {
+            "a version needs quotes, as in kafka = \"4.4\""
+        }
+        message => message,
+    };
+    (at, what.to_owned())
+}
