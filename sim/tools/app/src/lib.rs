@@ -55,6 +55,7 @@ pub use obstacle::Obstacle;
 pub use plan::{App, Input, InputRecord, InputSource, Route, Selection, Sink, TestPlan, Timing};
 pub use rig::DEFAULT_CLUSTER;
 pub use secrets::{Secrets, is_plain_header};
+pub use subject::values::wrong_values;
 pub use subject::{ReadText, Subject};
 pub use trial_delivery::{Comparison, IdSource, Promise};
 pub use trial_process::{Keeper, keep};
@@ -98,6 +99,14 @@ pub fn test(
     let began = std::time::Instant::now();
     let record = sweep::run(plan, stop, progress)?;
     Ok(TestRecord { wall_ns: began.elapsed().as_nanos() as u64, ..record })
+}
+
+/// Checks that the inputs have ids and fit their schemas. It starts nothing.
+///
+/// # Errors
+/// [`Obstacle`].
+pub fn check_inputs(plan: &TestPlan) -> Result<(), Obstacle> {
+    input::prepare(plan, rig::wall_clock_ms()).map(drop)
 }
 
 /// Runs the application once without faults, and lists the tries that a test would make.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use trial_scenarios::{AppEntry, AppInput, Scenario, read_schema};
-use trial_workloads::ProduceEntry;
+use trial_workloads::{ProduceEntry, UserSchema};
 
 use super::{ReadText, id_source, records};
 use crate::input::{KEYS, producers};
@@ -29,12 +29,6 @@ pub(super) fn read(
     described.extend(app.streams.iter().map(|it| (Route::Stream(it.topic.clone()), app.completed(it))));
     described.extend(requests.map(|route| (route, app.completed(&AppInput::default()))));
 
-    let schema = |flag: &str, file: &Path, message: Option<&str>| {
-        read(file)
-            .map_err(|why| format!("{} cannot be read: {why}", file.display()))
-            .and_then(|text| read_schema(file, text, message))
-            .map_err(|why| Obstacle::new(format!("{flag}: {why}")))
-    };
     let input = |(route, it): (Route, AppInput)| {
         // A table has one row for each key of the generated streams.
         let count = if matches!(route, Route::Table(_)) { KEYS } else { crate::RECORDS };
@@ -43,8 +37,9 @@ pub(super) fn read(
             None => InputSource::Generated(it.records.unwrap_or(count)),
         };
 
-        let key_schema = it.key_schema.as_deref().map(|file| schema("--key-schema", file, None));
-        let value_schema = it.schema.as_deref().map(|file| schema("--schema", file, it.message.as_deref()));
+        let key_schema = it.key_schema.as_deref().map(|file| schema("--key-schema", file, None, read));
+        let value_schema =
+            it.schema.as_deref().map(|file| schema("--schema", file, it.message.as_deref(), read));
         let lent = producers(scenario, &it.topic).next().map(ProduceEntry::first_schemas).unwrap_or_default();
         Ok(Input {
             route,
@@ -55,4 +50,16 @@ pub(super) fn read(
         })
     };
     described.into_iter().map(input).collect()
+}
+
+pub(super) fn schema(
+    flag: &str,
+    file: &Path,
+    message: Option<&str>,
+    read: ReadText<'_>,
+) -> Result<UserSchema, Obstacle> {
+    read(file)
+        .map_err(|why| format!("{} cannot be read: {why}", file.display()))
+        .and_then(|text| read_schema(file, text, message))
+        .map_err(|why| Obstacle::new(format!("{flag}: {why}")))
 }

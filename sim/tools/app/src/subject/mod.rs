@@ -3,6 +3,7 @@
 mod inputs;
 mod name;
 mod records;
+pub(crate) mod values;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -61,12 +62,8 @@ impl Subject {
                 "Trial needs to see the outputs; name their topic with --out, or a command that prints their ids \
                  with --result{or_in_file}"
             )
-        } else if app.hosts() > AppEntry::INSTANCES_MAX {
-            format!("app: `instances` must be from 1 to {}, in all [[app]] together", AppEntry::INSTANCES_MAX)
-        } else if app.speed.is_some_and(|speed| !(1..=crate::SPEED_MAX).contains(&speed)) {
-            format!("app: `speed` must be from 1 to {}", crate::SPEED_MAX)
-        } else if app.jobs == Some(0) {
-            "app: `jobs` must be at least 1".to_owned()
+        } else if let Some(mistake) = values::wrong_numbers(app).into_iter().next() {
+            mistake.what
         } else if let Some(what) = self.wrong_name() {
             what
         } else if self.lacks_registry() {
