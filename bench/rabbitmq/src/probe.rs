@@ -58,6 +58,7 @@ pub async fn probe(address: &Address) -> Result<RabbitSoftware, RabbitError> {
     let silent = || RabbitError::TimedOut { at: at.clone() };
     let host = address.uri.authority.host.as_str();
     let port = address.uri.authority.port;
+    tracing::debug!("{host}:{port}: connecting to RabbitMQ");
     let found = timeout(RESPONSE_TIMEOUT, lookup_host((host, port))).await.map_err(|_| silent())?;
     let found: Vec<_> = found.map_err(|_| RabbitError::NoSuchHost { host: host.to_owned() })?.collect();
     let stream = timeout(RESPONSE_TIMEOUT, TcpStream::connect(&found[..])).await.map_err(|_| silent())?;

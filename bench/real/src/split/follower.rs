@@ -121,6 +121,7 @@ fn waiting_ns() -> Option<u64> {
 
 /// Tries once to join. Returns `None` if the leader refuses.
 fn greet(address: &str, hello: &Hello) -> io::Result<Option<(Link<PartReport, Call>, String)>> {
+    tracing::debug!("{address}: connecting to the benchmark's first part");
     // The name is resolved anew each time, since a pod's name appears only once the pod runs.
     let mut stream = Err(io::Error::other("the name has no address"));
     for address in address.to_socket_addrs()? {

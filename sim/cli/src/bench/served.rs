@@ -45,6 +45,7 @@ impl Served {
             .spawn()
             .context("cannot start `trial serve`")?;
 
+        tracing::debug!("process {} started: trial serve", process.id());
         let mut out = BufReader::new(process.stdout.take().expect("stdout is piped"));
         let mut first = String::new();
         out.read_line(&mut first).context("trial serve")?;

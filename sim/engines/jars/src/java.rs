@@ -36,6 +36,7 @@ fn major(version: &str) -> u32 {
 
 /// Returns a version such as `17.0.15`.
 pub fn version(java: &Path) -> Result<String, String> {
+    tracing::debug!("running {} -version", java.display());
     let output = Command::new(java).arg("-version").output().map_err(|error| error.to_string())?;
     let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
     // Java repeats JAVA_TOOL_OPTIONS and similar variables, which may hold passwords.

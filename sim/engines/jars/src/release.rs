@@ -31,6 +31,7 @@ pub fn find(
     let cache = cache_folder(environment).ok_or(JarsError::NoCache)?.join("jars");
     let index = cache.join(format!("kafka-{release}.index"));
 
+    tracing::debug!("looking for the jars of Kafka {release} in {}", cache.display());
     let files = match read_index(&index, &cache) {
         Some(files) => files,
         None => {

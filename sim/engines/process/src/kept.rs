@@ -35,6 +35,8 @@ impl Kept {
 
         match protocol::write_launch(&kept.socket, launch, input).and_then(|()| Notice::read(&kept.socket)) {
             Ok(Notice::Started { pid }) => {
+                // Any argument or variable may be a secret.
+                tracing::debug!("process {pid} started: {}", launch.program.display());
                 kept.pid = Some(pid);
                 Ok((kept, pipes))
             }
@@ -95,6 +97,9 @@ impl Kept {
         };
 
         self.keeper.wait().ok();
+        if let Some(pid) = self.pid {
+            tracing::debug!("process {pid} {exit}");
+        }
         *self.exit.insert(exit)
     }
 }

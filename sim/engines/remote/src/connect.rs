@@ -72,6 +72,7 @@ pub(super) async fn secure(
     tls: Option<&ClientTls>,
 ) -> Result<Stream, ConnectFailure> {
     let Some(tls) = tls else { return Ok(Stream::Plain(stream)) };
+    tracing::debug!("{to}: starting the TLS handshake");
     match tls.connect(&to.host, stream).await {
         Ok(stream) => Ok(Stream::Tls(Box::new(stream))),
         Err(error) => Err(classify_tls_error(&error, tls.has_certificate()).unwrap_or(ConnectFailure::NoTls)),
@@ -80,6 +81,7 @@ pub(super) async fn secure(
 
 /// Resolves the host and tries each address in order.
 pub(super) async fn reach(to: &Endpoint, time_limit: Duration) -> Result<TcpStream, ConnectFailure> {
+    tracing::debug!("{to}: connecting");
     let addresses = match timeout(time_limit, lookup_host((to.host.as_str(), to.port))).await {
         Ok(Ok(addresses)) => addresses.collect::<Vec<_>>(),
         Ok(Err(error)) => return Err(ConnectFailure::UnknownHost(error.to_string())),
@@ -92,12 +94,14 @@ pub(super) async fn reach(to: &Endpoint, time_limit: Duration) -> Result<TcpStre
         cause = match timeout(each, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => {
                 stream.set_nodelay(true).map_err(|error| ConnectFailure::Io(error.to_string()))?;
+                tracing::debug!("{to}: connected to {address}");
                 return Ok(stream);
             }
             Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => ConnectFailure::Refused,
             Ok(Err(error)) => ConnectFailure::Io(error.to_string()),
             Err(_) => ConnectFailure::TimedOut(each),
         };
+        tracing::debug!("{to}: cannot connect to {address}: {cause}");
     }
     Err(cause)
 }

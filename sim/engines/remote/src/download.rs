@@ -91,6 +91,7 @@ impl Downloader {
             request.headers_mut().insert(header.name.clone(), header.value.clone());
         }
 
+        tracing::debug!("{}: downloading {}", url.endpoint(), url.file_name());
         let response = Reactor::new().map_err(|error| error.to_string())?.block_on(async {
             let Some(proxy) = proxy else { return http.attempt(request, FILE_MAX).await };
             let limit = http.patience.connect;

@@ -103,12 +103,14 @@ impl SaslSession {
         host: &str,
         broker: &mut impl Broker,
     ) -> Result<Option<SaslSession>, ConnectFailure> {
+        tracing::debug!("{host}: logging in with {}", login.mechanism());
         handshake(login.mechanism(), broker).await?;
         let accepted = match login {
             Login::Password(password) => password.authenticate(broker).await?,
             Login::Bearer(bearer) => bearer.authenticate(host, broker).await?,
             Login::Iam(iam) => iam.authenticate(host, broker).await?,
         };
+        tracing::debug!("{host}: logged in");
         let Ok(lifetime_ms @ 1..) = u64::try_from(accepted.session_lifetime_ms) else { return Ok(None) };
 
         // As in Java, the jitter spreads connections over 85 to 95% of the lifetime.
@@ -126,6 +128,7 @@ impl SaslSession {
     /// Logs in again on the same connection.
     pub async fn renew(&self, broker: &mut impl Broker) -> Result<Option<SaslSession>, ConnectFailure> {
         tokio::time::sleep(RENEWAL_GAP.saturating_sub(self.began.elapsed())).await;
+        tracing::debug!("{}: the login is about to expire", self.host);
         SaslSession::begin(&self.login, &self.host, broker).await
     }
 }

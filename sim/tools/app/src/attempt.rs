@@ -73,6 +73,7 @@ pub(crate) fn attempt(
     baseline: Option<&Baseline>,
     session: Option<&Path>,
 ) -> Result<Attempt, Halt> {
+    tracing::debug!("try {} started, with seed {}", it.name, it.seed);
     let began = Instant::now();
     let is_varied = it.script == Script::Calm { is_varied: true };
     let setup = ClusterSetup {
@@ -144,6 +145,7 @@ pub(crate) fn attempt(
     if is_overloaded && record.outcome == TryOutcome::Stuck {
         return Err(Halt::because(trial_confirm::TOO_SLOW));
     }
+    tracing::debug!("try {} ended: {:?}", it.name, record.outcome);
     Ok(Attempt { record, findings, seen })
 }
 

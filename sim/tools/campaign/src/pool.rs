@@ -192,6 +192,7 @@ impl Pool {
     fn start_worker(&mut self) -> io::Result<()> {
         trial_memory::share(&mut self.command, self.size);
         let mut worker = Worker { process: self.command.spawn()?, silence: None, is_fresh: true };
+        tracing::debug!("process {} started: trial worker", worker.process.id());
         let output = BufReader::new(worker.process.stdout.take().expect("it is piped"));
         self.started += 1;
         let id = self.started;
@@ -331,6 +332,7 @@ impl Worker {
 
 impl Drop for Worker {
     fn drop(&mut self) {
+        tracing::debug!("ending process {}", self.process.id());
         self.end();
     }
 }

@@ -48,7 +48,9 @@ pub(crate) fn start(
         shell.arg("-c").arg(command).process_group(0);
         shell.envs(environment.iter().map(|(name, value)| (name, value)));
         shell.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
-        Ok((shell.spawn()?, output))
+        let child = shell.spawn()?;
+        tracing::debug!("process {} started: the command of a fault", child.id());
+        Ok((child, output))
     };
     let command = command.trim().to_owned();
     match begin() {
@@ -70,6 +72,7 @@ impl RunningCommand {
             Ok(status) => format!("with {status}"),
             Err(error) => error.to_string(),
         };
+        tracing::debug!("process {} ended {how}", self.child.id());
         let took = self.took(now);
         let said = self.said();
         Some(Ended { succeeded, what: format!("`{}` ended after {took} {how}{said}", self.command) })

@@ -113,6 +113,7 @@ impl Kubectl {
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Command {
+        tracing::debug!("running kubectl {}", args.join(" "));
         let mut command = Command::new("kubectl");
         // In a group of its own, it outlives a Ctrl-C and can still clean up.
         command.args(self.flags()).args(args).process_group(0);
@@ -130,7 +131,9 @@ impl Kubectl {
             // If kubectl has ended, its own message says why.
             stdin.write_all(input.to_string().as_bytes()).ok();
         }
-        process.wait_with_output().map_err(KubernetesError::NoKubectl)
+        let output = process.wait_with_output().map_err(KubernetesError::NoKubectl)?;
+        tracing::debug!("kubectl ended with {}", output.status);
+        Ok(output)
     }
 }
 

@@ -19,6 +19,7 @@ const OUTPUT_MAX: u64 = 1 << 20;
 /// Runs a shell command and returns what it prints. The command and its output may hold secrets, so errors
 /// quote neither, and its standard error goes straight to ours. `name` is the setting that has the command.
 pub(super) async fn output(name: &str, command: &str) -> Result<String, String> {
+    tracing::debug!("running the command of {name}");
     let run = async {
         let mut shell = Command::new("sh");
         shell.arg("-c").arg(command).stdin(Stdio::null()).stdout(Stdio::piped()).kill_on_drop(true);
@@ -38,5 +39,7 @@ pub(super) async fn output(name: &str, command: &str) -> Result<String, String> 
 
 /// Reads a file that holds one token.
 pub(super) fn file(path: impl AsRef<Path>) -> Result<String, String> {
-    Ok(decode_text(&read(path.as_ref())?).trim().to_owned())
+    let bytes = read(path.as_ref())?;
+    tracing::debug!("read a token from {}", path.as_ref().display());
+    Ok(decode_text(&bytes).trim().to_owned())
 }

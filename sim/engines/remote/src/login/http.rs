@@ -70,6 +70,10 @@ impl Url {
         Endpoint::new(host.to_owned(), self.0.port_u16().unwrap_or(if self.is_https() { 443 } else { 80 }))
     }
 
+    pub(crate) fn file_name(&self) -> &str {
+        self.0.path().rsplit('/').next().unwrap_or_default()
+    }
+
     pub(crate) fn authority(&self) -> &str {
         self.0.authority().map_or("", |authority| authority.as_str())
     }
@@ -186,12 +190,20 @@ impl Http {
         request: Request<Full<Bytes>>,
         body_max: usize,
     ) -> Result<Response<Bytes>, ConnectFailure> {
+        let method = request.method().clone();
         let exchange = async {
             let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
             // It ends when the sender and the response are dropped.
             tokio::spawn(connection);
             let (head, body) = sender.send_request(request).await?.into_parts();
             let body = Limited::new(body, body_max).collect().await?.to_bytes();
+            // Some services have a token in the path.
+            tracing::debug!(
+                "{}: {method} got {} with {} bytes",
+                self.url.endpoint(),
+                head.status,
+                body.len()
+            );
             Ok::<_, Box<dyn Error + Send + Sync>>(Response::from_parts(head, body))
         };
         match timeout(self.patience.read, exchange).await {

@@ -92,14 +92,17 @@ async fn keep_fresh<T>(
 ) {
     let mut retry = PAUSE_MIN;
     loop {
+        tracing::debug!("fetching credentials");
         let fetched = fetch().await.and_then(|lease| Ok((pause(&lease, schedule)?, lease)));
         let pause = match fetched {
             Ok((pause, lease)) => {
+                tracing::debug!("got credentials; renewing them in {} s", pause.as_secs());
                 state.send_replace(State { lease: Some(lease), failure: None });
                 retry = PAUSE_MIN;
                 pause
             }
             Err(why) => {
+                tracing::debug!("got no credentials: {why}");
                 state.send_modify(|state| state.failure = Some(why));
                 let pause = retry;
                 retry = RETRY_MAX.min(retry * 2);

@@ -63,12 +63,14 @@ impl Chain {
             Some(keys) => keys.clone(),
             None => self.by_default(is_amazon).await?.value,
         };
+        tracing::debug!("AWS: assuming the role {}", role.arn);
         self.sts()?.assume(role, &keys).await
     }
 
     async fn by_default(&self, is_amazon: bool) -> Found {
         let environment = &self.environment;
         if let Some(keys) = self.in_environment() {
+            tracing::debug!("AWS: using the keys in the environment");
             return Ok(keys);
         }
 
@@ -77,6 +79,7 @@ impl Chain {
         {
             let session_name = environment.get("AWS_ROLE_SESSION_NAME").map(str::to_owned);
             let role = Role { arn: arn.to_owned(), session_name, external_id: None };
+            tracing::debug!("AWS: assuming the role {arn} with a web identity");
             return self.sts()?.assume_with_web_identity(&role, &command::file(file)?).await;
         }
 
@@ -89,6 +92,7 @@ impl Chain {
         }
 
         if let Some(found) = remote::of_container(environment).await {
+            tracing::debug!("AWS: asked for the container's credentials");
             return found;
         }
 
@@ -101,10 +105,12 @@ impl Chain {
                 remote::INSTANCE_ENDPOINT
             ));
         }
+        tracing::debug!("AWS: asking for the instance's role");
         remote::of_instance(environment).await.map_err(|why| format!("{none} ({why})"))
     }
 
     async fn of_profile(&self, name: &str, depth: u32) -> Found {
+        tracing::debug!("AWS: reading the profile {name}");
         let missing = || format!("there is no profile {name:?} in AWS's config and credentials files");
         let profile = profile::load(name, &self.environment)?.ok_or_else(missing)?;
         let get = |key: &str| profile.get(key).map(String::as_str);
