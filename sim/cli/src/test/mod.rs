@@ -2,6 +2,7 @@
 
 mod amend;
 mod args;
+mod check;
 mod plan;
 mod real;
 mod repeat;
@@ -19,6 +20,7 @@ use trial_reports::printed::TryList;
 use trial_text::format::count;
 
 pub use self::args::{Caller, TestArgs};
+pub use self::check::check_settings;
 use self::results::{Folder, Suite};
 use crate::out::file::FlagFile;
 use crate::out::status::Status;
@@ -29,7 +31,7 @@ use crate::version::BUILD;
 pub const SEPARATOR_ADVICE: &str = "the application's command goes last, after `--`, as in: trial test --in in --out out -- python pipeline.py";
 
 /// The scenario that holds a project's settings. It is read if neither a scenario nor a command is given.
-const SETTINGS_FILE: &str = "trial.toml";
+pub const SETTINGS_FILE: &str = "trial.toml";
 
 /// The first argument of a keeper.
 const KEEPER: &str = "keeper";
@@ -104,7 +106,8 @@ pub fn keep_if_asked() -> Option<ExitCode> {
 
 /// Returns true for a command line of `trial test` that lacks `--`.
 pub fn lacks_separator(words: &[OsString]) -> bool {
-    words.get(1).is_some_and(|word| word == "test") && words.iter().all(|word| word != "--")
+    words.iter().skip(1).find(|word| *word != "--verbose").is_some_and(|word| word == "test")
+        && words.iter().all(|word| word != "--")
 }
 
 /// Reads what to test. No earlier JUnit file may outlive a failure of that.

@@ -141,7 +141,7 @@ fn bare_variant(args: &TestArgs) -> Result<Option<Scenario>> {
 }
 
 /// Returns the folder of a scenario's file, unless it is the current one or the scenario was piped in.
-fn folder_of(named: &str) -> Option<PathBuf> {
+pub fn folder_of(named: &str) -> Option<PathBuf> {
     let file = Path::new(named);
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty())?;
     input::piped(file).is_none().then(|| folder.to_owned())
