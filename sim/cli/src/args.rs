@@ -3,8 +3,8 @@
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::{
-    bench, campaign, compare, compose, confirm, debug, help, import, inspect, list, log, manual, pod, replay,
-    run, serve, shrink, size, sql, test, upgrade, verify, why,
+    bench, campaign, check, compare, compose, confirm, debug, help, import, init, inspect, list, log, manual,
+    pod, replay, run, serve, shrink, size, sql, test, upgrade, verify, why,
 };
 
 /// Puts a Kafka cluster on trial.
@@ -15,6 +15,8 @@ use crate::{
 #[derive(Debug, Parser)]
 #[command(name = "trial", version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("TRIAL_COMMIT"), ")"), after_help = "\
 Start here:
+  trial init pipeline                     write pipeline.toml: a sound design, and its promise
+  trial campaign pipeline.toml            try to break that promise with many faults
   trial run leader-crash                  a leader loses power under load; writes a report
   trial why                               explain what went wrong in the newest report
   trial test --in a --out b -- ./app      put your own application on trial
@@ -30,6 +32,9 @@ pub struct Arguments {
     /// The subcommand to run.
     #[command(subcommand)]
     pub command: Command,
+    /// Log connections, logins, downloads and processes on standard error, without secrets.
+    #[arg(long, global = true, display_order = 902)]
+    pub verbose: bool,
     /// The most memory to use, such as 4GB; parallel runs share it. Defaults to what the machine or its container has
     /// available.
     #[arg(long, global = true, value_name = "SIZE", value_parser = crate::memory::parse, display_order = 900)]
@@ -39,6 +44,10 @@ pub struct Arguments {
 /// The subcommands of `trial`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Write a scenario or the settings of a test, to start from.
+    Init(init::InitArgs),
+    /// List the errors in a file without running it.
+    Check(check::CheckArgs),
     /// Run a scenario and write a report.
     Run(run::RunArgs),
     /// Run your own application under faults, and check that it keeps its promise.
@@ -100,6 +109,8 @@ impl Command {
     /// Runs the command. Returns true if all that it checked held.
     pub fn execute(self) -> anyhow::Result<bool> {
         match self {
+            Command::Init(args) => init::init(&args),
+            Command::Check(args) => check::check(&args),
             Command::Run(args) => run::run(args),
             Command::Test(args) => test::test(*args),
             Command::Campaign(args) => campaign::campaign(&args),

@@ -6,7 +6,8 @@ use clap::{Arg, Command};
 type Listed = (&'static str, &'static str);
 
 /// The commands, by what people want from them.
-const GROUPS: [(&str, &[Listed]); 5] = [
+const GROUPS: [(&str, &[Listed]); 6] = [
+    ("Write a file", &[("init", ""), ("check", "")]),
     (
         "Test your application",
         &[

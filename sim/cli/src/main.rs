@@ -25,16 +25,19 @@ mod real;
 mod remote;
 mod rerun;
 mod summary;
+mod verbose;
 mod version;
 
 // One module per command.
 mod bench;
 mod campaign;
+mod check;
 mod compare;
 mod compose;
 mod confirm;
 mod debug;
 mod import;
+mod init;
 mod inspect;
 mod list;
 mod log;
@@ -74,6 +77,10 @@ fn main() -> ExitCode {
     let arguments = args::Arguments::from_command_line().unwrap_or_else(|error| refuse(&error));
     if arguments.command.writes_results() {
         out::outlive_readers();
+    }
+
+    if arguments.verbose {
+        verbose::start();
     }
 
     let is_worker = matches!(arguments.command, args::Command::Worker);

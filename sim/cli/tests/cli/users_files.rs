@@ -19,7 +19,7 @@ topic = { name = 'a', partitions = 1, replication_factor = 1 }\nworkload = { kin
 const SQL_TEST: &str = "--@test: a\nCREATE STREAM a (n INT) WITH (kafka_topic='a', value_format='JSON', partitions=1);\n\
 CREATE STREAM b AS SELECT n FROM a;\nINSERT INTO a VALUES (1);\nASSERT VALUES b (n) VALUES (1);\n";
 
-/// Every command that writes, apart from `upgrade --real`, which needs Kafka. Each file that a flag names starts with `named`.
+/// Every command that writes results, apart from `upgrade --real`, which needs Kafka. Each file that a flag names starts with `named`.
 const COMMANDS: [&str; 18] = [
     "run ../green.toml --report . --junit named.xml --history named.edn --metrics named.txt",
     "run ../green.toml --nemesis --no-reruns --report .",
@@ -145,6 +145,26 @@ fn every_command_leaves_the_users_files_and_refuses_only_a_name_that_it_needs() 
             .for_each(|name| fs::remove_file(folder.join(name)).unwrap());
         works(trial(&folder, line));
         assert!(files(&folder).keys().all(|name| !name.contains("-v2")), "{line}");
+    }
+}
+
+/// Unlike a result, a file of `init` is the user's at once, so a second call is refused.
+#[test]
+fn init_replaces_no_file() {
+    let root = inputs("users-init");
+    for (index, (name, line, codes)) in [
+        ("sql.toml", "init sql", [2, 2]),
+        ("sql.toml", "init sql --ci", [0, 2]),
+        ("trial.schema.json", "init sql", [0, 2]),
+        (".github/workflows/trial-sql.yml", "init sql --ci", [2, 2]),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let folder = root.join(index.to_string());
+        write(&folder, ".git", "");
+        let outcomes = twice_among(&folder, &[&name.to_owned()], line);
+        assert_eq!(outcomes.map(|(code, _)| code), codes, "{line} beside {name}");
     }
 }
 

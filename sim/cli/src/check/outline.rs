@@ -1,0 +1,45 @@
+//! Finds the lines for errors that come up after a file has been read.
+
+use toml::de::{DeTable, DeValue};
+use trial_text::folded;
+
+/// The keys of a file, which may have errors.
+pub struct Outline<'a> {
+    text: &'a str,
+    root: DeTable<'a>,
+}
+
+impl<'a> Outline<'a> {
+    pub fn of(text: &'a str) -> Outline<'a> {
+        Outline { text, root: DeTable::parse_recoverable(text).0.into_inner() }
+    }
+
+    /// Returns true for the settings of `trial test`.
+    pub fn has_app(&self) -> bool {
+        self.line("app", None).is_some()
+    }
+
+    /// Returns the line of the first key or value `word` in a top-level `table`, or else that of the table.
+    pub fn line(&self, table: &str, word: Option<&str>) -> Option<usize> {
+        let (key, value) = self.root.iter().find(|(key, _)| is_spelling(key.get_ref(), table))?;
+        let start = key.span().start;
+        let at = word.and_then(|word| find(value.get_ref(), start, word)).unwrap_or(start);
+        Some(1 + self.text[..at].matches('\n').count())
+    }
+}
+
+fn find(value: &DeValue<'_>, at: usize, word: &str) -> Option<usize> {
+    match value {
+        DeValue::String(text) if text == word => Some(at),
+        DeValue::Array(items) => items.iter().find_map(|it| find(it.get_ref(), it.span().start, word)),
+        DeValue::Table(entries) => {
+            let own = entries.keys().find(|key| is_spelling(key.get_ref(), word)).map(|key| key.span().start);
+            own.or_else(|| entries.iter().find_map(|(key, it)| find(it.get_ref(), key.span().start, word)))
+        }
+        _ => None,
+    }
+}
+
+fn is_spelling(written: &str, name: &str) -> bool {
+    folded(written).trim_end_matches('s') == folded(name).trim_end_matches('s')
+}

@@ -1,0 +1,42 @@
+# This workflow expects Trial's repository as the submodule `trial`, and builds it once. To download a release
+# instead, set your repository's variable TRIAL_REPOSITORY to the OWNER/NAME that has Trial's releases.
+name: @NAME@
+
+on: [push, pull_request]
+
+permissions:
+  contents: read
+
+env:
+  SCENARIO: @FILE@
+
+jobs:
+  trial:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          submodules: true
+      - id: version
+        run: echo "commit=$(git rev-parse HEAD:trial)" >>"$GITHUB_OUTPUT"
+      - id: cache
+        uses: actions/cache/restore@v4
+        with:
+          path: trial-bin
+          key: trial-${{ runner.os }}-${{ runner.arch }}-${{ steps.version.outputs.commit }}
+      - if: steps.cache.outputs.cache-hit != 'true'
+        run: trial/sim/plugins/action/install trial-bin "$TRIAL_REPOSITORY"
+        env:
+          TRIAL_REPOSITORY: ${{ vars.TRIAL_REPOSITORY }}
+      - if: steps.cache.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v4
+        with:
+          path: trial-bin
+          key: ${{ steps.cache.outputs.cache-primary-key }}
+@STEP@
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: trial-report
+          path: trial-report
