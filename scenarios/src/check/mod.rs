@@ -6,6 +6,7 @@ use toml::Spanned;
 use trial_service::Problem;
 
 use crate::Scenario;
+use crate::services::DeployError;
 use crate::tables::cluster::NODES_MAX;
 use crate::tables::workload::CLIENTS_MAX;
 
@@ -114,6 +115,7 @@ impl Scenario {
         self.check_variants(&mut problems);
         self.check_topics(&mut problems);
         self.check_entries(&mut problems);
+        self.check_services(&[], &mut problems);
         self.check_expect(&mut problems);
         self.check_lag_bounds(&mut problems);
         self.check_nemesis(&mut problems);
@@ -121,18 +123,23 @@ impl Scenario {
     }
 
     /// Like [`Scenario::check`] when a service is missing. It skips the tables about the run as a whole, and unless the
-    /// failure `is_contained`, also the entries that could use the service.
-    pub(crate) fn check_without_service(&self, is_contained: bool) -> Vec<CheckError> {
+    /// failure is contained, also the entries that could use the service.
+    pub(crate) fn check_without_service(&self, failed: &[DeployError]) -> Vec<CheckError> {
         let mut problems = Problems::default();
         self.check_header(&mut problems);
         self.check_topics(&mut problems);
-        if is_contained {
+        if failed.iter().all(|it| it.is_contained) {
             self.check_entries(&mut problems);
+
+            // A service's checks may ask for a later one, as a connector's ask for its database.
+            let tables = Vec::from_iter(self.known_services.manifests().map(|it| it.table));
+            let last = tables.iter().rposition(|table| failed.iter().any(|it| it.table == *table));
+            self.check_services(&tables[..last.unwrap_or(0)], &mut problems);
         }
         problems.errors
     }
 
-    /// Checks the clients and services, and what happens to them.
+    /// Checks the clients, the faults and the admin steps.
     fn check_entries(&self, problems: &mut Problems) {
         self.check_acls(problems);
         problems.of_each(&self.workloads, |index, workload, problems| {
@@ -149,7 +156,10 @@ impl Scenario {
             self.check_node_configs(problems);
             self.check_observed(problems);
         }
-        for service in &self.services {
+    }
+
+    fn check_services(&self, skipped: &[&str], problems: &mut Problems) {
+        for service in self.services.iter().filter(|it| !skipped.contains(&it.manifest.table)) {
             // A service's own checks know better where a wrong name stands.
             let own = service.deployment.check(self);
             let found = if own.is_empty() { Vec::from_iter(self.taken_host(service)) } else { own };

@@ -142,9 +142,9 @@ impl Services {
             Err(error) => error,
         };
 
-        // A second reading, without the lines that stopped the first, finds the other problems.
+        // A second reading, with other values on the lines that stopped the first, finds the other problems.
         let broken = Vec::from_iter(unreadable.problems().map(|(line, _)| line));
-        let rest = syntax::without_values(text, &broken).and_then(|text| {
+        let rest = syntax::patched(text, &broken).and_then(|text| {
             let (text, left_out) = server_properties::embed(&text, file, kafka).ok()?;
             read(&text, left_out, syntax::parse_rest(&text)?).err()
         });

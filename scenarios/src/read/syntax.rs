@@ -10,12 +10,13 @@ const NO_VALUE: &str = "[[[{}]]]";
 const DUPLICATE_KEY: &str = "duplicate key";
 
 /// Replaces the values on the `broken` lines. Returns `None` if one of them is no `key = value`.
-pub(super) fn without_values(text: &str, broken: &[usize]) -> Option<String> {
+pub(super) fn patched(text: &str, broken: &[usize]) -> Option<String> {
     let mut patched = String::new();
     for (number, line) in (1..).zip(text.lines()) {
         if broken.contains(&number) {
-            let (key, _) = line.split_once('=')?;
-            patched += &format!("{}= {NO_VALUE}\n", key.replace('\u{a0}', " "));
+            let (key, value) = line.split_once('=')?;
+            let value = requoted(value).unwrap_or_else(|| NO_VALUE.to_owned());
+            patched += &format!("{}= {value}\n", key.replace('\u{a0}', " "));
         } else {
             patched += &format!("{line}\n");
         }
@@ -23,7 +24,18 @@ pub(super) fn without_values(text: &str, broken: &[usize]) -> Option<String> {
     Some(patched)
 }
 
-/// Parses the result of [`without_values`]. Returns `None` if an error is left that could put keys in a wrong table.
+/// Quotes a value whose quotes are missing or wrong, because other lines may depend on it, as on a topic's name.
+fn requoted(written: &str) -> Option<String> {
+    let value = written.split('#').next()?.trim();
+    let is_quoted = ['"', '\''].into_iter().any(|quote| value.starts_with(quote) && value.ends_with(quote));
+    let bare = value.trim_matches(['"', '\'', '“', '”', '„', '‘', '’']);
+    if is_quoted || bare.is_empty() || bare.contains(['[', '{', '"', '\'']) {
+        return None;
+    }
+    Some(format!("'{bare}'"))
+}
+
+/// Parses the result of [`patched`]. Returns `None` if an error is left that could put keys in a wrong table.
 pub(super) fn parse_rest(text: &str) -> Option<Node> {
     let (root, errors) = Node::parse(text);
     errors.iter().all(|error| error.message() == DUPLICATE_KEY).then_some(root)

@@ -15,7 +15,6 @@ pub(super) fn check(clusters: &mut [Scenario], failed: Vec<DeployError>, root: &
     let texts =
         tables.flat_map(Node::descendants).map(|node| node.text().unwrap_or_else(|| node.key.clone()));
     let mentioned = SortedSet::from_iter(texts.flat_map(|text| words(&text)));
-    let is_contained = failed.iter().all(|it| it.is_contained);
 
     let mut errors = Vec::new();
     for scenario in clusters {
@@ -23,7 +22,7 @@ pub(super) fn check(clusters: &mut [Scenario], failed: Vec<DeployError>, root: &
             scenario.variant = variant;
         }
         errors.extend(scenario.check_brokers());
-        errors.extend(scenario.check_without_service(is_contained));
+        errors.extend(scenario.check_without_service(&failed));
     }
 
     errors.retain(|error| !may_follow(&error.mistake, &mentioned));

@@ -63,6 +63,16 @@ fn no_kind_of_error_hides_another() {
 }
 
 #[test]
+fn a_wrong_table_is_not_blamed_on_its_connectors() {
+    let cdc = include_str!("../../src/init/templates/cdc.toml");
+    assert_marked_lines("check-table", &cdc.replace("name = \"orders\"", "name = orders # wrong"));
+    assert_marked_lines(
+        "check-table",
+        &cdc.replace("key = \"id\"", "").replace("[[table]]", "[[table]] # wrong"),
+    );
+}
+
+#[test]
 fn the_keys_below_a_broken_header_are_not_blamed() {
     assert_marked_lines("check-header", &format!("{SOUND}[[fault] # wrong\nat = '8s'\nkill = 'broker-1'"));
 }
