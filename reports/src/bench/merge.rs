@@ -1,6 +1,6 @@
 //! Merges the records of a load that was split across several client machines.
 //!
-//! Each part is started with its share of the load (`--share 2/4`) and records it as a setting. Rates are
+//! Each part is started with its share of the load (`--shard 2/4`) and records it as a setting. Rates are
 //! added and histograms merged, so the parts must have run at the same time. Their series are aligned by
 //! start time.
 
@@ -108,7 +108,7 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
         let Some((nth, of)) = share.filter(|(nth, of)| (1..=*of).contains(nth)) else {
             return wrong(
                 Some(part),
-                "not part of a shared load; run each part with its share, e.g. --share 1/2".to_owned(),
+                "not part of a shared load; run each part with its share, e.g. --shard 1/2".to_owned(),
             );
         };
 
@@ -127,7 +127,7 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
     let Some(whole) = whole else {
         return wrong(None, "nothing to merge; pass each part's report folder".to_owned());
     };
-    // Name only the first missing share: with --share 1/4000000000 a full list would be huge.
+    // Name only the first missing share: with --shard 1/4000000000 a full list would be huge.
     let missing = (1..=whole).find(|nth| !found.contains_key(nth));
     match missing {
         Some(nth) => {

@@ -73,7 +73,7 @@ fn keys(record: &RunRecord) -> String {
 
 fn lane(name: &str, outages: &[&Outage], time: TimeAxis, y: f64) -> String {
     let end = time.end_ns();
-    let mut out = lanes::host_name("host plain", name, y + 12.0, 20);
+    let mut out = lanes::host_name("host plain", name, y + 12.0, 19);
     out += &lanes::rect("up", time, (0, end), (y, BAR_HEIGHT), "");
 
     for (span, run) in lanes::runs(outages, time, |outage| (outage.from_ns, outage.to_ns.unwrap_or(end))) {

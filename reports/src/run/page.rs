@@ -116,7 +116,7 @@ fn over_time(record: &RunRecord, time: TimeAxis) -> Section {
     let mut charts = Vec::new();
     if let Some((from, to)) = time.compressed() {
         charts.push(Block::note(format!(
-            "Little changes from {} to {}, so all charts compress that time into the dashed box.",
+            "The run is quiet from {} to {}, so all charts compress that time into the dashed box.",
             moment(from),
             moment(to)
         )));

@@ -238,9 +238,9 @@ fn parts_that_do_not_belong_together_are_refused() {
         Some(1): share 1/2 appears twice
         Some(1): this part splits the load into 3 shares, but others split it into 2
         None: missing share 2/4000000000 and 3999999998 more; found 1 of 4000000000
-        Some(1): not part of a shared load; run each part with its share, e.g. --share 1/2
+        Some(1): not part of a shared load; run each part with its share, e.g. --shard 1/2
         None: the parts overlapped for only 0 % of the measurement, so their rates cannot be added; start them at the same time
-        Some(1): not part of a shared load; run each part with its share, e.g. --share 1/2
+        Some(1): not part of a shared load; run each part with its share, e.g. --shard 1/2
         Some(1): this part used different settings: producer linger.ms is 0, not 5
         Some(1): this part measured a different target: Apache Kafka at elsewhere:9092, not Apache Kafka at localhost:9092, 3 brokers
         Some(1): each part simulated its own cluster; shares only work with real clusters

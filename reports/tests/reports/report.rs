@@ -124,6 +124,22 @@ fn an_external_run_shows_its_cluster_and_skipped_parts() {
 }
 
 #[test]
+fn only_a_long_quiet_stretch_is_compressed_and_a_late_fault_ends_it() {
+    const MINUTE_NS: u64 = 60_000_000_000;
+    let mut record = records::leader_crash();
+    assert!(!to_html(&record).contains("class=\"compressed\""));
+
+    record.simulated_ns = 20 * MINUTE_NS;
+    let html = to_html(&record);
+    assert!(html.contains("class=\"compressed\"") && html.contains(" to 20 min"));
+
+    let late =
+        FaultSpan { from_ns: 19 * MINUTE_NS, to_ns: 19 * MINUTE_NS, ..record.timeline.faults[0].clone() };
+    record.timeline.faults.push(late);
+    assert!(to_html(&record).contains(" to 18 min"));
+}
+
+#[test]
 fn the_page_of_a_huge_run_stays_small() {
     let bytes = to_html(&records::crowd()).len();
     assert!(bytes < 1_500_000, "{bytes}");

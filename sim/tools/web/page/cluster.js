@@ -1,6 +1,6 @@
 // Shows the live page of `trial serve` in a frame, answers its requests from a worker, and adds the SQL prompt.
 
-import { find, frame, reportFrame } from "./dom.js";
+import { find, frame, prose, reportFrame } from "./dom.js";
 import { Engine, Refusal } from "./engine.js";
 import { complain, follow, tell } from "./status.js";
 
@@ -52,7 +52,7 @@ export async function serve(form) {
 
 /** @param {string} note @param {HTMLElement[]} content */
 function show(note, ...content) {
-  find("span", "live-note").textContent = note;
+  find("span", "live-note").replaceChildren(...prose(note));
   stage.replaceChildren(...content);
   prompt.hidden = true;
 }

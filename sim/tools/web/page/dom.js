@@ -22,6 +22,11 @@ export function make(tag, properties, ...children) {
   return element;
 }
 
+/** Shows the `quoted` parts of a message as code. @param {string} text */
+export function prose(text) {
+  return text.split(/`([^`]*)`/).map((part, index) => (index % 2 ? make("code", {}, part) : part));
+}
+
 /** @param {string} label @param {() => void} onclick */
 export function button(label, onclick, className = "") {
   return make("button", { type: "button", className, onclick }, label);

@@ -1,6 +1,6 @@
 // The form that describes a run, and its check while the user types.
 
-import { button, find, make, save } from "./dom.js";
+import { button, find, make, prose, save } from "./dom.js";
 import { BASE, Refusal, sharedEngine } from "./engine.js";
 import { complain } from "./status.js";
 
@@ -28,7 +28,7 @@ let timer = 0;
 export function setUp(catalog, first) {
   scenarios = [{ name: "lost-orders", text: first, fault: null }, ...catalog.scenarios];
   const ofCatalog = make("optgroup", { label: "Scenarios" });
-  const ofKafka = make("optgroup", { label: "Faults of Apache Kafka" });
+  const ofKafka = make("optgroup", { label: "Bugs of Apache Kafka" });
   for (const { name, fault } of scenarios) {
     (name.startsWith("kafka-") ? ofKafka : ofCatalog).append(new Option(fault ? `${name}: ${fault}` : name, name));
   }
@@ -96,7 +96,7 @@ export function changesInWords({ kafka, variant, set = [], mend = [], allow = []
     variant?.transaction_version && `transaction.version=${variant.transaction_version}`,
     nemesis && "random faults",
     ...set,
-    ...mend.map((name) => `${name} mended`),
+    ...mend.map((name) => `${name} fixed`),
     ...allow.map((name) => `${name} allowed`),
     ...without_faults.map((number) => `no fault ${number}`),
   ];
@@ -159,16 +159,17 @@ function showChecked(checked) {
 /** @param {Problem[]} problems @param {string[]} notes */
 function showProblems(problems, notes) {
   const items = problems.map(({ line, what }) =>
-    make("li", { className: "wrong" }, line ? button(`Line ${line}`, () => goTo(line)) : "", what),
+    make("li", { className: "wrong" }, line ? button(`Line ${line}`, () => goTo(line)) : "", ...prose(what)),
   );
-  find("ul", "problems").replaceChildren(...items, ...notes.map((note) => make("li", { className: "note" }, note)));
+  items.push(...notes.map((note) => make("li", { className: "note" }, ...prose(note))));
+  find("ul", "problems").replaceChildren(...items);
   text.ariaInvalid = String(problems.some(({ line }) => line));
   numberLines(problems);
 }
 
 /** Draws the numbers in few elements, since a text may have very many lines. @param {Problem[]} problems */
 function numberLines(problems) {
-  const wrong = new Map(problems.map(({ line, what }) => [line, what]));
+  const wrong = new Map(problems.map(({ line, what }) => [line, what.replaceAll("`", "")]));
   const count = text.value.split("\n").length;
   let plainNumbers = "";
   lines.replaceChildren();

@@ -69,7 +69,7 @@ async function withEngine(form, afterwards) {
 
 /** @param {Engine} engine @param {Pane} pane */
 async function prove(engine, pane) {
-  offer(pane, ["Looking for causes and cures of any failure or outage, by running again with one thing changed…"]);
+  offer(pane, ["Looking for causes and fixes of any failure or outage, by running again with one thing changed…"]);
   try {
     await follow(engine, "Recording the run", engine.call("explain"));
     await follow(engine, "Proving causes", engine.call("prove"), (done, total) => `${done} of at most ${total} runs`);
@@ -89,7 +89,7 @@ async function prove(engine, pane) {
   });
   draw(
     pane,
-    buttons.length > 0 ? [make("b", {}, "Try a cure:"), ...buttons] : ["Trial has no cure to offer for this run."],
+    buttons.length > 0 ? [make("b", {}, "Try a fix:"), ...buttons] : ["Trial has no fix to offer for this run."],
   );
 }
 
@@ -98,7 +98,7 @@ function offerProof(pane) {
   const isHarmed = pane.outcome.figures.some((figure) => figure.is_harm);
   offer(pane, [
     isHarmed ? "One run proves no cause." : "Any outage in this run can be explained too.",
-    button("Look for causes and cures", () => withEngine(pane.form, (engine) => prove(engine, pane))),
+    button("Look for causes and fixes", () => withEngine(pane.form, (engine) => prove(engine, pane))),
   ]);
 }
 

@@ -1,6 +1,6 @@
 // The page's message, and its bar of progress.
 
-import { copyButton, find, make } from "./dom.js";
+import { copyButton, find, make, prose } from "./dom.js";
 import { BASE, Refusal, Stopped, sharedEngine } from "./engine.js";
 
 const message = find("div", "message");
@@ -16,7 +16,7 @@ const activities = new Set();
 export function paragraphs(lines) {
   // A config's name keeps its case.
   const capitalized = lines.map((line) => line.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase()));
-  return capitalized.map((line) => make("p", {}, line));
+  return capitalized.map((line) => make("p", {}, ...prose(line)));
 }
 
 /** Replaces the message. @param {string[]} lines */
