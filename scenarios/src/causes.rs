@@ -1,4 +1,4 @@
-//! Parses the names of Kafka's faults and other known causes in `cluster.mend` and `[expect]`.
+//! Parses the names of Kafka's faults and other known causes in `cluster.fix_bugs` and `[expect]`.
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
@@ -13,7 +13,7 @@ use trial_text::dashed;
 /// [`UnknownKafkaFault`].
 pub fn kafka_faults(name: &str) -> Result<Vec<KafkaFault>, UnknownKafkaFault> {
     match dashed(name).as_str() {
-        "all" | "kafka-faults" => Ok(KafkaFault::ALL.to_vec()),
+        "all" | "kafka-bugs" | "kafka-faults" => Ok(KafkaFault::ALL.to_vec()),
         _ => Ok(vec![name.parse()?]),
     }
 }
@@ -29,11 +29,14 @@ pub fn causes(name: &str) -> Result<Vec<CauseKind>, String> {
     }
     let faults = kafka_faults(name).map_err(|error| {
         format!(
-            "allow takes \"power-loss\", \"unclean-election\", \"disks-destroyed\", \"kafka-faults\" or a fault's name; {error}"
+            "allow takes \"power-loss\", \"unclean-election\", \"disks-destroyed\", \"kafka-bugs\" or a bug's name; {error}"
         )
     })?;
     let others = others.into_iter().filter(|cause| {
-        matches!((standard.as_str(), cause), ("all", _) | ("kafka-faults", CauseKind::LateEndTxn))
+        matches!(
+            (standard.as_str(), cause),
+            ("all", _) | ("kafka-bugs" | "kafka-faults", CauseKind::LateEndTxn)
+        )
     });
     Ok(faults.into_iter().map(CauseKind::Kafka).chain(others).collect())
 }

@@ -12,7 +12,7 @@ use crate::server_properties::decides_delivery;
 use crate::tables::cluster::number;
 
 pub(crate) const STORE: &str = "enable.auto.offset.store";
-/// Stands in `not_obeyed` for a consumer that is librdkafka's. Few of them spell out [`STORE`].
+/// Stands in `unsupported` for a consumer that is librdkafka's. Few of them spell out [`STORE`].
 pub(crate) const BACKGROUND_COMMIT: &str = "librdkafka's auto commit";
 
 /// Returns true for the common properties of a consumer that Java does not have.

@@ -15,7 +15,7 @@ pub struct RunEdit {
     /// The values of `--without-fault`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_faults: Vec<usize>,
-    /// The values of `--mend`.
+    /// The values of `--fix-bugs`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub mend: Vec<String>,
 }

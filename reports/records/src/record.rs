@@ -521,7 +521,9 @@ impl CauseRecord {
         };
         match self.kafka_fault {
             Some(number) => {
-                format!("{harm} Try a fix with --mend {name}; see docs/found-in-kafka.md, number {number}.")
+                format!(
+                    "{harm} Try a fix with --fix-bugs {name}; see docs/found-in-kafka.md, number {number}."
+                )
             }
             None => harm,
         }

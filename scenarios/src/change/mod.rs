@@ -85,7 +85,7 @@ impl Scenario {
         let mend: Vec<&str> = self.cluster.mend.iter().map(|fault| fault.name()).collect();
         let allow: Vec<&str> = self.expect.allow.iter().map(|cause| cause.name()).collect();
         for cluster in tables_mut(&mut file, "cluster") {
-            cluster.extend((!mend.is_empty()).then(|| ("mend".to_owned(), mend.clone().into())));
+            cluster.extend((!mend.is_empty()).then(|| ("fix_bugs".to_owned(), mend.clone().into())));
             cluster.extend(self.cluster.bug.map(|bug| ("bug".to_owned(), bug.name().into())));
         }
         if !allow.is_empty() {

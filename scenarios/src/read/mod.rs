@@ -33,7 +33,7 @@ use crate::write::Draft;
 use crate::{AppEntry, Scenario};
 
 use doubts::Doubts;
-pub(crate) use fields::spelled;
+pub(crate) use fields::{renamed, spelled};
 use findings::{Findings, is_unread};
 pub(crate) use lenient::ReadError;
 use lenient::Reader;
@@ -277,7 +277,7 @@ fn read_tree(
         findings.not_obeyed.extend(clusters[0].not_obeyed.clone());
         let names = Vec::from_iter(findings.not_obeyed);
         clusters.iter_mut().for_each(|scenario| scenario.not_obeyed.clone_from(&names));
-        table.insert("not_obeyed".to_owned(), names.into());
+        table.insert("unsupported".to_owned(), names.into());
     }
     if let Some(table) = standard.as_table().filter(|_| standard != as_written || text.is_empty()) {
         let source = table.to_string();

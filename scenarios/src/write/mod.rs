@@ -75,9 +75,9 @@ impl Draft {
         self.head.push(Entry::new("topic", Item::List(Vec::new())));
     }
 
-    /// Writes `not_obeyed`, if there are any names.
+    /// Writes `unsupported`, if there are any names.
     pub fn declare_not_obeyed(&mut self, names: Vec<String>) {
-        self.head.extend((!names.is_empty()).then(|| Entry::new("not_obeyed", Item::List(names))));
+        self.head.extend((!names.is_empty()).then(|| Entry::new("unsupported", Item::List(names))));
     }
 
     fn of_file(file: &Table) -> Draft {

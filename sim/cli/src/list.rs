@@ -52,7 +52,7 @@ fn kafka_faults() {
         say!("{:>2} {:<31} {versions:<7}  {}", *fault as u8, fault.name(), fault.title());
     }
     say!("\nThe versions are those in which a new cluster can meet the bug.");
-    say!("See one with `trial run kafka-NAME`; add `--mend NAME` to see what a fix would change.");
+    say!("See one with `trial run kafka-NAME`; add `--fix-bugs NAME` to see what a fix would change.");
 }
 
 fn bugs() {

@@ -138,14 +138,14 @@ impl Proving<'_> {
     }
 }
 
-/// `trial replay` has no `--mend`.
+/// `trial replay` has no `--fix-bugs`.
 fn for_replay(edit: &RunEdit, scenario: &Scenario) -> RunEdit {
     if edit.mend.is_empty() {
         return edit.clone();
     }
     let mended =
         scenario.cluster.mend.iter().map(|fault| fault.name()).chain(edit.mend.iter().map(String::as_str));
-    let setting = RunEdit::setting("cluster.mend", format!("{:?}", Vec::from_iter(mended)));
+    let setting = RunEdit::setting("cluster.fix_bugs", format!("{:?}", Vec::from_iter(mended)));
     RunEdit { mend: Vec::new(), ..edit.and(&setting) }
 }
 

@@ -141,7 +141,7 @@ fn absence(scenario: &Scenario, fault: KafkaFault, causes: &[CauseRecord]) -> Op
     }
 }
 
-/// Names the mended faults as `--mend` takes them.
+/// Names the mended faults as `--fix-bugs` takes them.
 pub(crate) fn mended(scenario: &Scenario) -> Vec<String> {
     let mended = KafkaFault::ALL.iter().filter(|fault| scenario.cluster.mend.contains(fault));
     let names: Vec<String> = mended.map(|fault| fault.name().to_owned()).collect();

@@ -128,7 +128,7 @@ pub enum BugError {
     #[error("this build cannot put bugs back; make one with `cargo build --release --features known-bugs`")]
     NotBuiltIn,
     /// No bug has this name.
-    #[error("{0:?} is not a bug that Trial can put back; see `trial list --bugs`")]
+    #[error("{0:?} is not a bug that Trial can put back; see `trial list --fixed-bugs`")]
     Unknown(String),
 }
 

@@ -171,7 +171,7 @@ impl RunArgs {
         );
         ensure!(
             self.options.changes.mend.is_empty() || !self.guest.is_real(),
-            "--mend cannot change a real cluster; remove it"
+            "--fix-bugs cannot change a real cluster; remove it"
         );
         Ok(())
     }

@@ -54,7 +54,7 @@ areas!(replication, quorum, transactions, groups, share_groups, cleaning, recove
 #[test]
 fn a_bug_that_the_build_lacks_is_refused() {
     let folder = folder("known-bugs-refused");
-    let advice = if KnownBug::ARE_BUILT_IN { "trial list --bugs" } else { "--features known-bugs" };
+    let advice = if KnownBug::ARE_BUILT_IN { "trial list --fixed-bugs" } else { "--features known-bugs" };
     std::fs::write(
         folder.join("a.toml"),
         "name = 'a'\nduration = '9s'\ncluster = { nodes = 3, bug = 'y2k' }",

@@ -58,7 +58,7 @@ fn a_connector_that_an_import_left_out_stops_a_strict_campaign() {
 
     assert_eq!(trial("import c.json").status.code(), Some(2));
     let imported = text(&trial("import b.properties c.json").stdout);
-    let left_out = imported.lines().find(|line| line.starts_with("not_obeyed")).unwrap();
+    let left_out = imported.lines().find(|line| line.starts_with("unsupported")).unwrap();
     let nemesis = "nemesis = { kinds = ['clock_skew'], vary = [] }";
     fs::write(folder.join("s.toml"), format!("{}{left_out}\n{nemesis}", PLAIN.replace("4s", "20s"))).unwrap();
 

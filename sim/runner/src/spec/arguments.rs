@@ -40,7 +40,7 @@ impl RunSpec {
             words.each("--registry", registry);
             words.each("--topic", existing_topics);
         }
-        words.each("--corpus", self.corpus.as_deref().map(locate));
+        words.each("--payload", self.corpus.as_deref().map(locate));
         words.0
     }
 

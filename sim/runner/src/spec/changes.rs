@@ -27,7 +27,7 @@ pub struct Changes {
     pub nemesis: bool,
     /// The causes whose violations do not fail the run, named as in `expect.allow`.
     pub allow: Vec<String>,
-    /// The faults of Apache Kafka to fix, named as in `cluster.mend`.
+    /// The faults of Apache Kafka to fix, named as in `cluster.fix_bugs`.
     pub mend: Vec<String>,
     /// A fixed bug of Apache Kafka to put back.
     #[serde(with = "bug_name")]

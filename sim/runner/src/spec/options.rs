@@ -96,7 +96,7 @@ pub const KAFKA: RunOption = RunOption {
 /// The promise.
 pub const PROMISE: RunOption = RunOption {
     flag: "--promise",
-    help: "Judge this from end to end: exactly-once, at-least-once or at-most-once. It can go on as in \
+    help: "The guarantee to check: exactly-once, at-least-once or at-most-once. You can add terms, as in \
            \"exactly-once, ordered, recover in 30s\"",
     takes: Takes::One("PROMISE"),
     in_link: InLink::Key("promise"),
@@ -184,9 +184,9 @@ const ENGINE: RunOption = RunOption {
 
 /// The faults of Kafka to fix.
 pub const MEND: RunOption = RunOption {
-    flag: "--mend",
-    help: "Fix these known faults of Apache Kafka (see `trial list --kafka-faults`), or `all` of them",
-    takes: Takes::List("FAULT,..."),
+    flag: "--fix-bugs",
+    help: "Fix these known bugs of Apache Kafka (see `trial list --kafka-bugs`), or `all` of them",
+    takes: Takes::List("BUG,..."),
     in_link: InLink::Key("mend"),
     set: |spec, text| parsed(text).map(|name| spec.changes.mend.push(name)),
     values: |spec| texts(spec.changes.mend.iter().map(|name| dashed(name))),
@@ -196,7 +196,7 @@ pub const MEND: RunOption = RunOption {
 pub const ALLOW: RunOption = RunOption {
     flag: "--allow",
     help: "Do not fail on violations with these causes: power-loss, unclean-election, disks-destroyed, \
-           kafka-faults, or the name of one such fault",
+           kafka-bugs, or the name of one such bug",
     takes: Takes::List("CAUSE,..."),
     in_link: InLink::Key("allow"),
     set: |spec, text| parsed(text).map(|name| spec.changes.allow.push(name)),
@@ -206,7 +206,7 @@ pub const ALLOW: RunOption = RunOption {
 /// The bug to put back.
 pub const BUG: RunOption = RunOption {
     flag: "--bug",
-    help: "Put back a fixed bug of Apache Kafka (see `trial list --bugs`). Needs a special build",
+    help: "Put back a fixed bug of Apache Kafka (see `trial list --fixed-bugs`). Needs a special build",
     takes: Takes::One("NAME"),
     in_link: InLink::Refused,
     set: |spec, text| parsed(text).map(|bug| spec.changes.bug = Some(bug)),

@@ -55,10 +55,10 @@ fn every_choice_is_in_the_command() {
     assert_eq!(command(&plain()), "run /in/a.toml --seed 7");
     assert_eq!(
         command(&with_everything()),
-        "run /in/a.toml --seed 7 --group-protocol mixed --transaction-version 1 --engine turmoil --mend all \
+        "run /in/a.toml --seed 7 --group-protocol mixed --transaction-version 1 --engine turmoil --fix-bugs all \
          --allow power-loss --nemesis --legacy --set acks=1 --without-fault 2 --wire bytes --strict --alerts /in/rules.yml \
          --exporter strimzi,0.20 --scrape-interval 5s --metrics-label env=prod --kubernetes=kafka/mine \
-         --corpus /in/words.txt"
+         --payload /in/words.txt"
     );
 
     let replay = RunSpec { session: Some("s.trial".into()), ..with_everything() };

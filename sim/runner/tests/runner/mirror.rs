@@ -77,7 +77,7 @@ fn copies(flows: &[MirrorRecord]) -> Vec<String> {
 fn a_consumer_of_the_target_reads_every_record() {
     let reader = "[[workload]]\ncluster = 'B'\nkind = 'consume'\ntopic = 'A.orders'\ngroup = 'far'\n\
                   config = { 'auto.offset.reset' = 'earliest' }";
-    let bounds = "[expect]\nmirrors = [{ copied_min = 200, duplicates_max = 0, lag_max = '1ms' }]";
+    let bounds = "[expect]\nmirrors = [{ copied_min = 200, duplicated_max = 0, lag_max = '1ms' }]";
     let record = run(&file("AB", &[&mirror('A', 'B', ""), reader, bounds]), &[]);
 
     let unmet = Vec::from_iter(record.expectations.iter().filter(|it| !it.met).map(|it| it.what.as_str()));

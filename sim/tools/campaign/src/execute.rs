@@ -91,7 +91,7 @@ pub(crate) enum JobError {
     Spec(#[from] SpecError),
     #[error(transparent)]
     Run(#[from] RunError),
-    #[error("--corpus")]
+    #[error("--payload")]
     Corpus(#[source] io::Error),
     #[error(transparent)]
     Session(#[from] SessionOpenError),

@@ -15,7 +15,7 @@ fn in_a_campaign(story: &str) -> (Table, String) {
 fn upper_limits_stay() {
     let (file, dropped) = in_a_campaign("streams-three-items");
     let kept = |key| file["expect"]["queries"][0].get(key).and_then(Value::as_integer);
-    assert_eq!(["differences_max", "outputs_max", "outputs_min"].map(kept), [Some(0), Some(100), None]);
+    assert_eq!(["different_max", "outputs_max", "outputs_min"].map(kept), [Some(0), Some(100), None]);
     assert_eq!(dropped, "`fault`, `expect.queries.outputs_min`, `expect.reached`");
     assert_eq!(file["nemesis"]["dropped"], Value::from(vec!["expect.queries.outputs_min"]));
 }

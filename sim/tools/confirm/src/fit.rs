@@ -121,7 +121,7 @@ fn trim(scenario: &mut Scenario, fitting: Fitting) -> Vec<String> {
     );
     if !mends.is_empty() {
         trimmed.push(format!(
-            "mends of {}: Trial cannot change a real broker; remove --mend and cluster.mend",
+            "mends of {}: Trial cannot change a real broker; remove --fix-bugs and cluster.fix_bugs",
             listed(&mends, 3)
         ));
     }

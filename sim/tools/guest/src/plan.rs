@@ -304,7 +304,7 @@ fn skipped_settings(scenario: &Scenario) -> Skipped {
             Some(SettingIgnored),
             "cluster.features: the real cluster's feature levels apply",
         ),
-        (!scenario.cluster.mend.is_empty(), None, "cluster.mend: only applies to a simulated cluster"),
+        (!scenario.cluster.mend.is_empty(), None, "cluster.fix_bugs: only applies to a simulated cluster"),
         (
             scenario.expect.leaderless_max.is_some(),
             Some(NotJudged),

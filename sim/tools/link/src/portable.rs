@@ -39,7 +39,7 @@ impl Link {
 fn refuse_unportable(spec: &RunSpec, scenario: &Scenario) -> Result<(), LinkError> {
     let obstacles = [
         (spec.engine.is_real(), "a real cluster"),
-        (spec.corpus.is_some(), "--corpus"),
+        (spec.corpus.is_some(), "--payload"),
         (!spec.alerts.rules.is_empty(), "--alerts"),
         (spec.session.is_some(), "a recorded session"),
         (scenario.cluster.bug.is_some(), "a bug that is put back"),

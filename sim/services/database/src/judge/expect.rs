@@ -20,9 +20,9 @@ pub struct ExpectedRows {
     /// The maximum number of rows whose last change a source cannot see.
     pub unseen_max: Option<u64>,
     /// The minimum number of a source's duplicates.
-    pub duplicates_min: Option<u64>,
+    pub duplicated_min: Option<u64>,
     /// The maximum number of a source's duplicates.
-    pub duplicates_max: Option<u64>,
+    pub duplicated_max: Option<u64>,
     /// The minimum number of records that a sink writes.
     pub written_min: Option<u64>,
     /// The minimum number of records that are only in a sink's dead letter queue.
@@ -79,8 +79,8 @@ impl ExpectedRows {
             (self.delivered_min, true, Figure::Delivered, "delivered change"),
             (self.missed_max, false, Figure::Missed, "missed change"),
             (self.unseen_max, false, Figure::Unseen, "unseen change"),
-            (self.duplicates_min, true, Figure::Duplicates, "duplicate"),
-            (self.duplicates_max, false, Figure::Duplicates, "duplicate"),
+            (self.duplicated_min, true, Figure::Duplicates, "duplicate"),
+            (self.duplicated_max, false, Figure::Duplicates, "duplicate"),
             (self.written_min, true, Figure::Written, "written record"),
             (self.dead_letters_min, true, Figure::DeadLetters, "dead letter"),
             (self.dead_letters_max, false, Figure::DeadLetters, "dead letter"),

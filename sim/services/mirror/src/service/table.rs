@@ -54,7 +54,7 @@ pub struct ExpectedMirror {
     /// The minimum number of records that get a copy.
     pub copied_min: Option<u64>,
     /// The maximum number of copies beyond a record's first.
-    pub duplicates_max: Option<u64>,
+    pub duplicated_max: Option<u64>,
     /// The longest that a record may wait for its copy.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub lag_max: Option<Span>,
@@ -85,7 +85,7 @@ impl ExpectedMirror {
 
         let counts = [
             (self.copied_min, true, record.total.copied, "copies", "record"),
-            (self.duplicates_max, false, record.total.duplicates, "writes", "duplicate"),
+            (self.duplicated_max, false, record.total.duplicates, "writes", "duplicate"),
             (self.lag_records_max, false, record.lag_records_max, "lags by", "record"),
             (self.checkpoints_min, true, record.checkpoints(), "writes", "checkpoint"),
         ];

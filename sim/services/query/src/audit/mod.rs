@@ -5,7 +5,7 @@
 //! with the logs and with the instances' stores.
 //!
 //! Under at-least-once, a task must be just as exact until it has to process records again. From then on, a
-//! note counts missing records, surplus records and wrong keys in stores, and `differences_max` bounds their
+//! note counts missing records, surplus records and wrong keys in stores, and `different_max` bounds their
 //! sum. A record with another value is both missing and surplus. With `acks=all`, a task without stores may
 //! never lose a record. In a task without windows or joins, only the keys of the repeated records may differ
 //! in its stores. A query that fails or never catches up violates `liveness`.

@@ -93,7 +93,7 @@ pub struct ExpectedQuery {
     /// The maximum number of records that its last persistent query writes.
     pub outputs_max: Option<u64>,
     /// The maximum number of records and store entries that differ from processing each input once.
-    pub differences_max: Option<u64>,
+    pub different_max: Option<u64>,
     /// The maximum number of records that are dropped because their window has closed.
     pub late_max: Option<u64>,
     /// The longest time for which a pull query may go unanswered, once it has had an answer.

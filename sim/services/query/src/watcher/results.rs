@@ -206,7 +206,7 @@ fn count_bounds(suspects: &Suspects<'_>, expected: &ExpectedQuery) -> Vec<(Miss,
             .map(suspect(Miss::Repeats)),
         bound(
             "has at most",
-            expected.differences_max,
+            expected.different_max,
             "difference",
             total(|it| it.differences.total()),
             u64::le,

@@ -35,7 +35,7 @@ impl RestRecord {
     pub(super) fn judge(&self, expected: &ExpectedRest) -> impl Iterator<Item = Expectation> + use<> {
         let bounds = [
             (expected.received_min, true, self.received, "REST clients receive", "record"),
-            (expected.received_again_max, false, self.received_again, "REST clients receive again", "record"),
+            (expected.read_again_max, false, self.received_again, "REST clients receive again", "record"),
             (expected.failed_reads_min, true, self.failed_reads, "REST clients lose", "read"),
             (expected.failed_max, false, self.failed, "the REST proxy fails", "request"),
         ];

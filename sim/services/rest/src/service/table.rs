@@ -76,7 +76,7 @@ pub struct ExpectedRest {
     /// The minimum number of different records that its clients receive.
     pub received_min: Option<u64>,
     /// The maximum number of times that a record reaches the clients again.
-    pub received_again_max: Option<u64>,
+    pub read_again_max: Option<u64>,
     /// The minimum number of the clients' reads that fail.
     pub failed_reads_min: Option<u64>,
     /// The maximum number of requests that it answers with a server error.

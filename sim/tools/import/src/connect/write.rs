@@ -27,7 +27,7 @@ const REGISTRY_SETTING: &str = "schema.registry.url";
 const REGISTRY_URL: &str = "http://registry:8081";
 
 impl ConnectSetup {
-    /// Names the connectors as `not_obeyed` does if they are left out.
+    /// Names the connectors as `unsupported` does if they are left out.
     pub(crate) fn labels(&self) -> Vec<String> {
         self.connectors.iter().map(|connector| label(connector.name())).collect()
     }

@@ -200,7 +200,7 @@ kafka-configs.sh --alter --user ann --add-config 'SCRAM-SHA-256=[password=hunter
         # not set in the shell or in .env, and therefore empty: PARTS
         # assumed that the controllers run on 2 brokers, since the source names none
         # lowered to 2 (a real cluster of this size could not use the topics): offsets.topic.replication.factor and transaction.state.log.replication.factor
-        # left out (later definitions of topics that are given twice): log.x not_obeyed = [offsets.topic.replication.factor]
+        # left out (later definitions of topics that are given twice): log.x unsupported = [offsets.topic.replication.factor]
         [cluster] nodes = 2
         [cluster.config] log.retention.ms = 7000000 offsets.topic.replication.factor = 2 transaction.state.log.replication.factor = 2
         [[topic]] name = unset partitions = 1 replication_factor = 1

@@ -64,7 +64,7 @@ fn connectors_get_tables_and_keep_only_what_takes_effect() {
             "\"transforms.user.fields\" = \"customer\"",
             "\"table.name.format\" = \"${topic}\"",
             "no effect here): connection.password",
-            r#"not_obeyed = ["poll.interval.ms", "vendor.licence"]"#,
+            r#"unsupported = ["poll.interval.ms", "vendor.licence"]"#,
             "defaults apply): poll.interval.ms",
             "2 connectors",
             "!example.com",
@@ -183,7 +183,7 @@ fn a_stand_in_source_takes_no_address_for_its_topic() {
 #[test]
 fn a_second_connector_of_one_name_is_a_reservation() {
     let imported = import(&[("a.properties", SINK), ("b.properties", SINK)], &ImportOptions::default());
-    assert_has(&imported, &["1 connector", "not_obeyed = [\"connector orders-out\"]"]);
+    assert_has(&imported, &["1 connector", "unsupported = [\"connector orders-out\"]"]);
 }
 
 #[test]

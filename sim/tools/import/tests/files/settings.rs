@@ -127,7 +127,7 @@ fn a_setting_that_matters_is_kept_or_becomes_a_reservation() {
         KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false', KAFKA_LOG_CLEANER_THREADS: 0, KAFKA_BACKGROUND_THREADS: 3 } } }";
     assert_has(
         &outline(&[("compose.yml", compose)], &[]),
-        &["auto.create.topics.enable = false", "not_obeyed = [log.cleaner.threads]"],
+        &["auto.create.topics.enable = false", "unsupported = [log.cleaner.threads]"],
     );
 
     let mirror = "clusters = A, B\nA.bootstrap.servers = a:1\nA->B.enabled = true\ntopic.filter.class = my.Filter\n\
@@ -135,7 +135,7 @@ fn a_setting_that_matters_is_kept_or_becomes_a_reservation() {
     assert_has(
         &outline(&[("mm2.properties", mirror)], &[]),
         &[
-            "not_obeyed = [topic.filter.class]",
+            "unsupported = [topic.filter.class]",
             "reads them): B->A.topics",
             "copied): target.producer.message.max.bytes",
         ],
