@@ -32,13 +32,13 @@ impl Scenario {
         let names = SortedSet::from_iter(of_brokers.map(|(name, _)| name).chain(&self.not_obeyed));
         let named = names
             .into_iter()
-            .filter_map(|name| Some(format!("{name} was not obeyed: {}", self.consequence(name)?)));
+            .filter_map(|name| Some(format!("{name} is not supported: {}", self.consequence(name)?)));
 
         let overruns = self.slow_committers().any(|(each, config)| {
             let limit = Span::from_millis(number(config, "max.poll.interval.ms").unwrap_or(300_000));
             each > limit && config.get(STORE).is_some_and(|it| it.text() == "true")
         });
-        named.chain(overruns.then(|| format!("{STORE} was obeyed only until max.poll.interval.ms ran out; a record then counts as processed")))
+        named.chain(overruns.then(|| format!("{STORE} is supported only until max.poll.interval.ms runs out; a record then counts as processed")))
     }
 
     /// Lists the consumers that commit automatically and take time for a record, with that time and their configs.

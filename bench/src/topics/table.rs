@@ -69,7 +69,7 @@ pub(super) fn parse(file: &str, text: &str) -> Result<TopicList, TableError> {
     // A broken formula in the first column would pass for a comment.
     let is_broken = |line: &str| ["#REF!", "#N/A", "#NAME?", "#VALUE!"].iter().any(|it| line.starts_with(it));
     if let Some(index) = text.lines().position(is_broken) {
-        return Err(wrong(file, index as u64 + 1, "a formula has failed; mend it and save again".to_owned()));
+        return Err(wrong(file, index as u64 + 1, "a formula has failed; fix it and save again".to_owned()));
     }
 
     let sheet = Sheet::split(file, text, &is_header)?;

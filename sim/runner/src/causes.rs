@@ -99,7 +99,7 @@ pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<E
             Expectation { what: format!("shows {name}"), met, found, subject: Subject::Harm }
         } else {
             Expectation {
-                what: format!("{name} is mended"),
+                what: format!("{name} is fixed"),
                 met: cause.is_none(),
                 found,
                 subject: Subject::Other,
@@ -116,9 +116,7 @@ pub(crate) fn remarks(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<String
         let reported = reported_as(scenario, *fault);
         if reported != *fault {
             let (name, other) = (fault.name(), reported.name());
-            return Some(format!(
-                "without eligible leader replicas, the fault {name} is reported as {other}"
-            ));
+            return Some(format!("without eligible leader replicas, the bug {name} is reported as {other}"));
         }
 
         let absence = absence(scenario, *fault, causes)?;
@@ -132,10 +130,10 @@ pub(crate) fn remarks(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<String
 fn absence(scenario: &Scenario, fault: KafkaFault, causes: &[CauseRecord]) -> Option<String> {
     let (kafka, name) = (scenario.behavior().kafka(), fault.name());
     match fault.presence(kafka) {
-        Presence::Gone => Some(format!("Kafka {kafka} does not have the fault {name}")),
+        Presence::Gone => Some(format!("Kafka {kafka} does not have the bug {name}")),
         // The scenario may have switched on what the fault needs.
         Presence::Dormant(why) if causes.iter().all(|cause| cause.name != name) => {
-            Some(format!("a new cluster of Kafka {kafka} cannot meet the fault {name}, because {why}"))
+            Some(format!("a new cluster of Kafka {kafka} cannot meet the bug {name}, because {why}"))
         }
         _ => None,
     }

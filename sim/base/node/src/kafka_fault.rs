@@ -318,7 +318,7 @@ impl KafkaFault {
 /// A name that is not one of [`KafkaFault::ALL`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{name:?} is not a fault that Trial reproduces (see `trial list --kafka-bugs`){}",
+    "{name:?} is not a bug that Trial reproduces (see `trial list --kafka-bugs`){}",
     nearest.map_or(String::new(), |near| format!("; did you mean {near:?}?"))
 )]
 pub struct UnknownKafkaFault {

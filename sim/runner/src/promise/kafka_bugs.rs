@@ -74,6 +74,6 @@ fn excuse(record: &mut RunRecord) {
     let unmet = record.expectations.extract_if(.., |it| !it.met);
     record
         .remarks
-        .extend(unmet.map(|it| format!("\"{}\" holds only with Kafka mended: {}", it.what, it.found)));
+        .extend(unmet.map(|it| format!("\"{}\" holds only with Kafka's bugs fixed: {}", it.what, it.found)));
     record.clusters.iter_mut().for_each(|cluster| excuse(&mut cluster.record));
 }

@@ -87,7 +87,7 @@ fn obstacles(scenario: &Scenario, fitting: Fitting) -> Vec<String> {
 
     let changed = scenario.admin_steps().flat_map(|step| step.broker_config.keys());
     obstacles.extend(changed.filter(|name| !is_passed_on(name)).map(|name| {
-        format!("{name} in [[admin]]: real brokers get only the configs that the simulator obeys")
+        format!("{name} in [[admin]]: real brokers get only the configs that the simulator supports")
     }));
 
     // The registry alone is judged by what it answers.
@@ -121,7 +121,7 @@ fn trim(scenario: &mut Scenario, fitting: Fitting) -> Vec<String> {
     );
     if !mends.is_empty() {
         trimmed.push(format!(
-            "mends of {}: Trial cannot change a real broker; remove --fix-bugs and cluster.fix_bugs",
+            "fixes of {}: Trial cannot change a real broker; remove --fix-bugs and cluster.fix_bugs",
             listed(&mends, 3)
         ));
     }

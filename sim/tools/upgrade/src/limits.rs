@@ -6,7 +6,7 @@ use trial_node::KafkaVersion::{self, *};
 const ALWAYS: [&str; 3] = [
     "The upgrade itself: each run starts a new cluster, and its clients have the brokers' version.",
     "Changes in speed, and bugs and fixes other than those of `trial list --kafka-bugs`.",
-    "The known faults that no simulated run can meet. docs/found-in-kafka.md has them, with their versions.",
+    "The known bugs that no simulated run can meet. docs/found-in-kafka.md has them, with their versions.",
 ];
 
 /// Changes, each with the version that brought it.
@@ -20,10 +20,10 @@ const CHANGES: [(KafkaVersion, &str); 9] = [
         "3.9: old clients, which 4.0 refuses (KIP-896). Run yours against `trial serve --kafka 3.9`, which names them.",
     ),
     (V4_0, "3.9: elections without a pre-vote (KIP-996), and clients that never bootstrap again (KIP-899)."),
-    (V4_1, "4.1: the fault min-isr-ignored, which came with eligible leader replicas."),
+    (V4_1, "4.1: the bug min-isr-ignored, which came with eligible leader replicas."),
     (
         V4_1,
-        "4.1: the previews of share groups and streams groups, and the fault wrong-topic of its 4.1.1 client.",
+        "4.1: the previews of share groups and streams groups, and the bug wrong-topic of its 4.1.1 client.",
     ),
     (V4_2, "4.2: controllers that join the quorum by themselves. Trial's voters are fixed."),
     (V4_3, "4.3: cordoned log directories (KIP-1066), and followers that start at the last tiered offset."),

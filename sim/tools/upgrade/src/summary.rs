@@ -10,8 +10,8 @@ use super::{TriedDefault, Upgrade};
 impl Display for Upgrade {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Upgrade { from, to, .. } = self;
-        let going = format!("Known faults that go: {} has them, and {} does not", from.kafka, to.kafka);
-        let coming = format!("Known faults that come with a new cluster of {}", to.kafka);
+        let going = format!("Known bugs that go: {} has them, and {} does not", from.kafka, to.kafka);
+        let coming = format!("Known bugs that come with a new cluster of {}", to.kafka);
 
         figures(f, self)?;
         faults(f, &going, &self.faults_that_go)?;

@@ -43,8 +43,8 @@ pub(super) fn add_unobeyed(
     let deciding =
         Vec::from_iter(unobeyed.map(|(name, _)| name.as_str()).filter(|name| !is_harmless(name, config)));
 
-    let sentences =
-        caveats.chain(listed("these settings can decide what is delivered, but were not obeyed", &deciding));
+    let sentences = caveats
+        .chain(listed("these settings can decide what is delivered, but are not supported", &deciding));
     inventory.reservations.extend(sentences.map(|what| ReservationKind::SettingIgnored.because(what)));
 }
 

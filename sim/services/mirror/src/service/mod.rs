@@ -137,7 +137,7 @@ fn inventory(cluster: &str, flows: &[Arc<Flow>], copies: &Copies) -> Inventory {
         });
         inventory.reservations.extend(not_obeyed.map(|(name, _)| {
             ReservationKind::SettingIgnored
-                .because(format!("{name} was not obeyed: it can change what {flow} copies"))
+                .because(format!("{name} is not supported: it can change what {flow} copies"))
         }));
 
         for (name, value) in &flow.config {

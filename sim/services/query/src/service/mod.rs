@@ -159,7 +159,7 @@ impl Deployment for QueryDeployment {
             trial_sorted::SortedSet::from_iter(self.applications().flat_map(|it| &it.settings.not_obeyed));
         let reservations = not_obeyed.into_iter().map(|name| {
             ReservationKind::SettingIgnored
-                .because(format!("{name} was not obeyed: it can change a query's results"))
+                .because(format!("{name} is not supported: it can change a query's results"))
         });
 
         let lookups = self.applications().flat_map(|it| it.plan.lookups());
