@@ -5,11 +5,13 @@
 
 mod escape;
 mod html;
+mod length;
 mod page;
 
 pub use escape::{Escaped, esc, prose};
 pub(crate) use escape::{NOT_IN_XML, unmarked};
 pub use html::{ToHtml, blocks_to_html, scrolling};
+pub use length::Length;
 pub use page::{PAGE_END, Tile, page_start, strip, tiles};
 pub use trial_records::layout::*;
 

@@ -35,6 +35,9 @@ pub struct Arguments {
     /// Log connections, logins, downloads and processes on standard error, without secrets.
     #[arg(long, global = true, display_order = 902)]
     pub verbose: bool,
+    /// Print the whole result, not only what fits one screen. TRIAL_DETAILS=1 does the same.
+    #[arg(long, global = true, display_order = 899)]
+    pub details: bool,
     /// The most memory to use, such as 4GB; parallel runs share it. Defaults to what the machine or its container has
     /// available.
     #[arg(long, global = true, value_name = "SIZE", value_parser = crate::memory::parse, display_order = 900)]

@@ -78,6 +78,7 @@ fn main() -> ExitCode {
     if arguments.command.writes_results() {
         out::outlive_readers();
     }
+    out::choose_length(arguments.details);
 
     if arguments.verbose {
         verbose::start();

@@ -13,6 +13,7 @@ use std::io::{ErrorKind, Write};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use trial_reports::layout::Length;
 use trial_scenarios::secret::Mask;
 use trial_sorted::SortedSet;
 
@@ -23,6 +24,26 @@ static OUTLIVES_READERS: AtomicBool = AtomicBool::new(false);
 /// The exit code for the first line that could not be printed.
 static FAILURE: OnceLock<u8> = OnceLock::new();
 static IS_STDOUT_LOST: AtomicBool = AtomicBool::new(false);
+static WANTS_DETAILS: AtomicBool = AtomicBool::new(false);
+
+/// Sets the length of results from `--details`. The variable serves scripts that read the text of many commands.
+pub fn choose_length(has_flag: bool) {
+    let value = std::env::var("TRIAL_DETAILS").unwrap_or_default().to_lowercase();
+    let is_set = !["", "0", "false", "no", "off"].contains(&value.trim());
+    WANTS_DETAILS.store(has_flag || is_set, Ordering::Relaxed);
+}
+
+/// Returns how much of a result to print.
+pub fn length() -> Length {
+    if WANTS_DETAILS.load(Ordering::Relaxed) { Length::Full } else { Length::Brief }
+}
+
+/// Says what a brief result has left out.
+pub fn mention_details(left_out: &str) {
+    if length() == Length::Brief {
+        line(format_args!("  more          --details prints {left_out}"));
+    }
+}
 
 /// Lets the command go on when printing fails, because it has results to write. See [`failure`].
 pub fn outlive_readers() {
