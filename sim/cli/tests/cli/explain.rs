@@ -184,7 +184,7 @@ fn a_fault_of_kafka_is_named_with_its_harm() {
     for (fault, harm) in [
         ("restart-duplicates", "written twice. A guess"),
         ("clock-behind", "INVALID_TIMESTAMP. A guess"),
-        ("static-self-fence", "has the known fault"),
+        ("static-self-fence", "has the known bug"),
     ] {
         let why = case.json(&format!("why kafka-{fault} --no-reruns"));
         in_order(why["chains"][0]["headline"].as_str().unwrap(), &[harm, fault]);
@@ -261,7 +261,7 @@ fn a_flaw_of_the_protocol_is_named() {
     fs::write(case.0.join("s.toml"), include_str!("../../../../scenarios/regressions/late-end-txn.toml"))
         .unwrap();
     let chain = &case.json("why s.toml --seed 2 --no-reruns")["chains"][0];
-    in_order(chain["headline"].as_str().unwrap(), &["because Kafka has the known flaw late-end-txn"]);
+    in_order(chain["headline"].as_str().unwrap(), &["because Kafka has the known design flaw late-end-txn"]);
 }
 
 #[test]

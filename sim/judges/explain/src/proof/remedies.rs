@@ -49,7 +49,7 @@ fn of_kafka(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
         let change = match CauseKind::named(name)? {
             CauseKind::Kafka(_) => {
                 let edit = RunEdit { mend: vec![name.clone()], ..RunEdit::default() };
-                Change::new(edit, format!("with {name} mended"))
+                Change::new(edit, format!("with the bug {name} fixed"))
                     .costing("only a new release of Kafka can do that")
             }
             CauseKind::LateEndTxn => {
@@ -61,7 +61,7 @@ fn of_kafka(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
 
         let blame = super::blame_of(chain, name);
         let standing = if blame.is_some() { Standing::Linked } else { Standing::Noted };
-        let clause = blame.unwrap_or_else(|| format!("Kafka has the known fault {name}"));
+        let clause = blame.unwrap_or_else(|| format!("Kafka has the known bug {name}"));
         let suspect = Suspect::new(SuspectKind::Kafka, name, clause, standing, vec![change]);
         Some(Suspect { at_ns: Some(cause.at_ns), ..suspect })
     });

@@ -299,7 +299,7 @@ impl<'a> Inquiry<'a> {
             }
             (true, true) if !self.circumstances.is_empty() => {
                 let faults = self.injections(&self.circumstances);
-                format!("{harm} after {faults}; no recorded event or known fault of Kafka accounts for that")
+                format!("{harm} after {faults}; no recorded event or known bug of Kafka accounts for that")
             }
             (true, true) => format!("{harm}; the recording shows no setting or fault that caused it"),
         };

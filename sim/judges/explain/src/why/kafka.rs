@@ -42,7 +42,7 @@ impl Inquiry<'_> {
     pub(super) fn kafka_flaw(&mut self, flaw: &CauseRecord) {
         let at = Time(flaw.at_ns);
         let title = flaw.title.trim_end_matches('.');
-        self.blame_kafka(&flaw.name, format!("Kafka has the known flaw {} (\"{title}\")", flaw.name));
+        self.blame_kafka(&flaw.name, format!("Kafka has the known design flaw {} (\"{title}\")", flaw.name));
         if let Some(facts) = flaw.evidence.first() {
             self.say(at, facts);
         }
@@ -66,5 +66,5 @@ impl Inquiry<'_> {
 
 fn known_fault(note: &TextFact) -> String {
     let title = note.kind.parse().map(KafkaFault::title).unwrap_or_default().trim_end_matches('.');
-    format!("Apache Kafka has the known fault {} (\"{title}\")", note.kind)
+    format!("Apache Kafka has the known bug {} (\"{title}\")", note.kind)
 }

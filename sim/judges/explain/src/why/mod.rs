@@ -257,7 +257,7 @@ impl<'a> Facts<'a> {
             let mut inquiry = Inquiry::new(self);
             let clause = match subject {
                 Subject::Lag { .. } => "the group kept up",
-                Subject::Harm => "the scenario expects this harm, and it did not come",
+                Subject::Harm => "the scenario expects this failure, and it did not happen",
                 Subject::Other => "Trial cannot trace this kind of expectation to single events",
                 _ => "no lost, dropped, repeated or failed record accounts for that",
             };

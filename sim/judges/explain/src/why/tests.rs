@@ -299,7 +299,7 @@ fn violations_with_one_cause_share_the_gravest_harm() {
     }
 
     expect![[r#"
-        Two schemas got one id. A guess, not proved: it happened because Apache Kafka has the known fault restart-duplicates ("A clean restart can duplicate an idempotent producer's records").
+        Two schemas got one id. A guess, not proved: it happened because Apache Kafka has the known bug restart-duplicates ("A clean restart can duplicate an idempotent producer's records").
           At 10 s, broker-1 met Kafka's fault restart-duplicates: it forgot a batch.
           At 30 s, the check producer-sequence found: something is wrong.
           At 30 s, the check schema-ids found: something is wrong.
@@ -318,8 +318,8 @@ fn a_fault_of_kafka_gets_its_own_chain_only_if_no_other_blames_it() {
 
     let headlines = Vec::from_iter(run.chains().into_iter().map(|chain| chain.headline));
     expect![[r#"
-        Record 0 of producer 0 failed with NETWORK_EXCEPTION. A guess, not proved: it happened because Apache Kafka has the known fault clock-behind ("A broker whose clock is an hour slow rejects all records").
-        Apache Kafka has the known fault sixth-batch ("A leader change lets an idempotent producer exceed five batches in flight"), which struck at 10.001 s."#]].assert_eq(&headlines.join("\n"));
+        Record 0 of producer 0 failed with NETWORK_EXCEPTION. A guess, not proved: it happened because Apache Kafka has the known bug clock-behind ("A broker whose clock is an hour slow rejects all records").
+        Apache Kafka has the known bug sixth-batch ("A leader change lets an idempotent producer exceed five batches in flight"), which struck at 10.001 s."#]].assert_eq(&headlines.join("\n"));
 }
 
 #[test]

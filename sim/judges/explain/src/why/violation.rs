@@ -184,7 +184,7 @@ impl<'a> Inquiry<'a> {
             self.tell(event);
         }
         self.circumstances(at);
-        self.dead_end(at, "no recorded event or known fault of Kafka accounts for this violation");
+        self.dead_end(at, "no recorded event or known bug of Kafka accounts for this violation");
     }
 }
 
