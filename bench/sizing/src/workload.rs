@@ -213,6 +213,12 @@ impl Workload {
 }
 
 impl SizeQuestion {
+    /// Lists what was skipped or assumed when the user's cluster and topics were read.
+    pub fn notes_on_input(&self) -> impl Iterator<Item = &String> {
+        let of_cluster = self.existing.iter().flat_map(|existing| &existing.notes);
+        of_cluster.chain(self.demand.workload.iter().flat_map(|workload| &workload.notes))
+    }
+
     /// Names the topics of a list that take no writes in the goal's failure. The runs give them enough replicas.
     pub(super) fn stopped_topics(&self) -> Option<String> {
         let topics = &self.demand.workload.as_ref()?.topics;

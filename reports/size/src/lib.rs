@@ -13,9 +13,10 @@ mod text;
 mod words;
 
 pub use opening::Returning;
+pub use outline::SectionKind;
 pub use page::{SIZE_FILE, STRIMZI_FILE, files, to_html};
 pub use plans::*;
 pub use record::*;
 pub use strimzi::to_strimzi;
-pub use text::to_text;
+pub use text::{to_brief_text, to_text};
 pub use words::{dollars, duration, latency_words, rough_percent};

@@ -41,6 +41,18 @@ fn an_earlier_record_gets_its_figures_and_all_charts() {
 }
 
 #[test]
+fn a_brief_answer_keeps_its_warnings_and_what_was_asked() {
+    let record = SizeRecord { met: true, warnings: vec!["Its disks fill up.".to_owned()], ..earlier() };
+    let brief = to_brief_text(&record, &[]);
+    assert_eq!(brief.lines().next(), to_text(&record).lines().next());
+    assert!(brief.contains("Its disks fill up.") && brief.lines().count() <= 24, "{brief}");
+
+    let title = "\nHow certain this is\n";
+    assert!(!brief.contains(title) && to_brief_text(&record, &[SectionKind::Certainty]).contains(title));
+    assert!(to_brief_text(&SizeRecord { interrupted: true, ..record }, &[]).contains(title));
+}
+
+#[test]
 fn the_band_and_the_chance_are_shown() {
     let band = ErrorBand { p99_low: 0.5, p99_high: 3.0, throughput_low: 0.8, throughput_high: 1.2 };
     let record = SizeRecord { band: Some(band), chance: Some(0.61), met: true, ..earlier() };

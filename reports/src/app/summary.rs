@@ -2,15 +2,16 @@
 
 use trial_text::format::count;
 
-use super::{TestRecord, TestVerdict};
+use super::{TestRecord, TestVerdict, TryRecord};
+use crate::layout::Length;
 
 /// The most failed tries that get a line after the leading one.
 const OTHERS_MAX: usize = 20;
 
 impl TestRecord {
     /// Returns the summary, without a newline at its end.
-    pub fn summary(&self) -> String {
-        let rows = self.rows();
+    pub fn summary(&self, length: Length) -> String {
+        let rows = self.rows(length);
         let width = rows.iter().map(|(label, _)| label.len()).fold("inspect".len(), usize::max);
 
         let mut out = match self.reserved_pass() {
@@ -27,7 +28,7 @@ impl TestRecord {
         out
     }
 
-    fn rows(&self) -> Vec<(&'static str, String)> {
+    fn rows(&self, length: Length) -> Vec<(&'static str, String)> {
         let kept = self.reserved_pass().map(|_| ("kept", format!("{}, {}", self.promise, self.extent())));
         let mut rows = Vec::from_iter(kept);
         for (label, text) in [("WHY", &self.why), ("FIX", &self.fix), ("repeat", &self.repeat)] {
@@ -38,20 +39,41 @@ impl TestRecord {
             rows.extend(self.checked.iter().map(|sentence| ("checked", sentence.clone())));
             rows.extend(self.not_checked.iter().map(|sentence| ("not checked", sentence.clone())));
         }
-        rows.extend(self.other_failures().into_iter().map(|line| ("also", line)));
+        rows.extend(self.other_failures(length).into_iter().map(|line| ("also", line)));
 
         rows.extend(self.report.as_ref().map(|page| ("report", page.display().to_string())));
         rows.extend(self.leading_try().into_iter().flat_map(|tried| tried.looks()));
         rows
     }
 
-    fn other_failures(&self) -> Vec<String> {
+    fn other_failures(&self, length: Length) -> Vec<String> {
         let mut others = self.worst_first().split_off(self.leading_try().iter().len());
         others.retain(|tried| tried.outcome.is_failure());
 
-        let (shown, hidden) = others.split_at(others.len().min(OTHERS_MAX));
+        let mut shown: Vec<&TryRecord> = Vec::new();
+        for tried in &others {
+            let is_shown = match length {
+                Length::Brief => {
+                    !shown.iter().copied().chain(self.leading_try()).any(|it| fail_alike(it, tried))
+                }
+                Length::Full => shown.len() < OTHERS_MAX,
+            };
+            shown.extend(is_shown.then_some(*tried));
+        }
+
+        let hidden = (others.len() - shown.len()) as u64;
         let lines = shown.iter().map(|tried| format!("{}: {}", self.title(tried), tried.finding()));
-        let more = (!hidden.is_empty()).then(|| format!("{} more", count(hidden.len() as u64)));
+        let more = (hidden > 0).then(|| match length {
+            Length::Brief => {
+                format!("{} more failed in the same way; see the report, or add --details", count(hidden))
+            }
+            Length::Full => format!("{} more", count(hidden)),
+        });
         lines.chain(more).collect()
     }
+}
+
+fn fail_alike(a: &TryRecord, b: &TryRecord) -> bool {
+    let kinds = |tried: &TryRecord| Vec::from_iter(tried.harms.iter().map(|harm| harm.kind));
+    a.outcome == b.outcome && a.mistake == b.mistake && kinds(a) == kinds(b)
 }

@@ -2,6 +2,7 @@ use expect_test::expect;
 
 use super::*;
 use crate::Junit;
+use crate::layout::Length;
 
 fn tried(name: &str, outcome: TryOutcome, why: Option<&str>) -> TryRecord {
     TryRecord {
@@ -114,7 +115,7 @@ fn a_red_summary_leads_with_one_try() {
           report  my report/report.html
           explain trial why 'my report/tries/kill.trial' --record out-0@8
           inspect trial inspect 'my report/tries/kill.trial' --at 6.249s"#]]
-    .assert_eq(&red("pipeline.py").summary());
+    .assert_eq(&red("pipeline.py").summary(Length::Brief));
 }
 
 #[test]
@@ -124,7 +125,7 @@ fn a_green_summary_names_its_limits() {
           checked     Each input was written once.
           not checked The order of records.
           report      my report/report.html"#]]
-    .assert_eq(&green().summary());
+    .assert_eq(&green().summary(Length::Brief));
 }
 
 #[test]
@@ -133,7 +134,7 @@ fn a_summary_without_a_verdict_claims_nothing() {
         pipeline.py: NOT JUDGED (exactly-once), after 2 tries
           WHY     No fault hit it.
                   It ended too early."#]]
-    .assert_eq(&unjudged().summary());
+    .assert_eq(&unjudged().summary(Length::Brief));
 }
 
 #[test]
@@ -143,8 +144,14 @@ fn many_failed_seeds_are_told_apart_and_cut_short() {
         .tries
         .extend((1..=25).map(|seed| TryRecord { seed, ..tried("scenario", TryOutcome::Stuck, None) }));
 
-    let summary = record.summary();
+    let summary = record.summary(Length::Full);
     assert!(summary.contains("also    scenario, seed 19: stuck\n  also    6 more\n"), "{summary}");
+
+    let brief = record.summary(Length::Brief);
+    assert!(
+        brief.contains("also    pause: It stopped.\n  also    25 more failed in the same way"),
+        "{brief}"
+    );
 }
 
 #[test]
@@ -214,7 +221,7 @@ fn every_form_of_a_pass_shows_its_reservations() {
     let record = TestRecord { reservations: vec![reservation], ..green() };
 
     let first_line = "pipeline.py: pass, with reservations: no fault struck in join\n";
-    assert!(record.summary().starts_with(first_line), "{}", record.summary());
+    assert!(record.summary(Length::Brief).starts_with(first_line), "{}", record.summary(Length::Brief));
     for form in [junit(&record), record.to_html()] {
         assert!(
             form.contains("pass, with reservations") && form.contains("no fault struck in join"),

@@ -1,6 +1,7 @@
 //! The forms of a run's record: page, summary, JSON, CSV, JUnit and histories.
 
 mod alerts;
+mod brief;
 mod clusters;
 mod files;
 mod findings;
@@ -20,6 +21,7 @@ mod summary;
 mod tables;
 mod why;
 
+pub use brief::{best_fix_lines, failure_brief, other_problem, run_brief};
 pub use files::{RUN_FILES, run_files, to_json};
 pub use history::{HistoryLine, history_edn, history_ndjson};
 pub(crate) use junit::CaseResult;

@@ -1,4 +1,4 @@
-//! Sums up a run for the terminal.
+//! Sums up a run for the terminal, with all details. `brief` picks from the same parts.
 
 use std::path::Path;
 
@@ -9,8 +9,8 @@ use super::clusters;
 use crate::layout::Summary;
 use crate::words::shell_word;
 use crate::{
-    Alerts, Chain, Distribution, Fencing, GuestRecord, OffsetCommits, OutsideTraffic, OutsideTransactions,
-    Placement, RunRecord, Transactions, Verdict,
+    Alerts, CauseRecord, Chain, Distribution, Fencing, GuestRecord, OffsetCommits, Outage, OutsideTraffic,
+    OutsideTransactions, Placement, RunRecord, Transactions, Verdict, ViolationGroup,
 };
 
 /// The most entries of one kind that the summary lists. The report has more.
@@ -25,31 +25,11 @@ const SILENT_PER_LINE: usize = 4;
 /// Sums up a run. `html` is the path of its page, if one was written.
 pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     let mut out = Summary::default();
-    let choices =
-        [("Kafka ", &record.kafka), ("", &record.variant)].into_iter().filter(|it| !it.1.is_empty());
-    let chosen = String::from_iter(choices.map(|(label, choice)| format!(", {label}{choice}")));
-    let place = String::from_iter(record.real.as_ref().map(|real| format!(" {}", real.in_words())));
-    let caveat = record.qualification().map_or(String::new(), |words| format!(", {words}"));
-    out.unlabelled(format!(
-        "{}: {}{place} (seed {}{chosen}){caveat}",
-        record.scenario,
-        record.verdict_in_words(),
-        record.seed
-    ));
-    if record.lacks_only_expected_harm() {
-        out.line("HARM GONE", "The run fails only because the scenario expects a harm that did not come.");
-        out.more(record.advice_on_expected_harm());
-        out.blank();
-    }
-    if let Some(real) = &record.real {
-        real.compare(&mut out);
-    }
+    verdict(&mut out, record);
     if record.verdict == Verdict::Pass {
         reservations(&mut out, record);
     }
-    for service in record.with_clusters().flat_map(|it| it.services.placed(Placement::Lead)) {
-        service.summarize(&mut out);
-    }
+    leading_services(&mut out, record);
     chains(&mut out, record);
     if !record.about.trim().is_empty() {
         // Below an explanation, a bare sentence would read as another finding.
@@ -63,10 +43,7 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     if record.verdict == Verdict::Fail {
         reservations(&mut out, record);
     }
-    if let Some(promise) = &record.promise {
-        out.line("promise", promise.in_words());
-        out.each("recovery", promise.recovery.as_ref().map(|it| it.in_words()));
-    }
+    promise(&mut out, record);
     super::observed::summarize(&mut out, record);
 
     if record.clusters.is_empty() {
@@ -81,11 +58,7 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
         aimed_faults(&mut out, record);
     }
     clusters::summarize_links(&mut out, record);
-    if record.has_unproved_causes() {
-        let folder = html.and_then(Path::parent).map(|folder| shell_word(&folder.to_string_lossy()));
-        let folder = folder.map_or(String::new(), |folder| format!(" {folder}"));
-        out.line("hint", format!("one run proves no cause; `trial why{folder}` does, by running again"));
-    }
+    hint(&mut out, record, html);
     if let Some(rules) = &record.alerts {
         alerts(&mut out, rules);
     }
@@ -108,21 +81,62 @@ pub fn failure_summary(record: &RunRecord) -> Summary {
     out
 }
 
+pub(super) fn verdict(out: &mut Summary, record: &RunRecord) {
+    let choices =
+        [("Kafka ", &record.kafka), ("", &record.variant)].into_iter().filter(|it| !it.1.is_empty());
+    let chosen = String::from_iter(choices.map(|(label, choice)| format!(", {label}{choice}")));
+    let place = String::from_iter(record.real.as_ref().map(|real| format!(" {}", real.in_words())));
+    let caveat = record.qualification().map_or(String::new(), |words| format!(", {words}"));
+    out.unlabelled(format!(
+        "{}: {}{place} (seed {}{chosen}){caveat}",
+        record.scenario,
+        record.verdict_in_words(),
+        record.seed
+    ));
+    if record.lacks_only_expected_harm() {
+        out.line(
+            "HARM GONE",
+            "The run fails only because the scenario expects a failure that did not happen.",
+        );
+        out.more(record.advice_on_expected_harm());
+        out.blank();
+    }
+    if let Some(real) = &record.real {
+        real.compare(out);
+    }
+}
+
+pub(super) fn leading_services(out: &mut Summary, record: &RunRecord) {
+    for service in record.with_clusters().flat_map(|it| it.services.placed(Placement::Lead)) {
+        service.summarize(out);
+    }
+}
+
+pub(super) fn promise(out: &mut Summary, record: &RunRecord) {
+    if let Some(promise) = &record.promise {
+        out.line("promise", promise.in_words());
+        out.each("recovery", promise.recovery.as_ref().map(|it| it.in_words()));
+    }
+}
+
+pub(super) fn hint(out: &mut Summary, record: &RunRecord, html: Option<&Path>) {
+    if record.has_unproved_causes() {
+        let folder = html.and_then(Path::parent).map(|folder| shell_word(&folder.to_string_lossy()));
+        let folder = folder.map_or(String::new(), |folder| format!(" {folder}"));
+        out.line("hint", format!("`trial why{folder}` proves the cause and looks for a fix"));
+    }
+}
+
 /// Adds the figures of one cluster, and the faults too if it is the run's only one.
 fn figures(out: &mut Summary, record: &RunRecord, is_whole_run: bool) {
     traffic(out, record);
     record_counts(out, record);
     remarks(out, record);
+    first_few(out, "fenced", record.fenced.iter().map(Fencing::in_words).collect());
     if is_whole_run {
         aimed_faults(out, record);
     }
-    for event in &record.timeline.events {
-        let failure = event.admin_failure.as_ref();
-        out.each(
-            "admin failed",
-            failure.map(|why| format!("at {}: {}", moment(event.at_ns), why.trim_end())),
-        );
-    }
+    admin_failures(out, record);
 
     latencies(out, record);
     groups(out, record);
@@ -132,7 +146,17 @@ fn figures(out: &mut Summary, record: &RunRecord, is_whole_run: bool) {
     outages(out, record);
 }
 
-fn reservations(out: &mut Summary, record: &RunRecord) {
+pub(super) fn admin_failures(out: &mut Summary, record: &RunRecord) {
+    for event in &record.timeline.events {
+        let failure = event.admin_failure.as_ref();
+        out.each(
+            "admin failed",
+            failure.map(|why| format!("at {}: {}", moment(event.at_ns), why.trim_end())),
+        );
+    }
+}
+
+pub(super) fn reservations(out: &mut Summary, record: &RunRecord) {
     out.each("RESERVATION", record.reservations.iter().map(|it| &it.what));
 }
 
@@ -170,12 +194,12 @@ fn cures(out: &mut Summary, record: &RunRecord) {
     out.line("reruns", effort.in_words());
     if why.cures.is_some() {
         out.blank();
-        labelled_once(out, "CURE", why.cure_lines());
+        labelled_once(out, "FIX", why.cure_lines());
         out.blank();
     }
 }
 
-fn labelled_once(out: &mut Summary, label: &str, lines: Vec<String>) {
+pub(super) fn labelled_once(out: &mut Summary, label: &str, lines: Vec<String>) {
     for (index, line) in lines.iter().enumerate() {
         out.line(if index == 0 { label } else { "" }, line);
     }
@@ -184,37 +208,50 @@ fn labelled_once(out: &mut Summary, label: &str, lines: Vec<String>) {
 /// Lists causes, unmet expectations and violations.
 fn failures(out: &mut Summary, record: &RunRecord) {
     for cause in &record.causes {
-        out.line(if cause.violations > 0 { "KNOWN CAUSE" } else { "met" }, cause.headline());
+        out.line(cause_label(cause), cause.headline());
         out.each("", &cause.evidence);
         out.more(cause.advice());
     }
     if record.verdict == Verdict::Fail {
-        let slow =
-            record.groups.iter().filter_map(|group| Some(format!("{}: {}", group.name, group.slow_polls()?)));
-        first_few(out, "too slow", slow.collect());
+        slow_groups(out, record);
     }
 
-    let unmet: Vec<_> = record.expectations.iter().filter(|expectation| !expectation.met).collect();
-    for expectation in &unmet {
-        out.line("EXPECTED", format!("{}; found: {}", expectation.what, expectation.found));
-    }
+    unmet_expectations(out, record);
     violations(out, record);
 
-    if !unmet.is_empty() || !record.violations.is_empty() || !record.causes.is_empty() {
+    let has_unmet = record.expectations.iter().any(|it| !it.met);
+    if has_unmet || !record.violations.is_empty() || !record.causes.is_empty() {
         out.blank();
     }
+}
+
+pub(super) fn unmet_expectations(out: &mut Summary, record: &RunRecord) {
+    for expectation in record.expectations.iter().filter(|it| !it.met) {
+        out.line("EXPECTED", format!("{}; found: {}", expectation.what, expectation.found));
+    }
+}
+
+pub(super) fn slow_groups(out: &mut Summary, record: &RunRecord) {
+    let slow =
+        record.groups.iter().filter_map(|group| Some(format!("{}: {}", group.name, group.slow_polls()?)));
+    first_few(out, "too slow", slow.collect());
+}
+
+pub(super) fn cause_label(cause: &CauseRecord) -> &'static str {
+    if cause.violations > 0 { "KNOWN CAUSE" } else { "came up" }
+}
+
+pub(super) fn allowance(group: &ViolationGroup<'_>) -> &'static str {
+    if group.first.expected { " (the scenario allows this)" } else { "" }
 }
 
 /// Lists one example of each group of equal violations. The report has more.
 fn violations(out: &mut Summary, record: &RunRecord) {
     let groups = record.violation_groups();
     for group in &groups {
-        let note = if group.first.expected { " (the scenario allows this)" } else { "" };
-        out.line("VIOLATION", format!("{}{note}", group.headline()));
+        out.line("VIOLATION", format!("{}{}", group.headline(), allowance(group)));
         out.each("", &group.first.evidence);
-
-        let others = group.other_symptoms().into_iter().filter_map(|other| other.evidence.first());
-        out.each("", others.map(|fact| format!("also: {fact}")));
+        other_symptoms(out, group);
     }
 
     let traced = groups.iter().map(|group| group.first).find(|it| !it.expected && !it.trace.is_empty());
@@ -224,8 +261,13 @@ fn violations(out: &mut Summary, record: &RunRecord) {
     }
 }
 
+pub(super) fn other_symptoms(out: &mut Summary, group: &ViolationGroup<'_>) {
+    let others = group.other_symptoms().into_iter().filter_map(|other| other.evidence.first());
+    out.each("", others.map(|fact| format!("also: {fact}")));
+}
+
 /// Counts what the clients wrote and read.
-fn traffic(out: &mut Summary, record: &RunRecord) {
+pub(super) fn traffic(out: &mut Summary, record: &RunRecord) {
     // External clients and services have counts of their own, which a line of zeros would contradict.
     let has_others = record.outside.is_some()
         || (record.scheduled_records == 0 && record.services.presentations().next().is_some());
@@ -347,12 +389,11 @@ fn record_counts(out: &mut Summary, record: &RunRecord) {
     }
 }
 
-fn remarks(out: &mut Summary, record: &RunRecord) {
+pub(super) fn remarks(out: &mut Summary, record: &RunRecord) {
     out.each("note", &record.remarks);
     out.each("default", &record.kinder_defaults);
     out.each("allowed", record.notes.iter().map(|note| &note.what));
     out.each("failed", record.failures_in_words());
-    first_few(out, "fenced", record.fenced.iter().map(Fencing::in_words).collect());
 }
 
 fn aimed_faults(out: &mut Summary, record: &RunRecord) {
@@ -367,7 +408,10 @@ fn aimed_faults(out: &mut Summary, record: &RunRecord) {
         ))
     });
     first_few(out, "aimed", fired.collect());
+    idle_faults(out, record);
+}
 
+pub(super) fn idle_faults(out: &mut Summary, record: &RunRecord) {
     let idle = record.timeline.faults.iter().filter(|fault| fault.had_no_effect);
     let idle = Vec::from_iter(idle.filter(|fault| !is_reserved(record, &fault.with_time())));
     let lines = idle.chunk_by(|a, b| a.what == b.what).map(|alike| match alike.len() as u64 - 1 {
@@ -377,7 +421,7 @@ fn aimed_faults(out: &mut Summary, record: &RunRecord) {
     first_few(out, "no effect", lines.collect());
 }
 
-fn latencies(out: &mut Summary, record: &RunRecord) {
+pub(super) fn latencies(out: &mut Summary, record: &RunRecord) {
     let latencies = &record.latency_ns;
     for (name, measured) in [("produce", &latencies.produce), ("end to end", &latencies.end_to_end)] {
         if measured.count > 0 {
@@ -393,7 +437,10 @@ fn groups(out: &mut Summary, record: &RunRecord) {
         out.each("", lines);
     }
     left_out(out, record.groups.len());
+    peak_lags(out, record);
+}
 
+pub(super) fn peak_lags(out: &mut Summary, record: &RunRecord) {
     for lag in record.lags.iter().take(LISTED_MAX) {
         let records = counted(lag.records_max(), "record");
         let wait =
@@ -404,12 +451,7 @@ fn groups(out: &mut Summary, record: &RunRecord) {
 }
 
 fn outages(out: &mut Summary, record: &RunRecord) {
-    let end = record.simulated_ns;
-    if let Some(longest) = record.longest_outage() {
-        let length = span(longest.length_ns(end));
-        let bound = if record.has_ongoing_outage() { "or more" } else { "at most" };
-        out.line("unavailable", format!("{length} {bound} ({})", longest.subject(1)));
-    }
+    unavailability(out, record);
     if let Some(worst) = &record.leaderless {
         let total = if worst.ongoing { "or more" } else { "in total" };
         out.line("no leader", format!("{} {total} ({})", span(worst.total_ns), worst.partition));
@@ -417,10 +459,8 @@ fn outages(out: &mut Summary, record: &RunRecord) {
 
     let mut worst = record.worst_outages(OUTAGES_MAX);
     worst.stable_sort_by_key(|outage| outage.from_ns);
-    for outage in worst {
-        out.line("outage", format!("{}, {}", outage.subject(2), outage.when()));
-        first_few(out, "", outage.reasons_in_words(end).collect());
-        out.each("", record.faults_of(outage));
+    for one in worst {
+        outage(out, record, one);
     }
     let noticed = record.noticed_outages().count();
     if noticed > OUTAGES_MAX {
@@ -428,7 +468,22 @@ fn outages(out: &mut Summary, record: &RunRecord) {
     }
 }
 
-fn alerts(out: &mut Summary, alerts: &Alerts) {
+pub(super) fn unavailability(out: &mut Summary, record: &RunRecord) {
+    let end = record.simulated_ns;
+    if let Some(longest) = record.longest_outage() {
+        let length = span(longest.length_ns(end));
+        let bound = if record.has_ongoing_outage() { "or more" } else { "at most" };
+        out.line("unavailable", format!("{length} {bound} ({})", longest.subject(1)));
+    }
+}
+
+pub(super) fn outage(out: &mut Summary, record: &RunRecord, outage: &Outage) {
+    out.line("outage", format!("{}, {}", outage.subject(2), outage.when()));
+    first_few(out, "", outage.reasons_in_words(record.simulated_ns).collect());
+    out.each("", record.faults_of(outage));
+}
+
+pub(super) fn alerts(out: &mut Summary, alerts: &Alerts) {
     let mut line = |label: &str, text: &str| out.line(label, text.replace(char::is_control, " "));
     line("alerts", &alerts.headline());
 
@@ -453,7 +508,7 @@ fn alerts(out: &mut Summary, alerts: &Alerts) {
 }
 
 /// Describes the real cluster, and lists anything skipped or left behind.
-fn guest(out: &mut Summary, record: &RunRecord, guest: &GuestRecord) {
+pub(super) fn guest(out: &mut Summary, record: &RunRecord, guest: &GuestRecord) {
     out.line("cluster", guest.cluster());
     if !guest.not_judged.is_empty() {
         out.line(
@@ -466,7 +521,7 @@ fn guest(out: &mut Summary, record: &RunRecord, guest: &GuestRecord) {
 }
 
 /// Says how long the run was and how much happened in it.
-fn effort(out: &mut Summary, record: &RunRecord) {
+pub(super) fn effort(out: &mut Summary, record: &RunRecord) {
     let length = moment(record.simulated_ns);
     let work = format!("{}, {}", counted(record.events, "event"), counted(record.rpcs, "RPC"));
     if let Some(real) = &record.real {
@@ -480,7 +535,7 @@ fn effort(out: &mut Summary, record: &RunRecord) {
 }
 
 /// Adds the first few of `lines`, each under `label`.
-fn first_few(out: &mut Summary, label: &str, lines: Vec<String>) {
+pub(super) fn first_few(out: &mut Summary, label: &str, lines: Vec<String>) {
     out.each(label, lines.iter().take(LISTED_MAX));
     left_out(out, lines.len());
 }

@@ -189,7 +189,10 @@ fn failures_to_seek(
     if let Some(cause) =
         experiment.simulated().flat_map(|it| &it.causes).filter(|it| it.violations > 0).find(is_mended)
     {
-        bail!("{name} cannot be tried: it fixes the bug {}, which would strike in real Kafka", cause.name);
+        bail!(
+            "{name} cannot be tried: it turns off the bug {}, which would strike in real Kafka",
+            cause.name
+        );
     }
     Ok(failures.iter().filter(|it| it.is_akin(&failures[0])).cloned().collect())
 }

@@ -114,7 +114,7 @@ impl Proving<'_> {
                 cure.edit.clone()
             };
             cure.command =
-                spec.map(|spec| repeat::command(&edited(&spec, &edit), &scenario.mask(), self.folder));
+                spec.map(|spec| repeat::command(&with_fix(spec, &edit), &scenario.mask(), self.folder));
         }
     }
 
@@ -136,6 +136,13 @@ impl Proving<'_> {
         let source = ScenarioSource::File { path: copy.display().to_string(), text };
         Some(RunSpec { source, alerts: self.named.alerts.clone(), ..self.stored.clone() })
     }
+}
+
+/// Adds a fix to a command, in place of the `--set` flags that it overrides.
+fn with_fix(mut spec: RunSpec, fix: &RunEdit) -> RunSpec {
+    let key = |setting: &str| setting.split('=').next().map(str::to_owned);
+    spec.changes.set.retain(|old| fix.set.iter().all(|new| key(new) != key(&old.to_string())));
+    edited(&spec, fix)
 }
 
 /// `trial replay` has no `--fix-bugs`.

@@ -71,6 +71,7 @@ pub fn shrink(args: &ShrinkArgs) -> Result<bool> {
     } else {
         say!("{}\n{}: {}", saved.scenario, scenario.name, saved.failure);
         out::shrunk::print(&saved, &folder);
+        out::mention_details("the steps to the failure, and the proof");
     }
     Ok(true)
 }

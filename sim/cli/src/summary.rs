@@ -2,18 +2,28 @@
 
 use std::path::PathBuf;
 
-use trial_reports::{RunRecord, run_summary};
+use trial_reports::layout::Length;
+use trial_reports::{RunRecord, failure_brief, failure_summary, run_brief, run_summary};
 
-use crate::out::say;
+use crate::out::{self, say};
 
 /// Prints a run's summary.
 pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
-    say!("{}", run_summary(record, html.as_deref()));
+    let summary = match out::length() {
+        Length::Brief => run_brief(record, html.as_deref()),
+        Length::Full => run_summary(record, html.as_deref()),
+    };
+    say!("{summary}");
 }
 
 /// Prints why a run is red.
 pub fn print_failures(record: &RunRecord) {
-    for line in trial_reports::failure_summary(record).lines() {
+    let summary = match out::length() {
+        Length::Brief => failure_brief(record),
+        Length::Full => failure_summary(record),
+    };
+    for line in summary.lines() {
         say!("{line}");
     }
+    out::mention_details("all evidence");
 }

@@ -8,13 +8,14 @@ use clap::Args;
 use trial_campaign::Pool;
 use trial_confirm::{Fitting, Launcher, Software, rolling};
 use trial_node::KafkaVersion;
+use trial_reports::layout::Length;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
 
 use crate::flags::{self, EffortArgs, Range, UpgradeFlags, strict};
 use crate::input;
-use crate::out::{complain, repeat, report, say};
+use crate::out::{self, complain, repeat, report, say};
 use crate::real::{self, TypedVersions};
 use crate::summary::print_summary;
 
@@ -80,7 +81,11 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
     if args.json {
         say!("{}", serde_json::to_string(&upgrade)?);
     } else {
-        say!("{}", upgrade.to_string().trim_end());
+        let summary = match out::length() {
+            Length::Brief => format!("{upgrade}"),
+            Length::Full => format!("{upgrade:#}"),
+        };
+        say!("{}", summary.trim_end());
     }
     Ok(upgrade.has_passed())
 }

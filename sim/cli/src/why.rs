@@ -6,18 +6,19 @@ use anyhow::{Context, Result};
 use clap::Args;
 use trial_explain::{Roster, WhyQuestion};
 use trial_node::Time;
-use trial_reports::{Explanation, Mishandling, RunRecord};
+use trial_reports::layout::Length;
+use trial_reports::{Explanation, Mishandling, RunRecord, best_fix_lines, other_problem};
 
 use crate::flags::{PastRunArgs, ProofArgs};
 use crate::input::past_run::PastRun;
-use crate::out::{report, say};
+use crate::out::{self, report, say};
 use crate::proof::Proving;
 
 /// `trial why`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  trial why                                        the causes and cures of what went wrong in the newest report
+  trial why                                        the causes and fixes of what went wrong in the newest report
   trial why unclean-election --record 0:2500       what became of record 2500 of producer 0
   trial why leader-crash --outage orders-0         why a partition was unavailable
   trial why session.trial --slow --at 12s          where a request's time went
@@ -127,6 +128,8 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
     let why = record.why.clone().unwrap_or_default();
     if args.json {
         say!("{}", serde_json::to_string(&why)?);
+    } else if out::length() == Length::Brief {
+        print_briefly(why, &record, question.as_ref());
     } else {
         print(&why, &record);
     }
@@ -156,6 +159,31 @@ fn question(args: &WhyArgs, roster: &Roster) -> Result<Option<WhyQuestion>> {
         args.failed.then_some(WhyQuestion::Mishandled(Mishandling::Failed)),
     ];
     Ok(questions.into_iter().flatten().next())
+}
+
+/// Prints the first problem with its proof and its best fix, and names the others.
+fn print_briefly(mut why: Explanation, record: &RunRecord, question: Option<&WhyQuestion>) {
+    // The chains of these questions are parts of one answer.
+    let is_one_answer = matches!(question, Some(WhyQuestion::Slow { .. } | WhyQuestion::Record(_)));
+    let others = if is_one_answer || why.chains.is_empty() { Vec::new() } else { why.chains.split_off(1) };
+    say!("{}", why.beside(record));
+
+    if why.cures.is_some() {
+        say!("\nWhat would have prevented it:\n  {}", best_fix_lines(&why).join("\n  "));
+    }
+    if let Some(effort) = why.effort.as_ref().filter(|effort| effort.cut_short.is_some()) {
+        say!("\n{}", effort.in_words());
+    }
+
+    if !others.is_empty() {
+        say!("\nWhat else went wrong:");
+        for chain in &others {
+            say!("  - {}", other_problem(&why.chains[0], chain));
+        }
+    }
+    if !others.is_empty() || why.faults.iter().any(|fault| fault.without.is_some()) {
+        say!("\n--details explains every problem, and shows which faults mattered.");
+    }
 }
 
 fn print(why: &Explanation, record: &RunRecord) {

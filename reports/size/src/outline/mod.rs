@@ -10,36 +10,57 @@ mod topics;
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, precise_span};
 
-use crate::{SizeRecord, SizingRun};
+use crate::{Rule, SizeRecord, SizingRun};
 use trial_reports::layout::{Block, Column, Section, Table, Text};
 
 const NONE: &str = "-";
 
+/// The subject of a section, by which a brief answer picks its sections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SectionKind {
+    /// The answer to a further question, such as `--growth`. It exists only if that was asked.
+    Answer,
+    /// The prices of managed services.
+    Offers,
+    /// Other clusters and settings.
+    Alternatives,
+    /// The resources that run out first.
+    Limits,
+    /// The assumptions behind the answer.
+    Certainty,
+    /// Any other.
+    Background,
+}
+
 /// Returns the sections that have something to show, those for the person who pays first. They are about the
 /// recommended cluster.
 pub(super) fn sections(cheapest: &SizeRecord) -> impl Iterator<Item = Section> {
+    sections_by_kind(cheapest).map(|(_, section)| section)
+}
+
+pub(super) fn sections_by_kind(cheapest: &SizeRecord) -> impl Iterator<Item = (SectionKind, Section)> {
     let record = cheapest.shown();
     let others = if cheapest.recommended.is_some() { "Alternatives to the cheapest" } else { "Alternatives" };
     let sections = [
-        ("Where the money goes", money::bill(record)),
-        ("Which topics cost what", topics::blocks(record)),
-        ("Managed or self-run", money::managed(record)),
-        ("Growth", questions::growth(record)),
-        ("Consumers", questions::consumers(record)),
-        ("Replay from cold data", questions::replays(record)),
-        ("Adding brokers", questions::expansion(record)),
-        (others, alternatives::blocks(cheapest)),
-        ("p99 against load", load::latency(record)),
-        ("What limits it", load::limits(record)),
-        ("After a failure", failures::blocks(record)),
-        ("How certain this is", certainty(record)),
-        ("Settings", settings(record)),
-        ("Kubernetes", questions::kubernetes(record)),
+        ("Where the money goes", SectionKind::Background, money::bill(record)),
+        ("Which topics cost what", SectionKind::Background, topics::blocks(record)),
+        ("Managed or self-run", SectionKind::Offers, money::managed(record)),
+        ("Growth", SectionKind::Answer, questions::growth(record)),
+        ("Consumers", SectionKind::Answer, questions::consumers(record)),
+        ("Replay from cold data", SectionKind::Answer, questions::replays(record)),
+        ("Adding brokers", SectionKind::Answer, questions::expansion(record)),
+        (others, SectionKind::Alternatives, alternatives::blocks(cheapest)),
+        ("p99 against load", SectionKind::Background, load::latency(record)),
+        ("What limits it", SectionKind::Limits, load::limits(record)),
+        ("After a failure", SectionKind::Background, failures::blocks(record)),
+        ("How certain this is", SectionKind::Certainty, certainty(record)),
+        ("Settings", SectionKind::Background, settings(record)),
+        ("Kubernetes", SectionKind::Answer, questions::kubernetes(record)),
     ];
     sections
         .into_iter()
-        .map(|(title, blocks)| Section::new("", title, blocks))
-        .filter(|at| !at.blocks.is_empty())
+        .map(|(title, kind, blocks)| (kind, Section::new("", title, blocks)))
+        .filter(|(_, at)| !at.blocks.is_empty())
 }
 
 fn paragraph(text: String) -> Block {
@@ -78,11 +99,13 @@ fn difference(record: &SizeRecord, usd: Option<f64>) -> String {
     more.map_or(NONE.to_owned(), signed)
 }
 
+pub(super) fn rule_in_words(rule: &Rule) -> String {
+    let verdict = rule.binds.as_deref().unwrap_or("Fine.");
+    format!("Rule of thumb: {}; here {}. {verdict}", rule.rule, rule.found)
+}
+
 fn certainty(record: &SizeRecord) -> Vec<Block> {
-    let rules = record.rules.iter().map(|rule| {
-        let verdict = rule.binds.as_deref().unwrap_or("Fine.");
-        format!("Rule of thumb: {}; here {}. {verdict}", rule.rule, rule.found)
-    });
+    let rules = record.rules.iter().map(rule_in_words);
     let slowest = record.runs.iter().max_by_key(|run| record.charted_p99(run));
     let band = slowest.and_then(|run| record.charted_p99(run).zip(run.band.as_ref())).map(|(p99, band)| {
         let [low, high] = [band.low, band.high].map(|end| precise_span((p99 as f64 * end) as u64));

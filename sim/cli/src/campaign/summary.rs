@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use trial_campaign::campaign::{Campaign, CampaignSummary, FailureGroup, PAGE, Total};
+use trial_reports::layout::Length;
 use trial_text::format::counted;
 
 use crate::out::{self, say};
@@ -29,8 +30,11 @@ pub fn print(campaign: &Campaign, is_stopped: bool) {
         say!("  report        {}", page.display());
     }
 
-    for group in &summary.groups {
-        print_group(group, &campaign.folder_of(group));
+    for (index, group) in summary.groups.iter().enumerate() {
+        print_group(group, &campaign.folder_of(group), index == 0 || out::length() == Length::Full);
+    }
+    if !summary.groups.is_empty() {
+        out::mention_details("the steps, proofs and fixes of every failure, as in the report");
     }
     summary.results.values().flatten().for_each(|totals| say!("\n{totals}"));
     print_alerts(summary);
@@ -52,7 +56,8 @@ fn print_alerts(summary: &CampaignSummary) {
     }
 }
 
-fn print_group(group: &FailureGroup, folder: &Path) {
+/// Prints a failure. Unless it `is_whole`, it gets only its cause and its command.
+fn print_group(group: &FailureGroup, folder: &Path, is_whole: bool) {
     say!("\n{}", group.title());
     if group.example.is_none() && group.shrunk.as_ref().is_none_or(|saved| saved.finding.why.is_empty()) {
         say!("  found         {}", group.evidence);
@@ -61,11 +66,17 @@ fn print_group(group: &FailureGroup, folder: &Path) {
         say!("  found by      trial {build}; in this build the seed may give another run");
     }
     match (&group.shrunk, &group.example) {
-        (Some(saved), _) => out::shrunk::print(saved, folder),
+        (Some(saved), _) if is_whole => out::shrunk::print(saved, folder),
+        (Some(saved), _) => {
+            out::shrunk::print_causes(&saved.finding);
+            say!("  repeat        {}", saved.repeat);
+        }
         (None, Some(example)) => {
             out::shrunk::print_causes(&example.finding);
             say!("  repeat        {}", example.repeat);
-            out::shrunk::print_cures(&example.finding);
+            if is_whole {
+                out::shrunk::print_cures(&example.finding);
+            }
         }
         (None, None) => say!("  repeat        {}", group.repeat),
     }

@@ -27,6 +27,7 @@ static IS_STDOUT_LOST: AtomicBool = AtomicBool::new(false);
 static WANTS_DETAILS: AtomicBool = AtomicBool::new(false);
 
 /// Sets the length of results from `--details`. The variable serves scripts that read the text of many commands.
+#[allow(clippy::disallowed_methods, reason = "it changes only what is printed")]
 pub fn choose_length(has_flag: bool) {
     let value = std::env::var("TRIAL_DETAILS").unwrap_or_default().to_lowercase();
     let is_set = !["", "0", "false", "no", "off"].contains(&value.trim());

@@ -4,9 +4,10 @@ use std::path::Path;
 
 use trial_campaign::Finding;
 use trial_campaign::shrink::Saved;
+use trial_reports::layout::Length;
 use trial_text::format::counted;
 
-use super::say;
+use super::{length, say};
 
 /// Prints the reasons, the size and the command of a shrunk case.
 pub fn print(saved: &Saved, folder: &Path) {
@@ -29,15 +30,20 @@ pub fn print(saved: &Saved, folder: &Path) {
     }
 }
 
-/// Prints the causes of a failure with their evidence.
+/// Prints the causes of a failure. The steps and the evidence are details.
 pub fn print_causes(finding: &Finding) {
+    if length() == Length::Brief {
+        return finding.why.iter().take(1).for_each(|headline| say!("  why           {headline}"));
+    }
     print_lines("why", &finding.why);
     print_lines("proof", &finding.proof);
 }
 
 /// Prints the changes that prevent a failure.
 pub fn print_cures(finding: &Finding) {
-    print_lines("cure", &finding.cures);
+    // A finding that was read from JSON has only the whole list.
+    let is_brief = length() == Length::Brief && !finding.best_cure.is_empty();
+    print_lines("fix", if is_brief { &finding.best_cure } else { &finding.cures });
 }
 
 /// Prints lines under one label.

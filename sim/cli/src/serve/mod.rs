@@ -303,7 +303,8 @@ fn print_hint(hint: &str) {
 }
 
 fn print_results(record: &RunRecord, html: PathBuf, stats: &ServerStats, spec: &RunSpec) {
-    crate::summary::print_summary(record, Some(html));
+    // Nobody can run the session again with --details.
+    say!("{}", trial_reports::run_summary(record, Some(&html)));
     for (why, count) in &stats.refused {
         say!("  refused       {count} connections: {why}");
     }

@@ -13,12 +13,13 @@ use trial_bench::session::ProgressListener;
 use trial_node::Span;
 use trial_remote::{ClusterAdmin, LogExtents};
 use trial_reports::PAGE_FILE;
+use trial_reports::layout::{Block, Length};
 use trial_scenarios::machines::MachineCatalog;
-use trial_size_report::{SIZE_FILE, STRIMZI_FILE, files, to_text};
+use trial_size_report::{SIZE_FILE, STRIMZI_FILE, SectionKind, files, to_brief_text, to_text};
 use trial_sizing::{Existing, Supervisor, answer};
 
 use crate::bench::{TerminalProgress, free_folder};
-use crate::out::{report, say};
+use crate::out::{self, report, say};
 use args::RunningFlags;
 
 pub use args::Size;
@@ -36,7 +37,7 @@ pub fn size(flags: &Size) -> Result<bool> {
     let mut catalog = MachineCatalog::built_in();
     flags.cluster.machines.iter().try_for_each(|file| catalog.add_file(file)).context("--machines")?;
     for note in catalog.notes() {
-        crate::out::complain!("note: {note}");
+        out::complain!("note: {note}");
     }
     let planning = planning::planning(flags, &catalog)?;
     let pins = question::pins(flags, &catalog, &planning.prices)?;
@@ -56,7 +57,8 @@ pub fn size(flags: &Size) -> Result<bool> {
     let threads = flags.jobs.map_or_else(cores, usize::from).min(trial_memory::parallel_max(RUN_BYTES));
     let terminal = Terminal { progress, threads };
     let existing = read_cluster(&flags.running, &terminal)?;
-    let record = answer(&question::question(flags, &catalog, pins, planning, existing)?, &terminal);
+    let question = question::question(flags, &catalog, pins, planning, existing)?;
+    let record = answer(&question, &terminal);
     terminal.progress.done();
 
     let spent = trial_memory::spent();
@@ -69,7 +71,12 @@ pub fn size(flags: &Size) -> Result<bool> {
     }
     env!("TRIAL_COMMIT").clone_into(&mut record.commit);
 
-    let mut summary = to_text(&record);
+    let mut summary = match out::length() {
+        Length::Brief => {
+            to_brief_text(&record, &asked_sections(flags)) + &Block::list(question.notes_on_input()).to_text()
+        }
+        Length::Full => to_text(&record),
+    };
     if let Some(folder) = &folder {
         let page = report::replace(folder, &[PAGE_FILE, SIZE_FILE, STRIMZI_FILE], &files(&record))?;
         summary += &format!("\n  report  {}", page.display());
@@ -80,6 +87,13 @@ pub fn size(flags: &Size) -> Result<bool> {
     say!("{}", if flags.json { serde_json::to_string(&record)? } else { summary });
     crate::memory::lasted()?;
     Ok(record.met)
+}
+
+fn asked_sections(Size { prices, settings, .. }: &Size) -> Vec<SectionKind> {
+    let names_offers = !prices.managed.is_empty() || prices.prices.is_some() || !prices.discount.is_empty();
+    let offers = names_offers.then_some(SectionKind::Offers);
+    let alternatives = (!settings.sweep.is_empty()).then_some(SectionKind::Alternatives);
+    offers.into_iter().chain(alternatives).collect()
 }
 
 /// Reads the cluster at `--bootstrap`, if there is one.

@@ -62,7 +62,7 @@ pub fn test(mut args: TestArgs) -> Result<bool> {
     if args.json {
         say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
     } else {
-        say!("{}", record.summary());
+        say!("{}", record.summary(crate::out::length()));
     }
     suite.end(&record, is_strict)?;
     if let Some(verdict) = record.reserved_pass().filter(|_| is_strict) {

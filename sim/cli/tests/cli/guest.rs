@@ -47,7 +47,7 @@ fn command(folder: &Path, scenario: &str, arguments: &[&str]) -> Command {
     std::fs::write(&file, scenario).expect("the write succeeds");
     let mut command = Command::new(binary());
     command
-        .arg("run")
+        .args(["run", "--details"])
         .arg(file)
         .args(arguments)
         .arg("--report")

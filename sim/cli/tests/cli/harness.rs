@@ -33,9 +33,10 @@ pub fn binary() -> &'static str {
     &PATH
 }
 
+/// Prepares a command that prints whole results. The module `one_screen` tests the default length.
 pub fn trial_in(folder: &Path) -> Command {
     let mut command = Command::new(binary());
-    command.current_dir(folder);
+    command.current_dir(folder).env("TRIAL_DETAILS", "1");
 
     // Printed commands start with `trial` only if it is installed.
     let built = Path::new(binary()).parent().map(Path::to_owned);

@@ -56,7 +56,7 @@ fn a_sound_design_passes_and_shows_why_that_counts() {
         "no idempotence: caught",
         "no transaction: caught",
         "one replica: caught",
-        "without 2 brokers, it breaks",
+        "with 2 brokers down, the promise breaks",
     ];
     design.expect(&format!("{CAMPAIGN} 40 --strict --beyond"), 0, &margins);
 

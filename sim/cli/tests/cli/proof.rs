@@ -231,7 +231,7 @@ fault = [{ at = "12s", pause = "consume-0", for = "30s" }]"#;
 #[test]
 fn a_cure_does_not_work_by_sending_nothing() {
     let printed = says(&folder("proof-idle"), &["why", "kafka-late-marker", "--reruns", "100"]);
-    assert!(printed.contains("With late-marker mended, no record is lost"), "{printed}");
+    assert!(printed.contains("With the bug late-marker fixed, no record is lost"), "{printed}");
     assert!(!printed.contains("With transaction.state.log"), "{printed}");
 }
 
@@ -296,7 +296,7 @@ fn the_commands_of_cures_can_be_pasted() {
 fn without_reruns_there_is_only_a_guess() {
     let folder = with_scenario("guess", LONE_LEADER);
     let printed = says(&folder, &["run", "my case.toml", "--no-reruns"]);
-    assert!(printed.contains("A guess, not proved") && !printed.contains("CURE"), "{printed}");
+    assert!(printed.contains("A guess, not proved") && !printed.contains("FIX"), "{printed}");
 
     let printed = says(&folder, &["run", "my case.toml", "--reruns", "12"]);
     assert!(

@@ -17,6 +17,9 @@ pub struct Finding {
     pub proof: Vec<String>,
     /// The fixes, each followed by its command.
     pub cures: Vec<String>,
+    /// The lines of the best of those changes. The JSON form leaves them out.
+    #[serde(skip)]
+    pub best_cure: Vec<String>,
 }
 
 impl Finding {
@@ -35,6 +38,7 @@ impl Finding {
             why: [&chain.headline].into_iter().chain(steps).cloned().collect(),
             proof: chain.proof_lines(),
             cures: why.cure_lines(),
+            best_cure: trial_reports::best_fix_lines(&why),
         }
     }
 }

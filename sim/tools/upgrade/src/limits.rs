@@ -3,7 +3,7 @@
 use trial_node::KafkaVersion::{self, *};
 
 /// Holds for every upgrade.
-const ALWAYS: [&str; 3] = [
+pub(super) const ALWAYS: [&str; 3] = [
     "The upgrade itself: each run starts a new cluster, and its clients have the brokers' version.",
     "Changes in speed, and bugs and fixes other than those of `trial list --kafka-bugs`.",
     "The known bugs that no simulated run can meet. docs/found-in-kafka.md has them, with their versions.",

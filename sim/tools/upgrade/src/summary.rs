@@ -1,10 +1,11 @@
-//! Writes the summary of `trial upgrade`.
+//! Writes the summary of `trial upgrade`. The alternate form, `{:#}`, also describes what had no effect in the runs.
 
 use std::fmt::{self, Display, Formatter};
 
 use trial_text::format::{count, counted};
 
 use super::faults::{FaultChange, NewGroup};
+use super::limits::ALWAYS;
 use super::{TriedDefault, Upgrade};
 
 impl Display for Upgrade {
@@ -17,11 +18,7 @@ impl Display for Upgrade {
         faults(f, &going, &self.faults_that_go)?;
         faults(f, &coming, &self.faults_that_come)?;
         defaults(f, self)?;
-
-        writeln!(f, "\nNot modelled")?;
-        for limit in &self.not_modelled {
-            writeln!(f, "  {limit}")?;
-        }
+        limits(f, &self.not_modelled)?;
 
         for outcome in [from, to] {
             if let Some(command) = &outcome.first_failure {
@@ -70,22 +67,27 @@ fn figures(f: &mut Formatter<'_>, upgrade: &Upgrade) -> fmt::Result {
 fn faults(f: &mut Formatter<'_>, head: &str, faults: &[FaultChange]) -> fmt::Result {
     writeln!(f, "\n{head}{}", if faults.is_empty() { ": none" } else { "" })?;
     let needing = |unused| faults.iter().filter(move |fault| fault.needs_unused == unused);
-    let width = needing(None).map(|fault| fault.name.len()).max().unwrap_or(0);
-    for FaultChange { name, title, runs, .. } in needing(None) {
+    let (described, named): (Vec<_>, Vec<_>) = needing(None).partition(|it| f.alternate() || it.runs > 0);
+    let width = described.iter().map(|fault| fault.name.len()).max().unwrap_or(0);
+    for FaultChange { name, title, runs, .. } in described {
         let struck =
             if *runs > 0 { format!(" It struck in {}.", counted(*runs, "run")) } else { String::new() };
         writeln!(f, "  {name:<width$}  {title}{struck}")?;
     }
 
+    if !named.is_empty() {
+        writeln!(
+            f,
+            "  Not seen in these runs: {}",
+            Vec::from_iter(named.iter().map(|it| it.name)).join(", ")
+        )?;
+    }
+
     for group in NewGroup::ALL {
         let names = Vec::from_iter(needing(Some(group)).map(|fault| fault.name));
         if !names.is_empty() {
-            writeln!(
-                f,
-                "  Only with a {}, which this scenario lacks: {}",
-                group.in_words(),
-                names.join(", ")
-            )?;
+            let names = if f.alternate() { names.join(", ") } else { counted(names.len() as u64, "bug") };
+            writeln!(f, "  Only with a {}, which this scenario lacks: {names}", group.in_words())?;
         }
     }
     Ok(())
@@ -97,10 +99,12 @@ fn defaults(f: &mut Formatter<'_>, Upgrade { defaults, to, .. }: &Upgrade) -> fm
     }
 
     writeln!(f, "\nDefaults that change, each tried under {} with its old value", to.kafka)?;
+    let mut without_effect = Vec::new();
     for TriedDefault { name, from, to: new, set, differences } in defaults {
         let head = format!("  {name}: {from} -> {new}");
         match differences.as_deref() {
             None => writeln!(f, "{head}: not tried, because {} does not take the old value", to.kafka)?,
+            Some([]) if !f.alternate() => without_effect.push(*name),
             Some([]) => writeln!(f, "{head}: no clear difference in these runs")?,
             Some(differences) => {
                 writeln!(f, "{head}: mattered; with --set {}", set.join(" --set "))?;
@@ -111,6 +115,10 @@ fn defaults(f: &mut Formatter<'_>, Upgrade { defaults, to, .. }: &Upgrade) -> fm
         }
     }
 
+    if !without_effect.is_empty() {
+        writeln!(f, "  No clear difference in these runs: {}", without_effect.join(", "))?;
+    }
+
     let counts_differ =
         defaults.iter().flat_map(|it| it.differences.iter().flatten()).any(|row| !row.is_time);
     if counts_differ {
@@ -118,6 +126,19 @@ fn defaults(f: &mut Formatter<'_>, Upgrade { defaults, to, .. }: &Upgrade) -> fm
             f,
             "  A default also shifts the timing of a run. More --seeds show whether a count follows from the value itself."
         )?;
+    }
+    Ok(())
+}
+
+fn limits(f: &mut Formatter<'_>, limits: &[&str]) -> fmt::Result {
+    writeln!(f, "\nNot modelled")?;
+    let (shown, folded) = limits.split_at(if f.alternate() { limits.len() } else { ALWAYS.len() });
+    for limit in shown {
+        writeln!(f, "  {limit}")?;
+    }
+    if !folded.is_empty() {
+        let changes = counted(folded.len() as u64, "more difference");
+        writeln!(f, "  {changes} between these versions, which --details lists. Check before you upgrade.")?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Puts a campaign's totals into words, for the terminal and for its page.
 
 use trial_reports::promise::PromiseRecord;
-use trial_text::format::counted;
+use trial_text::format::{counted, listed};
 
 use super::{AllowedHarm, BuildRuns, CampaignSummary, FailureGroup, Margin, WorstCase};
 
@@ -62,7 +62,7 @@ impl CampaignSummary {
             && self.failed > 0
             && self.evidence.failed_after_several == self.failed
         {
-            let advice = "in each red run, several brokers had failed together. If your design need not survive that,\n\
+            let advice = "in each failed run, several brokers had failed together. If your design need not survive that,\n\
                           add your promise at the top of the file:\n  promise = \"at-least-once\"\n  survive = \"broker\"";
             totals.push(total("hint", advice.to_owned(), None));
         }
@@ -85,7 +85,8 @@ impl CampaignSummary {
                     return "not tried, because other settings rule it out".to_owned();
                 }
                 format!(
-                    "NOT caught in {}; the design does not need this, or the load is too thin",
+                    "NOT caught in {}. That does not make it safe: the aimed faults may have missed,\n\
+                     or the load may be too light to show the damage",
                     counted(*runs, "run")
                 )
             };
@@ -96,10 +97,10 @@ impl CampaignSummary {
         }
         for Margin { name, runs, found, repeat } in &self.beyond {
             let outcome = found.as_ref().map_or_else(
-                || format!("it holds in {}", counted(*runs, "run")),
-                |it| format!("it breaks ({it})"),
+                || format!("the promise holds in {}", counted(*runs, "run")),
+                |it| format!("the promise breaks ({it})"),
             );
-            totals.push(total("beyond", format!("without {name}, {outcome}"), repeat.as_ref()));
+            totals.push(total("beyond", format!("with {name} down, {outcome}"), repeat.as_ref()));
         }
 
         for WorstCase { cost, unmeasured_runs, repeat } in &self.worst_cases {
@@ -131,19 +132,21 @@ impl CampaignSummary {
         let evidence = &self.evidence;
         for (bug, AllowedHarm { runs, repeat, .. }) in &evidence.kafka_bugs {
             let text = format!(
-                "{bug} broke the promise in {}; --fail-on-kafka-bugs makes that red",
+                "{bug} broke the promise in {}; --fail-on-kafka-bugs counts that as a failure",
                 counted(*runs, "run")
             );
             totals.push(total("Kafka's bug", text, Some(repeat)));
         }
-        for (cause, runs) in
-            self.tolerated.iter().filter(|(cause, _)| !evidence.kafka_bugs.contains_key(*cause))
-        {
-            totals.push(total(
-                "met",
-                format!("{cause} in {}, harmless or allowed", counted(*runs, "run")),
-                None,
-            ));
+        let tolerated = self.tolerated.iter().filter(|(cause, _)| !evidence.kafka_bugs.contains_key(*cause));
+        let tolerated =
+            Vec::from_iter(tolerated.map(|(cause, runs)| format!("{cause} in {}", counted(*runs, "run"))));
+        if !tolerated.is_empty() {
+            let text = format!(
+                "Kafka's known {} {}.\nThat failed no run: nothing was damaged, or the scenario allows the damage.",
+                if tolerated.len() == 1 { "problem" } else { "problems" },
+                listed(&tolerated, usize::MAX)
+            );
+            totals.push(total("came up", text, None));
         }
 
         if self.passed_with_loss > 0 {
