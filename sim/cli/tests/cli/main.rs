@@ -28,6 +28,7 @@ mod machines;
 mod memory;
 mod monitoring;
 mod observed;
+mod one_screen;
 mod other_clusters;
 mod output;
 mod own_app;
