@@ -12,8 +12,8 @@ use trial_reports::words::shell_word;
 
 use crate::check::Outline;
 use crate::input;
-use crate::manual::Schema;
 use crate::out::say;
+use crate::schema::Schema;
 
 /// The settings of a test are a scenario too, so all kinds have one schema.
 const SCHEMA_FILE: &str = "trial.schema.json";

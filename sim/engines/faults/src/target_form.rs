@@ -28,8 +28,8 @@ pub(crate) enum Role {
     Broker(u32),
     /// The brokers and controllers in a rack or zone.
     Rack(String),
-/// The same as `rack`.
-Zone(String),
+    /// The same as `rack`.
+    Zone(String),
     /// The hosts of a region.
     Region(String),
     /// The hosts of a cluster.
