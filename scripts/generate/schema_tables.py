@@ -10,7 +10,7 @@ Schema = dict[str, Any]
 FOLDER = Path(__file__).resolve().parents[2] / "docs/schemas"
 # The default of an optional key is decided where the key is used, so only its description knows it.
 STATED_DEFAULT = re.compile(r" ?Defaults to (`[^`]+`)\.$")
-FIRST_TABLES = ["cluster", "topic", "workload", "fault", "expect"]
+FIRST_KEYS = ["duration", "promise", "survive", "cluster", "topic", "workload", "fault", "expect"]
 # An object that several outputs share is described under the first one.
 FIRST_OUTPUTS = ["why", "run", "shrink", "campaign", "test", "bench", "size"]
 
@@ -114,10 +114,10 @@ class Page:
         return [meaning for choice in inner for meaning in self.meanings_of_values(choice)]
 
     def table(self, schema: Schema, path: str, without: tuple[str, ...] = ()) -> str:
-        required = schema.get("else", schema).get("required", [])
+        required = schema.get("required", [])
         text = row("key", "type", "default" if self.is_toml else "present", "meaning") + "|---|---|---|---|\n"
 
-        keys = [key for key in ranked(list(schema["properties"]), required) if key not in without]
+        keys = [key for key in ranked(list(schema["properties"]), required if path else FIRST_KEYS) if key not in without]
         for key in keys:
             field = {} if schema["properties"][key] is True else schema["properties"][key]
             about = field.get("description", "")
@@ -155,7 +155,7 @@ class Page:
         text = self.body(schema, path)
 
         inner = self.waiting
-        for child in ranked(list(inner), FIRST_TABLES):
+        for child in ranked(list(inner), FIRST_KEYS):
             title, fields = inner[child]
             text += f"### {title}\n\n{self.sections(fields, child)}"
         return text

@@ -59,13 +59,12 @@ pub(crate) fn schema() -> Schema {
         }
     }
 
-    // `trial test` has defaults for both. Its file has an application, or only faults for the one on its command line.
-    let required = schema.remove("required");
-    schema.insert(
-        "if".to_owned(),
-        json!({ "anyOf": [{ "required": ["app"] }, { "not": { "required": ["workload"] } }] }),
-    );
-    schema.insert("else".to_owned(), json!({ "required": required }));
+    // `trial test` has defaults for these keys. An `if` could express that, but Tombi then warns of every other key.
+    let required = schema.remove("required").unwrap_or_default();
+    for key in required.as_array().into_iter().flatten().filter_map(Value::as_str) {
+        let about = part(&mut schema, &format!("/properties/{key}/description"));
+        *about = format!("Required, except with `trial test`. {}", about.as_str().unwrap_or_default()).into();
+    }
 
     forms::for_toml(&mut schema);
     names::suggest(&mut schema);

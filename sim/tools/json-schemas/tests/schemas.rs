@@ -49,7 +49,7 @@ fn the_schema_and_the_reader_refuse_the_same_mistakes() {
     built_in::services().read("sound.toml", sound).unwrap();
 
     for (right, wrong) in [
-        ("duration = \"30s\"", ""),
+        ("partitions = 3,", ""),
         ("\"30s\"", "30"),
         ("expect", "expcet"),
         ("nodes = 3", "nodes = true"),
