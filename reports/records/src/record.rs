@@ -504,7 +504,7 @@ pub struct CauseRecord {
 impl CauseRecord {
     /// Names the cause for a reader.
     pub fn headline(&self) -> String {
-        let kind = if self.kafka_fault.is_some() { "known fault of Apache Kafka: " } else { "" };
+        let kind = if self.kafka_fault.is_some() { "known bug of Apache Kafka: " } else { "" };
         format!("{kind}{}. {}", self.name, self.title)
     }
 

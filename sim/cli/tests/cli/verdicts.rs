@@ -180,7 +180,7 @@ fn a_known_fault_is_red_by_name_until_it_is_mended_or_allowed() {
         let output =
             trial_in(&folder).args(["run", "mine.toml", "--report", "."]).args(flags).output().unwrap();
         let page = std::fs::read_to_string(folder.join("report.html")).unwrap();
-        let name = "known fault of Apache Kafka: elr-cleared";
+        let name = "known bug of Apache Kafka: elr-cleared";
         assert_eq!(page.contains(name), text(&output.stdout).contains(name));
         (output.status.code().unwrap(), page.contains(name))
     };
