@@ -41,6 +41,10 @@ pub fn run_brief(record: &RunRecord, html: Option<&Path>) -> Summary {
         out.unlabelled(format!("  cluster {}: {}", cluster.name, cluster.in_words()));
         figures(&mut out, &cluster.record);
     }
+    if !record.clusters.is_empty() && !record.violations.is_empty() {
+        // Otherwise they would read as those of the last cluster.
+        out.blank();
+    }
     summary::idle_faults(&mut out, record);
     if let Some(rules) = &record.alerts {
         summary::alerts(&mut out, rules);
@@ -171,7 +175,7 @@ fn known_causes(out: &mut Summary, record: &RunRecord) {
             cause.evidence.iter().take(1).for_each(|fact| sentence(out, "", fact));
         }
         if !is_explained(record) || cause.kafka_fault.is_some() {
-            sentence(out, "", &cause.advice());
+            out.more(cause.advice());
         }
     }
 }

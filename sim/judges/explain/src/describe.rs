@@ -99,7 +99,7 @@ impl Roster {
                 let place = partition.map(|_| format!(" in {tp}")).unwrap_or_default();
                 format!("{host} {did}{place} because of {}={} (try {})", it.setting, it.value, it.other)
             }
-            Fact::KafkaFault(_, note) => format!("{host} met Kafka's fault {}: {}", note.kind, note.text),
+            Fact::KafkaFault(_, note) => format!("{host} hit Kafka's bug {}: {}", note.kind, note.text),
             Fact::Traced(_, note) | Fact::Tasks(_, note) | Fact::Throttled(_, note) => {
                 format!("{host}: {}", note.text)
             }

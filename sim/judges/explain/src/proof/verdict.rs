@@ -175,7 +175,7 @@ impl Investigation<'_> {
         };
 
         let others = match finding.confirmation {
-            None => "Until that fault strikes, the two runs are the same.".to_owned(),
+            None => "Until that bug strikes, the two runs are the same.".to_owned(),
             Some(Confirmation { family, worlds, before, after, smaller, is_light }) => {
                 let family = if family == Family::Seeds { "other seeds" } else { "runs with other timing" };
                 let after = after + smaller;

@@ -300,7 +300,7 @@ fn violations_with_one_cause_share_the_gravest_harm() {
 
     expect![[r#"
         Two schemas got one id. A guess, not proved: it happened because Apache Kafka has the known bug restart-duplicates ("A clean restart can duplicate an idempotent producer's records").
-          At 10 s, broker-1 met Kafka's fault restart-duplicates: it forgot a batch.
+          At 10 s, broker-1 hit Kafka's bug restart-duplicates: it forgot a batch.
           At 30 s, the check producer-sequence found: something is wrong.
           At 30 s, the check schema-ids found: something is wrong.
     "#]].assert_eq(&run.story());
