@@ -60,7 +60,7 @@ impl ProofEffort {
             }
             Some(CutShort::Interrupted) => format!("{repeated} before Ctrl-C; `trial why` tries the rest."),
             Some(CutShort::TooLarge) => {
-                "The run is too large to be repeated unasked; `trial why` proves causes and tries cures."
+                "The run is too large to repeat automatically; `trial why` proves causes and tries fixes."
                     .to_owned()
             }
             Some(CutShort::NotRepeatable) => {

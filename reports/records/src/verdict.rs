@@ -81,7 +81,7 @@ impl RunRecord {
         ];
         let flags = String::from_iter(settings.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| *flag));
         format!(
-            "To test a cure, take the harm out of [expect]{}{flags}",
+            "To test a fix, take that failure out of [expect]{}{flags}",
             if flags.is_empty() { "." } else { ":" }
         )
     }

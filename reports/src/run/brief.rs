@@ -7,7 +7,7 @@ use std::path::Path;
 use trial_text::format::{counted, listed};
 
 use super::summary;
-use crate::layout::Summary;
+use crate::layout::{Summary, wrap};
 use crate::{Chain, Explanation, RunRecord, Verdict, ViolationGroup};
 
 /// The width of a sentence, which with its label makes 100 columns.
@@ -215,15 +215,4 @@ fn other_fixes(why: &Explanation) -> Option<String> {
 
 fn sentence(out: &mut Summary, label: &str, text: &str) {
     summary::labelled_once(out, label, wrap(text, TEXT_WIDTH));
-}
-
-fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in trial_records::layout::unbroken(text).split(' ').map(|word| word.replace('\u{a0}', " ")) {
-        match lines.last_mut() {
-            Some(line) if line.len() + word.len() < width => *line += &format!(" {word}"),
-            _ => lines.push(word),
-        }
-    }
-    lines
 }

@@ -51,12 +51,18 @@ impl Table {
 
 /// Wraps `text` after `lead`, and indents further lines as far.
 fn wrapped(lead: &str, text: &str) -> String {
+    let lines = wrap(text, WIDTH - lead.len());
+    format!("{lead}{}\n", lines.join(&format!("\n{}", " ".repeat(lead.len()))))
+}
+
+/// Breaks `text` into lines of at most `width`, but never inside a word or before a unit.
+pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in unbroken(text).split(' ').map(|word| word.replace('\u{a0}', " ")) {
         match lines.last_mut() {
-            Some(line) if lead.len() + line.len() + word.len() < WIDTH => *line += &format!(" {word}"),
+            Some(line) if line.len() + word.len() < width => *line += &format!(" {word}"),
             _ => lines.push(word),
         }
     }
-    format!("{lead}{}\n", lines.join(&format!("\n{}", " ".repeat(lead.len()))))
+    lines
 }
