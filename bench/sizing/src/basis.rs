@@ -39,7 +39,7 @@ pub(super) fn rests_on(
         slice(question, chosen, record.cluster.simulated_brokers),
         question.demand.workload.is_none().then(|| clients(question, chosen)),
         producer_speed(question, chosen),
-        compression(question, chosen),
+        codec_not_run(question).or_else(|| compression(question, chosen)),
         slower_disks(question, chosen),
         unmeasured_volume(chosen),
         tiering(question, chosen),
@@ -54,6 +54,29 @@ pub(super) fn rests_on(
         .collect()
 }
 
+/// Returns those notes of [`rests_on`] that can change what someone buys. The short answer repeats them as warnings.
+pub(super) fn doubts(
+    question: &SizeQuestion,
+    chosen: &Candidate,
+    search: &CandidateSearch,
+    record: &SizeRecord,
+) -> Vec<String> {
+    let mut doubts = Vec::from_iter(
+        [codec_not_run(question), slower_disks(question, chosen), unmeasured_volume(chosen)]
+            .into_iter()
+            .flatten(),
+    );
+
+    let simulated = record.cluster.simulated_brokers;
+    if lacks_clients(question, chosen, simulated) {
+        doubts.extend(slice(question, chosen, simulated));
+    }
+    if search.best.is_some() && !search.complete {
+        doubts.push(effort(search));
+    }
+    doubts
+}
+
 fn effort(search: &CandidateSearch) -> String {
     format!(
         "Bounds and comparisons ruled out {}, and runs {} more.{}",
@@ -63,14 +86,19 @@ fn effort(search: &CandidateSearch) -> String {
     )
 }
 
-fn slice(question: &SizeQuestion, chosen: &Candidate, simulated: u32) -> Option<String> {
-    let brokers = chosen.brokers;
+/// Returns true if the simulated brokers get fewer clients than their share.
+fn lacks_clients(question: &SizeQuestion, chosen: &Candidate, simulated: u32) -> bool {
     let rate = question.demand.rate;
     let clients =
         chosen.producers(question, rate).max(chosen.consumers(question, rate) * question.demand.groups);
+    question.demand.workload.is_none() && clients / chosen.brokers * simulated > CLIENTS_MAX
+}
+
+fn slice(question: &SizeQuestion, chosen: &Candidate, simulated: u32) -> Option<String> {
+    let brokers = chosen.brokers;
     let scaled =
         format!("Scaled: {simulated} of the {brokers} brokers were run, with their share of the load");
-    if question.demand.workload.is_none() && clients / brokers * simulated > CLIENTS_MAX {
+    if lacks_clients(question, chosen, simulated) {
         return Some(format!(
             "{scaled}, but at most {CLIENTS_MAX} producers and as many consumers. The real cluster needs more CPU."
         ));
@@ -102,16 +130,18 @@ fn producer_speed(question: &SizeQuestion, chosen: &Candidate) -> Option<String>
     ))
 }
 
+fn codec_not_run(question: &SizeQuestion) -> Option<String> {
+    let has_codec =
+        question.pins.configs.producer.get("compression.type").is_some_and(|codec| codec != "none");
+    let note = "The sizes read from the cluster are already compressed, so the runs use no codec and lack its \
+                CPU time. To try one, give the records with --payload or --size.";
+    (question.demand.compressed && has_codec).then(|| note.to_owned())
+}
+
 fn compression(question: &SizeQuestion, Candidate { tuning, .. }: &Candidate) -> Option<String> {
     let demand = &question.demand;
     let percent = tuning.stored_percent(question);
-    if demand.compressed
-        && question.pins.configs.producer.get("compression.type").is_some_and(|codec| codec != "none")
-    {
-        let note = "The sizes read from the cluster are already compressed, so the runs use no codec and lack its \
-                    CPU time. To try one, give the records with --payload or --size.";
-        return Some(note.to_owned());
-    }
+
     let doubt =
         if demand.contents.made_up { " Yours will differ: give --payload, or --codec none." } else { "" };
     let codec = tuning.codec();

@@ -9,9 +9,9 @@ use super::bounds::{self, Bound};
 use super::candidate::Candidate;
 use super::exam::Miss;
 use super::question::SizeQuestion;
-use super::remarks;
 use super::search::CandidateSearch;
 use super::workload::Topic;
+use super::{basis, remarks};
 
 /// Completes a record that answers `question`, which is either `asked` or the nearest one that can be met.
 pub(super) fn draw(
@@ -54,6 +54,7 @@ pub(super) fn draw(
     record.warnings = remarks::warnings(question, chosen, record);
     record.answer.extend(record.warnings.iter().map(|warning| format!(" {warning}")));
     record.warnings.extend(remarks::guessed_ratio(question, chosen));
+    record.warnings.extend(basis::doubts(question, chosen, search, record));
     record.unpriced = remarks::unpriced(question, chosen);
 }
 

@@ -81,3 +81,13 @@ fn a_failed_calibration_and_options_without_a_price_are_named() {
     assert_eq!(record.unpriced, ["tiered storage", "traffic between zones", "onprem-hdd"]);
     assert!(record.warnings[0].contains("failed its check (p50 was off by 80 %)"));
 }
+
+#[test]
+fn a_codec_that_the_runs_lack_is_a_warning() {
+    let mut question = question(1.0);
+    question.demand.compressed = true;
+    question.pins.configs.producer.insert("compression.type".to_owned(), "zstd".to_owned());
+
+    let warnings = concluded(&question, &cluster(&question, 3), &[]).warnings;
+    assert!(warnings.iter().any(|warning| warning.contains("the runs use no codec")), "{warnings:?}");
+}
