@@ -120,6 +120,9 @@ class Page:
         keys = [key for key in ranked(list(schema["properties"]), required if path else FIRST_KEYS) if key not in without]
         for key in keys:
             field = {} if schema["properties"][key] is True else schema["properties"][key]
+            if field.get("deprecated"):
+                continue
+
             about = field.get("description", "")
             default = "required" if key in required else literal(field["default"]) if "default" in field else ""
             if stated := STATED_DEFAULT.search(about):

@@ -40,7 +40,7 @@ const SYNONYMS: &[(&str, &str)] = &[
 
 /// Keys, and the names that they had up to release 0.4.0. Serde's `alias` would not do: this reader would take it for
 /// a field of its own, and leave both spellings in the text that `--set` edits.
-const RENAMED: [(&str, &str); 6] = [
+pub const RENAMED: [(&str, &str); 6] = [
     ("different_max", "differences_max"),
     ("duplicated_max", "duplicates_max"),
     ("duplicated_min", "duplicates_min"),

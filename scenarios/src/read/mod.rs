@@ -25,6 +25,7 @@ use trial_records::promise::Terms;
 use trial_service::ServiceKind;
 use trial_sorted::Sort;
 
+pub use self::fields::RENAMED;
 pub use self::references::read_schema;
 use crate::check::{Basis, CheckError, Mistake};
 use crate::server_properties::{self, LeftOut};

@@ -24,14 +24,14 @@ pub struct Expect {
     #[serde(default)]
     pub violations: Vec<String>,
     /// Causes whose violations do not fail the run: `"power-loss"`, `"unclean-election"`,
-    /// `"disks-destroyed"`, the name of a known Kafka bug, or `"kafka-faults"` for all of those bugs.
+    /// `"disks-destroyed"`, the name of a known Kafka bug, or `"kafka-bugs"` for all of those bugs.
     #[serde(default, deserialize_with = "crate::causes::cause_list")]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub allow: Vec<CauseKind>,
     /// True to fail a run even if only a known bug of Kafka breaks its promise.
     #[serde(default)]
     pub fail_on_kafka_bugs: bool,
-    /// Known Kafka bugs that must strike unless `cluster.mend` fixes them. Their violations do not fail the run.
+    /// Known Kafka bugs that must strike unless `cluster.fix_bugs` fixes them. Their violations do not fail the run.
     #[serde(default, deserialize_with = "crate::causes::fault_list")]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub shows: Vec<KafkaFault>,

@@ -19,6 +19,7 @@ pub(crate) fn suggest(schema: &mut Schema) {
     let bugs = Value::from_iter(KafkaFault::ALL.iter().map(|bug| bug.name()));
     let checkers = Value::from_iter(built_in::services().properties().iter().map(|checker| checker.name()));
     for (pointer, names) in [
+        ("Cluster/properties/fix_bugs/items", bugs.clone()),
         ("Expect/properties/shows/items", bugs),
         ("Expect/properties/violations/items", checkers),
         ("Terms", json!(["exactly-once", "at-least-once", "at-most-once"])),

@@ -38,7 +38,7 @@ fn the_catalog_is_valid() {
 fn the_schema_and_the_reader_refuse_the_same_mistakes() {
     let sound = r#"
         duration = "30s"
-        cluster = { nodes = 3 }
+        cluster = { nodes = 3, mend = "all" }
         registry = { instances = 1 }
         topic = [{ name = "orders", partitions = 3, replication_factor = 3, config = { retention.ms = "7d" } }]
         workload = [{ kind = "produce", topic = "orders", rate = "5/s", clients = 2 }]
