@@ -140,8 +140,16 @@ impl Proving<'_> {
 
 /// Adds a fix to a command, in place of the `--set` flags that it overrides.
 fn with_fix(mut spec: RunSpec, fix: &RunEdit) -> RunSpec {
-    let key = |setting: &str| setting.split('=').next().map(str::to_owned);
-    spec.changes.set.retain(|old| fix.set.iter().all(|new| key(new) != key(&old.to_string())));
+    // Two spellings can name one setting, so only the resulting scenario tells whether a flag still matters.
+    let outcome = |spec: &RunSpec| edited(spec, fix).scenario().ok().map(|scenario| scenario.file());
+
+    for index in (0..spec.changes.set.len()).rev() {
+        let mut shorter = spec.clone();
+        shorter.changes.set.remove(index);
+        if outcome(&shorter).is_some_and(|file| Some(file) == outcome(&spec)) {
+            spec = shorter;
+        }
+    }
     edited(&spec, fix)
 }
 

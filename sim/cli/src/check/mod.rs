@@ -91,6 +91,9 @@ fn check_file(named: &str, alerts: &[PathBuf]) -> u64 {
     }
     if errors.is_empty() {
         say!("{file}: ok");
+        if outline.has_app() {
+            complain!("note: {file}: the application's command was not tried");
+        }
     }
     errors.len() as u64
 }

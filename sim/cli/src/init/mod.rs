@@ -106,7 +106,14 @@ impl InitArgs {
     fn choice(&self) -> Result<(Kind, String)> {
         let (kind, file) = match (&self.kind, &self.file) {
             (None, _) => (Kind::Topic, None),
-            (Some(file), None) if file.contains('.') => (Kind::Topic, Some(file)),
+            (Some(file), None) if file.contains('.') => {
+                // After a typo, the job would test a sound template in place of the user's design.
+                ensure!(
+                    !self.ci || Path::new(file).is_file(),
+                    "{file} does not exist; to write it, name its kind, as in `trial init topic {file} --ci`"
+                );
+                (Kind::Topic, Some(file))
+            }
             (Some(word), file) => {
                 let unknown = |_| anyhow!("there is no kind {word:?}; choose one of {}", Kind::names());
                 (Kind::from_str(word, true).map_err(unknown)?, file.as_ref())

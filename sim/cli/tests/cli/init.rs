@@ -80,8 +80,9 @@ fn a_refusal_leaves_nothing_behind() {
         ("init sql new/folder/a.toml --ci", "nothing was written: .github/"),
         ("init pipline", "choose one of topic, pipeline"),
         ("init topic queue", "must end in .toml"),
-        ("init --ci ${{secrets.A}}.toml", "a workflow cannot name"),
-        ("init --ci ../init-outside.toml", "is outside"),
+        ("init --ci ordrs.toml", "ordrs.toml does not exist"),
+        ("init topic --ci ${{secrets.A}}.toml", "a workflow cannot name"),
+        ("init topic --ci ../init-outside.toml", "is outside"),
     ] {
         let said = trial(&folder, 2, &Vec::from_iter(line.split(' ')));
         assert!(said.contains(why), "{line}: {said}");
@@ -99,7 +100,7 @@ fn a_workflow_goes_to_the_top_and_has_the_files_name_as_text() {
     let test = workflow("trial-app-mine.yml");
     assert!(test.contains("SCENARIO: \"./app/mine.toml\"\n") && test.contains("uses: ./trial/"), "{test}");
 
-    let said = trial(&top, 0, &["init", "--ci", "$(a) \"b.toml"]);
+    let said = trial(&top, 0, &["init", "topic", "--ci", "$(a) \"b.toml"]);
     assert!(said.ends_with("trial campaign '$(a) \"b.toml'\n"), "{said}");
     let campaign = workflow("trial---a---b.yml");
     assert!(campaign.contains(r#"SCENARIO: "./$(a) \"b.toml""#), "{campaign}");

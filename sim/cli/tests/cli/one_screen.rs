@@ -46,7 +46,8 @@ fn assert_screen(printed: &str, phrases: &[&str]) {
 #[test]
 fn a_red_run_shows_the_loss_its_cause_and_a_fix_that_works() {
     let folder = prepared("red");
-    let run = printed(&folder, "run s.toml --set workload.1.producer.acks=1", 1);
+    let run = printed(&folder, "run s.toml --set acks=1", 1);
+    expect_test::expect_file!["../golden/run-brief.txt"].assert_eq(&run);
     assert_screen(
         &run,
         &["s: FAIL (seed 1)", "lost", "WHY", "acks=1", "FIX", "acks=all", "--details", "repeat"],
@@ -89,7 +90,7 @@ fn every_kind_of_violation_is_named() {
 
     assert!(record.violation_groups().len() > run.matches("VIOLATION").count(), "{run}");
     for violation in &record.violations {
-        assert_screen(&run, &["VIOLATION", &violation.property, "KNOWN CAUSE", "--mend sixth-batch"]);
+        assert_screen(&run, &["VIOLATION", &violation.property, "KNOWN CAUSE", "--fix-bugs sixth-batch"]);
     }
 }
 

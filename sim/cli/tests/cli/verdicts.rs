@@ -278,6 +278,6 @@ fn the_scenario_that_a_nemesis_drew_repeats_its_run() {
 fn records_lost_with_acks_0_are_counted() {
     let crash = "[[fault]]\nat = '8s'\npause = 'broker-1'\nfor = '3s'\n[[fault]]\nat = '10s'\nkill = 'broker-1'\nfor = '1s'";
     let text = one_broker("15s", "", crash) + "config = { acks = 0 }";
-    assert_eq!(notes(&text), ["got lost without a promise of durability (acks=0)"]);
+    assert_eq!(notes(&text), ["got lost, which Kafka permits with acks=0"]);
     assert_eq!(run(&(text + "\n[expect]\nlost_max = 0")).verdict, Verdict::Fail);
 }

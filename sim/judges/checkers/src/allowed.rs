@@ -29,7 +29,7 @@ impl Allowed {
             by_acks[usize::from(offset != Offset::UNKNOWN)] += 1;
         }
         for (acks, lost) in by_acks.into_iter().enumerate() {
-            allowed.add(lost, format!("got lost without a promise of durability (acks={acks})"));
+            allowed.add(lost, format!("got lost, which Kafka permits with acks={acks}"));
         }
 
         allowed.add_unread(

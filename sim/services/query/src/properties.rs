@@ -57,7 +57,8 @@ pub const ALL: &[PropertyInfo] = &[
     PropertyInfo {
         property: FINAL_WINDOW,
         about: "With exactly-once, no window gets a second final result for a key. Kafka itself can reopen a \
-                session or sliding window, so a plan with those may repeat what its fold repeats; a note reports that.",
+                session or sliding window, so there a second result is allowed if the reference computation \
+                has it too. A note reports that.",
         source: "KIP-328",
     },
 ];

@@ -39,9 +39,9 @@ impl Secrets {
             words.extend(app.env.iter().map(|(name, value)| format!("{name}={value}")));
         }
         // The application inherits the environment, which is how CI servers pass secrets.
-        words.extend(
-            std::env::vars_os().map(|(name, value)| format!("{}={}", name.display(), value.display())),
-        );
+        // The shell's folders only look like passwords.
+        let inherited = std::env::vars_os().filter(|(name, _)| name != "PWD" && name != "OLDPWD");
+        words.extend(inherited.map(|(name, value)| format!("{}={}", name.display(), value.display())));
         words.extend(plan.reset.iter().chain(&plan.sink.command).cloned());
         match plan.inputs.last().map(|input| &input.route) {
             Some(Route::Command(script)) => words.push(script.clone()),

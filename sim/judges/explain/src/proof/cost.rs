@@ -27,7 +27,7 @@ const FIGURES: [Figure; 8] = [
     records(lost, |records| format!("it loses up to {records}")),
     records(RunRecord::unread_records, |records| format!("it leaves up to {records} unread")),
     records(duplicated, |records| format!("it duplicates up to {records}")),
-    records(|run| run.failed_records, |records| format!("producers then give up on as many as {records}")),
+    records(|run| run.failed_records, |records| format!("producers then fail to write up to {records}")),
     outage(write_outage_ns, |time| format!("writes then stop for up to {time}")),
     outage(group_outage_ns, |time| format!("consumers then stop for up to {time}")),
     records(|run| run.read_again_records, |records| format!("consumers then read up to {records} again")),
