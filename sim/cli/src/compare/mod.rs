@@ -6,7 +6,7 @@ mod runs;
 use anyhow::{Context, Result, bail, ensure};
 use trial_explain::Parting;
 use trial_reports::printed::Compared;
-use trial_reports::{Checked, Comparison, Side, check, compare_html, compare_text};
+use trial_reports::{Checked, Side, check, compare_html, compare_text};
 
 pub use self::args::CompareArgs;
 use self::runs::{are_repeatable, needs_running, runs};
