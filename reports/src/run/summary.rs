@@ -392,7 +392,9 @@ fn record_counts(out: &mut Summary, record: &RunRecord) {
 pub(super) fn remarks(out: &mut Summary, record: &RunRecord) {
     out.each("note", &record.remarks);
     out.each("default", &record.kinder_defaults);
-    out.each("allowed", record.notes.iter().map(|note| &note.what));
+    // Beside a broken promise, "allowed" would read as if the harm had not counted.
+let is_broken = record.promise.is_some() && record.verdict != Verdict::Pass;
+out.each(if is_broken { "note" } else { "allowed" }, record.notes.iter().map(|note| &note.what));
     out.each("failed", record.failures_in_words());
 }
 

@@ -114,7 +114,7 @@ fn why_keeps_the_proof_and_the_best_fix() {
 #[test]
 fn a_red_campaign_has_a_cause_and_a_fix() {
     let campaign = printed(&prepared("campaign"), "campaign s.toml --set acks=1 --seeds 3 --no-shrink", 1);
-    assert_screen(&campaign, &["s: FAIL", "why", "acks=1", "repeat", "fix", "acks=all", "--details"]);
+    assert_screen(&campaign, &["s: FAIL", "why", "acks=1", "fix", "acks=all", "repeat", "--details"]);
     assert!(!campaign.contains("\n  proof"), "{campaign}");
 }
 
