@@ -115,6 +115,7 @@ pub(super) fn leading_services(out: &mut Summary, record: &RunRecord) {
 pub(super) fn promise(out: &mut Summary, record: &RunRecord) {
     if let Some(promise) = &record.promise {
         out.line("promise", promise.in_words());
+        out.each("not checked", promise.not_checked());
         out.each("recovery", promise.recovery.as_ref().map(|it| it.in_words()));
     }
 }
@@ -393,8 +394,8 @@ pub(super) fn remarks(out: &mut Summary, record: &RunRecord) {
     out.each("note", &record.remarks);
     out.each("default", &record.kinder_defaults);
     // Beside a broken promise, "allowed" would read as if the harm had not counted.
-let is_broken = record.promise.is_some() && record.verdict != Verdict::Pass;
-out.each(if is_broken { "note" } else { "allowed" }, record.notes.iter().map(|note| &note.what));
+    let is_broken = record.promise.is_some() && record.verdict != Verdict::Pass;
+    out.each(if is_broken { "note" } else { "allowed" }, record.notes.iter().map(|note| &note.what));
     out.each("failed", record.failures_in_words());
 }
 

@@ -20,6 +20,9 @@ pub struct PromiseRecord {
     pub survive: Survive,
     /// The stages at which it was judged: (stage, promise).
     pub ends: Vec<(String, Terms)>,
+    /// The plain consumers among them whose promise forbids duplicates. They may still read a record again after a crash.
+    #[serde(default)]
+    pub may_read_again: Vec<String>,
     /// The longest time for which a fault kept a record waiting.
     pub recovery: Option<Recovery>,
     /// The settings that may have broken it.
@@ -46,6 +49,14 @@ impl PromiseRecord {
             format!("{}, up to {}", terms[0], listed(&names, NAMES_MAX))
         });
         Vec::from_iter(clauses).join("; ")
+    }
+
+    /// Says what a reader could wrongly take the promise to cover.
+    pub fn not_checked(&self) -> Option<String> {
+        let names = listed(&self.may_read_again, NAMES_MAX);
+        (!self.may_read_again.is_empty()).then(|| {
+            format!("{names} may process a record again after a crash; `trial test` checks that in your code")
+        })
     }
 
     /// Continues "pass, " for a run or a campaign in which only these `bugs` broke the promise.

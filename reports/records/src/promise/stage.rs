@@ -38,6 +38,8 @@ pub struct Stage {
     pub merges_repeats: bool,
     /// True if a repeated input changes its later results, as with a sum.
     pub adds_up: bool,
+    /// True if it is judged by the records that it can see, however often it reads them.
+    pub only_reads: bool,
     /// Its consumer group, whose lag the runner adds to `waits`.
     pub group: Option<String>,
     /// The periods in which a record waited for it: (from, to), in ns.

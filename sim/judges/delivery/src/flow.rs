@@ -17,7 +17,7 @@ use crate::Disturbances;
 /// The claim that rules out each kind of harm. Campaigns store these words.
 const CLAIMS: [(HarmKind, &str); 5] = [
     (HarmKind::Lost, "no record is lost"),
-    (HarmKind::Twice, "no record comes twice"),
+    (HarmKind::Twice, "no record is duplicated"),
     (HarmKind::Invented, "no aborted record is delivered"),
     (HarmKind::Changed, "no result changes"),
     (HarmKind::OutOfOrder, "records stay in order"),
@@ -50,6 +50,8 @@ pub struct Flow {
 pub struct Judgement {
     /// The ends, each with its promise.
     pub ends: Vec<(String, Terms)>,
+    /// The ends whose promise forbids duplicates, but whose repeated reads are not judged.
+    pub may_read_again: SortedSet<String>,
     /// The parts of the promises, each with the cluster in which it was broken, or else that of its end.
     pub claims: Vec<(usize, Expectation)>,
     /// The settings that may have broken them.
@@ -98,6 +100,10 @@ impl Flow {
             let stage = &self.stages[end].stage;
             let Some(terms) = stage.promise.or(file).filter(|it| it.delivery.is_some()) else { continue };
             judgement.ends.push((stage.name.clone(), terms));
+            if stage.only_reads && terms.forbid(HarmKind::Twice) {
+                judgement.may_read_again.insert(stage.name.clone());
+            }
+
             self.judge_records(end, terms, &mut judgement);
             self.judge_work(end, &mut judgement);
             self.judge_waits(end, terms, faults, &mut judgement);

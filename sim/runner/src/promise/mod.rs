@@ -39,7 +39,7 @@ impl AnyRun {
                 .for_each(|record| tolerate_unpromised(&self.scenario, record, &judgement.counted));
         }
 
-        let Judgement { ends, claims, weaknesses, recovery, unjudged, .. } = judgement;
+        let Judgement { ends, may_read_again, claims, weaknesses, recovery, unjudged, .. } = judgement;
         for (cluster, claim) in claims {
             records[cluster].expectations.push(claim);
         }
@@ -59,7 +59,9 @@ impl AnyRun {
                 .then(|| "no fault has tested the promise; `trial campaign` tries them".to_owned()),
         });
 
-        let promise = PromiseRecord { survive, ends, recovery, weaknesses, kafka_bugs: Vec::new() };
+        let may_read_again = Vec::from_iter(may_read_again);
+        let promise =
+            PromiseRecord { survive, ends, may_read_again, recovery, weaknesses, kafka_bugs: Vec::new() };
         records.iter_mut().for_each(|record| record.promise = Some(promise.clone()));
     }
 }

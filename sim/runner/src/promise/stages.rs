@@ -68,7 +68,9 @@ impl ClusterView<'_> {
                     (!is_set).then_some(SHARE_RESET)?
                 }
             };
-            Some(format!("{name} read records from before it joined; Kafka's {setting}=latest skips those"))
+            Some(format!(
+                "Trial started {name} at the earliest offset; with Kafka's default, {setting}=latest, it would have skipped records"
+            ))
         };
         self.teams()
             .into_iter()
@@ -173,7 +175,10 @@ impl ClusterView<'_> {
             Stage { name: team.name.clone(), group: team.group.clone(), promise, ..Stage::default() };
 
         match workload {
-            Workload::Consume(_) => self.add_reads(team, &mut stage),
+            Workload::Consume(_) => {
+                stage.only_reads = true;
+                self.add_reads(team, &mut stage);
+            }
             Workload::Share(it) => self.add_shared_reads(team, &it.group, &mut stage),
             Workload::Pipeline(_) => {
                 self.add_reads(team, &mut stage);

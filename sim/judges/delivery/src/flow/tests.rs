@@ -35,12 +35,12 @@ fn the_last_reader_answers_for_the_harm_that_its_promise_forbids() {
     assert_eq!(broken(&stages, "at-least-once"), "no record is lost on the way to reader");
     assert_eq!(
         broken(&stages, "at-most-once, ordered"),
-        "no record comes twice on the way to reader; records stay in order on the way to reader"
+        "no record is duplicated on the way to reader; records stay in order on the way to reader"
     );
 
     stages[1].stage.promise = "at-most-once".parse().ok();
     stages[2].stage.promise = "none".parse().ok();
-    assert_eq!(broken(&stages, "exactly-once"), "no record comes twice on the way to middle");
+    assert_eq!(broken(&stages, "exactly-once"), "no record is duplicated on the way to middle");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn an_aborted_record_is_a_mere_duplicate_only_if_it_is_written_again() {
     };
 
     assert_eq!(broken(&with_uncommitted(2), "at-least-once"), "");
-    assert_eq!(broken(&with_uncommitted(2), "exactly-once"), "no record comes twice on the way to reader");
+    assert_eq!(broken(&with_uncommitted(2), "exactly-once"), "no record is duplicated on the way to reader");
     assert_eq!(
         broken(&with_uncommitted(1), "at-least-once"),
         "no aborted record is delivered on the way to reader"

@@ -33,6 +33,9 @@ pub struct Evidence {
     /// The promise and the stages at which it was judged, in words; absent without a promise.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub promise: Option<String>,
+    /// What the promise does not cover, in words.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_checked: Option<String>,
     /// The runs with aimed faults.
     pub aimed: Vec<AimedRun>,
     /// The number of runs that had each kind of fault, without those in `aimed`.
@@ -118,6 +121,7 @@ impl Evidence {
         self.kinder_defaults.extend(run.kinder_defaults.iter().cloned());
         if let (None, Some(promise)) = (&self.promise, &run.promise) {
             self.promise = Some(format!("{}; {} may fail", promise.in_words(), promise.survive.in_words()));
+            self.not_checked = promise.not_checked();
         }
 
         match &entry.plan.aim {

@@ -76,6 +76,7 @@ impl CampaignSummary {
             let runs =
                 format!("{} and {}", counted(aimed, "aimed run"), counted(self.runs - aimed, "other run"));
             totals.push(total("promise", promise.clone(), None));
+            totals.extend(evidence.not_checked.clone().map(|limit| total("not checked", limit, None)));
             totals.push(total("tried", format!("{} in {runs}", counted(evidence.faults, "fault")), None));
         }
 
