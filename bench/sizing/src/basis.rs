@@ -27,7 +27,7 @@ pub(super) fn rests_on(
 ) -> Vec<String> {
     let window = precise_span(record.runs.first().map_or(0, |run| run.measured_ns));
     let method = format!(
-        "All figures are simulated, with burst credits spent and logs full; a run at the peak load measures \
+        "All figures are simulated, with burst credits spent and logs full; each run at the peak load is measured for \
          {window}, and adds typical stalls of disks and garbage collection. {ACCURACY} \
          The largest errors come at a cluster's limit. \
          docs/accuracy.md has the runs, and `trial calibrate` fits the model to your machines."
@@ -54,7 +54,7 @@ pub(super) fn rests_on(
         .collect()
 }
 
-/// Returns those notes of [`rests_on`] that can change what someone buys. The short answer repeats them as warnings.
+/// Returns the assumptions that can change what someone buys. The short answer has them as warnings.
 pub(super) fn doubts(
     question: &SizeQuestion,
     chosen: &Candidate,
@@ -66,6 +66,13 @@ pub(super) fn doubts(
             .into_iter()
             .flatten(),
     );
+
+    if chosen.tuning.reads_nearest() && question.demand.groups > 0 {
+        doubts.push(
+            "The price assumes that consumers read from a replica in their own zone (client.rack)."
+                .to_owned(),
+        );
+    }
 
     let simulated = record.cluster.simulated_brokers;
     if lacks_clients(question, chosen, simulated) {
@@ -79,7 +86,7 @@ pub(super) fn doubts(
 
 fn effort(search: &CandidateSearch) -> String {
     format!(
-        "Bounds and comparisons ruled out {}, and runs {} more.{}",
+        "Trial ruled out {} by calculation, and {} by simulation.{}",
         counted(search.ruled_out as u64, "cluster"),
         search.failures(),
         if search.complete { "" } else { " The search ended early, so a cheaper one may exist." }

@@ -310,8 +310,16 @@ fn restate(question: &SizeQuestion, record: &SizeRecord) -> String {
     };
 
     let count = demand.workload.as_ref().map(|_| format!(" in {}", counted(topics.len() as u64, "topic")));
+    // A list has these for each topic.
+    let usage = demand.workload.is_none().then(|| {
+        format!(
+            " The average is {:.0} % of that rate, read by {}.",
+            demand.average_share * 100.0,
+            counted(demand.groups.into(), "consumer group")
+        )
+    });
     format!(
-        "Asked: {}{}{}, plus {:.0} % headroom; records of {}{}, {} {} in {}, kept {kept}.",
+        "Asked: {}{}{}, plus {:.0} % headroom; records of {}{}, {} {} in {}, kept {kept}.{}",
         record.load(demand.rate),
         count.unwrap_or_default(),
         conditions(question),
@@ -321,5 +329,6 @@ fn restate(question: &SizeQuestion, record: &SizeRecord) -> String {
         replicas.unwrap_or_default(),
         if demand.replication_factor == 1 { "replica" } else { "replicas" },
         counted(demand.zones.into(), "zone"),
+        usage.unwrap_or_default()
     )
 }

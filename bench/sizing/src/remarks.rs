@@ -75,7 +75,7 @@ pub(super) fn guessed_ratio(question: &SizeQuestion, chosen: &Candidate) -> Opti
     let is_guess = question.demand.contents.made_up && question.demand.can_compress();
     (is_guess && chosen.tuning.codec() != Compression::None).then(|| {
         let percent = chosen.tuning.stored_percent(question);
-        format!("This holds only if your records shrink to {percent:.0} %, as made-up ones do; --payload measures yours.")
+        format!("This holds only if your records shrink to {percent:.0} %, as Trial's sample data does; --payload measures yours.")
     })
 }
 

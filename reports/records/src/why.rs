@@ -204,7 +204,7 @@ impl fmt::Display for Chain {
         f.write_str(&self.headline)?;
         self.steps.iter().try_for_each(|step| write!(f, "\n  - {}", step.what))?;
         if !self.explains.is_empty() {
-            write!(f, "\n  This concerns: {}.", self.explains.join("; "))?;
+            write!(f, "\n  The checks that this explains: {}.", self.explains.join("; "))?;
         }
         Ok(())
     }

@@ -81,11 +81,15 @@ fn capitalized(text: &str) -> String {
 fn returning(record: &SizeRecord) -> Option<String> {
     let run = &record.slow_restore()?.run;
     let remedy = match record.returning()? {
-        Returning::NeedsThrottle => "It holds with the throttle under \"After a failure\".",
+        Returning::NeedsThrottle => {
+            "The goal holds with the throttle that the report gives under \"After a failure\"."
+        }
         _ => "Bring brokers back outside the peak.",
     };
     let (casualty, outcome) = (run.state.casualty(), record.outcome(run));
-    Some(format!("The goal does not hold while {casualty} returns: the cluster {outcome}. {remedy}"))
+    Some(format!(
+        "The goal does not hold while {casualty} returns and catches up. The cluster then {outcome}. {remedy}"
+    ))
 }
 
 /// Names the largest saving and, if that is a guess, the largest that is none.
@@ -100,7 +104,7 @@ fn savings(all: &[Saving], basis: &str) -> Vec<String> {
         return Vec::from_iter(sure("Largest"));
     }
     let guess = format!(
-        "Largest saving: {}, if your records shrink as made-up ones do (--payload measures yours).",
+        "Largest saving: {}, if your records compress as well as Trial's sample data (--payload measures yours).",
         words(largest)
     );
     [guess].into_iter().chain(sure("Next")).collect()

@@ -61,7 +61,9 @@ fn headroom(record: &SizeRecord) -> Tile {
         .or(record.throughput_headroom)
         .filter(|beyond| *beyond > headroom)
         .map(headroom_words);
-    note.extend(beyond.filter(|beyond| *beyond != value).map(|beyond| format!("; with {disks}, {beyond}")));
+    note.extend(
+        beyond.filter(|beyond| *beyond != value).map(|beyond| format!("; {disks} would give {beyond}")),
+    );
     Tile::new("Headroom", value, note)
 }
 

@@ -41,7 +41,10 @@ const GROUPS: [(&str, &[Listed]); 6] = [
     (
         "Size and measure a cluster",
         &[
-            ("size", "rate size retention groups p99 survive budget brokers machine provider bootstrap"),
+            (
+                "size",
+                "rate average size retention groups p99 survive budget brokers machine provider bootstrap",
+            ),
             (
                 "bench",
                 "bootstrap command-config brokers machine rate size payload acks codec p99 duration on parts",

@@ -7,8 +7,7 @@ use trial_text::format::precise_span;
 use super::{assignments, paragraph, table, time};
 use crate::{Interruption, Restore, Returning, SizeRecord, duration};
 
-const EXTRAPOLATED: &str =
-    "The times until all replicas are back are extrapolated from each broker's gain on the peak load.";
+const EXTRAPOLATED: &str = "The time until all replicas are back is extrapolated from how fast a broker catches up under the peak load.";
 const SLOW_RESTORE: &str =
     "While replicas catch up, p99 is above the goal. Bring brokers back outside the peak.";
 

@@ -22,9 +22,9 @@ pub fn print(campaign: &Campaign, is_stopped: bool) {
     say!("{}: {verdict} {}", summary.scenario, summary.extent());
 
     // Beside a failure, the commands of runs that passed would push its cause off the screen.
-let has_commands = summary.groups.is_empty() || out::length() == Length::Full;
-for Total { label, text, repeat } in summary.totals() {
-let repeat = if has_commands { repeat } else { None };
+    let has_commands = summary.groups.is_empty() || out::length() == Length::Full;
+    for Total { label, text, repeat } in summary.totals() {
+        let repeat = if has_commands { repeat } else { None };
         out::shrunk::print_lines(label, &Vec::from_iter(text.lines().chain(repeat).map(str::to_owned)));
     }
     say!("  results       {}", campaign.folder().display());
@@ -76,8 +76,10 @@ fn print_group(group: &FailureGroup, folder: &Path, is_whole: bool) {
         }
         (None, Some(example)) => {
             out::shrunk::print_causes(&example.finding);
-            if is_whole { out::shrunk::print_cures(&example.finding); }
-say!("  repeat        {}", example.repeat);
+            if is_whole {
+                out::shrunk::print_cures(&example.finding);
+            }
+            say!("  repeat        {}", example.repeat);
         }
         (None, None) => say!("  repeat        {}", group.repeat),
     }

@@ -12,12 +12,14 @@ use super::{length, say};
 /// Prints the reasons, the size and the command of a shrunk case.
 pub fn print(saved: &Saved, folder: &Path) {
     print_causes(&saved.finding);
-print_cures(&saved.finding);
+    print_cures(&saved.finding);
 
     let limit = if saved.exhausted { "; a higher --shrink-runs may get further" } else { "" };
     say!("  shrunk from   {}", saved.before);
     say!("  to            {} (in {}{limit})", saved.after, counted(saved.runs.into(), "run"));
-    if length() == Length::Full { say!("  folder        {}", folder.display()); }
+    if length() == Length::Full {
+        say!("  folder        {}", folder.display());
+    }
     say!("  repeat        {}", saved.repeat);
     match &saved.repeat_without_session {
         Some(command) => say!("  or            {command}"),
@@ -26,7 +28,7 @@ print_cures(&saved.finding);
         }
         None => {}
     }
-    
+
     if saved.before.inputs == 0 {
         say!("  confirm       {}", crate::real::confirm_command(folder));
     }

@@ -31,7 +31,8 @@ Examples:
 
 The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in INSTANCE.
 In its arguments and in --env, {bootstrap}, {instance} and {dir} are replaced.
-Exit codes: 0 it kept its promise, 1 it broke it or got stuck, 2 bad input, no verdict, or reservations with --strict.")]
+Exit codes: 0 it kept its promise, 1 it broke it or got stuck, 2 bad input, no verdict, or reservations with --strict.
+A stall that a known limit of the client library explains is listed under `not checked`, and does not fail the test.")]
 pub struct TestArgs {
     /// A scenario with the cluster, more faults, or an [[app]] that these flags override; or a Compose file.
     /// [default: three brokers, or trial.toml if there is no command]

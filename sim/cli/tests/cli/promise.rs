@@ -100,7 +100,7 @@ fn services_account_for_their_records() {
     sql.expect(
         &format!("{CAMPAIGN} 2 --set processing.guarantee=at_least_once"),
         1,
-        &["no record comes twice"],
+        &["no record is duplicated"],
     );
 
     let cdc = Design::new("cdc", &[include_str!("../../../../scenarios/designs/cdc.toml")]);
@@ -115,7 +115,7 @@ fn services_account_for_their_records() {
 #[test]
 fn a_promise_brings_kafkas_defaults_and_a_reader_can_have_its_own() {
     let design = Design::new("defaults", &[CLUSTER, LATE_READER]);
-    design.expect("run s.toml", 0, &["Kafka's auto.offset.reset=latest skips those"]);
+    design.expect("run s.toml", 0, &["auto.offset.reset=latest, it would have skipped"]);
 
     Design::new("misplaced", &[CLUSTER, "survive = 'zone'"]).expect(
         "run s.toml",
@@ -172,4 +172,31 @@ fn a_time_limit_ends_an_endless_campaign_without_a_plain_pass() {
         2,
         &["--time-limit left time for"],
     );
+}
+
+#[test]
+fn a_pass_says_that_a_plain_reader_may_repeat_its_work() {
+    let design = Design::new("plain-reader", &[include_str!("../../src/init/templates/pipeline.toml")]);
+    for line in ["run s.toml", &format!("{CAMPAIGN} 1")] {
+        design.expect(line, 0, &["not checked   group mailer may process a record again"]);
+    }
+}
+
+#[test]
+fn skipping_every_record_is_no_fix() {
+    let unreadable = r#"
+        promise = "at-least-once"
+        duration = "15s"
+        cluster = { nodes = 3 }
+        topic = [{ name = "orders", partitions = 1, replication_factor = 3 }]
+        workload = [{ kind = "produce", topic = "orders", rate = "2/s" }]
+        table = [{ name = "orders", key = "id" }]
+        [[connector]]
+        name = "ledger"
+        [connector.config]
+        "connector.class" = "io.debezium.connector.jdbc.JdbcSinkConnector"
+        "connection.url" = "jdbc:postgresql://warehouse/warehouse"
+        topics = "orders"
+    "#;
+    Design::new("skipping", &[unreadable]).expect("why s.toml", 0, &["No change that was tried prevents it"]);
 }

@@ -103,7 +103,9 @@ fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Str
         }
         _ if plan.drive() == Drive::Itself => format!("whether an acknowledged record is {harms}"),
         Comparison::Values | Comparison::Ids => {
-            format!("{inputs} by id: whether one is {harms}, or an output invented")
+            format!(
+                "Trial followed {inputs} by id, and looked for any that were {harms}, and for outputs without an input"
+            )
         }
         Comparison::Outputs => format!("all outputs of {inputs}: whether one is {harms}, or invented"),
         Comparison::Table => {

@@ -235,7 +235,7 @@ pub(crate) fn workloads(
         loads.push(format!("assumed a load of {rate} records/s on {}", first_few(&assumed)));
     }
     cluster.notes.push(format!(
-        "{}, with at most {MEMBERS_MAX} consumers per group and topic; clients have Kafka's defaults, but without a promise they read from the earliest offset",
+        "{}, with at most {MEMBERS_MAX} consumers per group and topic; clients have Kafka's defaults, except auto.offset.reset=earliest until you set `promise`",
         loads.join("; ")
     ));
     let idle: Vec<String> =

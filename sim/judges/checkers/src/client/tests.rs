@@ -134,7 +134,7 @@ fn detects_an_unseen_record() {
     fires(
         Property::UnseenAfterHeal,
         &[invoked(0), acked(0, 3)],
-        "record 0 of producer 0 was acknowledged at orders-0 offset 3; consumers read only what is before offset 0",
+        "record 0 of producer 0 was acknowledged at orders-0 offset 3; no consumer got past offset 0",
     );
 }
 

@@ -36,7 +36,7 @@ impl ClientProperty for Unseen {
                 Scope::Clients(name),
                 at,
                 vec![format!(
-                    "record {} of producer {} was acknowledged at {name} offset {offset}; consumers read only what is before offset {}",
+                    "record {} of producer {} was acknowledged at {name} offset {offset}; no consumer got past offset {}",
                     id.sequence, id.producer, partition.read_to
                 )],
             );

@@ -10,7 +10,7 @@
 
 use std::rc::Rc;
 
-use trial_records::{CauseRole, Cure, CutShort, ReservationKind, RunEdit, RunRecord, SuspectKind};
+use trial_records::{CauseRole, Cure, CutShort, ReservationKind, RunEdit, RunRecord, Subject, SuspectKind};
 use trial_sorted::Sort;
 
 use super::causes::Investigation;
@@ -363,8 +363,9 @@ impl Search<'_, '_> {
         let is_price = change.trades_safety
             && !shirks(before, after)
             && after.violations.iter().all(|it| it.cause.is_some());
-        let is_sound =
-            !self.harm.breaks_otherwise(before, after) && new_violations(before, after).next().is_none();
+        let is_sound = !self.harm.breaks_otherwise(before, after)
+            && new_violations(before, after).next().is_none()
+            && !breaks_promise(before, after);
         self.harm.size(after) <= size_max && !self.harm.keeps_red(after) && (is_price || is_sound)
     }
 
@@ -383,11 +384,14 @@ impl Search<'_, '_> {
         let alike = if others.light.is_some() { 1 } else { runs.len() };
         let mut costs = costs(&[(&before[..alike], &after[..alike]), (&before[alike..], &after[alike..])]);
         costs.extend(change.prices.iter().map(|price| (*price).to_owned()));
-        costs.extend(dodges_fault(original, &runs[0]).then(|| "an aimed fault then never fires".to_owned()));
+        costs.extend(dodges_fault(original, &runs[0]).then(|| {
+            "the request that a fault waits for is then never sent, so check the change with a campaign"
+                .to_owned()
+        }));
         costs.dedup();
         let cost = match (costs.is_empty(), change.trades_safety) {
             (true, true) => "the risk did not strike in these runs".to_owned(),
-            (true, false) => "no drawback was measured".to_owned(),
+            (true, false) => "nothing that was measured got worse".to_owned(),
             (false, _) => costs.join("; "),
         };
 
@@ -412,6 +416,21 @@ impl Search<'_, '_> {
             command: None,
         }
     }
+}
+
+/// Returns true if records are harmed in a way that the promise forbids, and were not before. Skipping every record
+/// that stops a connector is no fix.
+fn breaks_promise(before: &RunRecord, after: &RunRecord) -> bool {
+    let was_kept = |claim: &str| {
+        before.expectations.iter().any(|it| it.met && it.subject == Subject::Promise && it.what == claim)
+    };
+
+    // A longer wait is reported as the cost of a fix.
+    let mut broken = after
+        .expectations
+        .iter()
+        .filter(|it| !it.met && !matches!(it.subject, Subject::LongestOutage | Subject::WriteOutage));
+    broken.any(|it| was_kept(&it.what))
 }
 
 /// Returns true if a fault's request no longer comes.

@@ -291,7 +291,7 @@ impl<'a> Harm<'a> {
         match &self.trouble {
             _ if self.is_loss() => "no record is lost".to_owned(),
             Trouble::Violation { .. } if self.is_about_availability() => "everything recovers".to_owned(),
-            Trouble::Violation { property } => format!("the check {property} holds"),
+            Trouble::Violation { property } => format!("the check {property} passes"),
             Trouble::Unmet { what } => format!("\"{what}\" holds"),
             Trouble::Lag { .. } => "the lag stays within its bound".to_owned(),
             Trouble::Duplicated => "no record is duplicated".to_owned(),

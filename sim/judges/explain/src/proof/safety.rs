@@ -110,7 +110,7 @@ pub(super) fn price(name: &str, from: &str, to: &str) -> Option<&'static str> {
         true if name.contains("retention") => "it takes more disk space",
         false if name.contains("retention") => "records are deleted sooner",
         true if name.contains("memory") => "it takes more memory",
-        true if detects_failures => "a real failure is noticed later",
+        true if detects_failures => "a process that really hangs or dies is then noticed later",
         false if detects_failures => "a slow peer is more easily taken for a dead one",
         _ => return None,
     })

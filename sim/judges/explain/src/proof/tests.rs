@@ -152,7 +152,7 @@ fn only_what_the_harm_needs_is_a_cause() {
     );
     assert_eq!(
         why.cures.unwrap()[0].what,
-        "With acks=all, no record is lost in 6 of 6 seeds; no drawback was measured."
+        "With acks=all, no record is lost in 6 of 6 seeds; nothing that was measured got worse."
     );
 }
 
@@ -280,7 +280,7 @@ fn a_clear_case_takes_five_other_seeds_and_leaves_unlikely_suspects_untried() {
         !sets(run, "acks=all")
     });
 
-    assert!(proof(&why).causes[0].evidence.contains("in 5 of 5 other seeds before this change, and in none"));
+    assert!(proof(&why).causes[0].evidence.contains("in 5 of 5 other seeds too, and in none of them"));
     assert_eq!(runs.borrow().iter().map(|run| run.seed).max(), Some(6));
     assert!(!runs.borrow().iter().any(|run| sets(run, "linger.ms=unset")));
 }

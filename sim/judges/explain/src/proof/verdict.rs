@@ -191,7 +191,7 @@ impl Investigation<'_> {
                     .map(|it| format!(" To save time, all those runs were made {}.", it.lightening.phrase))
                     .unwrap_or_default();
                 format!(
-                    "{presence} in {before} of {worlds} {family} before this change, and in {after} after it.{rest}{load}"
+                    "{presence} in {before} of {worlds} {family} too, and in {after} of them with this change.{rest}{load}"
                 )
             }
         };

@@ -203,7 +203,7 @@ impl GroupAnalysis<'_> {
 
             for period in waits.filter(|period| period.length() > STALL_MIN) {
                 let what = format!(
-                    "rebalance: the group waited for {}, which was busy with its records and may be so for \
+                    "rebalance: the group waited for {}, which was still processing records; it waits for up to \
                      max.poll.interval.ms",
                     self.analysis.host(*host).name
                 );

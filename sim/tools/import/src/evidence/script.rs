@@ -151,16 +151,19 @@ impl Script<'_> {
 
         let mut why = Vec::new();
         if !others.is_empty() {
-            why.push(Vec::from_iter(others.iter().map(|kind| format!("or {}", kind.key()))).join(" "));
+            why.push(
+                Vec::from_iter(others.iter().map(|kind| format!("{} would look the same", kind.key())))
+                    .join("; "),
+            );
         }
         for (source, label) in
             [(Source::MetadataLog, "the metadata log"), (Source::ServerLogs, "the servers' logs")]
         {
             let signs =
                 Vec::from_iter(fault.grounds.iter().filter(|(it, _)| *it == source).map(|(_, sign)| *sign));
-            why.extend((!signs.is_empty()).then(|| format!("from {label}: {}", signs.join(", "))));
+            why.extend((!signs.is_empty()).then(|| format!("evidence in {label}: {}", signs.join(", "))));
         }
-        why.extend((!guesses.is_empty()).then(|| format!("guessed: {}", guesses.join(", "))));
+        why.extend((!guesses.is_empty()).then(|| format!("Trial had to guess {}", guesses.join(" and "))));
         why.extend((fault.at < at).then(|| format!("it began at {}", date_time(fault.at))));
         why.extend(until.is_none().then(|| match fault.until {
             Some(end) if is_lasting => format!("it lasted until {}, after the run", date_time(end)),

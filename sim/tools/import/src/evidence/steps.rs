@@ -25,7 +25,7 @@ impl Script<'_> {
             for (_, step) in moment {
                 match (step, self.operation(step, left_out)) {
                     (Step::ElectPreferred { .. }, Some((key, value))) => {
-                        let why = "from the metadata log: a preferred election that no timer explains";
+                        let why = "evidence in the metadata log: a preferred election that no timer explains";
                         self.lines.push((at, format!("{key} {value} ({why})")));
                         self.outline
                             .sections
