@@ -64,8 +64,14 @@ class Page:
         return choices[:1] if len(choices) == 2 and choices[0].get("items") == choices[1] else choices
 
     def forms(self, schema: Schema) -> list[Schema]:
-        """Lists the choices that are objects with keys, and that no reference names."""
-        return [choice for choice in self.choices(schema) if "properties" in choice]
+        """Lists the choices that are objects with keys of their own. A variant may have only its tag, and refer to its other keys."""
+        forms = []
+        for choice in self.choices(schema):
+            if "properties" in choice:
+                rest = self.target(choice)
+                required = list(dict.fromkeys(choice.get("required", []) + rest.get("required", [])))
+                forms.append(choice | {"properties": choice["properties"] | rest["properties"], "required": required})
+        return forms
 
     def link(self, schema: Schema, path: str, is_item: bool) -> str:
         """Links to the section of an object, and orders that section if it is new."""
@@ -87,7 +93,7 @@ class Page:
             return " or ".join(map(literal, schema.get("enum", [schema.get("const")])))
 
         if self.choices(schema):
-            others = [self.type_of(choice, path, is_item) for choice in self.choices(schema) if choice not in self.forms(schema)]
+            others = [self.type_of(choice, path, is_item) for choice in self.choices(schema) if "properties" not in choice]
             names = [self.link(schema, path, is_item), *others] if self.forms(schema) else others
         else:
             types = schema.get("type", "any")

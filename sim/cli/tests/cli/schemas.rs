@@ -29,10 +29,22 @@ fn printed(folder: &Path, line: &str) -> Value {
 fn closed(name: &str) -> Validator {
     let mut schema = printed(Path::new("."), &format!("manual schema {name}"));
     schema["unevaluatedProperties"] = false.into();
-    for object in schema["$defs"].as_object_mut().unwrap().values_mut() {
-        object["unevaluatedProperties"] = false.into();
-    }
+    close_references(&mut schema);
     jsonschema::validator_for(&schema).unwrap()
+}
+
+/// Closes each object where it is used, because a variant adds its tag beside the reference.
+fn close_references(schema: &mut Value) {
+    match schema {
+        Value::Object(keywords) => {
+            keywords.values_mut().for_each(close_references);
+            if keywords.contains_key("$ref") {
+                keywords.insert("unevaluatedProperties".to_owned(), false.into());
+            }
+        }
+        Value::Array(choices) => choices.iter_mut().for_each(close_references),
+        _ => {}
+    }
 }
 
 #[track_caller]
