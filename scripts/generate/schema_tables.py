@@ -59,7 +59,7 @@ class Page:
         return self.target(found) | {key: schema[key] for key in ("type", "title") if key in schema}
 
     def choices(self, schema: Schema) -> list[Schema]:
-        choices: list[Schema] = schema.get("oneOf", schema.get("anyOf", []))
+        choices: list[Schema] = schema.get("oneOf") or schema.get("anyOf") or []
         # In a scenario, one item may stand for any list. The page says that once.
         return choices[:1] if len(choices) == 2 and choices[0].get("items") == choices[1] else choices
 
@@ -129,7 +129,8 @@ class Page:
             if field.get("deprecated"):
                 continue
 
-            about = field.get("description", "")
+            # A service's list has no description but that of its entries.
+            about = field.get("description") or self.target(field.get("anyOf", [field])[-1]).get("description", "")
             default = "required" if key in required else literal(field["default"]) if "default" in field else ""
             if stated := STATED_DEFAULT.search(about):
                 default, about = stated[1], about[:stated.start()]
