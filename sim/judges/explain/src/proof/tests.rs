@@ -326,7 +326,7 @@ fn a_light_load_neither_makes_nor_hides_a_cause() {
     assert!(only_in_full.cures.unwrap()[0].what.contains("in 6 of 6 seeds;"));
 
     let (needs_load, _) = explain_heavy_loss(|run| !sets(run, "acks=all") && !is_light(run));
-    assert!(proof(&needs_load).causes[0].evidence.ends_with("and in none after it."));
+    assert!(proof(&needs_load).causes[0].evidence.ends_with("and in none of them with this change."));
 }
 
 #[test]
