@@ -84,7 +84,7 @@ fn id(option: &RunOption) -> &'static str {
 fn flag(option: &RunOption) -> Arg {
     let flag = Arg::new(id(option)).long(id(option)).help(option.help).hide(option.help.is_empty());
     // Its name up to release 0.4.0.
-    let flag = if option.flag == MEND.flag { flag.alias("mend") } else { flag };
+    let flag = if option.flag == MEND.flag { flag.visible_alias("mend") } else { flag };
     let set = option.set;
     let checked = move |text: &str| set(&mut RunSpec::default(), text).map(|()| text.to_owned());
 

@@ -70,7 +70,7 @@ pub struct RunArgs {
     #[command(flatten)]
     pub link: super::link::LinkArgs,
     /// Take record values from this text file instead of the built-in text.
-    #[arg(long = "payload", alias = "corpus", value_name = "FILE")]
+    #[arg(long = "payload", visible_alias = "corpus", value_name = "FILE")]
     pub corpus: Option<PathBuf>,
     /// Start the scenario's [[app]], and judge it under the scenario's faults as `trial test` does.
     #[arg(long)]

@@ -113,7 +113,10 @@ fn flags_exist() {
             let help = helps.entry(command.to_owned()).or_insert_with(|| printed(&folder, &arguments));
 
             let declares = |line: &str| line.trim_start().split([' ', ',', '[']).take(3).any(|it| it == flag);
-            assert!(help.lines().any(declares), "{}: {line}", release.commit);
+            // A renamed flag stands among the aliases of its new name.
+            let aliases = help.split("[alias").skip(1).filter_map(|rest| rest.split(']').next());
+            let is_alias = aliases.flat_map(|list| list.split([' ', ',', '\n'])).any(|it| it == flag);
+            assert!(help.lines().any(declares) || is_alias, "{}: {line}", release.commit);
         }
     }
 }
