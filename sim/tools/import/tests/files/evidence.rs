@@ -48,7 +48,11 @@ fn the_metadata_log_alone_tells_the_faults_apart() {
     assert_eq!(faults(&scenario), "kill = broker-1; pause = broker-2; kill = broker-3");
     assert_has(
         &scenario,
-        &["# or partition; from the metadata log", "controller = \"broker-3\"", "![[admin]]"],
+        &[
+            "# partition would look the same; evidence in the metadata log",
+            "controller = \"broker-3\"",
+            "![[admin]]",
+        ],
     );
 
     let mixed = import(&[("a.gz", DEDICATED), ("b.gz", COMBINED)], &ImportOptions::default());
