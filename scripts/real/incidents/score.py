@@ -56,8 +56,8 @@ def faults(text: str) -> list[Step]:
     steps = []
     for fault, source in zip(tomllib.loads(text).get("fault", []), re.split(r"(?m)^\[\[fault\]\]", text)[1:], strict=True):
         (kind,) = fault.keys() - NOT_KINDS
-        others = re.search(r"# or ([a-z_ ]+);", source.partition("\n[")[0])
-        kinds = [kind, *(others[1].split(" or ") if others else [])]
+        others = re.findall(r"([a-z_]+) would look the same", source.partition("\n[")[0])
+        kinds = [kind, *others]
         steps += [Step(seconds(fault["at"]), kinds, host) for host in hosts(fault[kind])]
     return steps
 
