@@ -9,7 +9,7 @@ score = runpy.run_path(str(Path(__file__).resolve().parents[1] / "real/incidents
 
 KILL = '[[fault]]\nat = "9500ms"\nkill = "broker-1"\n'
 CUT = '[[fault]]\nat = "20s"\npartition = { around = ["broker-2"] }\n'
-PAUSE = '[[fault]]\nat = "20s"  # or partition; from the log\npause = "broker-2"\n'
+PAUSE = '[[fault]]\nat = "20s"  # partition would look the same; from the log\npause = "broker-2"\n'
 STEP = '[[admin]]\nat = "1m"\nadd_partitions = { orders = 4 }\n'
 
 
@@ -21,8 +21,8 @@ STEP = '[[admin]]\nat = "1m"\nadd_partitions = { orders = 4 }\n'
         (KILL + CUT.replace('around = ["broker-2"]', 'between = ["broker-2", ["broker-1"]]') + STEP, ["missed", "invented"]),
         (KILL + KILL + CUT + STEP, ["invented"]),
         (KILL.replace("-1", "-3") + CUT + STEP, ["missed", "invented"]),
-        (KILL + PAUSE.replace("or partition; ", "") + STEP, ["missed", "invented"]),
-        (KILL + PAUSE.replace(";", " or kill;") + STEP, ["vague"]),
+        (KILL + PAUSE.replace("partition would look the same; ", "") + STEP, ["missed", "invented"]),
+        (KILL + PAUSE.replace(";", "; kill would look the same;") + STEP, ["vague"]),
         (KILL + CUT + STEP.replace("1m", "15s"), ["out_of_order"]),
     ],
 )
