@@ -200,3 +200,24 @@ fn skipping_every_record_is_no_fix() {
     "#;
     Design::new("skipping", &[unreadable]).expect("why s.toml", 0, &["No change that was tried prevents it"]);
 }
+
+#[test]
+fn the_assumed_isolation_of_a_second_stage_is_a_warning() {
+    let first = include_str!("../../src/init/templates/pipeline.toml");
+    let second = r#"
+        [[topic]]
+        name = "ledger"
+        partitions = 3
+        replication_factor = 3
+        [[workload]]
+        kind = "pipeline"
+        from = "invoices"
+        to = "ledger"
+        group = "booker"
+    "#;
+    let design = Design::new("two-stages", &[first, second]);
+    design.expect(&format!("{CAMPAIGN} 1"), 0, &["Trial assumes that pipeline booker"]);
+
+    let stated = design.expect("run s.toml --set isolation.level=read_committed", 0, &[]);
+    assert!(!stated.contains("Trial assumes"), "{stated}");
+}
