@@ -99,13 +99,20 @@ impl Scenario {
         actors
     }
 
-    /// Gives the workloads Kafka's `auto.offset.reset`.
+    /// Gives the workloads Kafka's `auto.offset.reset` and `isolation.level`.
     ///
     /// A pipeline that is there before its input is taken to have run before, and so to have offsets. The default
     /// could reach it only through new partitions.
     pub(crate) fn adopt_promise(&mut self) {
         self.has_promise = true;
         for workload in self.workloads.iter_mut().map(|it| it.get_mut()) {
+            if let Workload::Pipeline(entry) = workload
+                && entry.semantics == Promise::ExactlyOnce
+            {
+                let level = Value::Text("read_uncommitted".to_owned());
+                entry.consumer.entry("isolation.level".to_owned()).or_insert(level);
+            }
+
             let grows =
                 |topic| self.admin.iter().any(|step| step.get_ref().add_partitions.contains_key(topic));
             let config = match workload {

@@ -42,11 +42,11 @@ pub struct Recovery {
 }
 
 impl PromiseRecord {
-    /// Says what was promised to whom, as in `exactly-once up to group mailer`.
+    /// Says what was promised to whom, as in `exactly-once, on the way to group mailer`.
     pub fn in_words(&self) -> String {
         let clauses = self.ends.chunk_by(|(_, a), (_, b)| a == b).map(|alike| {
             let (names, terms): (Vec<String>, Vec<Terms>) = alike.iter().cloned().unzip();
-            format!("{}, up to {}", terms[0], listed(&names, NAMES_MAX))
+            format!("{}, on the way to {}", terms[0], listed(&names, NAMES_MAX))
         });
         Vec::from_iter(clauses).join("; ")
     }
@@ -55,7 +55,7 @@ impl PromiseRecord {
     pub fn not_checked(&self) -> Option<String> {
         let names = listed(&self.may_read_again, NAMES_MAX);
         (!self.may_read_again.is_empty()).then(|| {
-            format!("{names} may process a record again after a crash; `trial test` checks that in your code")
+            format!("the code of {names}, which reads some records again after a crash; `trial test` checks such code")
         })
     }
 

@@ -219,7 +219,7 @@ fn search(args: &CampaignArgs, campaign: &mut Campaign, pool: &mut Pool, status:
     let mut announced = 0;
     let progress = &mut |summary: &CampaignSummary| {
         for FailureGroup { seeds, failure, repeat, .. } in &summary.groups[announced..] {
-            status.announce(&format!("seed {}: {failure}; repeat: {repeat}", seeds[0]));
+            status.announce(&format!("seed {} failed ({failure}); repeat: {repeat}", seeds[0]));
         }
         announced = summary.groups.len();
         status.show(format!("{}{total} runs, {} failed", summary.runs, summary.failed));

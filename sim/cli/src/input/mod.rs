@@ -1,7 +1,6 @@
 //! Loads the scenarios and files named on the command line.
 
 pub mod duration;
-mod isolation;
 pub mod past_run;
 pub mod recipe;
 
@@ -93,10 +92,6 @@ pub fn parse_with_notes(
     if !matches!(source, ScenarioSource::Catalog(_)) {
         // A setting that does not fit is reported when it is applied, and so are the notes that it brings.
         let changed = (!set.is_empty()).then(|| scenario.with_settings(set).ok()).flatten();
-        for warning in isolation::warnings(changed.as_ref().unwrap_or(&scenario)) {
-            complain!("warning: {}: {warning}", source.file_name());
-        }
-
         let lasting = changed.map(|changed| changed.notes());
         for note in scenario.notes().iter().filter(|note| lasting.as_ref().is_none_or(|it| it.contains(note)))
         {

@@ -129,7 +129,7 @@ fn a_promise_brings_kafkas_defaults_and_a_reader_can_have_its_own() {
     design.expect(
         &format!("{promised} --set workload.2.promise=at-most-once"),
         0,
-        &["at-most-once, up to group late"],
+        &["at-most-once, on the way to group late"],
     );
 }
 
@@ -178,7 +178,7 @@ fn a_time_limit_ends_an_endless_campaign_without_a_plain_pass() {
 fn a_pass_says_that_a_plain_reader_may_repeat_its_work() {
     let design = Design::new("plain-reader", &[include_str!("../../src/init/templates/pipeline.toml")]);
     for line in ["run s.toml", &format!("{CAMPAIGN} 1")] {
-        design.expect(line, 0, &["not checked   group mailer may process a record again"]);
+        design.expect(line, 0, &["not checked   the code of group mailer, which reads some"]);
     }
 }
 
@@ -202,7 +202,7 @@ fn skipping_every_record_is_no_fix() {
 }
 
 #[test]
-fn the_assumed_isolation_of_a_second_stage_is_a_warning() {
+fn a_second_stage_that_forgets_its_isolation_level_is_red() {
     let first = include_str!("../../src/init/templates/pipeline.toml");
     let second = r#"
         [[topic]]
@@ -216,8 +216,6 @@ fn the_assumed_isolation_of_a_second_stage_is_a_warning() {
         group = "booker"
     "#;
     let design = Design::new("two-stages", &[first, second]);
-    design.expect(&format!("{CAMPAIGN} 1"), 0, &["Trial assumes that pipeline booker"]);
-
-    let stated = design.expect("run s.toml --set isolation.level=read_committed", 0, &[]);
-    assert!(!stated.contains("Trial assumes"), "{stated}");
+    design.expect(&format!("{CAMPAIGN} 5"), 1, &["isolation.level=read_uncommitted"]);
+    design.expect(&format!("{CAMPAIGN} 5 --set isolation.level=read_committed"), 0, &[]);
 }

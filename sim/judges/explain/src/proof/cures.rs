@@ -385,8 +385,7 @@ impl Search<'_, '_> {
         let mut costs = costs(&[(&before[..alike], &after[..alike]), (&before[alike..], &after[alike..])]);
         costs.extend(change.prices.iter().map(|price| (*price).to_owned()));
         costs.extend(dodges_fault(original, &runs[0]).then(|| {
-            "the request that a fault waits for is then never sent, so check the change with a campaign"
-                .to_owned()
+            "one of the faults no longer strikes then, so confirm this fix with a campaign".to_owned()
         }));
         costs.dedup();
         let cost = match (costs.is_empty(), change.trades_safety) {

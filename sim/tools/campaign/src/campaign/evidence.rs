@@ -33,7 +33,7 @@ pub struct Evidence {
     /// The promise and the stages at which it was judged, in words; absent without a promise.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub promise: Option<String>,
-    /// What the promise does not cover, in words.
+    /// The limits of the promise, in words.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_checked: Option<String>,
     /// The runs with aimed faults.

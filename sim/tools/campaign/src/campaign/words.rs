@@ -143,7 +143,7 @@ impl CampaignSummary {
             Vec::from_iter(tolerated.map(|(cause, runs)| format!("{cause} in {}", counted(*runs, "run"))));
         if !tolerated.is_empty() {
             let text = format!(
-                "Kafka's known {} {}.\nThat failed no run: nothing was damaged, or the scenario allows the damage.",
+                "Kafka's known {} {}.\nNo run failed for that reason, because none had damage that the scenario forbids.",
                 if tolerated.len() == 1 { "problem" } else { "problems" },
                 listed(&tolerated, usize::MAX)
             );
