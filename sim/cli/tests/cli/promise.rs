@@ -104,7 +104,7 @@ fn services_account_for_their_records() {
     );
 
     let cdc = Design::new("cdc", &[include_str!("../../../../scenarios/designs/cdc.toml")]);
-    cdc.expect("run s.toml --strict", 0, &["exactly-once, up to connector sink"]);
+    cdc.expect("run s.toml --strict", 0, &["exactly-once, on the way to connector sink"]);
     cdc.expect(
         "run s.toml --no-reruns --set connector.sink.config.delete.enabled=false",
         1,
