@@ -4,8 +4,8 @@
 //! schema with enums, timestamps and decimals can be smaller.
 
 use serde_json::Value;
-use trial_formats::{Codec, Schema, SchemaType};
 use trial_scenarios::corpus::Contents;
+use trial_schema_formats::{Codec, Schema, SchemaType};
 use trial_text::format::{bytes, counted};
 use trial_wire::Compression;
 

@@ -41,6 +41,7 @@ pub mod load;
 mod memory;
 pub mod meter;
 pub mod miniature;
+pub mod openmessaging;
 pub mod plan;
 pub mod question;
 pub mod queue;

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::ops::ControlFlow;
 
 use trial_node::{Effect, HaltReason, Input, Intended, Measure, Span, Time, TopicPartition};
-use trial_remote::{Pushback, Throttles};
+use trial_remote_cluster::{Pushback, Throttles};
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
 use trial_runner::Member;
 use trial_sorted::{SortedMap, SortedSet};

@@ -1,11 +1,11 @@
 //! Answers benchmark questions: picks the stages to run and interprets their results.
 
-use trial_net::engine::Driver;
 use trial_node::Span;
-use trial_remote::Remote;
+use trial_remote_cluster::Remote;
 use trial_reports::BenchRun;
 use trial_reports::words::{self};
 use trial_runner::Member;
+use trial_sockets::engine::Driver;
 use trial_text::format::precise_span;
 use trial_workloads::{Pace, Rate};
 use trial_world::World;

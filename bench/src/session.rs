@@ -63,7 +63,7 @@ pub enum SessionError {
     PartLost(usize),
     /// The cluster does not allow what the clients do.
     #[error(transparent)]
-    Refused(#[from] trial_remote::Refusal),
+    Refused(#[from] trial_remote_cluster::Refusal),
     /// A coordinator keeps failing to store a group's assignment.
     #[error(
         "a consumer group cannot form: its coordinator answers UNKNOWN_SERVER_ERROR, as Kafka does when a group's assignment exceeds message.max.bytes; use fewer topics or consumers, or raise message.max.bytes on the brokers"

@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 use serde_json::Value;
-use trial_openmessaging::results;
+use trial_bench::openmessaging::results;
 use trial_reports::*;
 use trial_sorted::{Sort, SortedMap};
 

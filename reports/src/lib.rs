@@ -5,7 +5,7 @@
 //! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
 //! or the environment.
 //!
-//! The types of `trial-records` are exported again, so that a tool needs only this crate.
+//! The types of `trial-run-record` are exported again, so that a tool needs only this crate.
 
 pub mod app;
 mod bench;
@@ -21,7 +21,7 @@ pub mod words;
 pub use bench::*;
 
 pub use run::*;
-pub use trial_records::*;
+pub use trial_run_record::*;
 
 /// The page of every report. It comes last among the files, so if it exists, the others do too.
 pub const PAGE_FILE: &str = "report.html";

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use toml::{Table, Value};
 use trial_faults::FaultEntry;
-use trial_service::Manifest;
+use trial_service_api::Manifest;
 use trial_sorted::SortedMap;
 
 use crate::Scenario;

@@ -12,7 +12,7 @@
 //! # Architecture invariants
 //!
 //! - A saved scenario needs no other file: reading takes in the SQL and schemas that it names.
-//! - A scenario starts no program unasked. The runner refuses `[[app]]`, only `trial_app` starts it, and a
+//! - A scenario starts no program unasked. The runner refuses `[[app]]`, only `trial_app_test` starts it, and a
 //!   recording has no command.
 //! - A link's scenario is first read under `without_files`. Code that opens a path from a scenario must
 //!   therefore ask `admit` in `sealed`.

@@ -3,7 +3,7 @@
 use trial_client::network::NetworkConfig;
 use trial_metadata::config::ConfigScope;
 use trial_node::Span;
-use trial_service::{Reservation, ReservationKind};
+use trial_service_api::{Reservation, ReservationKind};
 
 use crate::Scenario;
 use crate::tables::cluster::number;

@@ -3,9 +3,9 @@
 use trial_client::producer::ProducerConfig;
 use trial_node::config::{Value, properties};
 use trial_node::{Promise, Span};
-use trial_records::promise::{Survive, Terms};
-use trial_records::{Reservation, ReservationKind};
-use trial_service::{Actor, Safeguard, SafeguardKind, ScenarioView};
+use trial_run_record::promise::{Survive, Terms};
+use trial_run_record::{Reservation, ReservationKind};
+use trial_service_api::{Actor, Safeguard, SafeguardKind, ScenarioView};
 use trial_text::format::counted;
 use trial_wire::ApiKey;
 use trial_workloads::Workload;

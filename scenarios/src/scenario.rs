@@ -4,7 +4,7 @@ use serde::Deserialize;
 use toml::Spanned;
 use trial_faults::FaultEntry;
 use trial_node::{Behavior, Span, Time};
-use trial_records::promise::{Survive, Terms};
+use trial_run_record::promise::{Survive, Terms};
 use trial_text::quantity;
 use trial_workloads::Workload;
 

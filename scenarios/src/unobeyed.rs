@@ -2,7 +2,7 @@
 
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_service::ScenarioView;
+use trial_service_api::ScenarioView;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::folded;
 use trial_workloads::Workload;

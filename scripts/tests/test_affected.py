@@ -14,13 +14,13 @@ def affected(*files):
 def test_a_library_affects_the_crates_above_it_and_none_below():
     found = affected("sim/kafka/broker/src/broker.rs")
     assert {"code trial-broker", "code trial-campaign", "code trial", "tests trial-runner"} <= found
-    assert not {"tests trial-storage", "tests trial-client"} & found
+    assert not {"tests trial-log", "tests trial-client"} & found
 
 
 def test_a_crate_that_only_tests_use_changes_no_code_of_theirs():
     found = affected("sim/engines/disk/src/lib.rs")
-    assert "tests trial-storage" in found
-    assert "code trial-storage" not in found
+    assert "tests trial-log" in found
+    assert "code trial-log" not in found
 
 
 def test_a_test_affects_only_its_crate():
@@ -33,7 +33,7 @@ def test_a_nested_crate_is_not_its_parent():
 
 
 def test_a_file_affects_the_tests_that_read_it():
-    assert affected("docs/reference/sql.md") == {"tests trial-app", "tests trial-sql"}
+    assert affected("docs/reference/sql.md") == {"tests trial-app-test", "tests trial-sql-compiler"}
     assert "tests trial" in affected("sim/tools/campaign/src/campaign/release-0.2.0/setup.json")
     assert affected("README.md") == set()
 

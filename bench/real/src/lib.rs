@@ -15,14 +15,14 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use trial_bench::load::{Load, Properties};
 use trial_bench::session::{BenchSession, LoadPart, SessionError, Timing};
 use trial_metadata::config::{ConfigError, ConfigScope};
-use trial_net::engine::Driver;
 use trial_node::{Behavior, Span};
-use trial_remote::{
+use trial_remote_cluster::{
     CLEANUP_PATIENCE, ClusterAddress, ClusterError, ConnectError, Leftover, Needs, Remote, RemoteCluster,
     TopicSpec,
 };
 use trial_reports::{BenchTarget, TargetKind};
 use trial_runner::Member;
+use trial_sockets::engine::Driver;
 use trial_text::format::{bytes, counted};
 
 pub use caveats::client_notes;

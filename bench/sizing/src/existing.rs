@@ -11,7 +11,7 @@ use std::sync::Arc;
 use trial_bench::load::Properties;
 use trial_bench::topics::{self, TopicLoad};
 use trial_node::Span;
-use trial_remote::{LogDir, LogExtents, Survey};
+use trial_remote_cluster::{LogDir, LogExtents, Survey};
 use trial_reports::words::rate;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::{bytes, counted, listed, precise_span};

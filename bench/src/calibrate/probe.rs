@@ -1,11 +1,11 @@
 //! The loads that measure throughput, on the real cluster and on its simulation.
 
-use trial_net::engine::Driver;
 use trial_node::Span;
-use trial_remote::Remote;
+use trial_remote_cluster::Remote;
 use trial_reports::BenchRun;
 use trial_runner::Member;
 use trial_scenarios::corpus;
+use trial_sockets::engine::Driver;
 use trial_workloads::{Keys, Pace};
 use trial_world::Engine;
 

@@ -1,7 +1,7 @@
 //! The reasons why a benchmark cannot be planned.
 
+use crate::openmessaging::OpenmessagingError;
 use trial_node::OpenError;
-use trial_openmessaging::OpenmessagingError;
 use trial_scenarios::CorpusError;
 
 use crate::amounts::TOO_FAST;

@@ -9,9 +9,9 @@ mod wishes;
 
 use std::path::Path;
 
+use crate::openmessaging::Openmessaging;
 use trial_client::producer::ProducerConfig;
 use trial_node::Span;
-use trial_openmessaging::Openmessaging;
 use trial_scenarios::corpus::{self, Contents};
 use trial_scenarios::write::ClusterSpec;
 use trial_scenarios::{Machine, Scenario};

@@ -1,11 +1,11 @@
 //! One part of a split load, and the messages between it and its leader.
 
 use serde::{Deserialize, Serialize};
-use trial_net::engine::Driver;
 use trial_node::Span;
-use trial_remote::Remote;
+use trial_remote_cluster::Remote;
 use trial_reports::{LoadResult, Throttled};
 use trial_runner::Member;
+use trial_sockets::engine::Driver;
 use trial_workloads::{Pace, PaceStep, Rate};
 use trial_world::{Engine, Platform};
 

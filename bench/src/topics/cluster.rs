@@ -1,7 +1,7 @@
 //! Measures the topics of a running cluster.
 
 use trial_node::Span;
-use trial_remote::{LogExtent, LogExtents, Survey, TopicInfo};
+use trial_remote_cluster::{LogExtent, LogExtents, Survey, TopicInfo};
 use trial_sorted::SortedMap;
 
 use super::configs::TopicConfigs;

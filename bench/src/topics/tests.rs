@@ -1,7 +1,7 @@
 //! Tests of reading and writing lists of topics.
 
 use trial_node::{Offset, TopicPartition};
-use trial_remote::{ClusterInfo, GroupInfo, LogExtent, LogExtents, Software, Survey, TopicInfo};
+use trial_remote_cluster::{ClusterInfo, GroupInfo, LogExtent, LogExtents, Software, Survey, TopicInfo};
 use trial_workloads::topic_name;
 
 use super::*;

@@ -13,7 +13,7 @@ pub(crate) use escape::{NOT_IN_XML, unmarked};
 pub use html::{ToHtml, blocks_to_html, scrolling};
 pub use length::Length;
 pub use page::{PAGE_END, Tile, page_start, strip, tiles};
-pub use trial_records::layout::*;
+pub use trial_run_record::layout::*;
 
 #[cfg(test)]
 mod tests {

@@ -8,7 +8,7 @@ mod health;
 mod network;
 mod view;
 
-pub use trial_records::live::*;
+pub use trial_run_record::live::*;
 
 /// The page's frame.
 pub const PAGE: &str = include_str!("page.html");

@@ -5,4 +5,4 @@ mod shell;
 pub use shell::shell_word;
 
 pub use crate::bench::{bytes_rate, rate};
-pub use trial_records::spreadsheet_text;
+pub use trial_run_record::spreadsheet_text;

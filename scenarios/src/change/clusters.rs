@@ -1,7 +1,7 @@
 //! Finds the clusters that `--set` means: the one in `cluster.NAME.KEY`, or else all that have the key.
 
 use toml::Table;
-use trial_service::ScenarioView;
+use trial_service_api::ScenarioView;
 
 use super::{ChangeError, Setting};
 use crate::Scenario;

@@ -9,7 +9,7 @@ use trial_client::producer::ProducerConfig;
 use trial_client::share::ShareConsumerConfig;
 use trial_metadata::config::{ConfigLink, ConfigScope, TOPIC_CONFIGS, broker_configs};
 use trial_node::OpenError;
-use trial_service::ConfigNames;
+use trial_service_api::ConfigNames;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::Workload;
 

@@ -3,7 +3,7 @@
 mod names;
 
 use toml::Spanned;
-use trial_service::Problem;
+use trial_service_api::Problem;
 
 use crate::Scenario;
 use crate::services::DeployError;

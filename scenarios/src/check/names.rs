@@ -4,7 +4,7 @@ use trial_faults::{AddressFault, DiskPart, Fault, FaultEntry, Leadership, Target
 use trial_metadata::config::ConfigScope;
 use trial_node::TopicPartition;
 use trial_node::config::Value;
-use trial_service::ScenarioView;
+use trial_service_api::ScenarioView;
 use trial_sorted::SortedMap;
 use trial_text::nearest;
 

@@ -4,7 +4,7 @@ use toml::Value;
 use trial_client::properties::{ClientKind, Translation, unobeyed};
 use trial_metadata::config::{ConfigKind, ConfigScope};
 use trial_node::config::plain_value;
-use trial_service::ConfigNames;
+use trial_service_api::ConfigNames;
 use trial_sorted::SortedMap;
 use trial_text::{folded, properties};
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use trial_service::Manifest;
+use trial_service_api::Manifest;
 use trial_sorted::SortedSet;
 
 use super::lenient::ReadError;

@@ -1,6 +1,6 @@
 //! Brings the entries of jobs, such as connectors, into one form: a name, a table of settings, and workers to run them.
 
-use trial_service::ConfigFile;
+use trial_service_api::ConfigFile;
 use trial_sorted::SortedSet;
 
 use super::clusters::child;

@@ -21,8 +21,8 @@ use std::path::Path;
 
 use serde::Deserialize;
 use trial_node::KafkaVersion;
-use trial_records::promise::Terms;
-use trial_service::ServiceKind;
+use trial_run_record::promise::Terms;
+use trial_service_api::ServiceKind;
 use trial_sorted::Sort;
 
 pub use self::fields::RENAMED;

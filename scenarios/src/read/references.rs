@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use trial_formats::SchemaType;
+use trial_schema_formats::SchemaType;
 use trial_sorted::{Sort, SortedMap};
 use trial_workloads::{SchemaFile, UserSchema};
 

@@ -1,6 +1,6 @@
 //! Hands the services their parts of a file.
 
-use trial_service::Manifest;
+use trial_service_api::Manifest;
 
 use super::findings::Findings;
 use super::lenient::{ReadError, Reader};

@@ -1,7 +1,7 @@
 //! Keeps the values that Trial acts on, and hides all others.
 
-use trial_service::ScenarioView;
-use trial_service::secret::{Script, Secrets, SettingsReader, needed, without_comments};
+use trial_service_api::ScenarioView;
+use trial_service_api::secret::{Script, Secrets, SettingsReader, needed, without_comments};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::folded;
 

@@ -23,7 +23,7 @@ use trial_text::{folded, properties};
 
 pub use allow::{AllowList, Reader};
 pub(crate) use find::pem_blocks;
-pub use trial_service::secret::HIDDEN;
+pub use trial_service_api::secret::HIDDEN;
 
 /// The endings of secret names, without case and separators.
 const ENDINGS: &str = "accesskey accountkey apikey authorization certificatechain connectionstring credential \

@@ -1,7 +1,7 @@
 //! Takes the secrets out of a scenario.
 
 use toml::{Table, Value};
-use trial_service::secret::Script;
+use trial_service_api::secret::Script;
 
 use super::{AllowList, Mask, Reader};
 use crate::Scenario;

@@ -4,7 +4,7 @@
 //! without it.
 
 use toml::{Table, Value};
-use trial_service::ConfigFile;
+use trial_service_api::ConfigFile;
 
 use super::allow::is_harmless;
 use super::scenario::text_of;

@@ -2,7 +2,7 @@
 
 use toml::Table;
 use trial_node::Endpoint;
-use trial_service::{HttpPort, ServiceKind};
+use trial_service_api::{HttpPort, ServiceKind};
 
 use crate::{Scenario, Services};
 

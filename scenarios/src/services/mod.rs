@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use toml::Spanned;
-use trial_service::{
+use trial_service_api::{
     Deployment, Inventory, Manifest, Problem, ScenarioView, Service, ServiceHost, ServiceKind,
 };
 use trial_sorted::Sort;
@@ -178,7 +178,7 @@ impl Scenario {
             (service.deploy)(self).map_err(|problem| DeployError { table, problem, is_contained })?;
 
         for topic in &service.inventory.topics {
-            let trial_service::ScenarioTopic { name, partitions, replication_factor, config } =
+            let trial_service_api::ScenarioTopic { name, partitions, replication_factor, config } =
                 topic.get_ref().clone();
             let own = Topic { name, partitions, replication_factor, assignments: Vec::new(), config };
             self.topics.push(Spanned::new(topic.span(), own));

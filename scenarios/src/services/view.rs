@@ -5,7 +5,7 @@ use std::sync::Arc;
 use trial_metadata::config::ConfigScope;
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, KafkaVersion, Span};
-use trial_service::{Deployment, ScenarioTopic, ScenarioView, UserSchema};
+use trial_service_api::{Deployment, ScenarioTopic, ScenarioView, UserSchema};
 use trial_sorted::SortedMap;
 use trial_workloads::Workload;
 use trial_world::WorldConfig;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Deserializer, de};
 use toml::Value;
 use trial_node::Span;
-use trial_service::LagBound;
+use trial_service_api::LagBound;
 use trial_sorted::SortedMap;
 use trial_text::{nearest, quantity};
 

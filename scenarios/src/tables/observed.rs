@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use trial_faults::parse_partition;
 use trial_node::Span;
-use trial_records::{MetadataChange, TimedChange};
+use trial_run_record::{MetadataChange, TimedChange};
 use trial_sorted::Sort;
 use trial_text::quantity;
 

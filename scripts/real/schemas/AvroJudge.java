@@ -9,7 +9,7 @@ import org.apache.avro.NameValidator;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaCompatibility;
 
-/** Answers the same lines as the example `judge` of trial-formats, with Apache Avro's own parser and checker. */
+/** Answers the same lines as the example `judge` of trial-schema-formats, with Apache Avro's own parser and checker. */
 public class AvroJudge {
     static final ObjectMapper JSON = new ObjectMapper();
 

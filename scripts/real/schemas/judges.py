@@ -18,7 +18,7 @@ def ask(command: Sequence[str | Path], questions: list[Line]) -> list[Line]:
 
 
 def ask_trial(example: str, questions: list[Line]) -> list[Line]:
-    """Runs an example of trial-formats. EXAMPLES names their folder, if they are already built."""
+    """Runs an example of trial-schema-formats. EXAMPLES names their folder, if they are already built."""
     if built := os.environ.get("EXAMPLES"):
         return ask([Path(built) / example], questions)
-    return ask(["cargo", "run", "-q", "--manifest-path", ROOT / "Cargo.toml", "-p", "trial-formats", "--example", example], questions)
+    return ask(["cargo", "run", "-q", "--manifest-path", ROOT / "Cargo.toml", "-p", "trial-schema-formats", "--example", example], questions)

@@ -4,7 +4,7 @@ import java.util.stream.LongStream;
 import org.apache.kafka.streams.KeyValue;
 import org.apache.kafka.streams.kstream.Windowed;
 
-/** The functions of random plans, as in sim/services/streams/examples/differential/functions.rs. */
+/** The functions of random plans, as in sim/services/sql/streams-operators/examples/differential/functions.rs. */
 record Functions(long salt) {
     private static final String[] KEYS = {"a", "b", "ab", "c"};
 

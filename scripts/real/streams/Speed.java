@@ -7,7 +7,7 @@ import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.kstream.*;
 
 /**
- * Prints the records per CPU-second of Kafka's test driver on the plans of sim/services/streams/examples/speed.rs.
+ * Prints the records per CPU-second of Kafka's test driver on the plans of sim/services/sql/streams-operators/examples/speed.rs.
  * Only the best round counts, and only this thread, so warming up, compiling and collecting garbage are free.
  */
 final class Speed {

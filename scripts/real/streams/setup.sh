@@ -1,8 +1,8 @@
 # Sourced by the scripts next to it. Builds both sides, and defines `ours EXAMPLE ...` and `kafka CLASS ...`.
-# Needs: java 17, mvn. EXAMPLES names a directory with the examples of trial-streams, if they are already built.
+# Needs: java 17, mvn. EXAMPLES names a directory with the examples of trial-streams-operators, if they are already built.
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 if [ -z "${EXAMPLES:-}" ]; then
-  cargo build --quiet --release --manifest-path "$root/Cargo.toml" -p trial-streams --examples
+  cargo build --quiet --release --manifest-path "$root/Cargo.toml" -p trial-streams-operators --examples
   EXAMPLES=${CARGO_TARGET_DIR:-$root/target}/release/examples
 fi
 jars=$("$root/scripts/conformance/kafka-jars" kafka-streams-test-utils)

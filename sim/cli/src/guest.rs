@@ -7,8 +7,8 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use trial_guest::{GuestOptions, GuestProgress, run_on_cluster};
 use trial_node::{RunMark, Time};
+use trial_remote_run::{GuestOptions, GuestProgress, run_on_cluster};
 use trial_runner::Finished;
 use trial_scenarios::Scenario;
 

@@ -14,7 +14,7 @@ use trial_runner::RunSpec;
 use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited};
 use trial_runner::spec::ScenarioSource;
 use trial_scenarios::Scenario;
-use trial_server::session::{SessionFile, list_inputs};
+use trial_serve::session::{SessionFile, list_inputs};
 
 use crate::flags::{EffortArgs, ProofArgs};
 use crate::input;

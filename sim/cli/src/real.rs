@@ -6,9 +6,11 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use trial_campaign::command::absolute;
-use trial_confirm::{Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software};
 use trial_files::OutputFolder;
 use trial_node::{KafkaVersion, Span};
+use trial_real_broker_run::{
+    Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software,
+};
 use trial_reports::words::shell_word;
 use trial_runner::{Finished, RunOptions};
 use trial_scenarios::Scenario;

@@ -9,7 +9,7 @@ use clap::{Arg, Args};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use trial_campaign::command::path_word;
-use trial_remote::{
+use trial_remote_cluster::{
     CLEANUP_PATIENCE, Cleanup, ClientProperties, ClusterAddress, Leftover, RegistrySettings, RemoteCluster,
     RemoteRegistry, bootstrap,
 };

@@ -10,8 +10,8 @@ use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::Build;
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
 use trial_scenarios::footprint::Footprint;
-use trial_server::ServedRun;
-use trial_server::session::{ReplayError, Replayed, SessionEnding, SessionFile};
+use trial_serve::ServedRun;
+use trial_serve::session::{ReplayError, Replayed, SessionEnding, SessionFile};
 
 use crate::flags::{ProofArgs, ReplayFlags, strict};
 use crate::out::report::{self, HistoryFile};

@@ -7,8 +7,8 @@ use anyhow::{Context, Result};
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Changes, EngineKind};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunSpec};
-use trial_server::ServedRun;
-use trial_server::session::{SessionEnding, SessionFile};
+use trial_serve::ServedRun;
+use trial_serve::session::{SessionEnding, SessionFile};
 
 use crate::input::{self, recipe};
 use crate::out::complain;

@@ -7,7 +7,7 @@ use clap::Args;
 use trial_campaign::shrink::{Case, Shrinker, case_files};
 use trial_runner::RunSpec;
 use trial_scenarios::Variant;
-use trial_server::session::{InputRef, SessionFile, list_inputs};
+use trial_serve::session::{InputRef, SessionFile, list_inputs};
 
 use crate::flags::{self, EffortArgs, SearchArgs};
 use crate::input;

@@ -1,9 +1,9 @@
 //! Judges the upper bounds in `[expect]` against the figures in a run's record.
 
 use trial_node::Span;
-use trial_query::QueryRecord;
-use trial_records::{Expectation, RunRecord, Subject, Unavailability};
+use trial_run_record::{Expectation, RunRecord, Subject, Unavailability};
 use trial_scenarios::Expect;
+use trial_streams_runtime::QueryRecord;
 use trial_text::format::{count, counted, precise_span, span};
 
 /// The longest time of some kind that a run had.

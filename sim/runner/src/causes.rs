@@ -4,7 +4,7 @@ use trial_checkers::{Allowed, CauseKind, Checkers};
 use trial_metadata::BootstrapFeatures;
 use trial_metadata::feature::ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE as ELR_VERSION;
 use trial_node::{KafkaFault, Presence};
-use trial_records::{CauseRecord, Expectation, Note, Subject};
+use trial_run_record::{CauseRecord, Expectation, Note, Subject};
 use trial_scenarios::Scenario;
 use trial_sorted::{Sort, SortedMap};
 use trial_text::format::counted;

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use trial_disk::FileDisk;
 use trial_disk::SimDisk;
+use trial_log::log_dir::META_PROPERTIES;
 use trial_node::{DiskError, Rng, Span};
 use trial_scenarios::{Scenario, plan};
 use trial_sorted::Sort;
-use trial_storage::log_dir::META_PROPERTIES;
 use trial_world::{Engine, Platform};
 
 use crate::run::{Run, RunError};

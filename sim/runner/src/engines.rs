@@ -5,11 +5,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-#[cfg(not(target_family = "wasm"))]
-use trial_net::engine::{Driver, Tcp, Turmoil};
 use trial_node::Time;
-use trial_records::Verdict;
+use trial_run_record::Verdict;
 use trial_scenarios::Scenario;
+#[cfg(not(target_family = "wasm"))]
+use trial_sockets::engine::{Driver, Tcp, Turmoil};
 use trial_world::Engine;
 
 use crate::spec::{AlertSpec, EngineKind, RunSpec, SpecError};

@@ -6,7 +6,7 @@
 use trial_explain::Detail;
 use trial_faults::Fault;
 use trial_node::{KafkaFault, Property, Time};
-use trial_records::{RunRecord, Verdict, ViolationRecord};
+use trial_run_record::{RunRecord, Verdict, ViolationRecord};
 use trial_scenarios::Scenario;
 
 use crate::PreparedRun;

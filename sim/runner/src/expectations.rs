@@ -1,7 +1,7 @@
 //! Judges the parts of `[expect]` that need the judges' state, and demands that a run has done some work.
 
 use trial_checkers::Part;
-use trial_records::{Expectation, LostRecords, Outage, RunRecord, Subject};
+use trial_run_record::{Expectation, LostRecords, Outage, RunRecord, Subject};
 use trial_scenarios::{Expect, ExpectedPipeline};
 use trial_text::format::{self, counted, span};
 use trial_workloads::Workload;

@@ -3,7 +3,7 @@
 use trial_metadata::config::{ConfigSource, ConfigSynonym, hiding_config};
 use trial_node::config::Value;
 use trial_node::{NodeId, Span};
-use trial_records::{Reservation, ReservationKind};
+use trial_run_record::{Reservation, ReservationKind};
 use trial_sorted::SortedMap;
 
 use crate::view::ClusterView;

@@ -11,7 +11,7 @@ use trial_scenarios::admin::{calls, new_topic};
 use trial_scenarios::plan::{
     ClientNumbers, broker_properties, client_workload, cluster_id, endpoints, topic_name, workload_host_names,
 };
-use trial_service::Process;
+use trial_service_api::Process;
 use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{
@@ -129,7 +129,10 @@ pub(crate) fn operator(scenario: &Scenario) -> HostPlan {
         workloads.push(Arc::new(OperateWorkload { calls, config: SortedMap::new() }));
     }
     workloads.extend(
-        scenario.services.iter().filter_map(|service| trial_query::initial_rows(&*service.deployment)),
+        scenario
+            .services
+            .iter()
+            .filter_map(|service| trial_streams_runtime::initial_rows(&*service.deployment)),
     );
 
     let name = scenario.cluster.own_name("operator");

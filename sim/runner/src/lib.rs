@@ -1,6 +1,6 @@
 //! Runs scenarios on any engine, checks them and records the results.
 //!
-//! - [`Run`] runs a scenario with one seed and produces a [`trial_records::RunRecord`]. External clients can
+//! - [`Run`] runs a scenario with one seed and produces a [`trial_run_record::RunRecord`]. External clients can
 //!   take part, and further clusters can share its world.
 //! - [`RealRun`] puts real processes in the place of its servers, after a [`Rehearsal`].
 //! - [`DataDir`] keeps a served cluster's data between sessions.

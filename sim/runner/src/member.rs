@@ -2,7 +2,7 @@
 
 use trial_broker::{Broker, BrokerConfig};
 use trial_node::{Input, Io, Node, Now, Opaque, OpenError, Time};
-use trial_service::{ServiceConfig, ServiceNode};
+use trial_service_api::{ServiceConfig, ServiceNode};
 use trial_workloads::{ClientConfig, ClientNode};
 
 /// The node on one host.

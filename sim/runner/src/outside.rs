@@ -5,7 +5,7 @@ use trial_impact::RequestStats;
 use trial_metadata::MetadataImage;
 use trial_metadata::config::StaticConfig;
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Swap, Time};
-use trial_records::OutsideTraffic;
+use trial_run_record::OutsideTraffic;
 use trial_scenarios::plan;
 use trial_scenarios::properties;
 use trial_wire::http::{HttpError, HttpRequest};

@@ -2,7 +2,7 @@
 
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time};
-use trial_records::ProducerIds;
+use trial_run_record::ProducerIds;
 use trial_scenarios::Scenario;
 use trial_sorted::SortedMap;
 use trial_workloads::Workload;

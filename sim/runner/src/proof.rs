@@ -1,6 +1,6 @@
 //! The parts of a proof that do not depend on who repeats the runs: worker processes, or a web page.
 
-use trial_records::{RunEdit, RunRecord};
+use trial_run_record::{RunEdit, RunRecord};
 
 use crate::spec::RunSpec;
 use crate::spec::options::{MEND, RunOption, SET, WITHOUT_FAULT};

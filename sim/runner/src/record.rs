@@ -5,13 +5,13 @@ use trial_faults::FaultPlan;
 use trial_memory::OutOfMemory;
 use trial_node::view::BrokerView;
 use trial_node::{DiskError, Offset, Time};
-use trial_records::{
+use trial_run_record::{
     ClusterRecord, CompressionFigures, Expectation, ExpectedHarm, FaultSpan, LostRecords, PipelineRecord,
     ProducerIds, Restarts, RunRecord, SCHEMA, Subject, Verdict, ViolationCount, ViolationFacts,
     ViolationRecord,
 };
 use trial_scenarios::Expect;
-use trial_service::Service;
+use trial_service_api::Service;
 use trial_world::{ClusterId, Engine};
 
 use crate::member::Member;
@@ -372,7 +372,7 @@ pub fn json_line(record: &RunRecord) -> String {
 
 #[cfg(test)]
 mod tests {
-    use trial_records::{RunRecord, Verdict};
+    use trial_run_record::{RunRecord, Verdict};
 
     use crate::{ReadScenario, Run, RunOptions};
     use trial_scenarios::Scenario;

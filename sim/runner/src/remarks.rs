@@ -1,7 +1,7 @@
 //! Points out what the end of a run cut short.
 
 use trial_node::{Span, Time};
-use trial_records::ViolationRecord;
+use trial_run_record::ViolationRecord;
 use trial_sorted::SortedSet;
 use trial_text::quantity::format_span;
 

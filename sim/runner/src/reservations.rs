@@ -3,8 +3,8 @@
 use trial_disk::DiskFault;
 use trial_faults::Fault;
 use trial_node::{CauseKind, Property, Time};
-use trial_records::ReservationKind::{FaultMissed, KnownDifference, LossAllowed, NotJudged};
-use trial_records::{Reservation, TimelineEvent};
+use trial_run_record::ReservationKind::{FaultMissed, KnownDifference, LossAllowed, NotJudged};
+use trial_run_record::{Reservation, TimelineEvent};
 use trial_text::format::listed;
 
 use crate::view::ClusterView;

@@ -26,7 +26,7 @@ use trial_memory::{OutOfMemory, TooLarge};
 use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_node::{ClientEvent, ConnId, Span, Time};
-use trial_records::{FaultSpan, GuestRecord, LinkTraffic, Reservation, RunRecord};
+use trial_run_record::{FaultSpan, GuestRecord, LinkTraffic, Reservation, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
 use trial_sorted::{Sort, SortedMap, SortedSet};
@@ -134,7 +134,7 @@ pub enum RunError {
     },
     /// The real servers cannot go on.
     #[error("{0}")]
-    Servers(trial_net::servers::ServerError),
+    Servers(trial_sockets::servers::ServerError),
     /// The scenario only works with `trial serve`.
     #[error(
         "scenario {scenario} has a fault on \"outside\", the external clients' host; run it with `trial serve`"

@@ -2,7 +2,7 @@
 
 use trial_checkers::{Part, Stall};
 use trial_node::{Disk, DiskError, Offset, Pending, Time, TopicPartition};
-use trial_service::{
+use trial_service_api::{
     CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, WatchedStep, Watcher,
 };
 use trial_sorted::SortedMap;

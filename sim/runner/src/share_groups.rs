@@ -4,7 +4,7 @@ use trial_checkers::{Checkers, Part, ShareCounts, Stall};
 use trial_impact::LoadFigures;
 use trial_node::view::BrokerView;
 use trial_node::{Offset, Pending, Symptom, Time, TopicPartition};
-use trial_records::{
+use trial_run_record::{
     Distribution, Expectation, Mishandled, Mishandling, RunRecord, ShareGroupRecord, Subject,
 };
 use trial_scenarios::{Expect, Scenario};

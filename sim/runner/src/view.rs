@@ -2,10 +2,10 @@
 
 use trial_broker::Broker;
 use trial_faults::FaultEntry;
-use trial_net::servers::{LogOffsets, Survey};
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView};
 use trial_node::{NodeId, Offset, TopicPartition};
-use trial_service::LogEnds;
+use trial_service_api::LogEnds;
+use trial_sockets::servers::{LogOffsets, Survey};
 use trial_sorted::SortedMap;
 use trial_world::{ClusterId, HostId, HostRow, ServerRole};
 

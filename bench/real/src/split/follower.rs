@@ -11,7 +11,7 @@ use trial_bench::load::Load;
 use trial_bench::session::{
     Leader, LoadPart, Order, PartReport, PartState, ProgressListener, ThreadTime, Timing,
 };
-use trial_remote::ClusterAddress;
+use trial_remote_cluster::ClusterAddress;
 
 use super::link::{Connection, Link};
 use super::{Call, Hello, RETRY_INTERVAL, Rendezvous, SplitError, wall_ms};

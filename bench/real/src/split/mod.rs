@@ -21,7 +21,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use serde::{Deserialize, Serialize};
 use trial_bench::load::Load;
 use trial_bench::session::{Order, Timing};
-use trial_remote::RemoteCluster;
+use trial_remote_cluster::RemoteCluster;
 use trial_scenarios::secret::is_secret;
 use trial_text::format::listed;
 

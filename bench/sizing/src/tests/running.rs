@@ -2,7 +2,9 @@
 
 use trial_bench::load::Properties;
 use trial_node::{Endpoint, Offset, TopicPartition};
-use trial_remote::{BrokerInfo, ClusterInfo, LogDir, LogExtent, LogExtents, Software, Survey, TopicInfo};
+use trial_remote_cluster::{
+    BrokerInfo, ClusterInfo, LogDir, LogExtent, LogExtents, Software, Survey, TopicInfo,
+};
 use trial_workloads::topic_name;
 
 use super::*;

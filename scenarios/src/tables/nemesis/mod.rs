@@ -5,7 +5,7 @@ mod vary;
 use serde::{Deserialize, Deserializer};
 use trial_faults::{Attack, FaultKind, LASTS_MIN, NemesisConfig, Target};
 use trial_node::{Span, Time, TopicPartition};
-use trial_records::{Reservation, ReservationKind};
+use trial_run_record::{Reservation, ReservationKind};
 use trial_text::{dashed, quantity};
 use trial_workloads::Workload;
 

@@ -238,7 +238,7 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
     }
     let write = |folder: PathBuf| {
         // The OpenMessaging scripts expect a folder that holds only result files.
-        let results = trial_openmessaging::results(record, driver.unwrap_or("Kafka")).into_iter();
+        let results = trial_bench::openmessaging::results(record, driver.unwrap_or("Kafka")).into_iter();
         let mut files = trial_reports::bench_files(record);
         files.extend(results.map(|(name, text)| (format!("openmessaging/{name}"), text)));
         report::replace(&folder, &[&BENCH_FILES[..], &[QUEUE_FILE, INTERVAL_LOGS]].concat(), &files)

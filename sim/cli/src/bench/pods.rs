@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
+use trial_bench::openmessaging::Openmessaging;
 use trial_bench::session::ProgressListener;
 use trial_bench_real::BenchClusterError;
 use trial_bench_real::split::SplitError;
 use trial_campaign::command::path_word;
 use trial_kubernetes::log::Event;
 use trial_kubernetes::{Files, JobSpec, KubernetesError, Obstacle, dns};
-use trial_openmessaging::Openmessaging;
-use trial_remote::{ClientProperties, ClusterError, ConnectFailure};
+use trial_remote_cluster::{ClientProperties, ClusterError, ConnectFailure};
 use trial_reports::BenchRecord;
 use trial_scenarios::secret::{Mask, is_secret};
 

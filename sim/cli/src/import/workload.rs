@@ -7,7 +7,7 @@ use clap::Args;
 use trial_bench::topics::{of_cluster, refit_retention, to_csv};
 use trial_import::workload::{MetricFilter, MetricSource, Workload, is_export};
 use trial_node::Span;
-use trial_remote::{ApiAccess, HttpApi};
+use trial_remote_cluster::{ApiAccess, HttpApi};
 use trial_text::format::{bytes, counted};
 
 use super::{ImportArgs, print_notes};

@@ -13,11 +13,11 @@ use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use trial_import::ImportOptions;
 use trial_node::KafkaVersion;
-use trial_registry::RegistryVersion;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{ReadScenario, RunError, RunSpec};
 use trial_scenarios::ports::PortPlan;
 use trial_scenarios::{Scenario, Setting, catalog};
+use trial_schema_registry::RegistryVersion;
 use trial_sorted::SortedMap;
 use trial_text::decode_text;
 
@@ -227,7 +227,7 @@ pub fn is_file(named: &str) -> bool {
 
 /// Returns true if `named` is a link to Trial's web page, and no file.
 pub fn is_link(named: &str) -> bool {
-    trial_link::is_link(named) && !Path::new(named).exists()
+    trial_share_link::is_link(named) && !Path::new(named).exists()
 }
 
 /// Returns true for the name of a scenario in the catalog.

@@ -13,7 +13,7 @@ use trial_reports::RunRecord;
 use trial_runner::spec::{Changes, ScenarioSource};
 use trial_runner::{Detail, RunSpec};
 use trial_scenarios::{Scenario, Variant};
-use trial_server::session::SessionFile;
+use trial_serve::session::SessionFile;
 use trial_sorted::Sort;
 
 use super::recipe::{self, Recipe};

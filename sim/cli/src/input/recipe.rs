@@ -9,7 +9,7 @@ use trial_reports::RunRecord;
 use trial_runner::RunSpec;
 use trial_runner::spec::{EngineKind, ScenarioSource};
 use trial_scenarios::{RemovedFaults, Scenario};
-use trial_server::session::SessionFile;
+use trial_serve::session::SessionFile;
 
 /// The recipe's name in a report folder.
 pub const FILE: &str = "recipe.json";

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use clap::{Args, Subcommand};
-use trial_remote::{ClientProperties, RemoteRegistry};
-use trial_storage::dump::{Decoder, DumpError, DumpOptions};
+use trial_log::dump::{Decoder, DumpError, DumpOptions};
+use trial_remote_cluster::{ClientProperties, RemoteRegistry};
 
 use self::schemas::SchemaDecoder;
 use crate::out::complain;
@@ -89,7 +89,7 @@ pub fn dump(args: &DumpArgs) -> Result<bool> {
     ];
     let decoder = decoders.into_iter().find_map(|(chosen, decoder)| chosen.then_some(decoder));
     let registry = registry(args)?;
-    let mut dump = trial_storage::dump::Dump::new(DumpOptions {
+    let mut dump = trial_log::dump::Dump::new(DumpOptions {
         print_data: args.print_data_log || decoder.is_some() || registry.is_some(),
         decoder: decoder.unwrap_or_default(),
         deep: args.deep_iteration,

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use trial_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
-use trial_registry::State;
-use trial_remote::RemoteRegistry;
-use trial_serdes::{RegistryError, Schemas};
+use trial_registry_client::{RegistryError, Schemas};
+use trial_remote_cluster::RemoteRegistry;
+use trial_schema_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
+use trial_schema_registry::State;
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
 use trial_wire::RecordRef;
@@ -109,7 +109,7 @@ impl SchemaDecoder {
 
     /// Returns the subject by the name of the partition's folder, or nothing for a file that lies elsewhere.
     fn subject(&self, is_key: bool) -> String {
-        self.topic.as_ref().map(|topic| trial_serdes::subject_of(topic, is_key)).unwrap_or_default()
+        self.topic.as_ref().map(|topic| trial_registry_client::subject_of(topic, is_key)).unwrap_or_default()
     }
 
     fn schema(&mut self, id: SchemaId, subject: String) -> Result<Schema, (Case, String)> {
@@ -122,7 +122,7 @@ impl SchemaDecoder {
         let (found, source) = match (&self.remote, &self.local) {
             (Some(remote), _) => (self.schemas.wait(ask, |request| remote.ask(&request)), "the registry"),
             (None, Some(state)) => {
-                let answer = |request| Ok(trial_registry::api::decide(state, &request).response);
+                let answer = |request| Ok(trial_schema_registry::api::decide(state, &request).response);
                 (self.schemas.wait(ask, answer), "`_schemas` in the data folder")
             }
             (None, None) => {

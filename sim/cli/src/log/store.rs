@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use trial_registry::{Level, Record, State};
+use trial_schema_registry::{Level, Record, State};
 use trial_sorted::Sort;
 use trial_wire::Batch;
 use trial_wire::batch::RECORDS_MAX;

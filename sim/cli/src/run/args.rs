@@ -180,7 +180,7 @@ impl RunArgs {
         self.guest.is_real().then(|| RealCluster {
             bootstrap: self.guest.remote.bootstrap.clone(),
             command_config: self.guest.remote.command_config.clone(),
-            registry: self.guest.registry.url.as_deref().map(trial_remote::without_logins),
+            registry: self.guest.registry.url.as_deref().map(trial_remote_cluster::without_logins),
             existing_topics: self.guest.topic.clone(),
         })
     }

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use trial_link::Link;
 use trial_reports::RunRecord;
 use trial_runner::RunSpec;
 use trial_runner::spec::{EngineKind, ScenarioSource};
+use trial_share_link::Link;
 
 use super::RunArgs;
 use crate::input;

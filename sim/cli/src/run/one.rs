@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::Result;
-use trial_confirm::{Fitting, fit};
 use trial_faults::Fault;
+use trial_real_broker_run::{Fitting, fit};
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
 use trial_runner::{Detail, Finished, PreparedRun, RunSpec};

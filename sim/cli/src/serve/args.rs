@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use clap::Args;
 use trial_import::{ContainerOptions, ImportOptions, ServeOptions};
-use trial_registry::RegistryVersion;
 use trial_runner::DataDir;
 use trial_scenarios::HttpService;
-use trial_server::{AdvertisedAddress, TimeScale};
+use trial_schema_registry::RegistryVersion;
+use trial_serve::{AdvertisedAddress, TimeScale};
 
 use crate::flags::{self, LabelArgs, SessionFlags};
 

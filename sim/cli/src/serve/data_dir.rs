@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use anyhow::Result;
+use trial_log::log_dir::{CheckpointFile, decode_checkpoint};
 use trial_runner::DataDir;
 use trial_runner::spec::SpecError;
 use trial_scenarios::Scenario;
-use trial_server::ServedRun;
-use trial_storage::log_dir::{CheckpointFile, decode_checkpoint};
+use trial_serve::ServedRun;
 
 use crate::out::complain;
 

@@ -17,10 +17,10 @@ use trial_runner::{Capture, Detail, LIVE_SAMPLING, Preloaded, PreparedRun, ReadS
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{RemovedFaults, Scenario};
-use trial_server::session::{
+use trial_serve::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
 };
-use trial_server::{ServedCluster, ServedRun, Server, ServerStats, file_relay};
+use trial_serve::{ServedCluster, ServedRun, Server, ServerStats, file_relay};
 use trial_sorted::SortedMap;
 
 pub use self::args::ServeArgs;

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, anyhow};
 use trial_runner::{OutsideHost, Run};
 use trial_scenarios::ports::{NamedListener, Place, PortPlan};
 use trial_scenarios::{HttpService, Scenario};
-use trial_server::{
+use trial_serve::{
     BoundListener, BrokerListeners, Folder, Lifetime, ListenError, Server, Stop, Tls, file_relay,
 };
 

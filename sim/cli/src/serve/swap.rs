@@ -7,7 +7,7 @@ use std::sync::{Arc, Once};
 
 use trial_disk::SwapFile;
 use trial_node::{SwapSpace, Swapped};
-use trial_server::ServedRun;
+use trial_serve::ServedRun;
 
 use crate::out::complain;
 

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, ensure};
 use trial_bench::session::ProgressListener;
 use trial_node::Span;
-use trial_remote::{ClusterAdmin, LogExtents};
+use trial_remote_cluster::{ClusterAdmin, LogExtents};
 use trial_reports::PAGE_FILE;
 use trial_reports::layout::{Block, Length};
 use trial_scenarios::machines::MachineCatalog;

@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use anyhow::{Result, ensure};
 use rustyline::DefaultEditor;
 use rustyline::error::ReadlineError;
-use trial_prompt::is_complete;
+use trial_sql_repl::is_complete;
 use trial_text::decode_text;
 
 const STATEMENT_MIB_MAX: usize = 16;

@@ -15,9 +15,9 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use trial_node::{KafkaVersion, Span};
-use trial_prompt::{AfterScript, ExecError, PromptError, PromptOptions, SqlSession, Terminal};
 use trial_runner::ReadScenario;
 use trial_scenarios::{BARE, Scenario};
+use trial_sql_repl::{AfterScript, ExecError, PromptError, PromptOptions, SqlSession, Terminal};
 use trial_text::quantity::parse_span;
 
 use crate::input;
@@ -157,9 +157,9 @@ fn open(
             is_verbatim,
         }),
         format: match (args.json, args.format) {
-            (true, _) | (_, Format::Json) => trial_prompt::OutputFormat::Json,
-            (_, Format::Table) => trial_prompt::OutputFormat::Table,
-            (_, Format::Csv) => trial_prompt::OutputFormat::Csv,
+            (true, _) | (_, Format::Json) => trial_sql_repl::OutputFormat::Json,
+            (_, Format::Table) => trial_sql_repl::OutputFormat::Table,
+            (_, Format::Csv) => trial_sql_repl::OutputFormat::Csv,
         },
         read_script: |file| input::script(Path::new(file)).map_err(|error| format!("{error:#}")),
         interrupt: interrupt.clone(),
@@ -177,7 +177,7 @@ fn open(
         })?;
         let scenario = Scenario::to_serve_as(args.kafka, &file, &text)?;
         input::refuse_app(&scenario)?;
-        return Ok(trial_shell::simulate(scenario, args.at, options)?);
+        return Ok(trial_sql_repl::attach::simulate(scenario, args.at, options)?);
     }
 
     if let Some(named) = named {
@@ -186,7 +186,10 @@ fn open(
         );
     }
     let options = PromptOptions { seed: RandomState::new().build_hasher().finish(), ..options };
-    Ok(trial_shell::connect(args.remote.connect_with(|file| args.registry.optional(file))?, options)?)
+    Ok(trial_sql_repl::attach::connect(
+        args.remote.connect_with(|file| args.registry.optional(file))?,
+        options,
+    )?)
 }
 
 fn converse(args: &Sql, session: &mut SqlSession, interrupt: &AtomicBool) -> Result<()> {

@@ -10,7 +10,7 @@ use trial_campaign::command::{path_word, program};
 use trial_reports::words::shell_word;
 use trial_reports::{CaseFailure, JunitCase};
 use trial_sorted::{Sort, SortedSet};
-use trial_sqltest::{Failure, Outcome, Plan, Test, TestFile};
+use trial_sql_test::{Failure, Outcome, Plan, Test, TestFile};
 use trial_text::format::{count, counted};
 
 use crate::flags::{self, Range};
@@ -82,7 +82,7 @@ pub fn run(args: &SqlTestArgs, seed: Option<u64>) -> Result<bool> {
         say!("{}", path.display());
         for test in &file.tests {
             let began = Instant::now();
-            let outcome = trial_sqltest::run(test, &plan);
+            let outcome = trial_sql_test::run(test, &plan);
             if let Some(reason) = trial_memory::spent() {
                 return Err(reason.into());
             }

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use clap::builder::{RangedU64ValueParser, TypedValueParser};
 use clap::{Args, value_parser};
 use trial_node::{Comparison, Promise, Span};
-use trial_registry::RegistryVersion;
 use trial_scenarios::AppEntry;
+use trial_schema_registry::RegistryVersion;
 use trial_text::quantity::parse_span;
 
 use crate::flags::{self, Choice, Range, SessionFlags};
@@ -91,7 +91,7 @@ pub struct TestArgs {
     #[arg(long, value_name = "[TOPIC=]FILE")]
     pub input: Vec<String>,
     /// The number of inputs to generate. [default: 120]
-    #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..=trial_app::RECORDS_MAX as u64))]
+    #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..=trial_app_test::RECORDS_MAX as u64))]
     pub records: Option<usize>,
     /// Write the input's values in this Avro, Protobuf or JSON Schema. Generated inputs are random values of it.
     /// Implies --registry.
@@ -162,7 +162,7 @@ pub struct TestArgs {
     #[arg(short, long, value_name = "N", value_parser = flags::jobs)]
     pub jobs: Option<NonZeroUsize>,
     /// Let the application's clock run at most this many times faster; 1 leaves it alone. [default: 100]
-    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=i64::from(trial_app::SPEED_MAX)))]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=i64::from(trial_app_test::SPEED_MAX)))]
     pub speed: Option<u32>,
     /// Seed for the cluster's randomness. [default: 1]
     #[arg(long, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]

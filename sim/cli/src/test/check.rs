@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::path::Path;
 
 use anyhow::Result;
-use trial_app::{Secrets, Subject};
+use trial_app_test::{Secrets, Subject};
 use trial_runner::ReadScenario;
 use trial_scenarios::{AppEntry, Scenario};
 
@@ -26,7 +26,7 @@ pub fn check_settings(named: &str, file: &str, text: &str) -> Vec<FileError> {
         *path = plan::folder_of(named).unwrap_or_default().join(&path);
     }
     let read = |file: &Path| input::any_text(file).map_err(|error| format!("{error:#}"));
-    for mistake in trial_app::wrong_values(&app, &read) {
+    for mistake in trial_app_test::wrong_values(&app, &read) {
         errors.push(FileError { line: outline.line("app", Some(&mistake.needle)), what: mistake.what });
     }
 
@@ -47,5 +47,6 @@ pub fn check_settings(named: &str, file: &str, text: &str) -> Vec<FileError> {
 
 fn check_plan(subject: &Subject, args: &TestArgs) -> Result<()> {
     let plan = plan::plan(subject, args, keeper()?)?;
-    trial_app::check_inputs(&plan).map_err(|why| anyhow::anyhow!(Secrets::of(&plan).output(&why.to_string())))
+    trial_app_test::check_inputs(&plan)
+        .map_err(|why| anyhow::anyhow!(Secrets::of(&plan).output(&why.to_string())))
 }

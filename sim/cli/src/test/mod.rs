@@ -1,4 +1,4 @@
-//! `trial test`: reads what to test, lets `trial_app` make the tries, and reports them.
+//! `trial test`: reads what to test, lets `trial_app_test` make the tries, and reports them.
 
 mod amend;
 mod args;
@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, anyhow, bail};
-use trial_app::{Keeper, Obstacle, Progress, Secrets, Subject, TestPlan};
+use trial_app_test::{Keeper, Obstacle, Progress, Secrets, Subject, TestPlan};
 use trial_reports::app::{TestRecord, TestVerdict};
 use trial_reports::printed::TryList;
 use trial_text::format::count;
@@ -99,7 +99,7 @@ pub fn keep_if_asked() -> Option<ExitCode> {
     if words.next()? != KEEPER {
         return None;
     }
-    let Err(error) = trial_app::keep(words.collect()) else { return Some(ExitCode::SUCCESS) };
+    let Err(error) = trial_app_test::keep(words.collect()) else { return Some(ExitCode::SUCCESS) };
     complain!("error: {error}");
     Some(ExitCode::from(crate::BAD_INPUT))
 }
@@ -132,7 +132,7 @@ fn list(args: &TestArgs, subject: &Subject) -> Result<()> {
     let plan = plan::plan(subject, args, keeper()?)?;
     ctrlc::set_handler(interrupt).context("cannot install the signal handler")?;
     let tries =
-        with_progress(&subject.name(), &Secrets::of(&plan), |show| trial_app::list(&plan, &STOP, show))?;
+        with_progress(&subject.name(), &Secrets::of(&plan), |show| trial_app_test::list(&plan, &STOP, show))?;
 
     if args.json {
         say!("{}", serde_json::json!(TryList { schema: "trial.tries/1", tries: &tries }));
@@ -160,7 +160,7 @@ fn judge(args: &TestArgs, subject: &Subject, suite: &mut Suite) -> Result<TestRe
     ctrlc::set_handler(interrupt).context("cannot install the signal handler")?;
     let sweep = |plan: &TestPlan| {
         folder.as_ref().map(Folder::begin).transpose()?;
-        with_progress(&name, &secrets, |show| trial_app::test(plan, &STOP, show))
+        with_progress(&name, &secrets, |show| trial_app_test::test(plan, &STOP, show))
     };
     let mut record = match args.real.is_wanted {
         false => sweep(&plan)?,

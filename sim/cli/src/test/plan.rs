@@ -4,14 +4,14 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
-use trial_app::{Keeper, Selection, Subject, TestPlan};
+use trial_app_test::{Keeper, Selection, Subject, TestPlan};
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
 use trial_import::ServeOptions;
-use trial_registry::RegistryVersion;
 use trial_runner::ReadScenario;
 use trial_scenarios::ports::PortPlan;
 use trial_scenarios::{AppEntry, Scenario};
+use trial_schema_registry::RegistryVersion;
 
 use super::{Caller, SEPARATOR_ADVICE, SETTINGS_FILE, TestArgs};
 use crate::input::{self, ServedText};
@@ -127,7 +127,7 @@ fn bare_variant(args: &TestArgs) -> Result<Option<Scenario>> {
             format!("{}\n[variants]\ntransaction_version = [{version}]\n", trial_scenarios::BARE)
         }
         None if args.options.changes.kafka.is_some() || args.registry_version.is_some() => {
-            trial_app::DEFAULT_CLUSTER.to_owned()
+            trial_app_test::DEFAULT_CLUSTER.to_owned()
         }
         None => return Ok(None),
     };

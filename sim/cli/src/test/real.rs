@@ -4,8 +4,8 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 
 use anyhow::Result;
-use trial_app::TestPlan;
-use trial_confirm::{Launcher, fit};
+use trial_app_test::TestPlan;
+use trial_real_broker_run::{Launcher, fit};
 use trial_reports::app::{TestRecord, TestVerdict, TryOutcome};
 
 use crate::out::complain;

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::path::Path;
 
-use trial_app::is_plain_header;
+use trial_app_test::is_plain_header;
 use trial_reports::app::{TestRecord, TryRecord};
 use trial_reports::words::shell_word;
 use trial_runner::spec::options;

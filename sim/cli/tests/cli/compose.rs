@@ -6,7 +6,7 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-use trial_remote::{ClientProperties, bootstrap, inspect};
+use trial_remote_cluster::{ClientProperties, bootstrap, inspect};
 use trial_text::yaml::Yaml;
 use trial_wire::ResponseKind;
 use trial_wire::messages::{MetadataRequest, SaslHandshakeRequest};

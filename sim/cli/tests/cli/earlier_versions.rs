@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Command;
 
 use trial_node::Time;
-use trial_server::session::{Journal, SessionEntry, SessionOutcome};
-use trial_server::{ControlCommand, FaultId};
+use trial_serve::session::{Journal, SessionEntry, SessionOutcome};
+use trial_serve::{ControlCommand, FaultId};
 
 use crate::harness::{folder, text, trial_in};
 

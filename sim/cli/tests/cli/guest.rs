@@ -95,10 +95,10 @@ fn checks_a_scenario_on_a_remote_cluster() {
 fn an_existing_topic_is_used_on_request_and_kept() {
     let folder = folder("existing");
     let cluster = Cluster::serve(&folder, &[]);
-    let at = trial_remote::bootstrap(&cluster.bootstrap).expect("an address");
-    let mut admin =
-        trial_remote::ClusterAdmin::connect(&at, &Default::default()).expect("the cluster is reachable");
-    let new = trial_remote::TopicSpec {
+    let at = trial_remote_cluster::bootstrap(&cluster.bootstrap).expect("an address");
+    let mut admin = trial_remote_cluster::ClusterAdmin::connect(&at, &Default::default())
+        .expect("the cluster is reachable");
+    let new = trial_remote_cluster::TopicSpec {
         name: "orders".to_owned(),
         partitions: 3,
         replication_factor: 3,
@@ -203,12 +203,12 @@ fn setup_errors_are_reported_quickly() {
     assert!(error.contains("is empty"), "{error}");
     assert_eq!(cluster.topics(""), [""; 0], "nothing was made");
 
-    let mut admin = trial_remote::ClusterAdmin::connect(
-        &trial_remote::bootstrap(&cluster.bootstrap).expect("an address"),
+    let mut admin = trial_remote_cluster::ClusterAdmin::connect(
+        &trial_remote_cluster::bootstrap(&cluster.bootstrap).expect("an address"),
         &Default::default(),
     )
     .expect("the cluster is reachable");
-    let compacted = trial_remote::TopicSpec {
+    let compacted = trial_remote_cluster::TopicSpec {
         name: "orders".to_owned(),
         partitions: 3,
         replication_factor: 3,

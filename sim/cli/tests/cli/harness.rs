@@ -6,7 +6,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use trial_remote::{ClientProperties, ClusterAdmin, bootstrap};
+use trial_remote_cluster::{ClientProperties, ClusterAdmin, bootstrap};
 
 /// Creates an empty folder for one test.
 pub fn folder(test: &str) -> PathBuf {

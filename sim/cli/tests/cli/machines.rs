@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Output;
 
 use trial_bench::limits;
-use trial_remote::TopicSpec;
+use trial_remote_cluster::TopicSpec;
 use trial_reports::{BenchRecord, BenchRun, RunState};
 use trial_world::Resource;
 

@@ -1,11 +1,11 @@
 //! Runs `[[query]]` end to end.
 
 use expect_test::expect;
-use trial_query::Queries;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::{ReadScenario, Run, RunOptions, built_in};
 use trial_scenarios::{Scenario, catalog};
-use trial_streams::{Consumed, JoinKind, Produced, StreamsBuilder, serdes};
+use trial_streams_operators::{Consumed, JoinKind, Produced, StreamsBuilder, serdes};
+use trial_streams_runtime::Queries;
 
 /// Counts 100 clicks by user.
 const COUNT: &str = r#"duration = "14s"

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-use trial_query::QueryRecord;
 use trial_reports::RunRecord;
+use trial_streams_runtime::QueryRecord;
 
 use crate::harness::{folder, text, trial_in};
 

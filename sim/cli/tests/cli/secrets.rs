@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use serde_json::json;
-use trial_link::Link;
-use trial_remote::{ClientProperties, ClusterAdmin, bootstrap};
+use trial_remote_cluster::{ClientProperties, ClusterAdmin, bootstrap};
 use trial_runner::RunSpec;
 use trial_runner::spec::ScenarioSource;
+use trial_share_link::Link;
 
 use crate::harness::{Cluster, folder, text, trial_in};
 use crate::registry::exchange;

@@ -10,7 +10,7 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use sha1::{Digest, Sha1};
-use trial_remote::{Downloader, Url};
+use trial_remote_cluster::{Downloader, Url};
 use trial_sorted::Sort;
 
 use crate::JarsError;

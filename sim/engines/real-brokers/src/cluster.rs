@@ -3,9 +3,9 @@
 use std::fs;
 
 use trial_faults::Fault;
-use trial_net::servers::{Network, RealServers, ServerError, Survey};
 use trial_node::{Effect, Input, NodeId, Signal, Span, Time, TopicPartition};
 use trial_process::Process;
+use trial_sockets::servers::{Network, RealServers, ServerError, Survey};
 use trial_sorted::SortedMap;
 use trial_wire::Header;
 use trial_world::Lifecycle;

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum BrokersError {
     #[error(transparent)]
-    Jars(#[from] trial_jars::JarsError),
+    Jars(#[from] trial_kafka_jars::JarsError),
     #[error(transparent)]
     Start(#[from] trial_process::StartError),
     #[error(transparent)]
@@ -48,7 +48,7 @@ pub enum BrokersError {
     )]
     UnknownSender(String),
     #[error("{0}")]
-    Network(trial_net::servers::ServerError),
+    Network(trial_sockets::servers::ServerError),
 }
 
 impl From<io::Error> for BrokersError {

@@ -1,7 +1,7 @@
 //! Lets a cluster form before time zero, so that the start of its JVMs is no part of the run.
 
-use trial_net::servers::{Network, ServerError};
 use trial_node::{CloseReason, ConnId, Effect, Input, Message, NodeId, Span, Time};
+use trial_sockets::servers::{Network, ServerError};
 
 use crate::Cluster;
 use crate::error::{BrokersError, Result};

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
-use trial_jars::Jars;
+use trial_kafka_jars::Jars;
 use trial_node::{LeaderEpoch, NodeId};
 use trial_process::{Keeper, Launch};
 use trial_sorted::SortedMap;
@@ -75,12 +75,12 @@ impl Kafka {
 
     /// Takes a release from the cache, or else downloads it.
     pub fn of_release(release: &str, progress: &mut dyn FnMut(&str)) -> Result<Kafka> {
-        Ok(Kafka { java: trial_jars::java()?, jars: Jars::of_release(release, progress)? })
+        Ok(Kafka { java: trial_kafka_jars::java()?, jars: Jars::of_release(release, progress)? })
     }
 
     /// Takes the release that is installed in `home`.
     pub fn of_installation(home: &Path) -> Result<Kafka> {
-        Ok(Kafka { java: trial_jars::java()?, jars: Jars::of_installation(home)? })
+        Ok(Kafka { java: trial_kafka_jars::java()?, jars: Jars::of_installation(home)? })
     }
 
     /// The release, such as `4.1.1`.

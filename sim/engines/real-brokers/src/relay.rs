@@ -7,9 +7,9 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use mio::Token;
-use trial_net::edge;
-use trial_net::servers::Network;
 use trial_node::{ConnId, Effect, Input, Message, NodeId, Request, Response};
+use trial_sockets::edge;
+use trial_sockets::servers::Network;
 use trial_sorted::SortedMap;
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::message::request_api;

@@ -5,8 +5,8 @@
 use std::collections::VecDeque;
 
 use mio::Token;
-use trial_net::servers::{LogOffsets, PartitionState, Survey};
 use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time, TopicPartition};
+use trial_sockets::servers::{LogOffsets, PartitionState, Survey};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::frame::encode_request_frame;
 use trial_wire::list_offsets::{EARLIEST, LATEST};

@@ -3,8 +3,8 @@
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use trial_net::engine::Driver;
 use trial_node::{Endpoint, Node};
+use trial_sockets::engine::Driver;
 use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 use trial_world::WorldConfig;

@@ -20,9 +20,9 @@ use crate::error::{ConnectError, ConnectFailure, classify_tls_error};
 use crate::login::relay::hand_over;
 use crate::registry::RemoteRegistry;
 use crate::security::Security;
-use trial_net::engine::fabric::{Fabric, ToDriver};
-use trial_net::engine::kernel::{Call, Kernel, KernelEvent, Stack};
-use trial_net::engine::links::Link;
+use trial_sockets::engine::fabric::{Fabric, ToDriver};
+use trial_sockets::engine::kernel::{Call, Kernel, KernelEvent, Stack};
+use trial_sockets::engine::links::Link;
 
 /// Connect timeout, including TLS (Kafka's `socket.connection.setup.timeout.ms`).
 const SETUP_MAX: Duration = Duration::from_secs(10);

@@ -1,7 +1,7 @@
 //! Access to an external Kafka cluster.
 //!
 //! - [`RemoteCluster`] is a command's way to a cluster: its temporary topics and groups, and their [`Cleanup`].
-//! - [`Remote`] is the fabric on which a [`Driver`](trial_net::engine::Driver) runs Trial's clients against it.
+//! - [`Remote`] is the fabric on which a [`Driver`](trial_sockets::engine::Driver) runs Trial's clients against it.
 //! - [`bootstrap`] and [`ClientProperties`] parse standard Kafka connection settings.
 //! - [`RemoteRegistry`] carries the requests of nodes and commands to the cluster's schema registry.
 //! - [`inspect`] quickly checks that the cluster is reachable and describes it.
@@ -67,4 +67,4 @@ pub use software::Software;
 pub use space::{BrokerSpace, FreeSpace};
 pub use survey::{GroupInfo, QuotaInfo, Survey};
 pub use tls::ClientTls;
-pub use trial_net::pushback::{Pushback, Refusal, Throttles};
+pub use trial_sockets::pushback::{Pushback, Refusal, Throttles};

@@ -1,10 +1,10 @@
 //! Tests message delivery and faults on the socket engines.
 
 use trial_faults::{Fault, Hosts, Leadership, Links, ResolvedFault};
-use trial_net::engine::{Driver, Tcp, Turmoil};
 use trial_node::{
     ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Request, Response, Signal, Span, Time,
 };
+use trial_sockets::engine::{Driver, Tcp, Turmoil};
 use trial_wire::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 use trial_world::{

@@ -7,8 +7,8 @@
 mod tests;
 
 use trial_node::Property;
-use trial_records::promise::{Damage, HarmKind, Recovery, Stage, Terms, Weakness};
-use trial_records::{Expectation, Subject};
+use trial_run_record::promise::{Damage, HarmKind, Recovery, Stage, Terms, Weakness};
+use trial_run_record::{Expectation, Subject};
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, span};
 

@@ -1,6 +1,6 @@
 //! The ways in which records can be harmed.
 
-use trial_records::promise::HarmKind;
+use trial_run_record::promise::HarmKind;
 
 use crate::{Entry, Place};
 

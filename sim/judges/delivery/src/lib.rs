@@ -25,4 +25,4 @@ pub use harm::Harm;
 pub use order::judge_order;
 pub use recovery::Disturbances;
 pub use trial_node::{Comparison, Promise};
-pub use trial_records::promise::HarmKind;
+pub use trial_run_record::promise::HarmKind;

@@ -8,7 +8,7 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use trial_node::Time;
-use trial_records::{RunRecord, TypedFacts};
+use trial_run_record::{RunRecord, TypedFacts};
 
 use crate::state::until;
 use crate::{Event, Recording, Roster, State};

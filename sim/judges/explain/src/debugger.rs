@@ -1,7 +1,7 @@
 //! Steps through a recording, forwards and backwards.
 
 use trial_node::Time;
-use trial_records::RunRecord;
+use trial_run_record::RunRecord;
 use trial_sorted::SortedSet;
 
 use crate::recording::duration;

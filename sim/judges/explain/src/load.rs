@@ -1,9 +1,9 @@
 //! Reads from a scenario how much its groups have to do, and when that grows.
 
 use trial_node::{Span, Time};
-use trial_records::{GroupLag, LoadChange};
+use trial_run_record::{GroupLag, LoadChange};
 use trial_scenarios::{Scenario, Workload};
-use trial_service::Processors;
+use trial_service_api::Processors;
 use trial_text::quantity::format_span;
 use trial_workloads::Rate;
 

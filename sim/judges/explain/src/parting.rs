@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use trial_records::{RunRecord, Verdict};
+use trial_run_record::{RunRecord, Verdict};
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, span};
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde_json::{Map, Value, json};
 use trial_node::{Span, Time};
-use trial_records::Frame;
+use trial_run_record::Frame;
 use trial_sorted::SortedSet;
 use trial_text::format::exact_moment;
 
@@ -292,7 +292,7 @@ impl fmt::Display for Table {
         for row in &self.rows {
             lines.push(self.columns.iter().zip(row).map(|(key, value)| cell(key, value)).collect());
         }
-        write!(f, "{}:\n{}", title(self.name), trial_records::layout::aligned(&lines))?;
+        write!(f, "{}:\n{}", title(self.name), trial_run_record::layout::aligned(&lines))?;
         if self.is_cut { f.write_str("\n  (`trial inspect --all` shows the other rows)") } else { Ok(()) }
     }
 }

@@ -2,7 +2,7 @@
 
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind, TransactionState};
 use trial_node::{LeaderEpoch, ProducerEpoch, Span};
-use trial_records::OutsideTransactions;
+use trial_run_record::OutsideTransactions;
 use trial_sorted::SortedMap;
 use trial_wire::RequestKind;
 

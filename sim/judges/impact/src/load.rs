@@ -3,7 +3,7 @@
 use hdrhistogram::Histogram;
 use trial_checkers::ShareAcceptance;
 use trial_node::{ClientEvent, RecordId, Span, Time, TopicPartition, TransactionEvent, TransactionOutcome};
-use trial_records::{Distribution, Latencies, Series, Transactions};
+use trial_run_record::{Distribution, Latencies, Series, Transactions};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::TopicName;
 use trial_world::HostId;

@@ -4,8 +4,8 @@
 
 use std::ops::Range;
 
-use trial_records::MetadataChange::{Controller, Fenced, Isr, Leader};
-use trial_records::{Agreement, ComparedChange, TimedChange};
+use trial_run_record::MetadataChange::{Controller, Fenced, Isr, Leader};
+use trial_run_record::{Agreement, ComparedChange, TimedChange};
 
 /// The rules for one pair of histories.
 pub(crate) struct Pairing {
@@ -100,8 +100,8 @@ impl Pairing {
 
 #[cfg(test)]
 mod tests {
-    use trial_records::Agreement::{self, AfterEnd, Alike, Extra, Missing, OtherResult, OtherTime};
-    use trial_records::{MetadataChange, TimedChange};
+    use trial_run_record::Agreement::{self, AfterEnd, Alike, Extra, Missing, OtherResult, OtherTime};
+    use trial_run_record::{MetadataChange, TimedChange};
 
     use super::Pairing;
 

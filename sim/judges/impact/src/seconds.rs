@@ -1,7 +1,7 @@
 //! The traffic of external clients per second, for the live charts.
 
 use trial_node::{Span, Time};
-use trial_records::Series;
+use trial_run_record::Series;
 use trial_sorted::SortedMap;
 
 use crate::load::quantiles;

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use trial_node::{NodeId, Span, Time, TraceEvent};
-use trial_records::FaultSpan;
-use trial_records::live::{StoryKind, StoryLine};
+use trial_run_record::FaultSpan;
+use trial_run_record::live::{StoryKind, StoryLine};
 use trial_sorted::{Sort, SortedSet};
 use trial_text::format::{counted, listed};
 

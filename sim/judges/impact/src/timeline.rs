@@ -1,7 +1,7 @@
 //! Builds the report's timeline, with one lane per host.
 
 use trial_node::{Time, TraceEvent};
-use trial_records::{FaultSpan, Lane, LaneState, StateSpan, Timeline, TimelineEvent};
+use trial_run_record::{FaultSpan, Lane, LaneState, StateSpan, Timeline, TimelineEvent};
 use trial_world::{ClusterId, HostId, HostTable, Lifecycle};
 
 /// The maximum number of trace events kept. Later events are only counted.

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use trial_client::errors;
 use trial_node::{ConnId, Input, Request, Time};
-use trial_records::{OffsetCommits, OutsideTraffic, Series};
+use trial_run_record::{OffsetCommits, OutsideTraffic, Series};
 use trial_sorted::SortedMap;
 use trial_wire::messages::{FetchResponse, ProduceResponse};
 use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};

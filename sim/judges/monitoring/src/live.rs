@@ -6,7 +6,7 @@
 use trial_coordinator::is_of_brokers;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Time};
-use trial_records::live::{LiveGroup, LiveNode, LivePartition, NodeState};
+use trial_run_record::live::{LiveGroup, LiveNode, LivePartition, NodeState};
 use trial_sorted::SortedMap;
 use trial_world::HostState;
 

@@ -1,8 +1,8 @@
 //! The state behind Kafka's JMX gauges. Observers derive the counters from messages, apart from those of tiered storage.
 
+use trial_log::UnifiedLog;
 use trial_metadata::MetadataImage;
 use trial_node::TopicIdPartition;
-use trial_storage::UnifiedLog;
 use trial_wire::TopicName;
 
 use crate::Broker;

@@ -1,10 +1,8 @@
 //! Opens the log directories at startup: formats new ones, checks ownership and detects failures.
 
+use trial_log::log_dir::{MetaProperties, read_meta_properties, take_clean_shutdown, write_meta_properties};
 use trial_node::path_in;
 use trial_node::{Io, OpenError};
-use trial_storage::log_dir::{
-    MetaProperties, read_meta_properties, take_clean_shutdown, write_meta_properties,
-};
 
 use crate::BrokerConfig;
 use crate::lifecycle::random_uuid;
@@ -87,9 +85,9 @@ fn check(config: &BrokerConfig, dir: &str, meta: &MetaProperties) -> Result<(), 
 mod tests {
     use std::sync::Arc;
 
+    use trial_log::log_dir::{CheckpointFile, write_checkpoint, write_clean_shutdown};
     use trial_node::{NodeId, Offset};
     use trial_sorted::SortedMap;
-    use trial_storage::log_dir::{CheckpointFile, write_checkpoint, write_clean_shutdown};
     use trial_wire::StrBytes;
 
     use super::*;

@@ -1,9 +1,9 @@
 //! Adapts the on-disk metadata log to the interface Raft needs (`KafkaMetadataLog` in Kafka).
 
 use bytes::Bytes;
+use trial_log::{AppendError, LogConfig, LogOpen, LogReadError, RecoveryReport, UnifiedLog};
 use trial_node::{Disk, LeaderEpoch, Offset, OpenError};
 use trial_raft::{OffsetAndEpoch, RaftError, ReplicatedLog};
-use trial_storage::{AppendError, LogConfig, LogOpen, LogReadError, RecoveryReport, UnifiedLog};
 
 /// The name of the metadata partition's folder.
 pub(crate) const FOLDER: &str = "__cluster_metadata-0";

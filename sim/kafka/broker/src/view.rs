@@ -1,5 +1,6 @@
 //! Gives observers read-only access to the broker between events.
 
+use trial_log::UnifiedLog;
 use trial_metadata::config::{broker_value, topic_value};
 use trial_metadata::image::TopicImage;
 use trial_metadata::record::PartitionRegistration;
@@ -8,7 +9,6 @@ use trial_node::view::{
     MetadataView, OpenTransactionView, PartitionView, QuorumView, ReplicaView,
 };
 use trial_node::{Disk, DiskError, NodeId, Offset, TopicIdPartition, TopicPartition};
-use trial_storage::UnifiedLog;
 use trial_wire::{ErrorCode, TopicName};
 
 use crate::Broker;

@@ -8,8 +8,8 @@ use std::path::Path;
 
 use criterion::{Bencher, Criterion, Throughput, criterion_group, criterion_main};
 use trial_disk::{FileDisk, SimDisk};
+use trial_log::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_node::{Disk, LeaderEpoch, Offset};
-use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_wire::{Batch, BatchBuilder, Compression};
 
 fn batch(bytes: usize) -> Batch {

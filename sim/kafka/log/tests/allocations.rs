@@ -1,8 +1,8 @@
 //! Checks that appends allocate per batch, not per record.
 
 use trial_disk::{FileDisk, SimDisk};
+use trial_log::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_node::{Disk, LeaderEpoch};
-use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_wire::{Batch, BatchBuilder, Compression};
 
 const BATCHES: u64 = 200;

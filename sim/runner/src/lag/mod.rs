@@ -8,10 +8,10 @@ mod samples;
 use trial_client::consumer::ResetPolicy;
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{Offset, Span, Time, TopicPartition};
-use trial_records::{
+use trial_run_record::{
     Expectation, GroupFigures, GroupLag, LagBound, ReservationKind, RunRecord, ShareGroupRecord, Subject,
 };
-use trial_service::GroupProgress;
+use trial_service_api::GroupProgress;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::{ConsumerView, Lifetime, Workload};
 use trial_world::Role;

@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 
 use trial_client::consumer::ResetPolicy;
 use trial_node::{Offset, Span, Time, TopicPartition};
-use trial_records::{GroupLag, LagBound, LagSample};
-use trial_service::LogEnds;
+use trial_run_record::{GroupLag, LagBound, LagSample};
+use trial_service_api::LogEnds;
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::TopicName;
 

@@ -2,7 +2,7 @@
 
 use trial_disk::SimDisk;
 use trial_node::{ConnId, DiskError, Effect, Message};
-use trial_service::WatchedStep;
+use trial_service_api::WatchedStep;
 use trial_sorted::SortedMap;
 use trial_world::{ClusterId, HostId, HostTable, Role, StepFacts, StepInput};
 

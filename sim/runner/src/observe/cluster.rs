@@ -14,7 +14,7 @@ use trial_node::{
     ClientEvent, DiskError, Effect, Input, KafkaFault, Message, NodeId, Pending, Time, TraceEvent,
 };
 use trial_scenarios::Scenario;
-use trial_service::{WatchOptions, WatchedStep, Watcher};
+use trial_service_api::{WatchOptions, WatchedStep, Watcher};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ApiKey, RequestKind};
 use trial_workloads::Workload;

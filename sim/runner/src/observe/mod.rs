@@ -7,8 +7,8 @@ mod cluster;
 use std::ops::ControlFlow;
 
 use trial_explain::Recorder;
-use trial_net::pushback::Pushback;
 use trial_node::{DiskError, HaltReason, Input, Signal, Time};
+use trial_sockets::pushback::Pushback;
 use trial_sorted::SortedMap;
 use trial_wire::ApiKey;
 use trial_world::{

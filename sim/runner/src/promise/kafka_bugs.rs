@@ -2,7 +2,7 @@
 
 use trial_explain::Detail;
 use trial_node::{KafkaFault, Time};
-use trial_records::{RunRecord, Subject, Verdict};
+use trial_run_record::{RunRecord, Subject, Verdict};
 
 use crate::PreparedRun;
 

@@ -6,8 +6,8 @@ mod survive;
 
 use trial_delivery::{Flow, Judgement};
 use trial_node::Property;
-use trial_records::promise::{HarmKind, PromiseRecord};
-use trial_records::{ReservationKind, RunRecord, ViolationRecord};
+use trial_run_record::promise::{HarmKind, PromiseRecord};
+use trial_run_record::{ReservationKind, RunRecord, ViolationRecord};
 use trial_scenarios::Scenario;
 
 pub(crate) use self::survive::Limits;

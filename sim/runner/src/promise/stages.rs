@@ -5,8 +5,8 @@ use trial_client::producer::ProducerConfig;
 use trial_delivery::PlacedStage;
 use trial_node::Promise;
 use trial_node::config::{Value, properties};
-use trial_records::promise::{HarmKind, Stage, Weakness};
-use trial_records::{GroupFigures, OutageKind, RunRecord, ShareGroupRecord, Subject};
+use trial_run_record::promise::{HarmKind, Stage, Weakness};
+use trial_run_record::{GroupFigures, OutageKind, RunRecord, ShareGroupRecord, Subject};
 use trial_scenarios::plan::ClientNumbers;
 
 use trial_workloads::Workload;

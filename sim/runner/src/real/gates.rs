@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use trial_faults::FaultAction;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Span, Time, TopicPartition};
-use trial_records::{ReservationKind, RunRecord};
+use trial_run_record::{ReservationKind, RunRecord};
 use trial_sorted::{SortedMap, SortedSet};
 
 use crate::member::{Member, MemberConfig};

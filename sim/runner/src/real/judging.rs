@@ -1,10 +1,10 @@
 //! Tells the judges what surveys, responses and segment files show of real servers.
 
 use trial_checkers::{Retention, StoredReplica};
-use trial_net::servers::{RealServers, ServerError, Survey};
 use trial_node::{
     ConnId, Effect, Input, NodeId, Offset, Response, Signal, Span, Time, TopicPartition, TraceEvent,
 };
+use trial_sockets::servers::{RealServers, ServerError, Survey};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::list_offsets::EARLIEST;
 use trial_wire::{RequestKind, ResponseKind, TopicName, Uuid};

@@ -10,8 +10,8 @@ mod settings;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use trial_faults::{Fault, ResolvedFault};
-use trial_net::servers::{Network, REPLICATION_PORT, RealServers, ServerError};
 use trial_node::{ConnId, Effect, Endpoint, Message, NodeId, Time};
+use trial_sockets::servers::{Network, REPLICATION_PORT, RealServers, ServerError};
 use trial_wire::StrBytes;
 use trial_world::{Abilities, ClusterId, Engine, HostControl, HostId, Lifecycle, RunEnd, World};
 
@@ -50,7 +50,7 @@ impl AnyRun {
             self.world.core(host).ports.push(REPLICATION_PORT);
             self.world.as_world().expect("real servers have the world as their network").move_outside(host);
         }
-        self.abilities = Abilities { name: trial_records::REAL_ENGINE, models_costs: false, aims: true };
+        self.abilities = Abilities { name: trial_run_record::REAL_ENGINE, models_costs: false, aims: true };
         self.watch.first_mut().watch_real_servers();
         // Harm depends on timing, which differs in each real run.
         self.demands_violations = false;

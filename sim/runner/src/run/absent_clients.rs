@@ -93,7 +93,7 @@ impl ClusterView<'_> {
 
     fn absence(&self, peers: &Peers<'_>) -> String {
         let names = peers.clients.iter().map(|it| self.run.world.name(it.host).to_owned());
-        trial_service::out_of_service(&Vec::from_iter(names))
+        trial_service_api::out_of_service(&Vec::from_iter(names))
     }
 
     /// A reader may leave records behind if it has a `stop`, or went down with its region. One that fails over has

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 
 use trial_faults::{Fault, FaultAction, FaultPlan, Hosts, Moment, Trigger};
 use trial_node::{Span, Time};
-use trial_records::AimedFault;
+use trial_run_record::AimedFault;
 use trial_world::{Aim, Firing, Role};
 
 use super::faults::without_effect;

@@ -3,7 +3,7 @@
 use trial_faults::{AddressFault, DiskFault, Fault, FaultPlan, Hosts, Leadership, ResolvedFault};
 use trial_node::Time;
 use trial_node::view::BrokerView;
-use trial_records::{Reservation, ReservationKind};
+use trial_run_record::{Reservation, ReservationKind};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{HostId, Role};
 

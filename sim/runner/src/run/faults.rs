@@ -2,7 +2,7 @@
 
 use trial_faults::{Fault, FaultAction, FaultEntry, Leadership, Moment, ResolveError, ResolvedFault};
 use trial_node::{KafkaFault, Span, Time};
-use trial_records::FaultSpan;
+use trial_run_record::FaultSpan;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{ClusterId, FaultError, HostId};
 

@@ -6,7 +6,7 @@
 use trial_explain::rollout::RestartEvent;
 use trial_faults::{Fault, FaultEntry, Hosts};
 use trial_node::{Span, Time};
-use trial_records::FaultSpan;
+use trial_run_record::FaultSpan;
 use trial_world::HostId;
 
 use super::AnyRun;

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use trial_checkers::{CauseKind, ClusterState, Part, Stall};
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Offset, Pending, Property, Span, Symptom, Time, TopicPartition};
-use trial_service::LogEnds;
+use trial_service_api::LogEnds;
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::ApiKey;
 use trial_workloads::{ClientView, ProducerView};

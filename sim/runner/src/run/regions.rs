@@ -1,7 +1,7 @@
 //! Puts hosts into their regions, and counts the traffic between those.
 
 use trial_node::Span;
-use trial_records::LinkTraffic;
+use trial_run_record::LinkTraffic;
 use trial_scenarios::Scenario;
 use trial_sorted::SortedMap;
 use trial_world::{ClusterId, HostId, Latency, LinkProfile, RegionMap, Role};

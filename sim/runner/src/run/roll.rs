@@ -6,7 +6,7 @@ use trial_explain::rollout::RestartEvent;
 use trial_faults::{Fault, Hosts};
 use trial_node::view::BrokerView;
 use trial_node::{Offset, Span, Time};
-use trial_records::{
+use trial_run_record::{
     Account, ChainStep, ClientPeriod, Expectation, Reservation, ReservationKind, RunRecord, Subject,
 };
 use trial_scenarios::admin::{RollEntry, RollWait};

@@ -8,7 +8,7 @@ use trial_monitoring::prometheus::Monitor;
 use trial_scenarios::corpus::{self, CorpusError};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::{OUTSIDE, Scenario};
-use trial_service::WatchOptions;
+use trial_service_api::WatchOptions;
 use trial_workloads::{Corpus, ValueSize};
 use trial_world::{Abilities, ClusterId, Engine, HostTable, MachineProfile, Role, Wire, WorldConfig};
 

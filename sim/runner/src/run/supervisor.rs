@@ -2,7 +2,7 @@
 
 use trial_explain::rollout::RestartEvent;
 use trial_node::{HaltReason, Pending, Span, Symptom, Time};
-use trial_records::Restarts;
+use trial_run_record::Restarts;
 use trial_scenarios::Supervisor;
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use trial_records::RunRecord;
+use trial_run_record::RunRecord;
 
 /// One build of Trial.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_node::{KafkaVersion, KnownBug};
-use trial_records::promise::{Survive, Terms};
+use trial_run_record::promise::{Survive, Terms};
 use trial_scenarios::{RemovedFaults, Scenario, Setting};
 
 use super::options::{ALLOW, FAIL_ON_KAFKA_BUGS, MEND, PROMISE, SET, SURVIVE, WITHOUT_FAULT};

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Span, Time};
-use trial_service::{
+use trial_service_api::{
     Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
 };
 use trial_wire::http::{HttpRequest, Method};

@@ -13,9 +13,9 @@ use trial_node::{
     ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Pending, Property, PropertyInfo,
     ServiceProperty, Signal, Symptom, Time,
 };
-use trial_records::layout::{Block, Section, Summary};
-use trial_records::{Expectation, Presentation, ServiceRecord, Subject};
-use trial_service::{
+use trial_run_record::layout::{Block, Section, Summary};
+use trial_run_record::{Expectation, Presentation, ServiceRecord, Subject};
+use trial_service_api::{
     CauseScope, Deployment, Findings, HttpPort, Inventory, Manifest, Problem, Process, RunView, ScenarioView,
     Service, ServiceHost, ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
 };

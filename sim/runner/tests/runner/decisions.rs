@@ -385,7 +385,7 @@ fn read_sources(folder: &Path, sources: &mut Vec<(bool, String)>) {
 #[test]
 fn every_config_notes_its_decisions_or_is_listed_as_silent() {
     let mut sources = Vec::new();
-    for room in ["../kafka", "../services/query"] {
+    for room in ["../kafka", "../services/sql/streams-runtime"] {
         read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join(room), &mut sources);
     }
 

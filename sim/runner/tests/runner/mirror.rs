@@ -1,6 +1,6 @@
 //! `[[mirror]]` between simulated clusters.
 
-use trial_mirror::{MirrorRecord, MirrorRecords};
+use trial_mirror_maker::{MirrorRecord, MirrorRecords};
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use serde_json::json;
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Connector, ConnectorType, Context, Data, FixedTasks, Machine, Plugin, Plugins, Properties,
     PutResult, Record, SinkOffsets, SinkRecord, SinkTask, SourceOffset, SourceOffsets, SourcePartition,
     SourceRecord, SourceTask, Validation,

@@ -10,16 +10,9 @@ use trial_sorted::SortedSet;
 const ROOMS: [&[&str]; 13] = [
     &["sim/base"],
     &["sim/kafka"],
-    &["reports/records", "reports/histogram"],
+    &["reports/run-record", "reports/histogram"],
     &["sim/engines"],
-    // A scenario is made of workloads with schemas, of properties, and of services in general.
-    &[
-        "sim/services/formats",
-        "sim/services/serdes",
-        "sim/services/workloads",
-        "sim/services/service",
-        "sim/judges/checkers",
-    ],
+    &["sim/scenario-parts"],
     &["scenarios"],
     &["sim/judges"],
     // The services stand above scenarios and judges, so that those rest on none of them, even indirectly.
@@ -54,13 +47,13 @@ fn crates_import_only_downward() {
 }
 
 fn is_service(path: &str) -> bool {
-    // The rig runs services in a world, for their tests.
-    path.starts_with("sim/services") && path != "sim/services/kit/rig"
+    path.starts_with("sim/services")
+        || (path.starts_with("sim/scenario-parts") && !is_hidden_from_services(path))
 }
 
 /// A service sees its surroundings only through `ScenarioView` and `RunView`.
 fn is_hidden_from_services(path: &str) -> bool {
-    ["sim/engines", "scenarios", "sim/judges", "sim/services/kit/rig"]
+    ["sim/engines", "scenarios", "sim/judges", "sim/scenario-parts/checkers"]
         .iter()
         .any(|room| path.starts_with(room))
 }

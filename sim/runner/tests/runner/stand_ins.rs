@@ -1,6 +1,6 @@
 //! Connectors of classes that Trial does not model, and Datagen's schemas.
 
-use trial_connect::ConnectRecord;
+use trial_connect_worker::ConnectRecord;
 use trial_reports::RunRecord;
 use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;

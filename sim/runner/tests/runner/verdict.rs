@@ -5,7 +5,7 @@ use trial_reports::{ReservationKind, RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
 use trial_runner::{ReadScenario, Run, RunOptions, built_in};
 use trial_scenarios::Scenario;
-use trial_service::{CauseScope, Findings, RunView, ServiceViolation, Watcher};
+use trial_service_api::{CauseScope, Findings, RunView, ServiceViolation, Watcher};
 
 use crate::small::finish;
 
@@ -130,7 +130,7 @@ fn each_property_turns_a_run_red_in_every_service_that_raises_it() {
 
 #[test]
 fn only_the_user_can_drop_a_violation() {
-    let verdict = |rest| raising(&read(ONE, rest), "rest", trial_connect::FAILED_TASK).verdict;
+    let verdict = |rest| raising(&read(ONE, rest), "rest", trial_connect_worker::FAILED_TASK).verdict;
     assert_eq!(verdict("[rest]"), Verdict::Fail);
     assert_eq!(verdict("[rest]\n[expect]\ncheckers = ['lost-write']"), Verdict::Pass);
 }

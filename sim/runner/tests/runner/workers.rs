@@ -1,6 +1,6 @@
 //! Connect's workers on a cluster, under faults.
 
-use trial_connect::{Connect, ConnectRecord, ConnectorRecord};
+use trial_connect_worker::{Connect, ConnectRecord, ConnectorRecord};
 use trial_explain::{Debugger, Detail};
 use trial_node::Span;
 use trial_reports::{RunRecord, Verdict};

@@ -1,9 +1,9 @@
 //! Checks each compaction as it happens. By the end of the run, later records would hide most of its mistakes.
 
+use trial_log::{PagedIter, PagedList};
 use trial_node::view::{BatchView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::{PagedIter, PagedList};
 
 use crate::cause::Scope;
 use crate::deletion::{CLOCK_TOLERANCE_MS, SAME_CLOCK_TOLERANCE_MS};

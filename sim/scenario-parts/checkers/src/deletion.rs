@@ -5,13 +5,13 @@
 //! topic configs and the log files. An unjustified deletion is a violation, and the other checkers still
 //! expect its records to exist.
 
+use trial_log::{LogOpen, UnifiedLog};
 use trial_node::view::{BatchView, BrokerView, LogRecordView};
 use trial_node::{
     CauseKind, Disk, DiskError, KafkaFault, NodeId, Now, Offset, ProducerId, Span, Time, TopicIdPartition,
     TopicPartition,
 };
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::{LogOpen, UnifiedLog};
 use trial_wire::{ControlType, Uuid};
 
 use crate::cause::Scope;

@@ -2,12 +2,12 @@
 
 use bytes::Bytes;
 use trial_disk::SimDisk;
+use trial_log::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_node::view::BatchView;
 use trial_node::{
     ClientEvent, Content, LeaderEpoch, NodeId, Now, Offset, ProducerId, Property, RecordId, Time,
     TopicIdPartition, TopicPartition,
 };
-use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_wire::{BatchBuilder, Compression, Uuid};
 
 use crate::testing::{FakeBroker, FakeReplica, TP, batch, evidence};

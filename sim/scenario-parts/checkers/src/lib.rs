@@ -70,13 +70,13 @@ mod testing;
 mod transaction;
 mod violation;
 
+use trial_log::UnifiedLog;
 use trial_node::trace::ShareChange;
 use trial_node::{
     ClientEvent, ConnId, Disk, KafkaFault, NodeId, Now, Offset, ProducerEpoch, ProducerId, Request, Span,
     Time, TopicIdPartition, TopicPartition, TraceEvent,
 };
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::UnifiedLog;
 use trial_wire::{ResponseKind, TopicName, Uuid};
 
 pub use allowed::Allowed;

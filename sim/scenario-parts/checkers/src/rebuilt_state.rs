@@ -2,10 +2,10 @@
 
 use std::fmt::Debug;
 
+use trial_log::{LogOpen, PagedList, ProducerDescription, UnifiedLog};
 use trial_node::view::{AbortedTransactionView, BatchView, OpenTransactionView};
 use trial_node::{Disk, LeaderEpoch, NodeId, Now, Offset, OpenError, ProducerId};
 use trial_sorted::SortedSet;
-use trial_storage::{LogOpen, PagedList, ProducerDescription, UnifiedLog};
 
 use crate::log_files::segment_bases;
 use crate::violation::Findings;
@@ -246,8 +246,8 @@ fn recall_committed_markers(log: &mut UnifiedLog, batches: &PagedList<BatchView>
 #[cfg(test)]
 mod tests {
     use trial_disk::SimDisk;
+    use trial_log::{AppendOrigin, LogConfig};
     use trial_node::Time;
-    use trial_storage::{AppendOrigin, LogConfig};
     use trial_wire::{BatchBuilder, Compression, ControlRecord};
 
     use super::*;

@@ -6,7 +6,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
-use trial_formats::{SchemaId, SchemaType};
+use trial_schema_formats::{SchemaId, SchemaType};
 use trial_wire::http::{HeaderValue, HttpRequest, HttpResponse, Method, header};
 
 use crate::{Compatibility, NewSchema, Reference, RegistryError};

@@ -1,6 +1,6 @@
 //! Reasons why a question has no answer.
 
-use trial_formats::SchemaError;
+use trial_schema_formats::SchemaError;
 
 /// Reason why a question has no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

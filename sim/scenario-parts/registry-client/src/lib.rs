@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use serde::{Deserialize, Serialize};
-use trial_formats::{Schema, SchemaType};
+use trial_schema_formats::{Schema, SchemaType};
 
 pub use client::{RegistryClient, RegistryConfig};
 pub use error::RegistryError;

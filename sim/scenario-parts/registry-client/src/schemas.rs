@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::task::{Poll, ready};
 
-use trial_formats::{Checks, Limit, Schema, SchemaId};
+use trial_schema_formats::{Checks, Limit, Schema, SchemaId};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::http::{HttpRequest, HttpResponse};
 

@@ -1,7 +1,7 @@
 //! The facts that a campaign needs to put a part's promise to the test.
 
 use trial_node::Span;
-use trial_records::promise::{HarmKind, Terms};
+use trial_run_record::promise::{HarmKind, Terms};
 use trial_wire::ApiKey;
 
 /// Processes that move records: a workload, a query, a connector or a mirror.

@@ -26,7 +26,7 @@ mod watcher;
 use serde::de::DeserializeOwned;
 pub use toml::Spanned;
 pub use trial_client::properties::{ClientKind, ReadSetting};
-pub use trial_records::{LagBound, Reservation, ReservationKind};
+pub use trial_run_record::{LagBound, Reservation, ReservationKind};
 pub use trial_workloads::{NamedFile, UserSchema};
 
 pub use actor::{Actor, Safeguard, SafeguardKind};

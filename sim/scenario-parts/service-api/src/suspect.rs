@@ -12,7 +12,7 @@ pub struct ServiceSuspect {
     /// Its effect, as a predicate in the past tense.
     pub effect: String,
     /// The properties for whose violations it is tried. It is also tried for any harm whose
-    /// [`Mishandled`](trial_records::Mishandled) or [`Account`](trial_records::Account) names the same `setting`.
+    /// [`Mishandled`](trial_run_record::Mishandled) or [`Account`](trial_run_record::Account) names the same `setting`.
     pub properties: Vec<Property>,
     /// The ways to take it away, the mildest first.
     pub remedies: Vec<Remedy>,

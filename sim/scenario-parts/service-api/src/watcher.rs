@@ -2,8 +2,8 @@
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Effect, Offset, Pending, Property, Time, TopicPartition};
-use trial_records::promise::Stage;
-use trial_records::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
+use trial_run_record::promise::Stage;
+use trial_run_record::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
 use trial_sorted::SortedMap;
 use trial_text::format::listed;
 use trial_workloads::ClientNode;

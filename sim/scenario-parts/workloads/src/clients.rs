@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::Span;
-use trial_records::promise::Terms;
+use trial_run_record::promise::Terms;
 use trial_text::quantity;
 
 use super::steering::Steering;

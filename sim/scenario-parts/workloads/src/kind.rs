@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use trial_node::config::{Value, properties};
 use trial_node::{Endpoint, Promise, Span, Time};
-use trial_records::promise::Terms;
+use trial_run_record::promise::Terms;
 use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 

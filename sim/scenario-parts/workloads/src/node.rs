@@ -1,7 +1,7 @@
 //! The node that hosts workload clients and routes inputs and timeouts to them.
 
 use trial_node::{ClientEvent, ConnId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time};
-use trial_serdes::RegistryClient;
+use trial_registry_client::RegistryClient;
 use trial_sorted::SortedMap;
 
 use super::app::App;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use trial_broker::OBJECT_STORE_PORT;
 use trial_node::{Property, Span};
-use trial_service::{
+use trial_service_api::{
     Deployment, Inventory, Manifest, Problem, Process, Remedy, ScenarioTopic, ScenarioView, Service,
     ServiceHost, ServiceKind, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };

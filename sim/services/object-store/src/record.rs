@@ -1,8 +1,8 @@
 //! The figures of an object store, and the expectations about them.
 
 use serde::{Deserialize, Serialize};
-use trial_records::layout::{Block, Section, Summary};
-use trial_records::{Expectation, Presentation, Subject, Work};
+use trial_run_record::layout::{Block, Section, Summary};
+use trial_run_record::{Expectation, Presentation, Subject, Work};
 use trial_text::format::{bytes, counted};
 
 use crate::table::ExpectedStore;

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use trial_node::Span;
-use trial_service::ScenarioView;
+use trial_service_api::ScenarioView;
 use trial_text::quantity;
 
 use crate::node::Speed;

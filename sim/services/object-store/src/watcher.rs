@@ -9,8 +9,8 @@ use trial_node::view::{BrokerView, ReplicaView};
 use trial_node::{
     Disk, DiskError, NodeId, Offset, Pending, Property, Symptom, Time, TopicIdPartition, TopicPartition,
 };
-use trial_records::ServiceRecord;
-use trial_service::{
+use trial_run_record::ServiceRecord;
+use trial_service_api::{
     CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
 };
 use trial_sorted::SortedMap;

@@ -143,7 +143,7 @@ pub(crate) fn attempt(
         record.requests = evidence::requests_around(&seen.requests, &record);
     }
     if is_overloaded && record.outcome == TryOutcome::Stuck {
-        return Err(Halt::because(trial_confirm::TOO_SLOW));
+        return Err(Halt::because(trial_real_broker_run::TOO_SLOW));
     }
     tracing::debug!("try {} ended: {:?}", it.name, record.outcome);
     Ok(Attempt { record, findings, seen })

@@ -64,7 +64,7 @@ pub struct TestPlan {
     /// The way to start the process that ends the application if Trial dies.
     pub keeper: Keeper,
     /// The real brokers that take the place of the simulated ones.
-    pub real: Option<trial_confirm::Launcher>,
+    pub real: Option<trial_real_broker_run::Launcher>,
     /// This build, for the recordings.
     pub build: Build,
 }

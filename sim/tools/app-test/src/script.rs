@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 use trial_node::{Span, Time};
 use trial_scenarios::app_host;
 use trial_scenarios::plan::broker_names;
-use trial_server::FaultId;
+use trial_serve::FaultId;
 use trial_wire::ApiKey;
 
 use crate::conduct::Conduct;

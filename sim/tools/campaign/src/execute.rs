@@ -9,11 +9,11 @@ use serde::Deserialize;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Build, SpecError};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError, json_line};
-use trial_server::session::{
+use trial_serve::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionFile, SessionHeader, SessionOpenError,
     SessionOutcome, replay_excerpt,
 };
-use trial_server::{ServedCluster, ServedRun};
+use trial_serve::{ServedCluster, ServedRun};
 
 use crate::Abort;
 use crate::job::{Breakdown, Extent, Job, JobOutput, TopicShape};

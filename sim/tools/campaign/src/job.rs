@@ -8,7 +8,7 @@ use trial_impact::coverage::Reached;
 use trial_node::Span;
 use trial_reports::{RunRecord, TypedFacts};
 use trial_runner::RunSpec;
-use trial_server::session::InputRef;
+use trial_serve::session::InputRef;
 
 /// The exit code of a worker that ran out of memory and could not reply (`EX_TEMPFAIL`).
 pub const OUT_OF_MEMORY: i32 = 75;

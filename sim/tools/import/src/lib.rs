@@ -186,7 +186,10 @@ fn from_configs(mut sources: Sources, options: &ImportOptions) -> Result<Importe
 /// # Errors
 /// [`ImportError`].
 #[cfg(not(target_family = "wasm"))]
-pub fn from_survey(survey: trial_remote::Survey, options: &ImportOptions) -> Result<Imported, ImportError> {
+pub fn from_survey(
+    survey: trial_remote_cluster::Survey,
+    options: &ImportOptions,
+) -> Result<Imported, ImportError> {
     convert(live::describe(survey), ConnectSetup::default(), options)
 }
 

@@ -1,6 +1,6 @@
 //! Describes a running cluster from its survey.
 
-use trial_remote::{ClusterError, GroupInfo, QuotaInfo, Survey};
+use trial_remote_cluster::{ClusterError, GroupInfo, QuotaInfo, Survey};
 use trial_sorted::SortedSet;
 use trial_text::format::counted;
 

@@ -1,11 +1,11 @@
 //! Adds Confluent's schema registry, REST proxy and ksqlDB to a scenario, with the settings that Trial acts on.
 
 use toml::Table;
-use trial_connector::is_harmless;
+use trial_connect_api::is_harmless;
 use trial_scenarios::secret::AllowList;
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::{DraftSection, Entry};
-use trial_service::secret::Secrets;
+use trial_service_api::secret::Secrets;
 
 use crate::connect::may_be_copied;
 use crate::description::{Companions, settings_note};

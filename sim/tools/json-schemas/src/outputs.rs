@@ -4,15 +4,15 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::Value;
 use trial_reports::printed::{Compared, Confirmation, TryList};
-use trial_service::Service;
+use trial_service_api::Service;
 
 use crate::part;
 
 pub(crate) fn all() -> Vec<(&'static str, Schema)> {
     let mut schemas = vec![
-        ("run", with_services::<trial_records::RunRecord>("")),
+        ("run", with_services::<trial_run_record::RunRecord>("")),
         ("confirm", with_services::<Confirmation<'_>>("/$defs/RunRecord")),
-        ("why", of::<trial_records::Explanation>()),
+        ("why", of::<trial_run_record::Explanation>()),
         ("inspect", of::<trial_explain::Inspection>()),
         ("history", of::<trial_reports::HistoryLine<'_>>()),
         ("campaign", campaign()),
@@ -46,7 +46,7 @@ fn campaign() -> Schema {
     let mut results = schema.remove("additionalProperties").expect("the map is flattened");
     results["description"] = "For each query, whether its result was the same in all runs.".into();
 
-    part(&mut schema, "/properties")[trial_query::Queries::MANIFEST.plural] = results;
+    part(&mut schema, "/properties")[trial_streams_runtime::Queries::MANIFEST.plural] = results;
     schema
 }
 
@@ -54,15 +54,15 @@ fn campaign() -> Schema {
 fn with_services<T: JsonSchema>(pointer: &str) -> Schema {
     let mut generator = generator();
     let fields = [
-        field::<trial_query::Queries, Vec<trial_query::QueryRecord>>,
-        field::<trial_registry::Registry, trial_registry::RegistryRecord>,
-        field::<trial_rest::RestProxy, trial_rest::RestRecord>,
-        field::<trial_ksql::Ksql, trial_ksql::KsqlRecord>,
-        field::<trial_connect::Connect, trial_connect::ConnectRecord>,
-        field::<trial_database::Tables, trial_database::TablesRecord>,
-        field::<trial_mirror::Mirrors, Vec<trial_mirror::MirrorRecord>>,
+        field::<trial_streams_runtime::Queries, Vec<trial_streams_runtime::QueryRecord>>,
+        field::<trial_schema_registry::Registry, trial_schema_registry::RegistryRecord>,
+        field::<trial_rest_proxy::RestProxy, trial_rest_proxy::RestRecord>,
+        field::<trial_ksql_server::Ksql, trial_ksql_server::KsqlRecord>,
+        field::<trial_connect_worker::Connect, trial_connect_worker::ConnectRecord>,
+        field::<trial_database_connectors::Tables, trial_database_connectors::TablesRecord>,
+        field::<trial_mirror_maker::Mirrors, Vec<trial_mirror_maker::MirrorRecord>>,
         field::<trial_failover::Failovers, trial_failover::FailoverRecord>,
-        field::<trial_store::ObjectStore, trial_store::StoreRecord>,
+        field::<trial_object_store::ObjectStore, trial_object_store::StoreRecord>,
     ]
     .map(|field| field(&mut generator));
 

@@ -11,7 +11,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 use trial_runner::built_in;
 use trial_scenarios::{Scenario, own_lists};
-use trial_service::{Manifest, Service};
+use trial_service_api::{Manifest, Service};
 
 use crate::{forms, names, part};
 
@@ -26,17 +26,17 @@ pub(crate) fn schema() -> Schema {
     // Draft 7 is the latest that both Taplo and Tombi follow.
     let mut generator = SchemaSettings::draft07().into_generator();
     let services = [
-        lists::<trial_query::Queries>,
-        lists::<trial_registry::Registry>,
-        lists::<trial_rest::RestProxy>,
-        lists::<trial_ksql::Ksql>,
-        lists::<trial_connect::ConnectorEntries>,
-        lists::<trial_connect::Connect>,
-        lists::<trial_database::Tables>,
-        lists::<trial_mirror::Mirrors>,
+        lists::<trial_streams_runtime::Queries>,
+        lists::<trial_schema_registry::Registry>,
+        lists::<trial_rest_proxy::RestProxy>,
+        lists::<trial_ksql_server::Ksql>,
+        lists::<trial_connect_worker::ConnectorEntries>,
+        lists::<trial_connect_worker::Connect>,
+        lists::<trial_database_connectors::Tables>,
+        lists::<trial_mirror_maker::Mirrors>,
         lists::<trial_failover::Directory>,
         lists::<trial_failover::Failovers>,
-        lists::<trial_store::ObjectStore>,
+        lists::<trial_object_store::ObjectStore>,
     ]
     .map(|lists| lists(&mut generator));
     let mut schema = generator.into_root_schema_for::<Scenario>();
@@ -53,7 +53,7 @@ pub(crate) fn schema() -> Schema {
     }
     for key in own_lists(built_in::services().manifests()) {
         // Only Trial itself writes this one.
-        if key != trial_connect::ConnectFiles::MANIFEST.table {
+        if key != trial_connect_worker::ConnectFiles::MANIFEST.table {
             let list = part(&mut schema, &format!("/properties/{key}")).clone();
             add_place(&mut schema, &list);
         }

@@ -1,8 +1,8 @@
 //! Simulates a scenario, and then runs it on real brokers.
 
-use trial_brokers::Launcher;
 use trial_node::Time;
-use trial_records::{ReservationKind, RunRecord};
+use trial_real_brokers::Launcher;
+use trial_run_record::{ReservationKind, RunRecord};
 use trial_runner::{Detail, Finished, Gates, Rehearsal, Run, RunOptions};
 use trial_scenarios::Scenario;
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use trial_node::{Property, Symptom};
-use trial_records::{RunRecord, Subject, Verdict, ViolationRecord};
+use trial_run_record::{RunRecord, Subject, Verdict, ViolationRecord};
 use trial_sorted::Sort;
 
 /// One way in which a run failed.

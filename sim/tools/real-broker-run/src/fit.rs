@@ -1,10 +1,10 @@
 //! Finds the parts of a scenario that cannot be carried over to real brokers.
 
 use trial_broker::BrokerConfig;
-use trial_brokers::Software;
 use trial_faults::{Fault, FaultEntry, Target};
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::KafkaFault;
+use trial_real_brokers::Software;
 use trial_scenarios::plan::{broker_properties, workload_host_names};
 use trial_scenarios::{Machine, Scenario};
 use trial_text::format::listed;

@@ -2,12 +2,12 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use trial_brokers::{Cluster, ClusterPlan, ClusterStatus, Kafka, Launcher, ServerPlan};
 use trial_faults::{Fault, Target};
 use trial_metadata::config::MIN_SEGMENT_BYTES;
 use trial_node::config::Value;
 use trial_node::{KafkaVersion, NodeId, Span};
-use trial_records::{Reservation, ReservationKind};
+use trial_real_brokers::{Cluster, ClusterPlan, ClusterStatus, Kafka, Launcher, ServerPlan};
+use trial_run_record::{Reservation, ReservationKind};
 use trial_runner::{Gates, RealRun, hosts};
 use trial_scenarios::{CheckerSelection, Scenario};
 use trial_sorted::SortedMap;

@@ -21,7 +21,7 @@ pub use failure::Failure;
 pub use fit::{Fitting, fit};
 pub use launch::{Started, start_for_application};
 pub use roll::rolling;
-pub use trial_brokers::{Kafka, Launcher, OtherBroker, Software};
+pub use trial_real_brokers::{Kafka, Launcher, OtherBroker, Software};
 pub use verdict::TOO_SLOW;
 
 /// The reason why a scenario has no result on real brokers.
@@ -35,7 +35,7 @@ pub enum RealError {
     TooLarge(#[from] trial_memory::TooLarge),
     /// They did not start.
     #[error(transparent)]
-    Brokers(#[from] trial_brokers::BrokersError),
+    Brokers(#[from] trial_real_brokers::BrokersError),
     /// A run could not be finished.
     #[error(transparent)]
     Run(#[from] trial_runner::RunError),

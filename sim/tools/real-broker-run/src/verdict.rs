@@ -4,10 +4,10 @@
 //! violations in its topic to an allowed cause that can have this effect. A fault counts as shown if the real run has
 //! one of the very violations that the simulator traced to it.
 
-use trial_brokers::{ClusterStatus, Launcher};
 use trial_node::{CauseKind, Property};
-use trial_records::ReservationKind::{FaultMissed, KnownDifference, NotJudged};
-use trial_records::{Expectation, Outcome, RealRecord, RunRecord, Subject, Verdict, ViolationRecord};
+use trial_real_brokers::{ClusterStatus, Launcher};
+use trial_run_record::ReservationKind::{FaultMissed, KnownDifference, NotJudged};
+use trial_run_record::{Expectation, Outcome, RealRecord, RunRecord, Subject, Verdict, ViolationRecord};
 use trial_scenarios::Expect;
 use trial_sorted::SortedSet;
 use trial_text::format::listed;

@@ -4,7 +4,7 @@ use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::thread;
 use std::time::Duration;
 
-use trial_remote::{ClusterAddress, ClusterAdmin, ClusterError};
+use trial_remote_cluster::{ClusterAddress, ClusterAdmin, ClusterError};
 
 /// An admin request running on a background thread.
 pub(crate) struct AdminTask<T>(Receiver<Result<T, ClusterError>>);

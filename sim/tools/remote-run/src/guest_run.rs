@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
-use trial_net::engine::Driver;
 use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
-use trial_remote::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Refusal, Remote};
+use trial_remote_cluster::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Refusal, Remote};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
+use trial_sockets::engine::Driver;
 use trial_sorted::SortedMap;
 use trial_world::{ClusterId, Engine, HostId, Ignore, Observer, Platform};
 

@@ -39,11 +39,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use trial_node::{RunMark, Time};
-use trial_remote::{ClusterAdmin, ClusterError, Pushback, Refusal, RemoteCluster, prefix};
+use trial_registry_client::subject_of;
+use trial_remote_cluster::{ClusterAdmin, ClusterError, Pushback, Refusal, RemoteCluster, prefix};
 use trial_reports::GuestRecord;
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
-use trial_serdes::subject_of;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::Namespace;
 

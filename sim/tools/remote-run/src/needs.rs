@@ -1,6 +1,6 @@
 //! Lists what a scenario's clients need of a real cluster.
 
-use trial_remote::Needs;
+use trial_remote_cluster::Needs;
 use trial_scenarios::{ProtocolChoice, Scenario};
 use trial_wire::ErrorCode;
 

@@ -4,12 +4,12 @@ use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_node::Span;
 use trial_node::config::{Value, properties};
-use trial_registry::{Level, RealRegistry};
-use trial_remote::{ClusterInfo, TopicInfo, TopicSpec};
+use trial_remote_cluster::{ClusterInfo, TopicInfo, TopicSpec};
 use trial_reports::ReservationKind::{FaultSkipped, NotJudged, SettingIgnored};
 use trial_reports::{Reservation, ReservationKind};
 use trial_runner::built_in;
 use trial_scenarios::{CheckerSelection, Expect, Network, Scenario, Topic, plan};
+use trial_schema_registry::{Level, RealRegistry};
 use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_text::quantity::format_span;
@@ -490,7 +490,7 @@ fn new_topic(
 #[cfg(test)]
 mod tests {
     use trial_node::Endpoint;
-    use trial_remote::{BrokerInfo, Software};
+    use trial_remote_cluster::{BrokerInfo, Software};
     use trial_runner::ReadScenario;
 
     use super::*;

@@ -1,6 +1,6 @@
 //! Estimates the disk space that a run needs.
 
-use trial_remote::BrokerSpace;
+use trial_remote_cluster::BrokerSpace;
 use trial_scenarios::Scenario;
 use trial_sorted::SortedMap;
 use trial_text::format::bytes;

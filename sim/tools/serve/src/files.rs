@@ -5,11 +5,11 @@ use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Component, Path, PathBuf};
 
 use rustix::fs::{CWD, Mode, OFlags, openat};
-use trial_connect::{ConnectFiles, FileOrder, READ_MAX};
+use trial_connect_worker::{ConnectFiles, FileOrder, READ_MAX};
 use trial_node::{ConnId, Endpoint, Input};
 use trial_runner::OutsideHost;
 use trial_scenarios::Scenario;
-use trial_service::Service;
+use trial_service_api::Service;
 use trial_wire::http::HttpRequest;
 
 use crate::cluster::ServedCluster;

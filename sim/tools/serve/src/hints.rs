@@ -7,8 +7,8 @@
 //!
 //! Others send a version that Kafka 4 has dropped (KIP-896). Under 3.9 they work, and are named as a warning.
 
-use trial_net::edge::Refused;
 use trial_node::{ConnId, KafkaVersion, Request, Span, Time};
+use trial_sockets::edge::Refused;
 use trial_sorted::SortedMap;
 use trial_wire::frame::FrameError;
 use trial_wire::message::{MessageError, request_api};
@@ -358,7 +358,7 @@ mod tests {
             (200, 0, "API key 200"),
         ] {
             let frame: Vec<u8> = vec![0, key, 0, version, 0, 0, 0, 1, 0xff, 0xff, 0];
-            let hint = unsupported(&trial_net::edge::request(frame.into()).unwrap_err()).unwrap();
+            let hint = unsupported(&trial_sockets::edge::request(frame.into()).unwrap_err()).unwrap();
             assert!(hint.contains(expected), "{hint}");
 
             for count in [1, 0] {

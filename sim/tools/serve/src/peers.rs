@@ -15,7 +15,7 @@ use crate::login::login_frame;
 use crate::service_port::HttpPeers;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
 use crate::stats::ServerStats;
-use trial_net::edge::is_answered;
+use trial_sockets::edge::is_answered;
 
 /// Unread bytes at the broker above which an `acks=0` client gets backpressure. Such requests have no
 /// response to signal completion.

@@ -28,7 +28,7 @@ use crate::metrics::Scrape;
 use crate::outgoing::Outgoing;
 use crate::service_port::HttpEvent;
 use crate::tls::Tls;
-use trial_net::edge::{self, Refused};
+use trial_sockets::edge::{self, Refused};
 
 /// `socket.request.max.bytes`: the largest request, in bytes.
 pub(crate) const REQUEST_MAX: usize = 100 << 20;

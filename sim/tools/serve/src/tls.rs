@@ -17,7 +17,7 @@ use tokio_rustls::rustls::{
     self, CertificateError, ConfigBuilder, InconsistentKeys, InvalidMessage, RootCertStore, ServerConfig,
 };
 use tokio_rustls::server::TlsStream;
-use trial_remote::store::{self, Identity, Passwords, StoreError};
+use trial_remote_cluster::store::{self, Identity, Passwords, StoreError};
 use trial_scenarios::ports::TlsStores;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;

@@ -20,7 +20,7 @@ mod tests;
 use std::ops::ControlFlow;
 
 use trial_node::{ConnId, Endpoint, HaltReason, Input, Node, Now, Signal, Span, Time};
-use trial_service::{Process, ServiceNode};
+use trial_service_api::{Process, ServiceNode};
 use trial_world::{
     Engine, HostControl, HostId, HostSpec, Lifecycle, MachineProfile, Observer, Step, World, WorldConfig,
 };

@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use trial_node::{KafkaVersion, Now, Time};
-use trial_query::Instance;
+use trial_streams_runtime::Instance;
 
 use crate::{Executor, NewTopic, PromptError};
 

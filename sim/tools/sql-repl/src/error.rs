@@ -1,9 +1,9 @@
 //! The reasons why a statement fails.
 
-use trial_executor::ExecError;
 use trial_node::OpenError;
-use trial_sql::SqlError;
-use trial_streams::PartitionError;
+use trial_sql_compiler::SqlError;
+use trial_sql_executor::ExecError;
+use trial_streams_operators::PartitionError;
 
 /// The failure of a statement or of a session's start. A session can continue with the next statement.
 #[derive(Debug, thiserror::Error)]

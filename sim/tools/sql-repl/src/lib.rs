@@ -4,6 +4,7 @@
 //! while the session waits for something. A simulated cluster's clock therefore stands still between statements, and
 //! the same script always gives the same output.
 
+pub mod attach;
 mod backend;
 mod error;
 mod link;
@@ -16,4 +17,4 @@ pub use link::executor_config;
 pub use output::{OutputFormat, Terminal};
 pub use session::{AfterScript, PromptOptions, ReadOffsets, SqlSession, is_complete};
 pub use trial_client::admin::NewTopic;
-pub use trial_executor::{Access, CLIENT_ID, ExecError, Executor};
+pub use trial_sql_executor::{Access, CLIENT_ID, ExecError, Executor};

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
-use trial_executor::{
-    Access, CLIENT_ID, Caller, CatchUp, Cluster, ExecError, Executor, ExecutorConfig, TopicEnd, new_topic,
-};
 use trial_kit::wait::{Calls, Offsets, Topics};
 use trial_node::{Behavior, Span, Time};
-use trial_sql::{Insert, SchemaAnswer, SchemaRequest, StatementTopic};
+use trial_sql_compiler::{Insert, SchemaAnswer, SchemaRequest, StatementTopic};
+use trial_sql_executor::{
+    Access, CLIENT_ID, Caller, CatchUp, Cluster, ExecError, Executor, ExecutorConfig, TopicEnd, new_topic,
+};
 
 use crate::{Backend, PromptError};
 

@@ -1,10 +1,10 @@
 //! Lays out results as a table, as lines of JSON or as CSV.
 
-use trial_records::layout::column_widths;
-use trial_records::spreadsheet_text;
+use trial_run_record::layout::column_widths;
+use trial_run_record::spreadsheet_text;
 use trial_sorted::SortedSet;
-use trial_sql::Listing;
-use trial_streams::{RowColumn, Type, Value};
+use trial_sql_compiler::Listing;
+use trial_streams_operators::{RowColumn, Type, Value};
 use trial_text::format::counted;
 
 /// The most rows that a table holds back to find the widths of its columns.

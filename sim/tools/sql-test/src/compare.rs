@@ -1,8 +1,8 @@
 //! Compares the rows of a run with those of the reference, in the columns that the test asserts.
 
 use trial_sorted::{Sort, SortedMap, SortedSet};
-use trial_sql::{Row, Source, SourceKind, unmatched};
-use trial_streams::{RowColumn, Value};
+use trial_sql_compiler::{Row, Source, SourceKind, unmatched};
+use trial_streams_operators::{RowColumn, Value};
 use trial_text::format::counted;
 
 /// The most rows of one kind that a difference shows.

@@ -1,8 +1,8 @@
 //! The faults that a test meets, and the cluster that they strike.
 
 use trial_node::{KafkaVersion, Now, Rng, Time};
-use trial_prompt::{Backend, Executor, PromptError};
-use trial_shell::Simulated;
+use trial_sql_repl::attach::Simulated;
+use trial_sql_repl::{Backend, Executor, PromptError};
 
 pub(crate) const BROKERS: u64 = 3;
 /// The most faults in one run.

@@ -245,7 +245,7 @@ fn items<'a>(script: &'a str, path: &Path) -> Result<Vec<(Place, Item<'a>)>, Fil
     let mut place = Place { file: path.into(), line: 1 };
     let mut items = Vec::new();
     let mut at = 0;
-    for statement in trial_sql::split(script) {
+    for statement in trial_sql_compiler::split(script) {
         let start = statement.start();
         add_directives(&script[at..start], &mut place, &mut items);
 

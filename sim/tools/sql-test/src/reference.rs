@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use trial_prompt::{ExecError, PromptError};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_sql::{Assertion, Catalog, ExpectedRow, Row, Source};
+use trial_sql_compiler::{Assertion, Catalog, ExpectedRow, Row, Source};
+use trial_sql_repl::{ExecError, PromptError};
 use trial_text::format::counted;
 
 use crate::file::{ExpectedError, Place, Step, StepKind};
@@ -205,7 +205,7 @@ impl Checker<'_> {
             return Ok(());
         }
 
-        let statement = trial_sql::split(&step.sql)[0];
+        let statement = trial_sql_compiler::split(&step.sql)[0];
         let difference =
             match self.stage.session.catalog().assertion(&statement).map_err(PromptError::from)? {
                 Assertion::Row(expected) => return self.check_row(index, &expected),

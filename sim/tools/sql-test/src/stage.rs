@@ -5,12 +5,12 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use trial_node::Span;
-use trial_prompt::{OutputFormat, PromptError, PromptOptions, ReadOffsets, SqlSession, Terminal};
 use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
-use trial_shell::Simulated;
 use trial_sorted::SortedMap;
-use trial_sql::Row;
+use trial_sql_compiler::Row;
+use trial_sql_repl::attach::Simulated;
+use trial_sql_repl::{OutputFormat, PromptError, PromptOptions, ReadOffsets, SqlSession, Terminal};
 
 use crate::Test;
 use crate::faults::{Cluster, Fault};

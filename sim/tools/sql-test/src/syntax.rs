@@ -1,6 +1,6 @@
 //! Tells a typing error from the error that a test expects.
 
-use trial_sql::Catalog;
+use trial_sql_compiler::Catalog;
 
 use crate::file::ExpectedError;
 
@@ -17,7 +17,8 @@ const SYNTAX_WORDS: [&str; 7] = [
 
 /// Returns true if `sql`, which was refused for a token, has a syntax error, and the test expects another kind.
 pub(crate) fn is_typo(catalog: &Catalog, sql: &str, expected: &ExpectedError) -> bool {
-    let is_unparsed = trial_sql::split(sql).iter().any(|statement| catalog.outline(statement).is_err());
+    let is_unparsed =
+        trial_sql_compiler::split(sql).iter().any(|statement| catalog.outline(statement).is_err());
 
     let mut texts = expected.class.iter().chain(&expected.message).map(|text| text.to_lowercase());
     let is_meant = texts.any(|text| SYNTAX_WORDS.iter().any(|word| text.contains(*word)));

@@ -2,9 +2,9 @@
 
 use serde::{Serialize, Serializer};
 use trial_node::KafkaVersion;
-use trial_query::{QueryRecord, TaskRecord};
 use trial_reports::{RunRecord, Verdict};
 use trial_sorted::{Sort, SortedMap, SortedSet};
+use trial_streams_runtime::{QueryRecord, TaskRecord};
 use trial_text::format::{count, span};
 
 /// A time differs only if the longer one exceeds the shorter by a fifth, and by this much.

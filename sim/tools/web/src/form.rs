@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use trial_link::{Choices, Link};
 use trial_reports::words::shell_word;
 use trial_runner::RunSpec;
 use trial_runner::spec::ScenarioSource;
 use trial_scenarios::catalog;
 use trial_scenarios::secret::Mask;
+use trial_share_link::{Choices, Link};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::Refusal;

@@ -5,11 +5,11 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 use trial_monitoring::prometheus::Monitoring;
 use trial_node::Span;
-use trial_prompt::{OutputFormat, PromptOptions, SqlSession, Terminal};
 use trial_reports::layout::ToHtml;
 use trial_runner::{Detail, LIVE_SAMPLING, Run, RunOptions};
 use trial_scenarios::footprint::Footprint;
-use trial_shell::Simulated;
+use trial_sql_repl::attach::Simulated;
+use trial_sql_repl::{OutputFormat, PromptOptions, SqlSession, Terminal};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::form::Form;
@@ -56,7 +56,11 @@ impl LiveCluster {
             duration: Some(PUSH_QUERY_MAX),
             seed: spec.seed,
         };
-        Ok(LiveCluster { session: trial_shell::simulate_judged(scenario, run, prompt)?, printed, began_ms })
+        Ok(LiveCluster {
+            session: trial_sql_repl::attach::simulate_judged(scenario, run, prompt)?,
+            printed,
+            began_ms,
+        })
     }
 
     /// Lets simulated time pass.

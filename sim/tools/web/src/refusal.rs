@@ -1,10 +1,10 @@
 //! Hands an error to the page.
 
 use serde::Serialize;
-use trial_link::LinkError;
 use trial_runner::RunError;
 use trial_runner::spec::SpecError;
 use trial_scenarios::secret::Mask;
+use trial_share_link::LinkError;
 use wasm_bindgen::JsValue;
 
 /// The reasons why the module did not do as asked.

@@ -1,12 +1,12 @@
 //! Runs a form, and describes the result for the page.
 
 use serde_json::{Value, json};
-use trial_link::Link;
 use trial_reports::{RunEdit, RunRecord, Verdict};
 use trial_runner::proof::{RERUNS_MIN, affordable_reruns, edited};
 use trial_runner::spec::{Changes, ScenarioSource};
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::Scenario;
+use trial_share_link::Link;
 use trial_text::format::{count, span};
 use wasm_bindgen::prelude::wasm_bindgen;
 

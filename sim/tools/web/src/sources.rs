@@ -2,9 +2,9 @@
 
 use serde_json::json;
 use trial_import::{FailingPart, ImportOptions};
-use trial_link::Link;
 use trial_node::{KafkaFault, KafkaVersion};
 use trial_runner::spec::ScenarioSource;
+use trial_share_link::Link;
 use trial_sorted::SortedMap;
 use trial_text::decode_text;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use trial_node::Span;
 use trial_reports::{LaneState, RunRecord, Verdict};
 use trial_runner::OutsideHost::{App, Shared};
-use trial_server::ControlCommand;
+use trial_serve::ControlCommand;
 
 use self::script::{FILE, Script, records};
 use crate::harness::{folder, text, trial_in};

@@ -8,7 +8,7 @@ mod profiles;
 
 use std::path::PathBuf;
 
-use trial_remote::{BasicLogin, HttpHeader, HttpProxy, Url};
+use trial_remote_cluster::{BasicLogin, HttpHeader, HttpProxy, Url};
 use trial_text::wildcard::matches;
 
 use crate::xml::Element;

@@ -4,7 +4,7 @@
 //! [`Driver`] implements [`trial_world::Engine`] on one of three fabrics:
 //! - [`Turmoil`]: simulated sockets in virtual time, with 1 ms ticks. Deterministic for a given seed.
 //! - [`Tcp`]: loopback sockets in real time. Not reproducible.
-//! - `trial_remote::Remote`: connections to an external cluster, in real time.
+//! - `trial_remote_cluster::Remote`: connections to an external cluster, in real time.
 //!
 //! Each host has an async *kernel* that listens, connects, and reads and writes frames. The synchronous
 //! driver owns the nodes, disks and clocks. It delivers one input at a time, calls the observer, then applies

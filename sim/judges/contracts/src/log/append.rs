@@ -1,6 +1,6 @@
 //! The rules for an append: when a segment rolls, which batches are indexed, and when the log is flushed.
 
-use trial_storage::{LogConfig, SegmentView};
+use trial_log::{LogConfig, SegmentView};
 use trial_wire::Header;
 
 use super::{Head, Verdict};

@@ -1,7 +1,7 @@
 //! Holds everything that a log derives from its batches against those batches: bounds, indexes, epochs and files.
 
+use trial_log::{SegmentView, UnifiedLog};
 use trial_node::{Disk, LeaderEpoch, Offset};
-use trial_storage::{SegmentView, UnifiedLog};
 use trial_wire::Batch;
 
 use super::append::Active;

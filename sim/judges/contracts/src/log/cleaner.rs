@@ -1,9 +1,9 @@
 //! The rules for a round of the cleaner: which logs it compacts, how far, and exactly what is left (KIP-534).
 
 use bytes::Bytes;
+use trial_log::LogConfig;
 use trial_node::KafkaFault;
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::LogConfig;
 use trial_wire::{Batch, ControlType, Header, Record};
 
 use super::stored::{self, RECORDS_MAX, Segment};

@@ -27,12 +27,12 @@ mod stored;
 mod tests;
 
 use trial_broker::Broker;
+use trial_log::UnifiedLog;
 use trial_node::view::BrokerView;
 use trial_node::{
     Disk, Effect, HaltReason, Input, NodeId, Now, Rng, Span, Time, TopicIdPartition, TraceEvent,
 };
 use trial_sorted::SortedMap;
-use trial_storage::UnifiedLog;
 use trial_world::StepInput;
 
 use self::checkpoints::{Checkpointed, Checkpoints};

@@ -2,8 +2,8 @@
 //!
 //! A log may know more than its batches tell, since snapshots outlive records. It may know less of deleted records.
 
+use trial_log::{IndexedAbort, ProducerDescription, UnifiedLog};
 use trial_sorted::SortedMap;
-use trial_storage::{IndexedAbort, ProducerDescription, UnifiedLog};
 use trial_wire::{Batch, ControlType, Header};
 
 use super::stored::{self, Segment};

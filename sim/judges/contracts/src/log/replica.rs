@@ -1,9 +1,9 @@
 //! Follows one replica's log from step to step, and calls the rules that each change falls under.
 
+use trial_log::{LogConfig, UnifiedLog};
 use trial_metadata::BrokerConfig;
 use trial_node::{Disk, KafkaFault, Now};
 use trial_sorted::SortedSet;
-use trial_storage::{LogConfig, UnifiedLog};
 use trial_wire::Batch;
 
 use super::append::{self, Active};

@@ -1,6 +1,6 @@
 //! The rules for a retention check: exactly the expired segments go, and their files stay for a while.
 
-use trial_storage::LogConfig;
+use trial_log::LogConfig;
 
 use super::stored::Segment;
 use super::{Head, Verdict};

@@ -1,8 +1,8 @@
 //! A log's batches as its files hold them.
 
 use bytes::Bytes;
+use trial_log::{SegmentView, UnifiedLog};
 use trial_node::{Disk, DiskError, Offset};
-use trial_storage::{SegmentView, UnifiedLog};
 use trial_wire::{Batch, Batches, ControlType, Header};
 
 use super::Verdict;

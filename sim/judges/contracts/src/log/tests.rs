@@ -1,6 +1,6 @@
 use trial_disk::SimDisk;
+use trial_log::{AppendOrigin, LogConfig, LogOpen};
 use trial_node::LeaderEpoch;
-use trial_storage::{AppendOrigin, LogConfig, LogOpen};
 use trial_wire::{Batch, BatchBuilder, Compression, ControlRecord};
 
 use super::append::{self, Active};

@@ -1,10 +1,10 @@
 //! The rules for which replicas a broker has, in which role, with which settings, and in which directory (KIP-858).
 
 use trial_broker::replica::inspect::{DirectoryStatus, Inspector};
+use trial_log::TimestampType;
 use trial_metadata::{PartitionRegistration, RESERVED_DIRECTORIES};
 use trial_node::{Effect, Message, TopicIdPartition};
 use trial_sorted::SortedSet;
-use trial_storage::TimestampType;
 use trial_wire::{RequestKind, ResponseKind, Uuid};
 
 use super::admission::{has_policy, stamps};

@@ -4,10 +4,10 @@ use std::ops::ControlFlow;
 
 use trial_broker::Broker;
 use trial_broker::replica::inspect::Inspector;
+use trial_log::UnifiedLog;
 use trial_metadata::{BrokerConfig, MetadataImage};
 use trial_node::view::BrokerView;
 use trial_node::{Disk, LeaderEpoch, NodeId, Now, Offset, Request, Span, Time, TopicIdPartition};
-use trial_storage::UnifiedLog;
 use trial_wire::{ErrorCode, Header, TopicName, api, message};
 
 use super::replicas::{Replica, Replicas};

@@ -2,8 +2,8 @@
 
 use trial_broker::Broker;
 use trial_broker::replica::TransactionsView;
+use trial_log::ProducerDescription;
 use trial_node::{KafkaFault, Now, Offset, Time, TopicIdPartition};
-use trial_storage::ProducerDescription;
 
 use crate::Breaches;
 

@@ -3,9 +3,9 @@
 use trial_broker::Broker;
 use trial_broker::replica::TransactionsView;
 use trial_coordinator::CONSUMER_OFFSETS;
+use trial_log::ProducerView;
 use trial_node::view::BrokerView;
 use trial_node::{ConnId, Effect, KafkaFault, ProducerId, TopicIdPartition, TopicPartition, TraceEvent};
-use trial_storage::ProducerView;
 use trial_wire::messages::WriteTxnMarkersRequest;
 use trial_wire::{ErrorCode, ResponseKind};
 

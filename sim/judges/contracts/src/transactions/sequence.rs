@@ -1,7 +1,7 @@
 //! What a log owes a producer's batches and markers, as functions of plain facts (KIP-98, KIP-360, KIP-890).
 
+use trial_log::{CachedBatch, ProducerView, VerificationGuard, VerificationView, WrittenView};
 use trial_node::Offset;
-use trial_storage::{CachedBatch, ProducerView, VerificationGuard, VerificationView, WrittenView};
 use trial_wire::ErrorCode;
 
 use super::machine::require;

@@ -1,6 +1,6 @@
+use trial_log::{ProducerDescription, ProducerView};
 use trial_node::view::TransactionState::*;
 use trial_node::{Offset, ProducerEpoch, ProducerId, TopicPartition};
-use trial_storage::{ProducerDescription, ProducerView};
 use trial_wire::ErrorCode::*;
 use trial_wire::messages::ListTransactionsRequest;
 use trial_wire::messages::write_txn_markers_request::WritableTxnMarker;

@@ -2,9 +2,9 @@
 
 use trial_broker::Broker;
 use trial_broker::replica::{TransactionsView, UnverifiedWrite};
+use trial_log::ProducerView;
 use trial_node::view::{BrokerView, CoordinatorKind};
 use trial_node::{KafkaFault, Offset, ProducerId, TopicIdPartition, TopicPartition};
-use trial_storage::ProducerView;
 use trial_wire::messages::{ProduceRequest, TxnOffsetCommitRequest};
 use trial_wire::{Batch, ErrorCode};
 

@@ -2,9 +2,9 @@
 
 use trial_broker::replica::{TransactionsView, UnverifiedWrite};
 use trial_broker::{Broker, Token};
+use trial_log::ProducerView;
 use trial_node::view::CoordinatorKind;
 use trial_node::{ConnId, Effect, Now, Offset, ProducerId, Request, TopicPartition};
-use trial_storage::ProducerView;
 use trial_wire::messages::{AddPartitionsToTxnResponse, ProduceRequest};
 use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind};
 

@@ -2,7 +2,7 @@
 
 use trial_faults::{AddressFault, Fault};
 use trial_node::Span;
-use trial_records::{ReasonKind, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{ReasonKind, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::plan::broker_names;
 use trial_scenarios::{Scenario, Workload};
 use trial_sorted::SortedSet;

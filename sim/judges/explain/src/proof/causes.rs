@@ -15,7 +15,7 @@
 
 use std::rc::Rc;
 
-use trial_records::{CauseRole, CutShort, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{CauseRole, CutShort, RunEdit, RunRecord, SuspectKind};
 use trial_sorted::Sort;
 
 use super::harm::{Effect, Harm};

@@ -1,6 +1,6 @@
 //! Proposes clients, their conduct and single records as suspects.
 
-use trial_records::{Chain, GroupFigures, RunEdit, SuspectKind};
+use trial_run_record::{Chain, GroupFigures, RunEdit, SuspectKind};
 use trial_scenarios::plan::workload_host_names;
 use trial_scenarios::write::tables;
 use trial_scenarios::{Scenario, UNSET, Workload};

@@ -1,6 +1,6 @@
 //! Finds what gets worse with a change.
 
-use trial_records::RunRecord;
+use trial_run_record::RunRecord;
 use trial_sorted::Sort;
 use trial_text::format::{counted, span};
 

@@ -10,7 +10,9 @@
 
 use std::rc::Rc;
 
-use trial_records::{CauseRole, Cure, CutShort, ReservationKind, RunEdit, RunRecord, Subject, SuspectKind};
+use trial_run_record::{
+    CauseRole, Cure, CutShort, ReservationKind, RunEdit, RunRecord, Subject, SuspectKind,
+};
 use trial_sorted::Sort;
 
 use super::causes::Investigation;

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use trial_node::Time;
-use trial_records::{Chain, FaultWeight, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{Chain, FaultWeight, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::{AdminEntry, Scenario};
 use trial_sorted::Sort;
 

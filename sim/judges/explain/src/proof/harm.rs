@@ -2,7 +2,7 @@
 
 use trial_node::kafka_fault::LOSS;
 use trial_node::{Property, Symptom};
-use trial_records::{
+use trial_run_record::{
     Chain, Expectation, GroupLag, Outage, OutageKind, RunRecord, Subject, Trouble, ViolationRecord,
 };
 use trial_text::format::{counted, span};

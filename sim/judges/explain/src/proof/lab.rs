@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use trial_node::Span;
-use trial_records::{CutShort, RunEdit, RunRecord};
+use trial_run_record::{CutShort, RunEdit, RunRecord};
 use trial_scenarios::Scenario;
 use trial_sorted::{Sort, SortedMap};
 use trial_text::quantity::format_span;

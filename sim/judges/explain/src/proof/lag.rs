@@ -4,9 +4,9 @@
 //! only if the group is too small for its steady load, however evenly that is spread. Otherwise they are remedies.
 
 use trial_node::Span;
-use trial_records::{Chain, GroupLag, RunEdit, SuspectKind};
+use trial_run_record::{Chain, GroupLag, RunEdit, SuspectKind};
 use trial_scenarios::{Scenario, Topic, Workload};
-use trial_service::Processors;
+use trial_service_api::Processors;
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
 use trial_text::quantity::format_span;

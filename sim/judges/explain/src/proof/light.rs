@@ -7,7 +7,7 @@
 use std::rc::Rc;
 
 use trial_node::Span;
-use trial_records::{CutShort, RunEdit, RunRecord};
+use trial_run_record::{CutShort, RunEdit, RunRecord};
 use trial_scenarios::Scenario;
 use trial_text::quantity::format_span;
 use trial_workloads::Rate;

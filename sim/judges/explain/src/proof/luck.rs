@@ -17,7 +17,7 @@
 use std::ops::Range;
 use std::rc::Rc;
 
-use trial_records::{CutShort, RunEdit, RunRecord};
+use trial_run_record::{CutShort, RunEdit, RunRecord};
 
 use super::harm::{Effect, Harm};
 use super::lab::{Lab, World};

@@ -41,7 +41,7 @@ mod unfinished;
 mod verdict;
 mod work;
 
-use trial_records::{Chain, CutShort, Explanation, ProofEffort, RunRecord, SuspectKind};
+use trial_run_record::{Chain, CutShort, Explanation, ProofEffort, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;
 use trial_sorted::Sort;
 

@@ -3,7 +3,7 @@
 //!
 //! A count of failed records falls with the load, whatever made them fail. So a steady rate is suspected only for a wait.
 
-use trial_records::{Chain, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{Chain, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;
 use trial_text::quantity::format_bandwidth;
 use trial_workloads::Rate;

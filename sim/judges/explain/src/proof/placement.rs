@@ -3,7 +3,7 @@
 //! Moving a replica away from any one broken broker would help too, so only whole zones count.
 
 use trial_faults::Fault;
-use trial_records::{FaultSpan, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{FaultSpan, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::{Cluster, Scenario};
 use trial_sorted::SortedSet;
 use trial_text::format::counted;

@@ -1,10 +1,10 @@
 //! Proposes the suspects of queries for which no setting speaks: a grace period, and a table that came too late.
 
 use trial_node::Span;
-use trial_records::{Chain, RunEdit, RunRecord, Subject, SuspectKind};
+use trial_run_record::{Chain, RunEdit, RunRecord, Subject, SuspectKind};
 use trial_scenarios::Scenario;
 use trial_scenarios::write::tables;
-use trial_service::Lookup;
+use trial_service_api::Lookup;
 use trial_text::quantity::format_span;
 
 use super::suspect::{Change, Standing, Suspect};

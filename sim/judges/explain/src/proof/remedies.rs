@@ -5,7 +5,7 @@
 use trial_disk::DiskFault;
 use trial_faults::Fault;
 use trial_node::{CauseKind, Span};
-use trial_records::{Chain, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{Chain, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::{Scenario, Topic};
 use trial_sorted::Sort;
 use trial_text::format::span;

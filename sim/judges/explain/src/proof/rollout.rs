@@ -3,7 +3,7 @@
 
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_records::{RunRecord, SuspectKind};
+use trial_run_record::{RunRecord, SuspectKind};
 use trial_scenarios::admin::{RollEntry, RollWait};
 use trial_scenarios::{ConfigLink, Recovery, Scenario, TOPIC_CONFIGS, UNSET, properties};
 use trial_sorted::SortedMap;

@@ -7,7 +7,7 @@
 //! Making several changes in one run would save little: together they mostly shift the harm, and then each needs its
 //! own run after all.
 
-use trial_records::{CutShort, RunEdit, RunRecord};
+use trial_run_record::{CutShort, RunEdit, RunRecord};
 
 use super::causes::{Investigation, Tested};
 use super::harm::Effect;

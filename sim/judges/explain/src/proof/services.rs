@@ -1,6 +1,6 @@
 //! Proposes the settings that a scenario's services and the stages of its promise suspect.
 
-use trial_records::{Chain, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{Chain, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;
 
 use super::suspect::{Change, Standing, Suspect};

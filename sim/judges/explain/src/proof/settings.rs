@@ -3,7 +3,7 @@
 
 use toml::Table;
 use trial_node::{DecisionEffect, Span};
-use trial_records::{Chain, DecidedSetting, RunEdit, SuspectKind};
+use trial_run_record::{Chain, DecidedSetting, RunEdit, SuspectKind};
 use trial_scenarios::secret::is_secret;
 use trial_scenarios::write::tables;
 use trial_scenarios::{ConfigKind, ConfigLink, Scenario, TOPIC_CONFIGS, UNSET, broker_configs};

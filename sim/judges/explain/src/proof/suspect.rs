@@ -1,13 +1,13 @@
 //! The things that may have caused a harm, each with the changes that take it away.
 
-use trial_records::{RunEdit, SuspectKind};
+use trial_run_record::{RunEdit, SuspectKind};
 use trial_scenarios::{Scenario, Setting};
 
 /// Something to test.
 #[derive(Clone, Debug)]
 pub(super) struct Suspect {
     pub(super) kind: SuspectKind,
-    /// [`trial_records::ProvedCause::name`].
+    /// [`trial_run_record::ProvedCause::name`].
     pub(super) name: String,
     /// A noun phrase, such as `fault 2` or `acks=1`.
     pub(super) title: String,

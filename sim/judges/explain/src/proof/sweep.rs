@@ -3,7 +3,7 @@
 //! One run makes the boldest valid change of each member. If the harm stays, the whole group is ruled out. Otherwise
 //! each half is tested, down to single suspects. A member that does the same harm in a new way can hide another.
 
-use trial_records::{CutShort, RunEdit, RunRecord};
+use trial_run_record::{CutShort, RunEdit, RunRecord};
 use trial_scenarios::Scenario;
 
 use super::harm::{Effect, Harm};

@@ -3,9 +3,9 @@
 //! There are hundreds, so they come in groups for the [sweep](super::sweep). The members of a group belong to one part
 //! and all move the same way, which keeps most limits between them intact.
 
-use trial_records::{Chain, DecidedSetting, RunEdit, SuspectKind};
+use trial_run_record::{Chain, DecidedSetting, RunEdit, SuspectKind};
 use trial_scenarios::{ConfigKind, Scenario, broker_configs, properties};
-use trial_service::{ClientKind, ReadSetting, ScenarioView, SettingTable};
+use trial_service_api::{ClientKind, ReadSetting, ScenarioView, SettingTable};
 use trial_sorted::SortedMap;
 
 use super::safety;

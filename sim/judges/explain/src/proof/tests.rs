@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use trial_node::{DecisionEffect, Pending, Property, Symptom};
-use trial_records::{
+use trial_run_record::{
     Blame, CauseRole, DecidedSetting, Expectation, FaultSpan, FaultWeight, Proof, RunEdit, Subject, Timeline,
     Trouble, ViolationFacts, ViolationRecord,
 };

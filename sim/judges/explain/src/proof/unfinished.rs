@@ -2,7 +2,7 @@
 //!
 //! The missing half decides nothing, so no node leaves a note on it.
 
-use trial_records::{RunEdit, SuspectKind};
+use trial_run_record::{RunEdit, SuspectKind};
 use trial_scenarios::Scenario;
 
 use super::suspect::{Change, Standing, Suspect};

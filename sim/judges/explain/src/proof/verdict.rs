@@ -1,6 +1,6 @@
 //! Writes the findings of a search into a chain and into the table of faults.
 
-use trial_records::{CauseRole, Chain, FaultWeight, Proof, ProvedCause, SuspectKind};
+use trial_run_record::{CauseRole, Chain, FaultWeight, Proof, ProvedCause, SuspectKind};
 use trial_sorted::Sort;
 
 use super::causes::{Investigation, Proved, Tested};

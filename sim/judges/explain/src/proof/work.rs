@@ -4,7 +4,7 @@
 //! Each topic, group, pipeline and part of a service is compared in its own cluster, because a sum would hide one that
 //! stops.
 
-use trial_records::{GroupFigures, GroupLag, Mishandling, RunRecord, ShareGroupRecord, Work};
+use trial_run_record::{GroupFigures, GroupLag, Mishandling, RunRecord, ShareGroupRecord, Work};
 
 use super::harm::duplicated;
 
@@ -182,8 +182,8 @@ fn surplus(run: &RunRecord, name: &str) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use trial_records::layout::Summary;
-    use trial_records::{ClusterRecord, PipelineRecord, Presentation, ServiceRecord};
+    use trial_run_record::layout::Summary;
+    use trial_run_record::{ClusterRecord, PipelineRecord, Presentation, ServiceRecord};
 
     use super::*;
 

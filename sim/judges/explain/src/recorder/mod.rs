@@ -161,7 +161,7 @@ impl Recorder {
     }
 
     /// Adds the explanation and the slider's frames to `record`. Returns the recording if it is a full one.
-    pub fn finish(mut self, record: &mut trial_records::RunRecord) -> Option<Recording> {
+    pub fn finish(mut self, record: &mut trial_run_record::RunRecord) -> Option<Recording> {
         self.recording.roster.end = Time(record.simulated_ns);
         record.why = self.is_full().then(|| crate::explain(&self.recording, record));
         let links = record.why.iter().flat_map(|why| why.chains.first()).flat_map(|chain| &chain.steps);

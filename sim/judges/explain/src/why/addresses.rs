@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use trial_node::Time;
-use trial_records::AddressProblem;
+use trial_run_record::AddressProblem;
 
 use super::inquiry::Inquiry;
 use crate::HostIndex;

@@ -1,7 +1,7 @@
 //! Gathers the settings that decided something around the time of a harm.
 
 use trial_node::{DecisionEffect, Span, Time};
-use trial_records::{Chain, DecidedSetting};
+use trial_run_record::{Chain, DecidedSetting};
 use trial_scenarios::broker_configs;
 use trial_sorted::Sort;
 

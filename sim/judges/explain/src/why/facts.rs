@@ -1,7 +1,7 @@
 //! Looks things up in a recording.
 
 use trial_node::{Offset, Span, Time};
-use trial_records::RunRecord;
+use trial_run_record::RunRecord;
 
 use crate::{
     Append, Assignment, Attempt, Event, Fact, HostIndex, Log, PartitionIndex, RecordRange, Recording, Roster,

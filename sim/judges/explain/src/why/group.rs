@@ -1,7 +1,7 @@
 //! Explains records that a consumer group read twice, and inputs that a pipeline repeated or dropped.
 
 use trial_node::{Offset, Time};
-use trial_records::Trouble;
+use trial_run_record::Trouble;
 use trial_sorted::Sort;
 
 use super::facts::{Facts, pick};

@@ -1,7 +1,7 @@
 //! Gives each harm that a run's summary shows a chain, even if no rule can trace it.
 
 use trial_node::Span;
-use trial_records::{Chain, Mishandling, Trouble};
+use trial_run_record::{Chain, Mishandling, Trouble};
 use trial_text::format::counted;
 
 use super::facts::Facts;

@@ -1,7 +1,7 @@
 //! Builds one chain of causes, and links hosts that were held up to the faults that did it.
 
 use trial_node::{Span, Time};
-use trial_records::{Blame, Chain, ChainStep, SuspectRecord, Trouble};
+use trial_run_record::{Blame, Chain, ChainStep, SuspectRecord, Trouble};
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::facts::{Facts, before};

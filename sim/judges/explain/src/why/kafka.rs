@@ -1,7 +1,7 @@
 //! Names the known faults of Apache Kafka that struck.
 
 use trial_node::{KafkaFault, Time};
-use trial_records::{CauseRecord, Chain};
+use trial_run_record::{CauseRecord, Chain};
 use trial_sorted::SortedSet;
 
 use super::facts::{Facts, pick};

@@ -1,7 +1,7 @@
 //! Explains why a group's lag went above its bound.
 
 use trial_node::Time;
-use trial_records::{Chain, GroupLag, LagSample, Outage, OutageKind, Subject, Trouble};
+use trial_run_record::{Chain, GroupLag, LagSample, Outage, OutageKind, Subject, Trouble};
 use trial_text::format::{count, counted, span};
 
 use super::facts::Facts;

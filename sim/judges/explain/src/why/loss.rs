@@ -1,7 +1,7 @@
 //! Explains lost records. A batch is lost when a later leader does not have it.
 
 use trial_node::{LeaderEpoch, Offset, Time};
-use trial_records::Trouble;
+use trial_run_record::Trouble;
 use trial_sorted::SortedSet;
 use trial_text::format::counted;
 

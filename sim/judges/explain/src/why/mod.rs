@@ -33,7 +33,7 @@ mod transaction;
 mod violation;
 
 use trial_node::{Span, Time};
-use trial_records::{
+use trial_run_record::{
     Chain, Expectation, Explanation, FaultWeight, Mishandling, Outage, RunRecord, Subject, Trouble,
 };
 use trial_sorted::{SortedMap, SortedSet};

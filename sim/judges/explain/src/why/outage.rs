@@ -1,7 +1,7 @@
 //! Explains why a partition took no writes.
 
 use trial_node::{Span, Time};
-use trial_records::{Outage, OutageKind, ReasonKind, Trouble};
+use trial_run_record::{Outage, OutageKind, ReasonKind, Trouble};
 use trial_sorted::Sort;
 
 use super::facts::before;

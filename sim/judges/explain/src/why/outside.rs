@@ -4,7 +4,7 @@
 //! output to its input, so this tells events and blames nobody.
 
 use trial_node::{Offset, Time};
-use trial_records::Chain;
+use trial_run_record::Chain;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 

@@ -1,7 +1,7 @@
 //! Tells what became of one record.
 
 use trial_node::{Offset, RecordId, Time};
-use trial_records::Chain;
+use trial_run_record::Chain;
 use trial_sorted::Sort;
 
 use super::facts::{Facts, Found, pick};

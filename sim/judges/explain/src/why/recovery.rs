@@ -1,7 +1,7 @@
 //! Explains why a cluster did not recover.
 
 use trial_node::{Span, Time};
-use trial_records::{GroupFigures, Outage, ReasonKind, RunRecord};
+use trial_run_record::{GroupFigures, Outage, ReasonKind, RunRecord};
 use trial_text::quantity::parse_span;
 
 use super::facts::before;

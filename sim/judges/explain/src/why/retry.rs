@@ -1,7 +1,7 @@
 //! Explains what retries did: batches that were written twice or out of order, and records that failed.
 
 use trial_node::{Offset, Time};
-use trial_records::Trouble;
+use trial_run_record::Trouble;
 use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 

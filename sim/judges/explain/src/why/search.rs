@@ -1,7 +1,7 @@
 //! Picks the example of a harm to explain, when the question does not name one.
 
 use trial_node::{Offset, Span, Time};
-use trial_records::{Chain, OutageKind, RunRecord};
+use trial_run_record::{Chain, OutageKind, RunRecord};
 use trial_sorted::SortedSet;
 use trial_wire::ApiKey;
 

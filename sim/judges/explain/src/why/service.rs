@@ -1,7 +1,7 @@
 //! Explains the records that a service mishandled, from the suspects that the service itself names.
 
 use trial_node::{Offset, Time};
-use trial_records::{
+use trial_run_record::{
     Account, ClientPeriod, Mishandled, Mishandling, ShareGroupRecord, SuspectInput, SuspectRecord, Trouble,
     ViolationRecord,
 };

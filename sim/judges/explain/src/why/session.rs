@@ -1,7 +1,7 @@
 //! Says what the verdict of a green session covers, and what it does not.
 
 use trial_node::Time;
-use trial_records::{Chain, OutsideTraffic, RunRecord};
+use trial_run_record::{Chain, OutsideTraffic, RunRecord};
 use trial_text::format::counted;
 
 use super::facts::{Facts, pick};

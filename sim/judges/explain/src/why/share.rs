@@ -1,7 +1,7 @@
 //! Tells what share groups did with a record, and why they delivered records again or gave up on them.
 
 use trial_node::{Offset, Span, Time};
-use trial_records::{Chain, Mishandling, ShareGroupRecord};
+use trial_run_record::{Chain, Mishandling, ShareGroupRecord};
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, counted, listed};
 

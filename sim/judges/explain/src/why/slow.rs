@@ -1,7 +1,7 @@
 //! Explains where the time of a slow write, read or request went.
 
 use trial_node::{Offset, Span, Time};
-use trial_records::Trouble;
+use trial_run_record::Trouble;
 use trial_text::format::span;
 use trial_wire::ApiKey;
 

@@ -1,7 +1,7 @@
 //! Explains why a group read nothing although records were waiting.
 
 use trial_node::{Span, Time};
-use trial_records::{Chain, GroupFigures, Outage, OutageKind, ShareGroupRecord, Trouble};
+use trial_run_record::{Chain, GroupFigures, Outage, OutageKind, ShareGroupRecord, Trouble};
 use trial_sorted::Sort;
 
 use super::facts::{Facts, pick};

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use trial_node::{DecisionEffect, Offset, Span, Time};
-use trial_records::Chain;
+use trial_run_record::Chain;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::MOMENT;

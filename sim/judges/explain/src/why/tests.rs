@@ -6,7 +6,7 @@ use expect_test::expect;
 use trial_node::{
     CauseKind, KafkaFault, LeaderEpoch, Offset, Pending, ProducerId, Property, ServiceProperty, Symptom,
 };
-use trial_records::{Subject, ViolationFacts, ViolationRecord};
+use trial_run_record::{Subject, ViolationFacts, ViolationRecord};
 
 use super::*;
 use crate::{

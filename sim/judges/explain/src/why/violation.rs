@@ -2,7 +2,7 @@
 
 use trial_node::kafka_fault::LOSS;
 use trial_node::{Offset, Property, Symptom, Time};
-use trial_records::{RunRecord, Trouble, ViolationFacts, ViolationRecord};
+use trial_run_record::{RunRecord, Trouble, ViolationFacts, ViolationRecord};
 
 use super::facts::pick;
 use super::group::GroupInput;

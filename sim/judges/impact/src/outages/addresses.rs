@@ -2,7 +2,7 @@
 
 use trial_faults::{AddressFault, Fault, FaultPlan, Hosts};
 use trial_node::{Span, Time};
-use trial_records::{AddressProblem, ReasonKind, RunRecord, Timeline};
+use trial_run_record::{AddressProblem, ReasonKind, RunRecord, Timeline};
 use trial_sorted::Sort;
 use trial_text::format::{listed, moment};
 use trial_world::{HostId, Obstruction};

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use trial_coordinator::{TRANSACTION_STATE, is_of_brokers};
 use trial_node::{Span, Time, TopicPartition};
-use trial_records::{Leaderless, Outage, OutageKind, ReasonKind, RunRecord, Timeline, Unavailability};
+use trial_run_record::{Leaderless, Outage, OutageKind, ReasonKind, RunRecord, Timeline, Unavailability};
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::TopicName;
 use trial_world::HostId;

@@ -2,7 +2,7 @@
 
 use trial_checkers::{Checkers, LostRange};
 use trial_node::{RecordId, Span, Time, TopicPartition};
-use trial_records::{Anomaly, AnomalyKind, RunRecord};
+use trial_run_record::{Anomaly, AnomalyKind, RunRecord};
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::analysis::Analysis;

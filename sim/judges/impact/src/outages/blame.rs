@@ -2,7 +2,7 @@
 
 use trial_faults::{Fault, FaultPlan, Hosts, Leadership, Links, ResolvedFault};
 use trial_node::{Span, Time, TopicPartition};
-use trial_records::{AddressProblem, Timeline};
+use trial_run_record::{AddressProblem, Timeline};
 use trial_sorted::SortedMap;
 use trial_world::HostId;
 

@@ -2,7 +2,7 @@
 //! of them does not take make `send()` block for the others.
 
 use trial_node::{Span, Time, TopicPartition};
-use trial_records::ReasonKind;
+use trial_run_record::ReasonKind;
 use trial_sorted::SortedMap;
 use trial_world::HostId;
 

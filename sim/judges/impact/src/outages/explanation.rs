@@ -1,7 +1,7 @@
 //! Collects the reasons for one outage.
 
 use trial_node::{Span, Time};
-use trial_records::{Outage, OutageKind, Reason, ReasonKind};
+use trial_run_record::{Outage, OutageKind, Reason, ReasonKind};
 use trial_sorted::{Sort, SortedSet};
 
 use super::blame::Faults;

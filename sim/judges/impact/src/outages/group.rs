@@ -1,7 +1,7 @@
 //! Follows one consumer group: its members, its lag, and the records it reads late or twice.
 
 use trial_node::{Offset, PolledRecord, RecordId, Span, Time, TopicPartition};
-use trial_records::GroupFigures;
+use trial_run_record::GroupFigures;
 use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, TopicName};
 use trial_workloads::ProcessingTime;

@@ -2,7 +2,7 @@
 
 use trial_coordinator::CONSUMER_OFFSETS;
 use trial_node::{Span, Time, TopicPartition};
-use trial_records::{Outage, OutageKind, ReasonKind};
+use trial_run_record::{Outage, OutageKind, ReasonKind};
 use trial_sorted::{Sort, SortedSet};
 use trial_world::HostId;
 

@@ -70,7 +70,7 @@ impl Groups {
     fn find_or_add(&mut self, id: Option<&str>, topics: &[&str]) -> usize {
         let name = id.map_or_else(
             || format!("consumers of {}", topics.join(", ")),
-            trial_records::GroupFigures::name_of,
+            trial_run_record::GroupFigures::name_of,
         );
         let name = match self.all.iter().position(|group| group.record.name == name) {
             Some(index) if id.is_some() => return index,

@@ -29,7 +29,7 @@ use trial_faults::{FaultPlan, Hosts};
 use trial_node::trace::ShareChange;
 use trial_node::view::{BrokerView, PartitionView};
 use trial_node::{ClientEvent, Effect, Message, NodeId, RecordId, Time, TraceEvent};
-use trial_records::{BrokerError, ClientPeriod, Fencing, RunRecord};
+use trial_run_record::{BrokerError, ClientPeriod, Fencing, RunRecord};
 use trial_scenarios::Scenario;
 use trial_sorted::SortedMap;
 use trial_text::format::counted;

@@ -2,7 +2,7 @@
 
 use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use trial_node::{Time, TopicPartition};
-use trial_records::{Outage, ReasonKind};
+use trial_run_record::{Outage, ReasonKind};
 
 use super::analysis::Analysis;
 use super::period::Period;
@@ -29,7 +29,7 @@ impl Analysis<'_> {
                     own.flat_map(|group| groups.iter().filter(|it| it.name == group.record.name));
                 let workers = notes.hosts.iter().filter(|it| coordinates(CONSUMER_OFFSETS, &it.share_group));
                 let share_groups = workers.filter_map(|it| it.share_group.as_deref());
-                let names = Vec::from_iter(share_groups.map(trial_records::ShareGroupRecord::name_of));
+                let names = Vec::from_iter(share_groups.map(trial_run_record::ShareGroupRecord::name_of));
                 // Workers fetch without their coordinator, so its absence must be a reason for their wait.
                 let reasons = groups.iter().filter(|it| names.contains(&it.name)).flat_map(|it| &it.reasons);
                 let mut waits = reasons.filter(|it| it.kind == ReasonKind::NoCoordinator);
@@ -42,7 +42,7 @@ impl Analysis<'_> {
             }
             trial_coordinator::SHARE_GROUP_STATE => {
                 let of_workers = notes.hosts.iter().filter_map(|it| it.share_group.as_deref());
-                let names = Vec::from_iter(of_workers.map(trial_records::ShareGroupRecord::name_of));
+                let names = Vec::from_iter(of_workers.map(trial_run_record::ShareGroupRecord::name_of));
                 groups.iter().any(|outage| names.contains(&outage.name) && touches(&period_of(outage)))
             }
             _ => {

@@ -2,7 +2,7 @@
 
 use trial_faults::parse_partition;
 use trial_node::{NodeId, Span, Time};
-use trial_records::{
+use trial_run_record::{
     Agreement, ComparedChange, MetadataChange, ReservationKind, RunRecord, TimedChange, Timeline,
 };
 use trial_scenarios::Scenario;

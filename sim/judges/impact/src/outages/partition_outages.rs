@@ -1,7 +1,7 @@
 //! Finds and explains the outages of one partition.
 
 use trial_node::{Span, TopicPartition};
-use trial_records::ReasonKind;
+use trial_run_record::ReasonKind;
 use trial_text::format::counted;
 use trial_world::HostId;
 

@@ -1,7 +1,7 @@
 //! Explains why healthy partitions wait: a broker answers the requests of one connection in order, so a
 //! write that waits for a follower holds up the producer's other writes to that broker.
 
-use trial_records::ReasonKind;
+use trial_run_record::ReasonKind;
 use trial_sorted::{Sort, SortedMap};
 use trial_world::HostId;
 

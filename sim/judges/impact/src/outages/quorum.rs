@@ -1,7 +1,7 @@
 //! Finds the periods without a working metadata quorum.
 
 use trial_node::{Span, Time};
-use trial_records::{ReasonKind, Timeline};
+use trial_run_record::{ReasonKind, Timeline};
 use trial_sorted::{Sort, SortedMap};
 use trial_text::format::moment;
 use trial_world::HostId;

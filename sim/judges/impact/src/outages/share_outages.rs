@@ -3,7 +3,7 @@
 use trial_checkers::ShareStall;
 use trial_coordinator::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, share_key};
 use trial_node::TopicPartition;
-use trial_records::{Outage, OutageKind, ReasonKind, ShareGroupRecord};
+use trial_run_record::{Outage, OutageKind, ReasonKind, ShareGroupRecord};
 use trial_sorted::{Sort, SortedSet};
 use trial_world::HostId;
 

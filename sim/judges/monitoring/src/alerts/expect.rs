@@ -1,6 +1,6 @@
 //! The `[expect]` keys about alerts.
 
-use trial_records::{AlertRecord, Alerts, Expectation};
+use trial_run_record::{AlertRecord, Alerts, Expectation};
 use trial_scenarios::Expect;
 use trial_text::nearest;
 use trial_text::quantity::format_span;

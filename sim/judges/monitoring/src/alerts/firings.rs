@@ -1,7 +1,7 @@
 //! Turns an alert's state at each evaluation into periods, and finds the fault before each.
 
 use trial_node::Time;
-use trial_records::{FaultSpan, Firing};
+use trial_run_record::{FaultSpan, Firing};
 
 /// The state of a rule's most advanced alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

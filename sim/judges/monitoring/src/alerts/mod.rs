@@ -8,7 +8,7 @@ mod rules;
 mod selectors;
 
 use trial_node::{Span, Time};
-use trial_records::{AlertRecord, Alerts, RunRecord, Verdict};
+use trial_run_record::{AlertRecord, Alerts, RunRecord, Verdict};
 use trial_scenarios::Expect;
 use trial_text::format::{counted, span};
 

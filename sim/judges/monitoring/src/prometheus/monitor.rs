@@ -4,7 +4,7 @@ use trial_broker::Broker;
 use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, NodeId, Time, TraceEvent};
 use trial_scenarios::{Scenario, log_dirs};
-use trial_service::JmxExporter;
+use trial_service_api::JmxExporter;
 use trial_sorted::SortedMap;
 use trial_world::{StepFacts, StepInput};
 

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use trial_faults::ResolvedFault;
 use trial_node::{Span, Time};
-use trial_service::{JmxExporter, ReadBeans, Reading, ReadingValue, ServiceNode};
+use trial_service_api::{JmxExporter, ReadBeans, Reading, ReadingValue, ServiceNode};
 use trial_sorted::SortedMap;
 use trial_world::HostState;
 

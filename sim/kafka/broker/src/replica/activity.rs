@@ -3,9 +3,9 @@
 //! A replica that changes is listed as touched, and the next task brings the summary up to date from that list. Debug
 //! builds compare each answer with a visit to all replicas.
 
+use trial_log::log_dir::CheckpointText;
 use trial_node::{Offset, TopicIdPartition};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::log_dir::CheckpointText;
 
 use super::partition::Partition;
 use super::{PendingWork, ReplicaManager};

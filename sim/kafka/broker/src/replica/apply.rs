@@ -3,13 +3,13 @@
 
 use std::cell::OnceCell;
 
+use trial_log::{LogConfig, LogOpen, Tiering, TimestampType, UnifiedLog, log_dir};
 use trial_metadata::config::{BrokerConfig, TopicConfig};
 use trial_node::{
     KafkaFault, KnownBug, LeaderEpoch, NodeId, Offset, OpenError, TopicIdPartition, TopicPartition,
     TraceEvent,
 };
 use trial_sorted::SortedMap;
-use trial_storage::{LogConfig, LogOpen, Tiering, TimestampType, UnifiedLog, log_dir};
 use trial_wire::{Compression, TopicName, Uuid};
 
 use super::directories::{Directory, as_disk_error};

@@ -1,9 +1,9 @@
 //! Reads and writes the checkpoint files: high watermarks, recovery points, log start offsets and cleaner
 //! offsets.
 
+use trial_log::log_dir::{self, CheckpointFile, OffsetCheckpoint};
 use trial_node::{Disk, DiskError, KafkaFault, Offset, OpenError, Span, Time};
 use trial_sorted::SortedMap;
-use trial_storage::log_dir::{self, CheckpointFile, OffsetCheckpoint};
 use trial_wire::Uuid;
 
 use super::directories::Directory;

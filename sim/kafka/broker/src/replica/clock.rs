@@ -4,8 +4,8 @@
 //! The monotonic clock carries both forward. A broker that starts with a wrong clock and is the controller
 //! itself has no way to tell. Nor can any broker tell which of two clocks is the wrong one.
 
+use trial_log::TimestampType;
 use trial_node::{KafkaFault, Now, Offset, Time};
-use trial_storage::TimestampType;
 
 use super::partition::Partition;
 use super::{PendingWork, ReplicaManager};

@@ -1,8 +1,8 @@
 //! Notes the settings that decide what a leader accepts.
 
 use trial_coordinator::{SHARE_GROUP_STATE, TRANSACTION_STATE};
+use trial_log::{AppendError, RecordFault};
 use trial_node::{Decision, DecisionPace, Now, Time, TopicPartition};
-use trial_storage::{AppendError, RecordFault};
 
 use super::partition::{Partition, Role};
 use super::{PendingWork, ReplicaManager};

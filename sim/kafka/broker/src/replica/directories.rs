@@ -4,12 +4,12 @@
 //! in an unknown state until recovery checks them. Its replicas return KAFKA_STORAGE_ERROR, and the broker
 //! reports the directory id to the controller, which elects new leaders (KIP-858).
 
+use trial_log::log_dir::{self};
+use trial_log::{LogReadError, UnifiedLog};
 use trial_metadata::RESERVED_DIRECTORIES;
 use trial_node::path_in;
 use trial_node::{Disk, DiskError, NodeId, OpenError, TopicIdPartition, TraceEvent};
 use trial_sorted::SortedSet;
-use trial_storage::log_dir::{self};
-use trial_storage::{LogReadError, UnifiedLog};
 use trial_wire::{ErrorCode, Uuid};
 
 use super::checkpoints::Checkpoints;
@@ -32,7 +32,7 @@ pub struct FoundDirectory {
     /// `directory.id` of its `meta.properties` (KIP-858).
     pub id: Uuid,
     /// The previous broker epoch, if the shutdown was clean
-    /// ([`trial_storage::log_dir::take_clean_shutdown`]).
+    /// ([`trial_log::log_dir::take_clean_shutdown`]).
     pub clean_shutdown: Option<i64>,
 }
 
@@ -190,7 +190,7 @@ impl ReplicaManager {
         let assigned = self.assigned_directory(state);
         let online = |directory: &Directory| directory.online;
         let is_assigned = |directory: &Directory| directory.id == assigned;
-        let name = trial_storage::log_dir::partition_folder("", topic, tp.partition);
+        let name = trial_log::log_dir::partition_folder("", topic, tp.partition);
         // Ignore logs of an earlier topic with the same name.
         let has_log = |directory: &Directory| {
             let owner = directory.checkpoints.folders.get(&path_in(&directory.path, &name));

@@ -7,11 +7,11 @@ pub(super) mod inspect;
 mod restore;
 
 use bytes::Bytes;
+use trial_log::{AppendError, UnifiedLog};
 use trial_node::{
     Decision, KafkaFault, KnownBug, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TopicPartition,
     TraceEvent,
 };
-use trial_storage::{AppendError, UnifiedLog};
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use trial_wire::messages::fetch_response::PartitionData;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};

@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
+use trial_log::UnifiedLog;
 use trial_metadata::MetadataImage;
 use trial_metadata::config::TopicConfig;
 use trial_node::{ConnId, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition};
-use trial_storage::UnifiedLog;
 use trial_wire::{TopicName, Uuid};
 
 use super::fetch_session::FetchSession;

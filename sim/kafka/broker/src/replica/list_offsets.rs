@@ -3,9 +3,9 @@
 mod old_style;
 mod remote;
 
+use trial_log::{LogReadError, TimestampAndOffset};
 use trial_node::{LeaderEpoch, Offset, TopicIdPartition};
 use trial_sorted::SortedMap;
-use trial_storage::{LogReadError, TimestampAndOffset};
 use trial_wire::messages::list_offsets_request::ListOffsetsPartition;
 use trial_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use trial_wire::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};

@@ -1,8 +1,8 @@
 //! Lets coordinators read and append to the partitions this broker leads.
 
 use bytes::Bytes;
+use trial_log::{AppendInfo, AppendOrigin};
 use trial_node::{LeaderEpoch, Offset, TopicIdPartition};
-use trial_storage::{AppendInfo, AppendOrigin};
 use trial_wire::{Batch, ErrorCode};
 
 use super::directories::not_served;

@@ -2,8 +2,8 @@
 //!
 //! Each directory has its own pool of threads, and each log is one job.
 
+use trial_log::log_dir;
 use trial_node::{Disk, DiskError, Offset, Span};
-use trial_storage::log_dir;
 
 use super::ReplicaManager;
 use super::directories::Directory;

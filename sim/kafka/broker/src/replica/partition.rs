@@ -1,10 +1,10 @@
 //! The local replica of a partition: its log, its role, and the rules for appends and reads.
 
+use trial_log::{AppendError, AppendInfo, AppendOrigin, FetchData, LogReadError, UnifiedLog};
 use trial_node::view::{ReplicaView, TieredView};
 use trial_node::{
     Disk, DiskError, KafkaFault, KnownBug, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition,
 };
-use trial_storage::{AppendError, AppendInfo, AppendOrigin, FetchData, LogReadError, UnifiedLog};
 use trial_wire::{Batch, ErrorCode, TopicName};
 
 use super::PendingWork;

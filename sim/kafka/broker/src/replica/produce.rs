@@ -4,9 +4,9 @@
 use std::cell::LazyCell;
 
 use bytes::Bytes;
+use trial_log::{AppendError, AppendInfo, AppendOrigin, RecordFault, RejectedRecord};
 use trial_node::{Offset, Span, TopicIdPartition, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::{AppendError, AppendInfo, AppendOrigin, RecordFault, RejectedRecord};
 use trial_wire::messages::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };

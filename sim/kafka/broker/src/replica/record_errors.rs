@@ -1,7 +1,7 @@
 //! Words the errors of single records as Kafka does (KIP-467). Producers show them to the application.
 
+use trial_log::{RecordFault, RejectedRecord};
 use trial_node::TopicPartition;
-use trial_storage::{RecordFault, RejectedRecord};
 use trial_wire::ErrorCode;
 
 use super::produce::Rejection;

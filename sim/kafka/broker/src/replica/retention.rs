@@ -1,8 +1,8 @@
 //! Runs the periodic log retention and compaction tasks.
 
+use trial_log::{CleanError, LogConfig};
 use trial_node::{Decision, DecisionEffect, DiskError, Span, TopicPartition, TraceEvent};
 use trial_sorted::SortedSet;
-use trial_storage::{CleanError, LogConfig};
 
 use super::partition::Partition;
 use super::timers::Timer;

@@ -1,9 +1,9 @@
 //! Lets share partitions read the logs that this broker leads (KIP-932).
 
 use bytes::Bytes;
+use trial_log::{LogReadError, UnifiedLog};
 use trial_node::view::AbortedTransactionView;
 use trial_node::{Disk, LeaderEpoch, Offset, TopicIdPartition};
-use trial_storage::{LogReadError, UnifiedLog};
 use trial_wire::ErrorCode;
 
 use super::list_offsets::{EARLIEST, LATEST};

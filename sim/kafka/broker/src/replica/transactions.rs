@@ -1,7 +1,7 @@
 //! Appends transaction markers, handles DescribeProducers and expires idle producers.
 
+use trial_log::{AppendInfo, AppendOrigin};
 use trial_node::{Decision, ProducerEpoch, ProducerId, TopicIdPartition};
-use trial_storage::{AppendInfo, AppendOrigin};
 use trial_wire::messages::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
 use trial_wire::messages::{
     DescribeProducersRequest, DescribeProducersResponse, EndTxnMarker, ProducerId as WireProducerId,

@@ -5,9 +5,9 @@
 
 pub(super) mod inspect;
 
+use trial_log::{FirstWrite, VerificationGuard};
 use trial_node::{Behavior, KnownBug, ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition};
 use trial_sorted::SortedMap;
-use trial_storage::{FirstWrite, VerificationGuard};
 use trial_wire::messages::ProduceRequest;
 use trial_wire::{Batch, ErrorCode, StrBytes};
 

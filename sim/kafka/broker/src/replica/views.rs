@@ -1,7 +1,7 @@
 //! Gives observers read-only access to the replicas' logs, ISRs and gauges.
 
+use trial_log::UnifiedLog;
 use trial_node::{NodeId, TopicIdPartition};
-use trial_storage::UnifiedLog;
 
 use super::ReplicaManager;
 use super::isr::Isr;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use trial_node::RecordId;
-use trial_service::stream::PIECE;
+use trial_service_api::stream::PIECE;
 
 use super::{Client, V2, column, media_type, request};
 

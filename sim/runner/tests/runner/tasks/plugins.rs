@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::task::Poll;
 
-use trial_connector::{
+use trial_connect_api::{
     Acknowledged, ConnectError, Connector, ConnectorType, Context, Data, Errant, FixedTasks, Machine, Plugin,
     Properties, PutResult, Record, Settings, SinkOffsets, SinkRecord, SinkTask, SourceOffset, SourceOffsets,
     SourcePartition, SourceRecord, SourceTask, Validation,
 };
-use trial_formats::{Datum, Field, Shape};
 use trial_node::{Input, Io, Now, Span, Time};
+use trial_schema_formats::{Datum, Field, Shape};
 use trial_wire::TopicName;
 
 #[derive(Debug)]

@@ -5,14 +5,14 @@ use std::fmt;
 use std::sync::{Arc, mpsc};
 
 use serde::Deserialize;
-use trial_connect::task::{Task, TaskEvent, TaskSettings, TaskState};
-use trial_connector::{
+use trial_connect_api::{
     Cluster, ConnectorType, Environment, Plugins, Properties, SinkRecord, SourceOffset, SourceOffsets, TaskId,
 };
-use trial_formats::Datum;
+use trial_connect_worker::task::{Task, TaskEvent, TaskSettings, TaskState};
 use trial_node::{Input, Io, Node, Now, OpenError, Pending, Span, Time};
 use trial_runner::{Run, RunOptions, built_in};
-use trial_service::{
+use trial_schema_formats::Datum;
+use trial_service_api::{
     Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service, ServiceHost,
     ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
 };

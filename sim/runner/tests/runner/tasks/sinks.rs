@@ -1,6 +1,6 @@
 //! Sinks: commits, redelivery, errors and dead letters.
 
-use trial_connect::task::{Stage, TaskState};
+use trial_connect_worker::task::{Stage, TaskState};
 
 use super::rig::Action::{Abandon, Pause, Sink, Source, Stop};
 use super::rig::run;

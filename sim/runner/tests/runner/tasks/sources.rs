@@ -1,6 +1,6 @@
 //! Sources, at least once and exactly once. Each gives a number every 100 ms.
 
-use trial_connect::task::{Stage, TaskState};
+use trial_connect_worker::task::{Stage, TaskState};
 
 use super::rig::Action::{Abandon, Pause, Sink, Source, Stop};
 use super::rig::run;

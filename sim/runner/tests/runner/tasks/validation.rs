@@ -1,6 +1,6 @@
 //! Mistakes in the settings that all connectors have.
 
-use trial_connect::task::{validate, validate_worker};
+use trial_connect_worker::task::{validate, validate_worker};
 
 use super::rig::{properties, settings};
 

@@ -1,9 +1,9 @@
 //! Checks that an offset and a leader epoch identify the same batch on every replica.
 
+use trial_log::PagedList;
 use trial_node::view::BatchView;
 use trial_node::{LeaderEpoch, Offset, Time};
 use trial_sorted::SortedMap;
-use trial_storage::PagedList;
 
 use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges, same_batch, show};
 use crate::violation::Findings;

@@ -1,8 +1,8 @@
 //! The batch headers of one log.
 
+use trial_log::{PagedIter, PagedList};
 use trial_node::view::BatchView;
 use trial_node::{Offset, Swap};
-use trial_storage::{PagedIter, PagedList};
 
 /// A log's batches in offset order.
 #[derive(Clone, Debug, Default)]

@@ -6,12 +6,12 @@ mod quorum;
 
 use std::ops::Range;
 
+use trial_log::PagedList;
 use trial_node::view::{BatchView, BrokerView, MetadataView};
 use trial_node::{
     Disk, DiskError, LeaderEpoch, NodeId, Offset, PartitionMap, TopicIdPartition, TopicPartition,
 };
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::PagedList;
 use trial_wire::TopicName;
 
 pub(crate) use batches::{Appended, Batches, first_difference, same_batch, show};

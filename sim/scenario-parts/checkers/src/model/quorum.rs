@@ -1,9 +1,9 @@
 //! Models the metadata quorum for the checkers.
 
+use trial_log::PagedList;
 use trial_node::view::{BatchView, BrokerView, QuorumView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset};
 use trial_sorted::SortedMap;
-use trial_storage::PagedList;
 
 use super::{Batches, Committed};
 

@@ -1,10 +1,10 @@
 //! Checks that brokers at the same metadata offset have the same metadata image.
 
 use bytes::{Buf, BufMut, BytesMut};
+use trial_log::{FixedSize, PagedList};
 use trial_node::view::MetadataView;
 use trial_node::{NodeId, Offset, Swap, Time};
 use trial_sorted::SortedMap;
-use trial_storage::{FixedSize, PagedList};
 
 use crate::violation::Findings;
 use crate::{Property, PropertyInfo};

@@ -3,9 +3,9 @@
 //! A search is slow, but only a stray marker needs one.
 
 use bytes::{Buf, BufMut, BytesMut};
+use trial_log::{FixedSize, PagedList};
 use trial_node::{ProducerEpoch, ProducerId, Swap, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::{FixedSize, PagedList};
 
 use super::decisions::Decision;
 

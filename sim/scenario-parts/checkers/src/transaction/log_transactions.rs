@@ -1,11 +1,11 @@
 //! Derives the open, ended and aborted transactions from a log's batches.
 
+use trial_log::PagedList;
 use trial_node::view::{AbortedTransactionView, BatchView, BrokerView};
 use trial_node::{
     Disk, DiskError, Offset, ProducerEpoch, ProducerId, Swap, TopicIdPartition, TopicPartition,
 };
 use trial_sorted::{Sort, SortedMap};
-use trial_storage::PagedList;
 use trial_wire::ControlType;
 
 /// A transaction marker in a log.

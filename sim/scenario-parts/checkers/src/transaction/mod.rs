@@ -10,13 +10,13 @@ pub(crate) mod stable_offset;
 mod tests;
 
 use trial_coordinator::TRANSACTION_STATE;
+use trial_log::PagedList;
 use trial_node::view::{AbortedTransactionView, BrokerView};
 use trial_node::{
     Disk, DiskError, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time, TopicIdPartition,
     TopicPartition,
 };
 use trial_sorted::SortedMap;
-use trial_storage::PagedList;
 
 use crate::model::{Change, PerSlot, Slot};
 use crate::violation::Findings;

@@ -1,9 +1,9 @@
 //! Checks that a replica's last stable offset, open transactions and aborted transaction index match its log.
 
+use trial_log::PagedList;
 use trial_node::view::{AbortedTransactionView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicIdPartition};
 use trial_sorted::{Sort, SortedMap, SortedSet};
-use trial_storage::PagedList;
 
 use crate::model::Change;
 use crate::transaction::log_transactions::{LogTransactions, Marker, OpenTransaction};

@@ -1,5 +1,5 @@
-use trial_formats::Schema;
-use trial_formats::SchemaType::Avro;
+use trial_schema_formats::Schema;
+use trial_schema_formats::SchemaType::Avro;
 
 use crate::{codes, parsed, problems, refusal};
 
@@ -85,7 +85,7 @@ fn a_default_must_fit_its_type() {
 
 #[test]
 fn another_format_is_never_read() {
-    let json = parsed(trial_formats::SchemaType::Json, "{}");
+    let json = parsed(trial_schema_formats::SchemaType::Json, "{}");
     assert_eq!(problems(&json, &order("")), ["the reader uses JSON and the writer AVRO"]);
 
     let error = Schema::parse(Avro, r#""int""#, &[("a".into(), json)]).unwrap_err();

@@ -1,8 +1,8 @@
 //! Reading records: the framing, typed values, another reader's schema, and damage.
 
 use serde_json::json;
-use trial_formats::SchemaType::{Avro, Json, Protobuf};
-use trial_formats::{Codec, Datum, Frame, RecordError, SchemaId};
+use trial_schema_formats::SchemaType::{Avro, Json, Protobuf};
+use trial_schema_formats::{Codec, Datum, Frame, RecordError, SchemaId};
 
 use crate::encoding::{codec, encoded};
 use crate::parsed;

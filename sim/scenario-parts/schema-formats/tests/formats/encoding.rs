@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use trial_formats::SchemaType::{self, Avro, Json, Protobuf};
-use trial_formats::{Codec, Schema};
+use trial_schema_formats::SchemaType::{self, Avro, Json, Protobuf};
+use trial_schema_formats::{Codec, Schema};
 
 use crate::parsed;
 

@@ -1,5 +1,5 @@
-use trial_formats::Schema;
-use trial_formats::SchemaType::Json;
+use trial_schema_formats::Schema;
+use trial_schema_formats::SchemaType::Json;
 
 use crate::{codes, parsed, problems, refusal};
 

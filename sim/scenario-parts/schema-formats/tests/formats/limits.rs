@@ -1,8 +1,8 @@
 //! Huge, deep and circular schemas get a verdict or a refusal.
 
 use proptest::prelude::*;
-use trial_formats::SchemaType::{self, Avro, Json, Protobuf};
-use trial_formats::{Limit, Schema, SchemaError};
+use trial_schema_formats::SchemaType::{self, Avro, Json, Protobuf};
+use trial_schema_formats::{Limit, Schema, SchemaError};
 
 use crate::{codes, parsed, refusal};
 

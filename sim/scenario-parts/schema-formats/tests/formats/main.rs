@@ -10,7 +10,7 @@ mod random;
 mod shapes;
 mod validation;
 
-use trial_formats::{Schema, SchemaType};
+use trial_schema_formats::{Schema, SchemaType};
 
 fn parsed(schema_type: SchemaType, text: &str) -> Schema {
     Schema::parse(schema_type, text, &[]).unwrap_or_else(|error| panic!("{error}: {text}"))

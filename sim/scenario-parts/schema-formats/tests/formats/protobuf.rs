@@ -1,5 +1,5 @@
-use trial_formats::Schema;
-use trial_formats::SchemaType::Protobuf;
+use trial_schema_formats::Schema;
+use trial_schema_formats::SchemaType::Protobuf;
 
 use crate::{codes, parsed, problems, refusal};
 

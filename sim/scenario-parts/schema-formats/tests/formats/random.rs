@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use proptest::prelude::*;
-use trial_formats::SchemaType::{Avro, Json, Protobuf};
-use trial_formats::{Codec, Datum, Frame, RecordError};
+use trial_schema_formats::SchemaType::{Avro, Json, Protobuf};
+use trial_schema_formats::{Codec, Datum, Frame, RecordError};
 use trial_sorted::SortedSet;
 
 use crate::decoding::frame;

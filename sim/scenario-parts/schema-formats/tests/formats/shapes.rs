@@ -1,7 +1,7 @@
 //! Shapes from schemas, and schemas from shapes.
 
-use trial_formats::SchemaType::{self, Avro, Json, Protobuf};
-use trial_formats::{Codec, Datum, Field, Nullable, Schema, Shape, TimeUnit};
+use trial_schema_formats::SchemaType::{self, Avro, Json, Protobuf};
+use trial_schema_formats::{Codec, Datum, Field, Nullable, Schema, Shape, TimeUnit};
 
 use crate::decoding::frame;
 use crate::parsed;

@@ -1,8 +1,8 @@
 //! Validation against a JSON Schema.
 
 use serde_json::json;
-use trial_formats::RecordError;
-use trial_formats::SchemaType::Json;
+use trial_schema_formats::RecordError;
+use trial_schema_formats::SchemaType::Json;
 
 use crate::parsed;
 

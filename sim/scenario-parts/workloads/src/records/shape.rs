@@ -1,7 +1,7 @@
 //! The types of structured records, from which a registry's formats get their schemas.
 
 use serde_json::{Value as Json, json};
-use trial_formats::{SchemaType, Shape};
+use trial_schema_formats::{SchemaType, Shape};
 
 use super::field::Field;
 use super::{Format, StructuredRecords};
@@ -97,7 +97,7 @@ impl StructuredRecords {
         Ok(match shape {
             Shape::Record { fields, .. } => Shape::Record { name, fields },
             plain if needs_record => {
-                let field = trial_formats::Field::new(self.key.as_deref().unwrap_or("key"), plain);
+                let field = trial_schema_formats::Field::new(self.key.as_deref().unwrap_or("key"), plain);
                 Shape::Record { name, fields: vec![field] }
             }
             plain => plain,
@@ -110,7 +110,7 @@ impl StructuredRecords {
             let fields = self
                 .fields
                 .iter()
-                .map(|field| Ok(trial_formats::Field::new(&field.name, field.value_shape()?)));
+                .map(|field| Ok(trial_schema_formats::Field::new(&field.name, field.value_shape()?)));
             return Ok(Shape::Record { name, fields: fields.collect::<Result<_, String>>()? });
         }
 
@@ -169,13 +169,16 @@ fn shape_of(values: Vec<&Json>) -> Result<Shape, String> {
 }
 
 fn record_of(tables: &[&Json]) -> Result<Shape, String> {
-    let mut fields: Vec<trial_formats::Field> = Vec::new();
+    let mut fields: Vec<trial_schema_formats::Field> = Vec::new();
     for name in tables.iter().filter_map(|table| table.as_object()).flat_map(|table| table.keys()) {
         if fields.iter().all(|field| *field.name != **name) {
             let values = Vec::from_iter(tables.iter().filter_map(|table| table.get(name)));
             let is_optional = values.len() < tables.len();
             let shape = shape_of(values).map_err(|what| format!("field {name:?}: {what}"))?;
-            fields.push(trial_formats::Field::new(name, if is_optional { shape.optional() } else { shape }));
+            fields.push(trial_schema_formats::Field::new(
+                name,
+                if is_optional { shape.optional() } else { shape },
+            ));
         }
     }
     Ok(Shape::Record { name: String::new(), fields })

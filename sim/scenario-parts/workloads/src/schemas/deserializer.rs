@@ -2,9 +2,11 @@
 
 use std::task::Poll;
 
-use trial_formats::{Codec, Frame, KEY_SCHEMA_HEADER, RecordError, Schema, SchemaId, VALUE_SCHEMA_HEADER};
 use trial_node::{Endpoint, Offset, RecordId, RunMark, Span, Time, TopicPartition};
-use trial_serdes::{RegistryClient, RegistryConfig, subject_of};
+use trial_registry_client::{RegistryClient, RegistryConfig, subject_of};
+use trial_schema_formats::{
+    Codec, Frame, KEY_SCHEMA_HEADER, RecordError, Schema, SchemaId, VALUE_SCHEMA_HEADER,
+};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::RecordRef;
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use serde_json::{Map, Value as Json};
-use trial_formats::{Codec, Datum, Frame, RecordError, Shape};
 use trial_node::Rng;
+use trial_schema_formats::{Codec, Datum, Frame, RecordError, Shape};
 
 use super::plan::Stage;
 use super::{KeyAndValue, UserSchema};

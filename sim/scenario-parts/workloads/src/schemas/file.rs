@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde::Deserialize;
-use trial_formats::{Codec, Schema, SchemaError, SchemaType};
+use trial_schema_formats::{Codec, Schema, SchemaError, SchemaType};
 use trial_sorted::SortedMap;
 use trial_text::folded;
 

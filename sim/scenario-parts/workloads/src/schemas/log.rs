@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use trial_formats::{Schema, SchemaId};
 use trial_node::{Offset, Time, TopicPartition};
+use trial_schema_formats::{Schema, SchemaId};
 use trial_sorted::SortedMap;
 
 use super::UserSchema;

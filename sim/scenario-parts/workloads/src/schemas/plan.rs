@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::Deserialize;
-use trial_formats::{Schema, SchemaType, Shape};
 use trial_node::{Endpoint, Span, Time};
+use trial_schema_formats::{Schema, SchemaType, Shape};
 use trial_text::quantity;
 
 use super::encoder::Encoder;

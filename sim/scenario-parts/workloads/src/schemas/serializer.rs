@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::task::{Poll, ready};
 
 use trial_node::Time;
-use trial_serdes::{
+use trial_registry_client::{
     Answer, NewSchema, Reference, RegistryClient, RegistryConfig, RegistryError, Schemas, subject_of,
 };
 

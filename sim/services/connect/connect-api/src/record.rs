@@ -4,8 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use trial_formats::{Datum, Shape};
 use trial_node::{Offset, TopicPartition};
+use trial_schema_formats::{Datum, Shape};
 use trial_wire::TopicName;
 
 use crate::convert::java_text;

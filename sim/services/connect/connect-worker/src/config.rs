@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use trial_client::network::NetworkConfig;
-use trial_connector::{Cluster, Environment, Plugins, Properties, Settings, Validation};
+use trial_connect_api::{Cluster, Environment, Plugins, Properties, Settings, Validation};
 use trial_node::{OpenError, Span, Time};
-use trial_service::ScenarioView;
+use trial_service_api::ScenarioView;
 use trial_wire::StrBytes;
 
 use crate::store::TargetState;

@@ -1,8 +1,8 @@
 //! A worker's MBeans, under Kafka's names.
 
-use trial_connector::{Machine, MetricSink};
+use trial_connect_api::{Machine, MetricSink};
 use trial_node::{Now, Span, Time};
-use trial_service::{JmxExporter, Reading, ReadingValue, ServiceNode};
+use trial_service_api::{JmxExporter, Reading, ReadingValue, ServiceNode};
 use trial_sorted::SortedMap;
 
 use crate::store::{Job, State};

@@ -1,7 +1,7 @@
 //! Tells which settings of workers and connectors have an effect, so that the values of all others can be hidden.
 
-use trial_connector::{Properties, Validation, is_harmless};
-use trial_service::secret::{HIDDEN, Secrets, needed};
+use trial_connect_api::{Properties, Validation, is_harmless};
+use trial_service_api::secret::{HIDDEN, Secrets, needed};
 
 use crate::task::{self, TaskSettings};
 use crate::{ConnectDeployment, WorkerSettings};

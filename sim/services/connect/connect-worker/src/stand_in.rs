@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::task::Poll;
 
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Connector, ConnectorType, Context, Machine, Plugin, Properties, PutResult, Settings,
     SinkRecord, SinkTask, SourceOffsets, SourceTask, Validation,
 };

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use trial_formats::{Datum, Field, Shape, TimeUnit};
+use trial_schema_formats::{Datum, Field, Shape, TimeUnit};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::table::{ColumnType, Table};

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use serde::Deserialize;
-use trial_formats::Datum;
 use trial_node::Span;
 use trial_node::config::Value;
+use trial_schema_formats::Datum;
 use trial_sorted::SortedMap;
 use trial_text::format::listed;
 use trial_text::quantity;

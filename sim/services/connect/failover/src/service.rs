@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use trial_node::{Property, Span};
-use trial_service::{
+use trial_service_api::{
     Deployment, Inventory, Manifest, PlacedWorkload, Problem, Process, Remedy, ScenarioView, Service,
     ServiceSuspect, Spanned, WatchOptions, Watcher,
 };

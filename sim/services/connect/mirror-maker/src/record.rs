@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use trial_node::{Span, Time};
-use trial_records::layout::{Block, Column, LagChart, Section, Summary, Table};
-use trial_records::{Presentation, Work};
+use trial_run_record::layout::{Block, Column, LagChart, Section, Summary, Table};
+use trial_run_record::{Presentation, Work};
 use trial_text::format::{count, counted, span};
 
 /// The most points of a series. A longer run gets coarser ones.

@@ -5,7 +5,7 @@ use std::fmt;
 use md5::{Digest, Md5};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
-use trial_formats::SchemaType;
+use trial_schema_formats::SchemaType;
 
 /// Equal contents share an id within a context.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

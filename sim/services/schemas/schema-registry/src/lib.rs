@@ -5,7 +5,7 @@
 //! - `node` is one instance: it reads the topic, takes part in the election, and writes or forwards.
 //! - [`Registry`] is the table `[registry]` of a scenario, with its clients and its watcher.
 //!
-//! It follows one [`Release`](trial_formats::Release) of Confluent's. That decides the answers and the records that a
+//! It follows one [`Release`](trial_schema_formats::Release) of Confluent's. That decides the answers and the records that a
 //! request writes, but never how a record is replayed, so each release can open the other's topic.
 //!
 //! Architecture invariant: nothing fences an old leader, as in Confluent's registry. The watcher finds the harm.

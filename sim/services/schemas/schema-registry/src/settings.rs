@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use trial_formats::Release;
+use trial_schema_formats::Release;
 
 /// The versions with which a new one must be compatible, and in which direction: `NONE`, `BACKWARD`,
 /// `FORWARD` or `FULL`. The last three can end in `_TRANSITIVE`.

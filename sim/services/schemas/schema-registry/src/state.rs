@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_formats::Release;
+use trial_schema_formats::Release;
 use trial_sorted::{SortedMap, SortedSet};
 
 use crate::content::{Content, Guid};

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::Deserialize;
-use trial_formats::Release;
+use trial_schema_formats::Release;
 
 /// A version as an image's tag has it, such as `7.9`, `8.1.1`, `7.6.1-1-ubi8` or `latest`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]

@@ -1,9 +1,9 @@
 //! The server beside one broker. The tests of `trial-runner` have it in scenarios, with faults and its watcher.
 
 use serde_json::{Value as Json, json};
-use trial_executor::{Access, COMMAND_TOPIC};
 use trial_node::{ConnId, Span};
-use trial_rig::{BROKER, Rig, json_of, request};
+use trial_service_test_rig::{BROKER, Rig, json_of, request};
+use trial_sql_executor::{Access, COMMAND_TOPIC};
 use trial_wire::http::{HttpRequest, header};
 
 use crate::PORT;

@@ -2,16 +2,16 @@
 //!
 //! A [`Catalog`] knows the streams, tables and queries. It turns each statement into a [`Statement`], which the
 //! caller carries out; nothing here does I/O. Text passes through `syntax` (a tree), `bind` (names and types)
-//! and `planner` (calls to the builder of `trial_streams`). The plan's functions evaluate `expr`.
+//! and `planner` (calls to the builder of `trial_streams_operators`). The plan's functions evaluate `expr`.
 //!
 //! ```
-//! let mut catalog = trial_sql::Catalog::default();
+//! let mut catalog = trial_sql_compiler::Catalog::default();
 //! catalog.execute_script(
 //!     "CREATE STREAM posts (tag STRING) WITH (KAFKA_TOPIC='posts', VALUE_FORMAT='JSON', PARTITIONS=3);
 //!      CREATE TABLE tags AS SELECT tag, COUNT(*) AS uses FROM posts GROUP BY tag;",
 //! )?;
 //! assert_eq!(catalog.source("TAGS").unwrap().schema.to_string(), "TAG STRING KEY, USES BIGINT");
-//! # Ok::<(), trial_sql::SqlError>(())
+//! # Ok::<(), trial_sql_compiler::SqlError>(())
 //! ```
 //!
 //! A statement that needs a schema fails with a `SchemaRequest`. The caller fetches the schema and executes

@@ -1,7 +1,7 @@
 //! Shows a topic's keys and values to people.
 
-use trial_formats::{Datum, Frame, KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
-use trial_streams::{Codec, DecodeError, Format, Framing, Header, KnownSchemas, Type, Value};
+use trial_schema_formats::{Datum, Frame, KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
+use trial_streams_operators::{Codec, DecodeError, Format, Framing, Header, KnownSchemas, Type, Value};
 
 use crate::Source;
 

@@ -4,7 +4,7 @@
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use trial_formats::{Checks, Schema, SchemaType};
+use trial_schema_formats::{Checks, Schema, SchemaType};
 
 /// Something that a registry must tell or do before a statement can succeed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

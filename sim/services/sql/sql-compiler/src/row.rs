@@ -1,8 +1,8 @@
 //! The records of a stream or table as rows with named columns, for tests and expectations to compare.
 
-use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
+use trial_schema_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
 use trial_sorted::SortedMap;
-use trial_streams::{Codec, Framing, Header, KnownSchemas, Record, RowColumn, Type, Value};
+use trial_streams_operators::{Codec, Framing, Header, KnownSchemas, Record, RowColumn, Type, Value};
 
 use crate::{HeaderColumn, Source, SourceKind};
 

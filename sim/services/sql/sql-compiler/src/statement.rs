@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use trial_streams::{Codec, Plan, RowColumn, Schema, Subject, Value, WindowKind};
+use trial_streams_operators::{Codec, Plan, RowColumn, Schema, Subject, Value, WindowKind};
 use trial_text::format::counted;
 
 use crate::catalog::TimestampColumn;

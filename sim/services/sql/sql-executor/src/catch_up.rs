@@ -5,9 +5,9 @@ use std::task::{Poll, ready};
 
 use trial_kit::wait::{Calls, Offsets};
 use trial_node::Time;
-use trial_query::{Instance, InstanceState, InstanceView, TaskRole};
 use trial_sorted::SortedMap;
-use trial_streams::Plan;
+use trial_streams_operators::Plan;
+use trial_streams_runtime::{Instance, InstanceState, InstanceView, TaskRole};
 
 use crate::{ExecError, Executor, TopicEnd};
 

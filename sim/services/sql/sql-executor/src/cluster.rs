@@ -8,8 +8,8 @@ use trial_client::admin::{Admin, AdminConfig, CallError, NewTopic};
 use trial_kit::wait::{Answer, Ask, Calls, Kafka, KafkaError, Offsets, Topics, all};
 use trial_node::{Io, Now, OpenError, Span, Time, TopicPartition};
 use trial_sorted::SortedMap;
-use trial_sql::StatementTopic;
-use trial_streams::{PartitionError, Plan, TopicKind};
+use trial_sql_compiler::StatementTopic;
+use trial_streams_operators::{PartitionError, Plan, TopicKind};
 use trial_wire::list_offsets::{EARLIEST, LATEST};
 use trial_workloads::topic_name;
 

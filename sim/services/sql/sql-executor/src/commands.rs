@@ -5,8 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, Insert, SchemaAnswer, SchemaRequest, SqlError, Statement, StatementText};
-use trial_streams::TopicKind;
+use trial_sql_compiler::{Catalog, Insert, SchemaAnswer, SchemaRequest, SqlError, Statement, StatementText};
+use trial_streams_operators::TopicKind;
 
 /// The topic, which has one partition.
 pub const COMMAND_TOPIC: &str = "_confluent-ksql-default__command_topic";
@@ -132,7 +132,7 @@ impl Definitions {
 
     /// Returns `None` for a command that this version would not have written.
     fn compile(&mut self, command: &Command) -> Option<Result<Statement, SqlError>> {
-        let text = *trial_sql::split(&command.statement).first()?;
+        let text = *trial_sql_compiler::split(&command.statement).first()?;
         let known =
             Vec::from_iter(self.catalog.sources().map(|source| (source.topic.clone(), source.partitions)));
         self.catalog.set_topics(known.into_iter().chain(command.partitions.clone()));
@@ -152,7 +152,7 @@ mod tests {
 
     fn stream(sequence: u64, name: &str) -> Command {
         let sql = format!("CREATE STREAM {name} (n INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');");
-        let text = trial_sql::split(&sql)[0];
+        let text = trial_sql_compiler::split(&sql)[0];
         let mut catalog = Catalog::default();
         catalog.set_topics([("t".to_owned(), 4)]);
         let compiled = catalog.execute(&text).unwrap();

@@ -2,10 +2,10 @@
 
 use trial_client::consumer::{Consumer, ConsumerConfig};
 use trial_node::{Behavior, Endpoint, OpenError, Span};
-use trial_query::{Instance, InstanceConfig, Settings};
 use trial_sorted::SortedMap;
-use trial_sql::Catalog;
-use trial_streams::Plan;
+use trial_sql_compiler::Catalog;
+use trial_streams_operators::Plan;
+use trial_streams_runtime::{Instance, InstanceConfig, Settings};
 
 /// The `client.id` of every consumer that scans, and of a prompt's other clients.
 pub const CLIENT_ID: &str = "trial-sql";

@@ -3,10 +3,10 @@
 use std::task::Poll;
 
 use trial_node::{ConnId, Input, Io, Node, Now, OpenError, Time};
-use trial_query::{Instance, SchemaLink};
 use trial_sorted::SortedMap;
-use trial_sql::{SchemaAnswer, SchemaRequest};
-use trial_streams::Plan;
+use trial_sql_compiler::{SchemaAnswer, SchemaRequest};
+use trial_streams_operators::Plan;
+use trial_streams_runtime::{Instance, SchemaLink};
 use trial_workloads::{App, conn_of};
 
 use crate::reader::Reader;

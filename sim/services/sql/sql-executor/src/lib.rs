@@ -1,4 +1,4 @@
-//! Carries out compiled SQL on a cluster, for the prompt (`trial-prompt`) and for ksqlDB's port (`trial-ksql`).
+//! Carries out compiled SQL on a cluster, for the prompt (`trial-sql-repl`) and for ksqlDB's port (`trial-ksql-server`).
 //!
 //! An [`Executor`] has the Kafka clients and the instances of persistent queries. A statement gives it work, and
 //! polls for the result: of a call to the [`Cluster`], a record for the [`Writer`], a [`CatchUp`] or a [`Scan`]. The

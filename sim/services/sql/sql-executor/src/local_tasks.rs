@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use trial_client::producer::partition_for_key;
-use trial_streams::{
+use trial_streams_operators::{
     Emitted, KnownSchemas, PartitionCounts, Plan, Position, RecordError, Route, SourceRecord, Task, TopicKind,
 };
 

@@ -1,8 +1,8 @@
 //! Turns the records that a SELECT reads into its rows.
 
 use trial_sorted::SortedMap;
-use trial_sql::{PushQuery, Ranking, SourceKind};
-use trial_streams::{Codec, Framing, PartitionCounts, RecordError, Value};
+use trial_sql_compiler::{PushQuery, Ranking, SourceKind};
+use trial_streams_operators::{Codec, Framing, PartitionCounts, RecordError, Value};
 
 use crate::local_tasks::LocalTasks;
 use crate::{Fetched, ScanItem};

@@ -6,8 +6,8 @@ use bytes::{Bytes, BytesMut};
 use trial_client::consumer::{Consumer, ConsumerEvent};
 use trial_kit::wait::Offsets;
 use trial_node::{ConnId, Input, Io, Now, Offset, Time, TopicPartition};
-use trial_query::SchemaLink;
-use trial_streams::{Framing, Header};
+use trial_streams_operators::{Framing, Header};
+use trial_streams_runtime::SchemaLink;
 use trial_wire::ErrorCode;
 
 use crate::{Access, LogEnd, TopicEnd};

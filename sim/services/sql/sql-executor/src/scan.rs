@@ -4,9 +4,9 @@ use std::task::{Poll, ready};
 
 use trial_kit::wait::Calls;
 use trial_node::{Span, Time, TopicPartition};
-use trial_query::Settings;
-use trial_sql::{Catalog, Print, PushQuery, Source};
-use trial_streams::{Framing, KnownSchemas, PartitionError, RecordError, Value};
+use trial_sql_compiler::{Catalog, Print, PushQuery, Source};
+use trial_streams_operators::{Framing, KnownSchemas, PartitionError, RecordError, Value};
+use trial_streams_runtime::Settings;
 
 use crate::cluster::reading;
 use crate::push_results::PushResults;
@@ -118,7 +118,7 @@ impl Scan {
         // Of several sources on the topic, this one knows most about its keys.
         let sources = catalog.sources().filter(|source| source.topic == print.topic);
         let source = sources.max_by_key(|source| (source.window.is_some(), source.schema.key.len()));
-        let framing = if has_schemas { trial_sql::text_framing(source) } else { Framing::default() };
+        let framing = if has_schemas { trial_sql_compiler::text_framing(source) } else { Framing::default() };
 
         let source = source.cloned().map(Box::new);
         Scan::new(id, vec![start], true, Sink::Print { print, source, framing, seen: 0 })
@@ -272,7 +272,9 @@ fn printed<'a>(record: &'a Fetched, source: Option<&Source>, schemas: &KnownSche
     let [of_keys, of_values] = [true, false].map(|is_key| schemas.of(&tp.topic, is_key));
     ScanItem::Printed {
         record,
-        key: key.as_deref().map(|key| trial_sql::key_text(source, key, headers, of_keys)),
-        value: value.as_deref().map(|value| trial_sql::value_text(source, value, headers, of_values)),
+        key: key.as_deref().map(|key| trial_sql_compiler::key_text(source, key, headers, of_keys)),
+        value: value
+            .as_deref()
+            .map(|value| trial_sql_compiler::value_text(source, value, headers, of_values)),
     }
 }

@@ -6,8 +6,8 @@ use std::task::Poll;
 use trial_client::admin::CallError;
 use trial_kit::wait::{Calls, KafkaError};
 use trial_node::{Endpoint, Input, Io, Node, Now, OpenError, Span, Time};
-use trial_rig::{BROKER, Rig};
-use trial_sql::{Catalog, SchemaRequest, Statement};
+use trial_service_test_rig::{BROKER, Rig};
+use trial_sql_compiler::{Catalog, SchemaRequest, Statement};
 
 use crate::*;
 
@@ -80,11 +80,11 @@ impl Session {
     }
 
     fn compile(&mut self, sql: &str) -> Statement {
-        self.catalog.execute(&trial_sql::split(sql)[0]).unwrap()
+        self.catalog.execute(&trial_sql_compiler::split(sql)[0]).unwrap()
     }
 
     fn run(&mut self, script: &str) -> Result<(), String> {
-        for text in trial_sql::split(script) {
+        for text in trial_sql_compiler::split(script) {
             let statement = self.compile(text.text());
             if let Statement::CreateSource { create_topic: Some(topic), .. }
             | Statement::Persistent { create_topic: Some(topic), .. } = &statement

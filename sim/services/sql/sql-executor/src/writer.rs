@@ -6,7 +6,7 @@ use std::task::{Poll, ready};
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_node::{ConnId, Io, Now, OpenError, Span, Time};
 use trial_sorted::SortedMap;
-use trial_sql::Insert;
+use trial_sql_compiler::Insert;
 use trial_wire::ErrorCode;
 use trial_workloads::topic_name;
 

@@ -4,8 +4,8 @@ use std::error::Error;
 use std::io::{Write, stdout};
 
 use rustix::time::{ClockId, clock_gettime};
-use trial_streams::serdes::{long, string};
-use trial_streams::{
+use trial_streams_operators::serdes::{long, string};
+use trial_streams_operators::{
     Consumed, JoinKind, JoinWindows, Plan, Produced, StoreId, StreamsBuilder, Task, TopologyDriver, Value,
     Windows,
 };

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use trial_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, SchemaType, Shape, VALUE_SCHEMA_HEADER};
+use trial_schema_formats::{
+    Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, SchemaType, Shape, VALUE_SCHEMA_HEADER,
+};
 use trial_sorted::SortedMap;
 
 use crate::format::Subject;

@@ -4,7 +4,7 @@
 //! records and changelog writes come out. A [`TopologyDriver`] runs all parts in memory.
 //!
 //! ```
-//! use trial_streams::{Consumed, TopologyDriver, StreamsBuilder, Value, Windows, serdes};
+//! use trial_streams_operators::{Consumed, TopologyDriver, StreamsBuilder, Value, Windows, serdes};
 //!
 //! let builder = StreamsBuilder::new("trends");
 //! builder

@@ -5,7 +5,7 @@ use trial_client::consumer::{Consumer, ConsumerEvent};
 use trial_client::network::TopicSlot;
 use trial_node::{Now, Offset};
 use trial_sorted::SortedMap;
-use trial_streams::TopicId;
+use trial_streams_operators::TopicId;
 use trial_wire::ErrorCode;
 
 use crate::TaskId;

@@ -8,7 +8,7 @@ use trial_client::producer::{
 };
 use trial_node::{Io, Now, RecordId};
 use trial_sorted::SortedMap;
-use trial_streams::{Emitted, Plan, Route, TopicId, TopicKind};
+use trial_streams_operators::{Emitted, Plan, Route, TopicId, TopicKind};
 use trial_wire::ErrorCode;
 
 use crate::TaskId;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use trial_node::Offset;
-use trial_streams::Progress;
+use trial_streams_operators::Progress;
 
 use crate::journal::TenureId;
 

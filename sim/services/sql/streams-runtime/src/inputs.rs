@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use bytes::{Bytes, BytesMut};
 use trial_client::consumer::Consumer;
 use trial_node::{Offset, Span, Time};
-use trial_streams::{Framing, Header, Position, SourceRecord, Task, TopicId};
+use trial_streams_operators::{Framing, Header, Position, SourceRecord, Task, TopicId};
 use trial_wire::RecordRef;
 
 use crate::SchemaLink;

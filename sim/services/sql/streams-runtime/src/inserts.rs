@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use trial_client::errors;
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_node::{ConnId, Endpoint, HaltReason, Input, Io, Now, OpenError, Time};
-use trial_sql::Insert;
-use trial_streams::Subject;
+use trial_sql_compiler::Insert;
+use trial_streams_operators::Subject;
 use trial_wire::ErrorCode;
 use trial_workloads::{App, ClientConfig, ClientView, WorkloadConfig, conn_of, topic_name};
 

@@ -1,7 +1,7 @@
 //! An instance's account of the order in which it worked. The audit takes the keys and values from the logs.
 
 use trial_node::{Offset, ProducerId, Span};
-use trial_streams::{Header, Task, TopicId};
+use trial_streams_operators::{Header, Task, TopicId};
 
 use crate::TaskId;
 use crate::inputs::PartitionRecord;

@@ -2,12 +2,12 @@
 
 use std::task::{Poll, ready};
 
-use trial_formats::SchemaId;
 use trial_node::{ConnId, Endpoint, Input, Io, Now, Span, Time};
-use trial_serdes::{NewSchema, RegistryClient, RegistryConfig, RegistryError, subject_of};
+use trial_registry_client::{NewSchema, RegistryClient, RegistryConfig, RegistryError, subject_of};
+use trial_schema_formats::SchemaId;
 use trial_sorted::SortedMap;
-use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
-use trial_streams::{KnownSchemas, Subject};
+use trial_sql_compiler::{SchemaAnswer, SchemaRequest, StoredSchema};
+use trial_streams_operators::{KnownSchemas, Subject};
 
 /// The wait after all instances have failed.
 const PAUSE: Span = Span::from_millis(500);

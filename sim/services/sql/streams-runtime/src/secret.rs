@@ -1,9 +1,9 @@
 //! Takes the values without an effect out of settings and SQL. The literals in queries and rows are data, and stay.
 
 use regex::Captures;
-use trial_service::secret::{HIDDEN, SQL_TOKEN, Secrets, needed, without_comments};
+use trial_service_api::secret::{HIDDEN, SQL_TOKEN, Secrets, needed, without_comments};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, StatementText, is_with_property, split};
+use trial_sql_compiler::{Catalog, StatementText, is_with_property, split};
 
 use crate::Settings;
 

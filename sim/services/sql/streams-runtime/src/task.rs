@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_node::{Offset, Time};
-use trial_streams::{Plan, StoreId, Task, TopicId};
+use trial_streams_operators::{Plan, StoreId, Task, TopicId};
 
 use crate::TaskRole;
 use crate::inputs::InputQueue;

@@ -7,7 +7,7 @@ use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_kit::wait::{Calls, Kafka, KafkaError};
 use trial_node::{Now, Span, Time, TopicPartition};
-use trial_streams::{PartitionCounts, PartitionError, Plan, PlanTopic, TopicId, TopicKind};
+use trial_streams_operators::{PartitionCounts, PartitionError, Plan, PlanTopic, TopicId, TopicKind};
 use trial_wire::TopicName;
 use trial_workloads::topic_name;
 

@@ -1,7 +1,7 @@
 //! Read-only snapshots of an instance.
 
 use trial_node::Time;
-use trial_streams::Counts;
+use trial_streams_operators::Counts;
 use trial_workloads::AssignedPartition;
 
 use crate::{StoreRecord, TaskId};

@@ -10,7 +10,7 @@ use trial_process::PortRoutes;
 use trial_runner::OutsideHost;
 use trial_scenarios::ports::{Place, PortPlan};
 use trial_scenarios::{HttpService, Scenario};
-use trial_server::Server;
+use trial_serve::Server;
 
 use crate::Obstacle;
 

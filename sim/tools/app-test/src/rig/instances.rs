@@ -9,7 +9,7 @@ use trial_process::{Exit, Line, Process, WriteWatch};
 use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{AppOrder, ProcessAction};
 use trial_scenarios::app_host;
-use trial_server::ControlCommand;
+use trial_serve::ControlCommand;
 
 use super::access::Access;
 use super::pace::{Activity, Mark, Patience, Skipping};

@@ -30,8 +30,8 @@ use trial_reports::RunRecord;
 use trial_reports::app::{OutputLine, RequestRecord, TryEvent};
 use trial_runner::{OutsideHost, Run};
 use trial_scenarios::app_host;
-use trial_server::session::{SessionEntry, SessionOutcome};
-use trial_server::{BrokerListeners, ControlCommand, FaultId, ServedCluster, Server};
+use trial_serve::session::{SessionEntry, SessionOutcome};
+use trial_serve::{BrokerListeners, ControlCommand, FaultId, ServedCluster, Server};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{Engine, HostState};
 
@@ -162,7 +162,7 @@ pub(crate) struct Rig<'a> {
     /// Those of the instances. Trial sees a process there at work, so a call needs no slower clock.
     app_ports: Vec<u16>,
     cluster: Tap,
-    real: Option<trial_confirm::Started>,
+    real: Option<trial_real_broker_run::Started>,
     server: Server,
     // Processes must end before their clock and their folder go, so the order of these fields matters.
     instances: Vec<Instance>,

@@ -5,8 +5,8 @@ use std::task::{Poll, ready};
 
 use bytes::Bytes;
 use trial_delivery::{Entry, IdSource, Place};
-use trial_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
-use trial_serdes::{Answer, RegistryClient, RegistryError, subject_of};
+use trial_registry_client::{Answer, RegistryClient, RegistryError, subject_of};
+use trial_schema_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
 use trial_sorted::SortedMap;
 
 use crate::encoding::plain;
@@ -181,7 +181,7 @@ pub(super) fn patiently<T>(mut ask: impl FnMut() -> Answer<T>) -> Answer<T> {
 #[cfg(test)]
 mod tests {
     use trial_node::Endpoint;
-    use trial_serdes::RegistryConfig;
+    use trial_registry_client::RegistryConfig;
     use trial_wire::http::{HttpResponse, StatusCode};
 
     use super::*;

@@ -5,14 +5,14 @@ use std::task::Poll;
 
 use toml::{Table, Value, toml};
 use trial_node::Span;
+use trial_registry_client::subject_of;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec, built_in};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::write::tables;
 use trial_scenarios::{RemovedFaults, Scenario};
-use trial_serdes::subject_of;
-use trial_server::session::{Journal, Password, Recorded, SessionHeader};
-use trial_server::{ServedCluster, ServedRun};
+use trial_serve::session::{Journal, Password, Recorded, SessionHeader};
+use trial_serve::{ServedCluster, ServedRun};
 use trial_workloads::UserSchema;
 
 use super::OwnClients;
@@ -77,7 +77,7 @@ pub(super) fn cluster(
     setup: ClusterSetup<'_>,
     session: &Path,
     now_ms: i64,
-) -> Result<(Recorded<ServedRun>, i64, Option<trial_confirm::Started>), Obstacle> {
+) -> Result<(Recorded<ServedRun>, i64, Option<trial_real_broker_run::Started>), Obstacle> {
     let source = ScenarioSource::Stored {
         path: "test.toml".to_owned(),
         text: scenario_table(plan, setup).to_string(),
@@ -88,7 +88,8 @@ pub(super) fn cluster(
     let mut prepared =
         PreparedRun::new(&spec, Preloaded::default(), Capture::default()).map_err(Obstacle::new)?;
 
-    let start = |launcher| trial_confirm::start_for_application(launcher, &mut prepared.scenario, setup.seed);
+    let start =
+        |launcher| trial_real_broker_run::start_for_application(launcher, &mut prepared.scenario, setup.seed);
     let real = plan.real.as_ref().map(start).transpose().map_err(Obstacle::new)?;
     prepared.options.real = real.as_ref().map(|real| real.for_run(Default::default()));
 

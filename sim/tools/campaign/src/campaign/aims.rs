@@ -10,7 +10,7 @@ use trial_node::{Span, TopicPartition};
 use trial_reports::promise::Survive;
 use trial_scenarios::write::render;
 use trial_scenarios::{Scenario, Topic};
-use trial_service::Actor;
+use trial_service_api::Actor;
 use trial_sorted::Sort;
 use trial_wire::{ApiKey, ErrorCode};
 

@@ -5,7 +5,7 @@
 use serde::Serialize;
 use trial_reports::promise::Survive;
 use trial_scenarios::Setting;
-use trial_service::{Safeguard, SafeguardKind};
+use trial_service_api::{Safeguard, SafeguardKind};
 use trial_sorted::SortedMap;
 
 use super::Campaign;

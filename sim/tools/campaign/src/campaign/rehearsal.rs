@@ -8,7 +8,7 @@ use trial_node::{Rng, Span};
 use trial_reports::RunRecord;
 use trial_scenarios::write::{pin_variant, render, section, tables_mut};
 use trial_scenarios::{Scenario, Variant};
-use trial_service::Service;
+use trial_service_api::Service;
 use trial_text::quantity::{format_span, parse_span};
 
 /// A scenario whose faults are the point, as the loss of a region is. Each seed has them at another moment.

@@ -12,7 +12,7 @@ use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_runner::{ReadScenario, RunSpec, built_in};
 use trial_scenarios::{RemovedFaults, Scenario, ScenarioError};
-use trial_server::session::InputRef;
+use trial_serve::session::InputRef;
 use trial_text::format::counted;
 use trial_text::quantity::{format_span, parse_span};
 

@@ -1,6 +1,6 @@
 //! Finds the connectors that a container's script gives to Connect's REST API.
 
-use trial_service::ConfigFile;
+use trial_service_api::ConfigFile;
 
 use super::broker::Container;
 use super::project::Content;

@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use trial_connector::has_placeholder;
+use trial_connect_api::has_placeholder;
 use trial_java::json::Json;
 
 use super::Connector;

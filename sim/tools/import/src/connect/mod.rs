@@ -5,7 +5,7 @@ mod tables;
 mod write;
 
 use trial_scenarios::server_properties::Configs;
-use trial_service::ConfigFile;
+use trial_service_api::ConfigFile;
 use trial_text::yaml::Yaml;
 
 use crate::ImportError;

@@ -1,8 +1,8 @@
 //! Makes up the tables that connectors read and write, and points the connectors at them.
 
 use toml::Table;
-use trial_connector::{Placement, Settings, Transforms, WholePattern};
-use trial_database::{NeededTable, tables_of};
+use trial_connect_api::{Placement, Settings, Transforms, WholePattern};
+use trial_database_connectors::{NeededTable, tables_of};
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::DraftSection;
 use trial_sorted::{SortedMap, SortedSet};

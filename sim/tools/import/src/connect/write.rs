@@ -1,8 +1,8 @@
 //! Adds workers and connectors to a scenario, with the settings that Trial acts on.
 
-use trial_connect::task::{self, TaskSettings};
-use trial_connect::{ConnectDeployment, WorkerSettings, wrong_connector};
-use trial_connector::{Converter, ConverterRole, Settings, Validation, is_harmless};
+use trial_connect_api::{Converter, ConverterRole, Settings, Validation, is_harmless};
+use trial_connect_worker::task::{self, TaskSettings};
+use trial_connect_worker::{ConnectDeployment, WorkerSettings, wrong_connector};
 use trial_node::Span;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;

@@ -1,7 +1,7 @@
 //! Makes one flow of MirrorMaker's three connectors, each of which has a config of its own on a Connect cluster.
 
-use trial_connector::with_prefix;
-use trial_mirror::{CHECKPOINT_FILTERS, ConfigUse, config_use};
+use trial_connect_api::with_prefix;
+use trial_mirror_maker::{CHECKPOINT_FILTERS, ConfigUse, config_use};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedMap;
 

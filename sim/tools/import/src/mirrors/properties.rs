@@ -1,7 +1,7 @@
 //! Reads `mm2.properties`. As in MirrorMaker, a setting counts only in the places where it is looked for.
 
-use trial_connector::with_prefix;
-use trial_mirror::{ConfigUse, config_use, is_unobeyed};
+use trial_connect_api::with_prefix;
+use trial_mirror_maker::{ConfigUse, config_use, is_unobeyed};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
 

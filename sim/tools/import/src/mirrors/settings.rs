@@ -1,7 +1,7 @@
 //! Keeps the settings of a flow that Trial acts on.
 
-use trial_connector::with_prefix;
-use trial_mirror::{ConfigUse, config_use, is_unobeyed};
+use trial_connect_api::with_prefix;
+use trial_mirror_maker::{ConfigUse, config_use, is_unobeyed};
 use trial_scenarios::server_properties::Configs;
 
 use super::Mirroring;

@@ -1,7 +1,7 @@
 //! Drafts a scenario of mirrored clusters, with a load on one of them and its loss.
 
-use trial_connector::Settings;
-use trial_mirror::FlowSettings;
+use trial_connect_api::Settings;
+use trial_mirror_maker::FlowSettings;
 use trial_node::Span;
 use trial_scenarios::server_properties::LeftOut;
 use trial_scenarios::write::{DraftSection, FaultTarget};

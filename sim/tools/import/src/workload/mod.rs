@@ -21,7 +21,7 @@ use std::path::PathBuf;
 
 use trial_bench::topics::TopicLoad;
 use trial_node::Span;
-use trial_remote::HttpApi;
+use trial_remote_cluster::HttpApi;
 
 use crate::topics::{check_patterns, is_selected};
 use crate::{FileAccount, ImportError};

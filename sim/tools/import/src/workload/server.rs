@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::ops::Range;
 
 use serde::de::DeserializeOwned;
-use trial_remote::HttpApi;
+use trial_remote_cluster::HttpApi;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::dots::flattened;

@@ -2,9 +2,9 @@
 
 use std::any::Any;
 
-use trial_connector::{Cluster, Environment, with_prefix};
+use trial_connect_api::{Cluster, Environment, with_prefix};
 use trial_import::ImportOptions;
-use trial_mirror::{Flow, MirrorDeployment, Side, client_properties};
+use trial_mirror_maker::{Flow, MirrorDeployment, Side, client_properties};
 use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;

@@ -1,4 +1,4 @@
-//! Carries one request to a node and its response back. [`trial_service::stream`] has the rules for streamed bodies.
+//! Carries one request to a node and its response back. [`trial_service_api::stream`] has the rules for streamed bodies.
 
 use std::io;
 use std::pin::pin;
@@ -16,7 +16,7 @@ use hyper::{HeaderMap, Method, Request, Response};
 use percent_encoding::{CONTROLS, utf8_percent_encode};
 use serde_json::json;
 use tokio::sync::mpsc;
-use trial_service::stream::{MORE, PIECE, comes_in_pieces};
+use trial_service_api::stream::{MORE, PIECE, comes_in_pieces};
 use trial_wire::http::{HttpRequest, HttpResponse};
 
 use super::body::{self, Piece, Pieces, Refusal};

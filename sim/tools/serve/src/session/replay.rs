@@ -2,9 +2,9 @@
 
 use std::io::Read;
 
-use trial_net::edge;
 use trial_node::{ConnId, Endpoint, Time};
 use trial_runner::OutsideHost;
+use trial_sockets::edge;
 use trial_sorted::SortedMap;
 use trial_wire::http::HttpRequest;
 

@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
-use trial_server::{BrokerListeners, Server};
+use trial_serve::{BrokerListeners, Server};
 
 use super::{TestServer, brokers};
 

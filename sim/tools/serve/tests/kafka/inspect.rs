@@ -9,10 +9,10 @@ use rcgen::{
     date_time_ymd,
 };
 use trial_node::Endpoint;
-use trial_remote::{
+use trial_remote_cluster::{
     ClientProperties, ClusterAdmin, ClusterError, ConnectFailure, Security, TopicSpec, bootstrap, inspect,
 };
-use trial_server::{BrokerListeners, TimeScale, Tls};
+use trial_serve::{BrokerListeners, TimeScale, Tls};
 use trial_wire::ErrorCode;
 
 use super::{TestCluster, TestServer, brokers};
@@ -211,7 +211,7 @@ fn security_protocol_mismatch_is_diagnosed() {
     let (server, trusting) = secured(folder.path(), TlsOptions::default());
     let to = server.addresses[0];
     assert_eq!(cause(to, ""), ConnectFailure::TlsRequired);
-    let nobody = include_str!("../../../../engines/remote/src/store/samples/client.pem")
+    let nobody = include_str!("../../../../engines/remote-cluster/src/store/samples/client.pem")
         .replace('\r', "")
         .replace('\n', " ");
     let untrusting = format!("security.protocol=SSL\nssl.ca.pem={nobody}\n");

@@ -18,8 +18,8 @@ use trial_broker::{Broker, BrokerConfig};
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Span, Time};
 use trial_reports::live::Live;
 use trial_runner::OutsideHost;
-use trial_server::session::{Journal, Recorded, RecordedCheckpoint, SessionEntry, SessionOutcome};
-use trial_server::{
+use trial_serve::session::{Journal, Recorded, RecordedCheckpoint, SessionEntry, SessionOutcome};
+use trial_serve::{
     BrokerListeners, ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster, Server,
     ServerStats, Stop, TimeScale,
 };

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_client::NewTopic;
-use trial_net::engine::Driver;
 use trial_node::{ClientEvent, Effect, Endpoint, RunMark, Span, Time};
-use trial_remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
+use trial_remote_cluster::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
+use trial_sockets::engine::Driver;
 use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use trial_server::session::{
+use trial_serve::session::{
     OnMismatch, ReplayError, Replayed, SessionEnding, SessionReadError, SessionReader, replay,
 };
 

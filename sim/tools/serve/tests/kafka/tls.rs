@@ -11,7 +11,7 @@ use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use trial_node::Request;
-use trial_server::{BrokerListeners, CertificateLogin, TimeScale, Tls};
+use trial_serve::{BrokerListeners, CertificateLogin, TimeScale, Tls};
 use trial_wire::frame::{encode_request_frame, split};
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::{RequestKind, StrBytes};

@@ -6,7 +6,7 @@ mod simulated;
 #[cfg(test)]
 mod tests;
 
-use trial_prompt::PromptError;
+use crate::PromptError;
 
 #[cfg(not(target_family = "wasm"))]
 pub use real::connect;

@@ -2,14 +2,14 @@
 
 use std::ops::ControlFlow;
 
-use trial_net::engine::Driver;
-use trial_node::{Now, RunMark, Time};
-use trial_prompt::{
+use crate::{
     Access, Backend, CLIENT_ID, Executor, NewTopic, PromptError, PromptOptions, SqlSession, Uses,
     executor_config,
 };
-use trial_remote::{CLEANUP_PATIENCE, Needs, Remote, RemoteCluster, TopicSpec};
-use trial_sql::Catalog;
+use trial_node::{Now, RunMark, Time};
+use trial_remote_cluster::{CLEANUP_PATIENCE, Needs, Remote, RemoteCluster, TopicSpec};
+use trial_sockets::engine::Driver;
+use trial_sql_compiler::Catalog;
 use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, Lifecycle, MachineProfile, Observer, Step};
 
 /// Opens a session on a real cluster.
@@ -18,7 +18,7 @@ use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, Lifecycle, Mach
 /// If its clients cannot be set up.
 pub fn connect(cluster: RemoteCluster, options: PromptOptions) -> Result<SqlSession, PromptError> {
     let mut catalog = Catalog::default();
-    catalog.set_service_id(trial_remote::prefix(RunMark(options.seed)));
+    catalog.set_service_id(trial_remote_cluster::prefix(RunMark(options.seed)));
     let cluster = Real::start(cluster, options.seed)?;
     Ok(SqlSession::new(Box::new(cluster), catalog, options))
 }
@@ -66,7 +66,7 @@ impl Backend for Real {
     }
 
     fn check_memory(&self) -> Result<(), PromptError> {
-        crate::check_memory()
+        super::check_memory()
     }
 
     fn check(&mut self, uses: &Uses) -> Result<(), PromptError> {

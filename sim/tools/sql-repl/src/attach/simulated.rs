@@ -2,18 +2,16 @@
 
 use std::collections::VecDeque;
 
+use crate::{Access, Backend, CLIENT_ID, Executor, PromptError, PromptOptions, SqlSession, executor_config};
 use trial_node::{
     CloseReason, ConnId, Effect, Endpoint, Input, Io, KafkaVersion, Message, Node, Now, Span, Time,
 };
-use trial_prompt::{
-    Access, Backend, CLIENT_ID, Executor, PromptError, PromptOptions, SqlSession, executor_config,
-};
-use trial_query::{Instance, QueryNode};
 use trial_runner::{Detail, Run, RunError, RunOptions};
 use trial_scenarios::{CheckerSelection, Scenario, plan};
-use trial_service::{ServiceConfig, ServiceNode};
+use trial_service_api::{ServiceConfig, ServiceNode};
 use trial_sorted::SortedSet;
-use trial_sql::Catalog;
+use trial_sql_compiler::Catalog;
+use trial_streams_runtime::{Instance, QueryNode};
 use trial_world::{HostCore, WorldConfig};
 
 const VALID: &str = "our clients send valid requests";
@@ -47,8 +45,11 @@ pub fn simulate_judged(
 
 fn catalog_of(scenario: &Scenario) -> Catalog {
     let mut catalog = Catalog::default();
-    for known in
-        scenario.services.iter().flat_map(|service| trial_query::catalogs(&*service.deployment)).rev()
+    for known in scenario
+        .services
+        .iter()
+        .flat_map(|service| trial_streams_runtime::catalogs(&*service.deployment))
+        .rev()
     {
         catalog.adopt(known);
     }
@@ -117,7 +118,7 @@ impl Simulated {
         let bootstrap = plan::endpoints(&scenario, trial_broker::BROKER_PORT);
         let mut endpoints = scenario.registry_ports();
         let registry = endpoints.is_empty().then(|| {
-            let (address, config) = trial_registry::lone_instance(&scenario, bootstrap.clone());
+            let (address, config) = trial_schema_registry::lone_instance(&scenario, bootstrap.clone());
             endpoints.push(address.clone());
             OwnRegistry { address, config, node: None, connections: SortedSet::new() }
         });
@@ -276,7 +277,7 @@ impl Backend for Simulated {
     }
 
     fn check_memory(&self) -> Result<(), PromptError> {
-        crate::check_memory()
+        super::check_memory()
     }
 
     fn is_simulated(&self) -> bool {

@@ -5,11 +5,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::{AfterScript, OutputFormat, PromptError, PromptOptions, SqlSession, Terminal, is_complete};
 use expect_test::expect;
 use trial_node::Span;
-use trial_prompt::{
-    AfterScript, OutputFormat, PromptError, PromptOptions, SqlSession, Terminal, is_complete,
-};
 use trial_runner::ReadScenario;
 use trial_scenarios::{BARE, Scenario};
 
@@ -55,7 +53,7 @@ impl Prompt {
         let interrupt = options.interrupt.clone();
 
         let scenario = Scenario::to_serve("serve.toml", BARE).unwrap();
-        Prompt { session: crate::simulate(scenario, None, options).unwrap(), screen, interrupt }
+        Prompt { session: super::simulate(scenario, None, options).unwrap(), screen, interrupt }
     }
 
     /// Runs statements that must succeed, and forgets what they print.

@@ -52,7 +52,7 @@ impl Directive {
 /// Returns true if a prompt should execute `text` and not wait for another line.
 pub fn is_complete(text: &str) -> bool {
     matches!(Directive::parse(text), Ok(Some(Directive::Exit | Directive::Help)))
-        || trial_sql::is_complete(text)
+        || trial_sql_compiler::is_complete(text)
 }
 
 fn first_word(text: &str) -> (String, &str) {

@@ -13,8 +13,8 @@ use std::sync::atomic::AtomicBool;
 
 use trial_node::{Span, Time};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_sql::{Catalog, Insert, SqlError, Statement, StatementText};
-use trial_streams::Plan;
+use trial_sql_compiler::{Catalog, Insert, SqlError, Statement, StatementText};
+use trial_streams_operators::Plan;
 
 use crate::Backend;
 use crate::link::Link;
@@ -135,7 +135,7 @@ impl SqlSession {
     /// # Errors
     /// That statement's failure.
     pub fn run(&mut self, script: &str, lines_before: usize) -> Result<AfterScript, PromptError> {
-        for statement in trial_sql::split(script) {
+        for statement in trial_sql_compiler::split(script) {
             let result = self.execute(&statement);
             self.warn_of_skipped_records();
             match result {

@@ -2,10 +2,10 @@
 
 use std::task::Poll;
 
-use trial_executor::{CLIENT_ID, CatchUp, ExecError, LogEnd, internal_topics};
-use trial_query::{Instance, internal_topic, transactional_id};
-use trial_sql::{Query, StatementTopic};
-use trial_streams::{PartitionCounts, Plan, TopicKind};
+use trial_sql_compiler::{Query, StatementTopic};
+use trial_sql_executor::{CLIENT_ID, CatchUp, ExecError, LogEnd, internal_topics};
+use trial_streams_operators::{PartitionCounts, Plan, TopicKind};
+use trial_streams_runtime::{Instance, internal_topic, transactional_id};
 use trial_workloads::App;
 
 use super::SqlSession;

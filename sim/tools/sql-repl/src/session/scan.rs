@@ -1,7 +1,7 @@
 //! Runs a scan, and decides when one ends that has no end of its own.
 
-use trial_executor::{Caller, CatchUp, LogEnd, Scan, ScanItem, ScanStep};
 use trial_node::{Span, Time};
+use trial_sql_executor::{Caller, CatchUp, LogEnd, Scan, ScanItem, ScanStep};
 
 use super::SqlSession;
 use crate::output::ResultWriter;

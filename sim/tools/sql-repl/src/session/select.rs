@@ -2,10 +2,10 @@
 
 use trial_client::consumer::ResetPolicy;
 use trial_client::producer::partition_for_key;
-use trial_executor::{LogEnd, Scan, ScanItem};
-use trial_query::Instance;
-use trial_sql::{Caveat, Print, PullQuery, PushQuery};
-use trial_streams::{Context, Record, RowColumn, Type, Value};
+use trial_sql_compiler::{Caveat, Print, PullQuery, PushQuery};
+use trial_sql_executor::{LogEnd, Scan, ScanItem};
+use trial_streams_operators::{Context, Record, RowColumn, Type, Value};
+use trial_streams_runtime::Instance;
 use trial_text::format::counted;
 
 use super::SqlSession;

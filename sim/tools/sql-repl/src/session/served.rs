@@ -1,7 +1,7 @@
 //! Takes over the definitions of Trial's ksqlDB port. The server keeps running their queries.
 
-use trial_executor::{COMMAND_TOPIC, Definitions, Replayed, Scan, ScanItem};
-use trial_streams::{Framing, Plan};
+use trial_sql_executor::{COMMAND_TOPIC, Definitions, Replayed, Scan, ScanItem};
+use trial_streams_operators::{Framing, Plan};
 
 use super::SqlSession;
 use crate::PromptError;

@@ -3,7 +3,7 @@
 use trial_client::properties::invalid;
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_node::Behavior;
-use trial_query::{Settings, VersionNeed};
+use trial_streams_runtime::{Settings, VersionNeed};
 
 use super::SqlSession;
 use crate::PromptError;

@@ -4,12 +4,14 @@
 //! - The catalog sees each topic as it was declared, while all topics really have the same number of partitions.
 //! - A query does not read the rows from before its start.
 
-use trial_executor::{Scan, ScanItem, positions, sets_offset_reset};
 use trial_node::{Offset, Span, TopicPartition};
-use trial_query::InstanceState;
 use trial_sorted::{Sort, SortedMap};
-use trial_sql::{Catalog, Insert, Row, SchemaAnswer, SchemaRequest, Source, StatementTopic, StoredSchema};
-use trial_streams::Plan;
+use trial_sql_compiler::{
+    Catalog, Insert, Row, SchemaAnswer, SchemaRequest, Source, StatementTopic, StoredSchema,
+};
+use trial_sql_executor::{Scan, ScanItem, positions, sets_offset_reset};
+use trial_streams_operators::Plan;
+use trial_streams_runtime::InstanceState;
 
 use super::{PromptOptions, SqlSession};
 use crate::{Backend, PromptError};

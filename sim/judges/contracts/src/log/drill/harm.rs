@@ -1,8 +1,8 @@
 //! Damages the files of a stopped log, in ways that recovery can tell. Each function says what it has done.
 
 use bytes::Bytes;
+use trial_log::UnifiedLog;
 use trial_node::{Disk, Rng};
-use trial_storage::UnifiedLog;
 
 use crate::log::Verdict;
 use crate::log::audit::EPOCH_FILE;

@@ -3,9 +3,9 @@
 mod harm;
 
 use trial_disk::SimDisk;
+use trial_log::log_dir::{self, CheckpointFile};
+use trial_log::{LogOpen, RecoveryReport, UnifiedLog};
 use trial_node::{Disk, Offset, Rng};
-use trial_storage::log_dir::{self, CheckpointFile};
-use trial_storage::{LogOpen, RecoveryReport, UnifiedLog};
 use trial_wire::{Batch, Batches};
 
 use super::checkpoints::{self, Checkpointed};

@@ -3,8 +3,8 @@
 //! The follower asks for the leader's local start and for the epoch of the record before that. The remote segment
 //! with that record has the leader epochs and the producer state, and the follower's log goes on from its end.
 
+use trial_log::RemoteIndexes;
 use trial_node::{LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TopicPartition, TraceEvent};
-use trial_storage::RemoteIndexes;
 use trial_wire::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use trial_wire::messages::{BrokerId, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 use trial_wire::{RequestKind, TopicName};

@@ -1,8 +1,8 @@
 //! Lookups by timestamp that start in the object store (KIP-1075).
 
+use trial_log::TimestampAndOffset;
 use trial_node::{Span, Time, TopicIdPartition};
 use trial_sorted::SortedMap;
-use trial_storage::TimestampAndOffset;
 use trial_wire::messages::ListOffsetsResponse;
 use trial_wire::messages::list_offsets_request::ListOffsetsPartition;
 use trial_wire::{ErrorCode, ResponseKind, TopicName};

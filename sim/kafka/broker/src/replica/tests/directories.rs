@@ -2,7 +2,7 @@
 
 use trial_disk::{DiskFault, DiskPart, FailingOps};
 
-use trial_storage::log_dir::{MetaProperties, write_meta_properties};
+use trial_log::log_dir::{MetaProperties, write_meta_properties};
 
 use super::*;
 
@@ -306,7 +306,7 @@ fn directories_are_shut_down_one_by_one() {
         let mut disk = cluster.kill(A);
         disk.heal(&DiskPart::LogDir("x".to_owned()), &DiskFault::Error(syncs));
         disk.lose_power(&mut Rng::named(1, "power"));
-        ["x", "y"].map(|dir| trial_storage::log_dir::take_clean_shutdown(&mut disk, dir).unwrap().is_some())
+        ["x", "y"].map(|dir| trial_log::log_dir::take_clean_shutdown(&mut disk, dir).unwrap().is_some())
     };
     assert_eq!(clean(cluster), [true, true]);
     assert_eq!(clean(failing), [false, true]);

@@ -227,7 +227,7 @@ impl Cluster {
     fn start_in(&mut self, id: NodeId, mut disk: SimDisk, paths: &[&str]) {
         let directories = paths.iter().map(|path| LogDirectory {
             path: (*path).to_owned(),
-            found: trial_storage::log_dir::take_clean_shutdown(&mut disk.for_node(), path)
+            found: trial_log::log_dir::take_clean_shutdown(&mut disk.for_node(), path)
                 .map(|clean_shutdown| FoundDirectory { id: directory_id(id, path), clean_shutdown }),
         });
         let directories = directories.collect();

@@ -10,8 +10,8 @@ fn the_high_watermark_is_checkpointed_only_when_it_has_moved() {
     cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
     cluster.advance(Span::from_secs(6));
     let mut disk = cluster.nodes[&A].disk.clone();
-    let file = trial_storage::log_dir::CheckpointFile::HighWatermark;
-    let checkpoint = trial_storage::log_dir::read_checkpoint(&mut disk, "", file).unwrap();
+    let file = trial_log::log_dir::CheckpointFile::HighWatermark;
+    let checkpoint = trial_log::log_dir::read_checkpoint(&mut disk, "", file).unwrap();
     assert_eq!(checkpoint.get(&("orders".to_owned(), 0)), Some(&Offset(3)));
     let node = cluster.nodes.get_mut(&A).unwrap();
     node.disk.take_usage();
@@ -27,8 +27,8 @@ fn periodic_tasks_leave_a_replica_out_only_until_it_is_written() {
         cluster.produce(A, ALL, &[(tp, idempotent(producer, 0, 0))]);
         cluster.advance(Span::from_secs(6));
         cluster.with(A, |replicas, ctx| {
-            let file = trial_storage::log_dir::CheckpointFile::HighWatermark;
-            let checkpoint = trial_storage::log_dir::read_checkpoint(ctx.disk, "", file).unwrap();
+            let file = trial_log::log_dir::CheckpointFile::HighWatermark;
+            let checkpoint = trial_log::log_dir::read_checkpoint(ctx.disk, "", file).unwrap();
             let moved = Vec::from_iter(checkpoint.values().map(|offset| offset.0 > 0));
             (moved, replicas.activity.written.len(), replicas.producer_id_count())
         })
@@ -101,15 +101,14 @@ fn a_folder_of_an_older_topic_of_the_same_name_is_not_taken_for_the_new_one() {
     cluster.publish_to(A);
     assert_eq!(cluster.log_end_offset(A, tp), 0);
     cluster.with(A, |replicas, ctx| replicas.remove_strays(ctx));
-    let left =
-        trial_storage::log_dir::list_partitions(&mut cluster.nodes.get_mut(&A).unwrap().disk, "").unwrap();
+    let left = trial_log::log_dir::list_partitions(&mut cluster.nodes.get_mut(&A).unwrap().disk, "").unwrap();
     let left: Vec<_> = left.into_iter().map(|f| (f.folder, f.topic_id)).collect();
     assert_eq!(left, [("orders-0".to_owned(), Some(new))]);
 }
 
 #[test]
 fn a_recovery_point_that_goes_back_is_checkpointed_at_once() {
-    let file = trial_storage::log_dir::CheckpointFile::RecoveryPoint;
+    let file = trial_log::log_dir::CheckpointFile::RecoveryPoint;
     let mut cluster = Cluster::new(&[("segment.bytes", "200")]);
     cluster.produce(A, ALL, &[(P0, batch("committed", 2))]);
     cluster.cut.insert(A);
@@ -120,7 +119,7 @@ fn a_recovery_point_that_goes_back_is_checkpointed_at_once() {
     cluster.advance(Span::from_secs(61));
     let checkpoint = |cluster: &mut Cluster| {
         let disk = &mut cluster.nodes.get_mut(&A).unwrap().disk;
-        trial_storage::log_dir::read_checkpoint(disk, "", file).unwrap()[&("orders".to_owned(), 0)]
+        trial_log::log_dir::read_checkpoint(disk, "", file).unwrap()[&("orders".to_owned(), 0)]
     };
     assert!(checkpoint(&mut cluster) > Offset(2), "rolled segments are flushed once a minute");
     cluster.elect(P0, B, &[B, C]);
@@ -133,7 +132,7 @@ fn a_recovery_point_that_goes_back_is_checkpointed_at_once() {
 
 #[test]
 fn a_topic_does_not_inherit_the_checkpoints_of_a_deleted_one_of_its_name() {
-    use trial_storage::log_dir::{CheckpointFile, read_checkpoint};
+    use trial_log::log_dir::{CheckpointFile, read_checkpoint};
     let mut cluster = Cluster::new(&[("segment.bytes", "200")]);
     for n in 0..10 {
         cluster.produce(A, ALL, &[(P0, batch(&format!("old {n}"), 2))]);
@@ -167,7 +166,7 @@ fn a_recovery_point_that_appends_moved_is_checkpointed() {
     let mut cluster = Cluster::new(&[("flush.messages", "1")]);
     cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
     cluster.advance(Span::from_secs(61));
-    let file = trial_storage::log_dir::CheckpointFile::RecoveryPoint;
-    let checkpoint = trial_storage::log_dir::read_checkpoint(&mut cluster.kill(B), "", file).unwrap();
+    let file = trial_log::log_dir::CheckpointFile::RecoveryPoint;
+    let checkpoint = trial_log::log_dir::read_checkpoint(&mut cluster.kill(B), "", file).unwrap();
     assert_eq!(checkpoint.get(&("orders".to_owned(), 0)), Some(&Offset(3)));
 }

@@ -1,7 +1,7 @@
 //! Uploads a leader's closed segments, one at a time per partition.
 
+use trial_log::{ClosedSegment, UnifiedLog};
 use trial_node::{DiskError, LeaderEpoch, Offset, TopicIdPartition, TraceEvent};
-use trial_storage::{ClosedSegment, UnifiedLog};
 use trial_wire::http::HttpRequest;
 
 use super::Job;

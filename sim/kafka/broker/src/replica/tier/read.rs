@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use trial_log::{RemoteIndexes, TimestampAndOffset};
 use trial_node::view::AbortedTransactionView;
 use trial_node::{Decision, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::{RemoteIndexes, TimestampAndOffset};
 use trial_wire::{ErrorCode, Uuid};
 
 use super::Job;

@@ -6,10 +6,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use trial_log::{FetchData, RemoteIndexes, TimestampAndOffset, UnifiedLog};
 use trial_node::view::AbortedTransactionView;
 use trial_node::{LeaderEpoch, Offset};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_storage::{FetchData, RemoteIndexes, TimestampAndOffset, UnifiedLog};
 use trial_wire::{Batches, ErrorCode, Uuid};
 
 use super::read::IndexCache;

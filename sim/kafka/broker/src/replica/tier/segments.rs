@@ -3,9 +3,9 @@
 //! Segments overlap after a leader change, and after lost records some are of another history. Two logs that have
 //! the same leader epoch at an offset agree up to there, so the epochs tell how much of a segment a log can use.
 
+use trial_log::UnifiedLog;
 use trial_node::{LeaderEpoch, Offset};
 use trial_sorted::{Entry, SortedMap};
-use trial_storage::UnifiedLog;
 use trial_wire::Uuid;
 
 use super::record::{RemoteSegment, SegmentState};

@@ -1,8 +1,8 @@
 //! Tests for the choice of remote segments, with the histories that have misled Kafka.
 
 use trial_disk::SimDisk;
+use trial_log::{AppendOrigin, LogConfig, LogOpen, Tiering, UnifiedLog};
 use trial_node::LeaderEpoch;
-use trial_storage::{AppendOrigin, LogConfig, LogOpen, Tiering, UnifiedLog};
 use trial_wire::{BatchBuilder, Compression, TopicName, Uuid};
 
 use super::record::{RemoteSegment, SegmentRecord, SegmentState};

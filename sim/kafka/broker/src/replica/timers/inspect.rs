@@ -1,7 +1,7 @@
 //! Shows observers a broker's logs, and when it will next look after them.
 
+use trial_log::UnifiedLog;
 use trial_node::{Time, TopicIdPartition};
-use trial_storage::UnifiedLog;
 
 use super::Timer;
 use crate::Broker;

@@ -1,9 +1,9 @@
 //! Shows observers a broker's transaction coordinators, and the writes that wait for a verification.
 
 use trial_coordinator::transaction::TransactionCoordinator;
+use trial_log::{UnifiedLog, VerificationGuard};
 use trial_metadata::MetadataImage;
 use trial_node::{ConnId, NodeId, Time, TopicIdPartition};
-use trial_storage::{UnifiedLog, VerificationGuard};
 use trial_wire::StrBytes;
 use trial_wire::messages::ProduceRequest;
 

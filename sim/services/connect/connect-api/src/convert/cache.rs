@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_formats::Shape;
+use trial_schema_formats::Shape;
 
 /// The most entries. The oldest makes room for the next.
 const CAPACITY: usize = 64;

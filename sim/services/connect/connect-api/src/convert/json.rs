@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use trial_formats::{Datum, Shape};
+use trial_schema_formats::{Datum, Shape};
 use trial_sorted::Sort;
 
 use super::cache::{Cache, is_same};

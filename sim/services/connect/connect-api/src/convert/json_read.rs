@@ -5,8 +5,8 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use num_bigint::BigInt;
-use trial_formats::{Datum, Field, Shape};
 use trial_java::json::{JsonError, JsonReader};
+use trial_schema_formats::{Datum, Field, Shape};
 
 use super::json_schema::MAX_SCALE;
 use crate::ConnectError;

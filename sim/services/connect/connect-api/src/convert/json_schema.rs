@@ -1,6 +1,6 @@
 //! The schema in `JsonConverter`'s envelope. It is Connect's own form, not JSON Schema.
 
-use trial_formats::{Datum, Field, Shape, TimeUnit};
+use trial_schema_formats::{Datum, Field, Shape, TimeUnit};
 
 use super::json_read::conform;
 use super::json_write::{JsonWriter, enclosed, quote};

@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use trial_formats::{Datum, Field, Shape, TimeUnit};
 use trial_java::json::Quoted;
+use trial_schema_formats::{Datum, Field, Shape, TimeUnit};
 use trial_wire::java_double;
 
 use crate::ConnectError;

@@ -11,8 +11,8 @@ mod registry;
 use std::task::Poll;
 
 use bytes::Bytes;
-use trial_formats::SchemaType;
-use trial_serdes::Schemas;
+use trial_registry_client::Schemas;
+use trial_schema_formats::SchemaType;
 
 use self::json::JsonConverter;
 use self::plain::NumberType;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use trial_formats::{Datum, Shape};
+use trial_schema_formats::{Datum, Shape};
 use trial_wire::java_double;
 
 use crate::{ConnectError, Data};

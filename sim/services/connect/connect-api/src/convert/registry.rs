@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::task::{Poll, ready};
 
 use bytes::Bytes;
-use trial_formats::{Codec, Frame, RecordError, Schema, SchemaId, SchemaType, Shape};
 use trial_node::Span;
-use trial_serdes::{NewSchema, RegistryError, Schemas, subject_of};
+use trial_registry_client::{NewSchema, RegistryError, Schemas, subject_of};
+use trial_schema_formats::{Codec, Frame, RecordError, Schema, SchemaId, SchemaType, Shape};
 
 use super::ConverterRole;
 use super::cache::{Cache, is_same};

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use trial_formats::{Datum, Shape};
+use trial_schema_formats::{Datum, Shape};
 
 use super::object::{Member, Object};
 use super::{Apply, Side};

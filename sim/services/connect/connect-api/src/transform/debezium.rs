@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_formats::{Datum, Shape};
+use trial_schema_formats::{Datum, Shape};
 use trial_wire::TopicName;
 
 use super::object::{Member, Object};

@@ -2,8 +2,8 @@
 
 use std::mem::discriminant;
 
-use trial_formats::{Datum, Field, Shape};
 use trial_java::json::Json;
+use trial_schema_formats::{Datum, Field, Shape};
 
 use super::object::Member;
 use crate::ConnectError;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_formats::{Datum, Shape, TimeUnit};
+use trial_schema_formats::{Datum, Shape, TimeUnit};
 
 use super::object::{Member, Object};
 use super::{Apply, Side};

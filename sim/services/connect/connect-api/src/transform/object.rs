@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_formats::{Datum, Field, Shape};
+use trial_schema_formats::{Datum, Field, Shape};
 
 use crate::{ConnectError, Data};
 

@@ -1,7 +1,7 @@
 //! `TimestampConverter`, which moves a time between numbers, strings and Connect's types.
 
-use trial_formats::{Datum, Shape, TimeUnit};
 use trial_java::calendar::SimpleDateFormat;
+use trial_schema_formats::{Datum, Shape, TimeUnit};
 
 use super::object::{Member, Object};
 use super::{Apply, Side};

@@ -1,9 +1,9 @@
 //! Bytes in, bytes out.
 
 use bytes::Bytes;
-use trial_connector::{Converter, ConverterRole, Data, Settings};
-use trial_formats::Datum;
-use trial_serdes::Schemas;
+use trial_connect_api::{Converter, ConverterRole, Data, Settings};
+use trial_registry_client::Schemas;
+use trial_schema_formats::Datum;
 
 use crate::{decode, encode, encoded_text, properties, ready};
 

@@ -8,8 +8,8 @@ mod transforms;
 use std::task::Poll;
 
 use bytes::Bytes;
-use trial_connector::{ConnectError, Converter, ConverterRole, Data, Properties, Settings};
-use trial_serdes::Schemas;
+use trial_connect_api::{ConnectError, Converter, ConverterRole, Data, Properties, Settings};
+use trial_registry_client::Schemas;
 
 /// Reads `NAME=VALUE` between white space.
 fn properties(text: &str) -> Properties {

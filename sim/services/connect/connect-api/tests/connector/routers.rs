@@ -1,8 +1,8 @@
 //! Debezium's routers against the answers of the real ones. `scripts/conformance/debezium/routers` renews those.
 
 use serde_json::{Value, json};
-use trial_connector::{Data, Record, Settings, Transforms};
-use trial_formats::Shape;
+use trial_connect_api::{Data, Record, Settings, Transforms};
+use trial_schema_formats::Shape;
 use trial_wire::TopicName;
 
 use crate::transforms::chain;

@@ -1,7 +1,7 @@
 //! The reader of configs, and offsets.
 
 use serde_json::json;
-use trial_connector::{Cluster, Environment, Settings, SourcePartition};
+use trial_connect_api::{Cluster, Environment, Settings, SourcePartition};
 
 use crate::properties;
 

@@ -1,6 +1,6 @@
 //! Each transform on records with and without schemas.
 
-use trial_connector::{Data, Record, Settings, Transforms};
+use trial_connect_api::{Data, Record, Settings, Transforms};
 use trial_java::answers::{self, PatternCase};
 use trial_node::Offset;
 use trial_wire::TopicName;

@@ -2,7 +2,7 @@
 
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
-use trial_connector::{Properties, TaskId};
+use trial_connect_api::{Properties, TaskId};
 use trial_kit::http::{self, Target, without_byte_order_mark};
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode, header};
 

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
-use trial_connector::{ConnectorType, Properties};
+use trial_connect_api::{ConnectorType, Properties};
 use trial_kit::http::encode;
 use trial_wire::http::{StatusCode, header};
 

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
-use trial_connector::{ConnectError, ConnectorType, SourceOffset, SourcePartition};
+use trial_connect_api::{ConnectError, ConnectorType, SourceOffset, SourcePartition};
 use trial_node::{Offset, TopicPartition};
 
 use super::ApiError;

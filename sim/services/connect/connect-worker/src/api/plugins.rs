@@ -1,7 +1,7 @@
 //! Lists the worker's plugins and their settings, and validates configs.
 
 use serde_json::{Value, json};
-use trial_connector::{
+use trial_connect_api::{
     Converter, ConverterRole, DEBEZIUM_RELEASE, Definition, Properties, Transforms, Validation,
 };
 use trial_sorted::Sort;

@@ -11,12 +11,12 @@ mod source;
 
 use std::sync::Arc;
 
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Connector, ConnectorType, Context, FixedTasks, Plugin, Properties, Settings, SinkTask,
     SourceOffset, SourceOffsets, SourcePartition, SourceTask, Validation,
 };
 use trial_node::Endpoint;
-use trial_service::{ScenarioView, Service};
+use trial_service_api::{ScenarioView, Service};
 
 pub(crate) use self::order::FileClient;
 pub use self::order::{FileOrder, READ_MAX};

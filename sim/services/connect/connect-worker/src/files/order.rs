@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use trial_connector::ConnectError;
+use trial_connect_api::ConnectError;
 use trial_kit::http::Exchange;
 use trial_node::{Input, Io, Now, Span};
 use trial_wire::http::{HttpRequest, Method};

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use serde::Deserialize;
 use trial_node::{ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
-use trial_service::{
+use trial_service_api::{
     Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
 };
 use trial_wire::http::{HttpResponse, StatusCode};

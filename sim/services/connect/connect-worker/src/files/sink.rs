@@ -2,9 +2,9 @@
 
 use std::task::Poll;
 
-use trial_connector::{ConnectError, Data, Machine, PutResult, SinkRecord, SinkTask};
-use trial_formats::Datum;
+use trial_connect_api::{ConnectError, Data, Machine, PutResult, SinkRecord, SinkTask};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
+use trial_schema_formats::Datum;
 
 use super::File;
 use super::order::FileClient;

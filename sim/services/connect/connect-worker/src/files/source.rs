@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use bytes::{Buf, BytesMut};
 use serde_json::json;
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Data, Machine, Record, Settings, SourceOffset, SourceOffsets, SourcePartition,
     SourceRecord, SourceTask,
 };
-use trial_formats::{Datum, Shape};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
+use trial_schema_formats::{Datum, Shape};
 use trial_wire::{StrBytes, TopicName};
 
 use super::File;

@@ -6,13 +6,13 @@ mod values;
 
 use std::sync::Arc;
 
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Connector, ConnectorType, Context, FixedTasks, Plugin, Properties, Settings, SourceOffsets,
     SourceTask, Validation,
 };
-use trial_formats::{Field, Shape};
 use trial_node::{Endpoint, Span, Time};
-use trial_service::ScenarioView;
+use trial_schema_formats::{Field, Shape};
+use trial_service_api::ScenarioView;
 use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_wire::{StrBytes, TopicName};

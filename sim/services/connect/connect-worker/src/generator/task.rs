@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Context, Data, Machine, Record, SourceOffset, SourceOffsets, SourcePartition, SourceRecord,
     SourceTask,
 };
-use trial_formats::{Datum, Shape};
 use trial_node::{ConnId, Input, Io, Now, Rng, Span, Time};
+use trial_schema_formats::{Datum, Shape};
 
 use super::values::Values;
 use super::{Content, GeneratorSettings, KEY_FIELD, field_of, numbered};

@@ -5,9 +5,9 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use trial_formats::{Codec, Datum, Frame, RecordError, Schema, SchemaError, SchemaType, Shape};
 use trial_java::json::Json;
 use trial_node::Rng;
+use trial_schema_formats::{Codec, Datum, Frame, RecordError, Schema, SchemaError, SchemaType, Shape};
 
 const RULES: &str = "arg.properties";
 /// The most letters of a string.

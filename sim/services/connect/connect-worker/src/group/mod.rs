@@ -7,7 +7,7 @@ mod tests;
 
 use trial_client::network::NetworkClient;
 use trial_node::{Now, OpenError, Time};
-use trial_service::{GroupMember, MemberConfig, MemberProtocol};
+use trial_service_api::{GroupMember, MemberConfig, MemberProtocol};
 use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_wire::messages::JoinGroupResponse;

@@ -1,7 +1,7 @@
 //! The bytes of Connect's group protocol `sessioned` (KIP-415, KIP-507).
 
 use bytes::{Buf, BufMut};
-use trial_connector::TaskId;
+use trial_connect_api::TaskId;
 use trial_node::Span;
 use trial_sorted::{SortedMap, SortedSet};
 

@@ -1,4 +1,4 @@
-use trial_connector::TaskId;
+use trial_connect_api::TaskId;
 use trial_node::{Span, Time};
 
 use super::assignor::{Assignor, Loads};

@@ -1,6 +1,6 @@
 //! Runs the connectors that are assigned to a worker.
 
-use trial_connector::{ConnectError, Connector, Context, Plugin, Properties};
+use trial_connect_api::{ConnectError, Connector, Context, Plugin, Properties};
 use trial_node::{Input, Io, Now, Time};
 
 use super::Herder;

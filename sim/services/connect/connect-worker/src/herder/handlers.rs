@@ -1,6 +1,6 @@
 //! Decides what each request writes, and which worker has to carry it out.
 
-use trial_connector::{ConnectorType, Properties, TaskId};
+use trial_connect_api::{ConnectorType, Properties, TaskId};
 use trial_kit::log::Entry;
 use trial_node::{Io, Now};
 

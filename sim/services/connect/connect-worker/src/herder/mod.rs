@@ -19,9 +19,9 @@ use std::collections::VecDeque;
 
 use trial_client::network::Holdup;
 use trial_client::timeout;
-use trial_connector::{Connector, ConnectorType};
+use trial_connect_api::{Connector, ConnectorType};
 use trial_node::{Input, Io, Now, OpenError, Span, Time};
-use trial_service::GroupMember;
+use trial_service_api::GroupMember;
 use trial_sorted::SortedMap;
 use trial_workloads::conn_of;
 

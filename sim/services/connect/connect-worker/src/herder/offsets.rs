@@ -3,7 +3,7 @@
 use std::task::Poll;
 
 use trial_client::admin::{AdminCall, OffsetCall, Recipient};
-use trial_connector::{ConnectorType, SourceOffset, SourcePartition};
+use trial_connect_api::{ConnectorType, SourceOffset, SourcePartition};
 use trial_kit::wait;
 use trial_node::{Now, Offset, TopicPartition};
 use trial_sorted::Sort;

@@ -1,6 +1,6 @@
 //! The requests that a herder takes, and its answers.
 
-use trial_connector::{Properties, SourceOffset, SourcePartition, TaskId};
+use trial_connect_api::{Properties, SourceOffset, SourcePartition, TaskId};
 use trial_node::{Offset, TopicPartition};
 
 use crate::store::{RestartScope, TargetState};

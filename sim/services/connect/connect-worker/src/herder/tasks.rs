@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_connector::{ConnectorType, TaskId};
+use trial_connect_api::{ConnectorType, TaskId};
 use trial_kit::log::{ReadId, WriteId};
 use trial_node::{Input, Io, Now, Time};
 

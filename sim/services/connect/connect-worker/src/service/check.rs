@@ -1,9 +1,9 @@
 //! Checks the properties of workers and the configs of connectors.
 
-use trial_connector::{Plugins, Properties, Validation};
+use trial_connect_api::{Plugins, Properties, Validation};
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_service::ScenarioView;
+use trial_service_api::ScenarioView;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 

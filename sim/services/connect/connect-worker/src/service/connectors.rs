@@ -2,8 +2,8 @@
 
 use trial_node::config::properties;
 use trial_node::{Span, Time};
-use trial_records::promise::Terms;
-use trial_service::{
+use trial_run_record::promise::Terms;
+use trial_service_api::{
     ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceKind,
     Spanned,
 };

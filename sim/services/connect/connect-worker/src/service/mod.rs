@@ -11,10 +11,10 @@ mod watcher;
 use std::any::Any;
 use std::sync::Arc;
 
-use trial_connector::{ConnectorType, Plugins, Properties, Settings, TaskId};
+use trial_connect_api::{ConnectorType, Plugins, Properties, Settings, TaskId};
 use trial_node::Endpoint;
 use trial_node::config::properties;
-use trial_service::{
+use trial_service_api::{
     ConfigNames, Deployment, HttpPort, Inventory, JmxExporter, Manifest, Problem, Process, ScenarioView,
     Service, ServiceHost, ServiceSuspect, SettingTable, Spanned, WatchOptions, Watcher,
 };

@@ -1,9 +1,9 @@
 //! Describes connectors for the test of a promise.
 
 use trial_node::{Span, Time};
-use trial_records::promise::{HarmKind, Stage};
-use trial_records::{Mishandling, Subject};
-use trial_service::{Actor, Safeguard, SafeguardKind};
+use trial_run_record::promise::{HarmKind, Stage};
+use trial_run_record::{Mishandling, Subject};
+use trial_service_api::{Actor, Safeguard, SafeguardKind};
 use trial_wire::ApiKey;
 
 use super::ConnectDeployment;

@@ -1,7 +1,7 @@
 //! Says where workers and connectors may have acted otherwise than the real ones.
 
-use trial_connector::{Properties, Validation, WholePattern, has_placeholder, is_harmless};
-use trial_service::{Inventory, Reservation, ReservationKind, ScenarioView};
+use trial_connect_api::{Properties, Validation, WholePattern, has_placeholder, is_harmless};
+use trial_service_api::{Inventory, Reservation, ReservationKind, ScenarioView};
 use trial_sorted::SortedSet;
 
 use super::ConnectDeployment;

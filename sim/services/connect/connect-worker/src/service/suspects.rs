@@ -1,6 +1,6 @@
 //! The settings that can keep a task down. `trial why` tries each only if an account names it.
 
-use trial_service::{Remedy, ServiceSuspect};
+use trial_service_api::{Remedy, ServiceSuspect};
 
 use super::ConnectDeployment;
 use crate::DeclaredConnector;

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_records::promise::Terms;
+use trial_run_record::promise::Terms;
 use trial_sorted::SortedMap;
 use trial_text::quantity;
 

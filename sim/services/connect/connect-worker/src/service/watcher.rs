@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use trial_connector::Settings;
+use trial_connect_api::Settings;
 use trial_node::{Pending, Span, Time, TopicPartition};
-use trial_records::promise::Stage;
-use trial_records::{
+use trial_run_record::promise::Stage;
+use trial_run_record::{
     Expectation, Mishandled, Mishandling, Reservation, ReservationKind, ServiceRecord, Subject,
     SuspectSetting,
 };
-use trial_service::{
+use trial_service_api::{
     Findings, GroupProgress, RunView, Service, ServiceNode, ServiceSuspect, ServiceViolation, Watcher,
 };
 use trial_text::format::counted;

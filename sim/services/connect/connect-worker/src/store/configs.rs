@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use trial_connector::{Properties, TaskId};
+use trial_connect_api::{Properties, TaskId};
 use trial_sorted::SortedMap;
 
 use super::{Job, State, task_id};

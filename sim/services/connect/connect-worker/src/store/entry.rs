@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value, json};
-use trial_connector::{Properties, SourceOffset, SourcePartition, TaskId};
+use trial_connect_api::{Properties, SourceOffset, SourcePartition, TaskId};
 use trial_kit::log::Entry;
 
 use super::{Job, RestartScope, Status, TargetState};

@@ -16,7 +16,7 @@ use trial_client::consumer::{Consumer, ConsumerConfig, ResetPolicy};
 use trial_client::network::{Holdup, NetworkConfig};
 use trial_client::producer::{Producer, ProducerConfig};
 use trial_client::timeout;
-use trial_connector::TaskId;
+use trial_connect_api::TaskId;
 use trial_kit::log::{
     Entry, LogReader, LogWriter, Partitions, ReadId, WriteId, WriteResult, insist_on_topics,
 };

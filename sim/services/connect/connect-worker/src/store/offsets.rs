@@ -1,7 +1,7 @@
 //! Replays the offsets topic.
 
 use serde_json::Value;
-use trial_connector::{SourceOffset, SourceOffsets, SourcePartition};
+use trial_connect_api::{SourceOffset, SourceOffsets, SourcePartition};
 use trial_sorted::SortedMap;
 
 /// The offsets topic, as far as one worker has read it.

@@ -1,7 +1,7 @@
 //! Replays the status topic.
 
 use serde::{Deserialize, Serialize};
-use trial_connector::TaskId;
+use trial_connect_api::TaskId;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::task_id;

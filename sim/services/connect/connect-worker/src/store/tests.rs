@@ -1,5 +1,5 @@
 use serde_json::json;
-use trial_connector::{Properties, SourceOffset, SourcePartition, TaskId};
+use trial_connect_api::{Properties, SourceOffset, SourcePartition, TaskId};
 
 use super::*;
 

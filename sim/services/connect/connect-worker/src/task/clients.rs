@@ -4,7 +4,7 @@ use trial_client::admin::Admin;
 use trial_client::consumer::Consumer;
 use trial_client::producer::Producer;
 use trial_client::properties::{ClientKind, unobeyed};
-use trial_connector::{Cluster, ConnectError, Environment, Properties, Settings, TaskId};
+use trial_connect_api::{Cluster, ConnectError, Environment, Properties, Settings, TaskId};
 
 use super::config::Setup;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, ConnectorType, Context, Converter, ConverterRole, Plugin, Plugins, Properties, Settings,
     TaskId, Transforms, WholePattern,
 };

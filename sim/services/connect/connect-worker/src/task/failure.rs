@@ -3,7 +3,7 @@
 use std::fmt;
 
 use trial_client::errors;
-use trial_connector::ConnectError;
+use trial_connect_api::ConnectError;
 use trial_node::{Now, Offset, Time, TopicPartition};
 use trial_wire::ErrorCode;
 

@@ -17,7 +17,7 @@ mod validation;
 use std::sync::Arc;
 
 use trial_client::timeout;
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, ConnectorType, Context, Environment, Plugins, Properties, Settings, SinkTask,
     SourceOffsets, SourceTask, TaskId,
 };

@@ -3,9 +3,9 @@
 use std::task::{Poll, ready};
 
 use bytes::Bytes;
-use trial_connector::{ConnectError, Converter, Data, Header, Record, Transforms};
+use trial_connect_api::{ConnectError, Converter, Data, Header, Record, Transforms};
 use trial_node::{Io, Now, Offset, Span, Time, TopicPartition};
-use trial_serdes::{RegistryClient, RegistryConfig};
+use trial_registry_client::{RegistryClient, RegistryConfig};
 use trial_wire::RecordRef;
 
 use super::config::{ErrorPolicy, Setup};

@@ -5,7 +5,7 @@ use std::task::Poll;
 use trial_client::NewTopic;
 use trial_client::admin::Admin;
 use trial_client::network::{Metadata, TopicSlot};
-use trial_connector::{ConnectError, Settings, WholePattern};
+use trial_connect_api::{ConnectError, Settings, WholePattern};
 use trial_kit::wait::{Calls, Kafka, KafkaError};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
 use trial_sorted::SortedMap;

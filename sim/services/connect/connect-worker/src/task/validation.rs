@@ -1,7 +1,7 @@
 //! Checks the whole config of a connector, and a worker's settings for its tasks.
 
-use trial_connector::{ConnectError, ConnectorType, Environment, Plugin, Properties, Settings, Validation};
-use trial_service::{ClientKind, SettingTable};
+use trial_connect_api::{ConnectError, ConnectorType, Environment, Plugin, Properties, Settings, Validation};
+use trial_service_api::{ClientKind, SettingTable};
 
 use super::TaskSettings;
 use super::clients::{self, ClientProperties};

@@ -1,8 +1,8 @@
 //! Tells how a connector's task came to run on no worker.
 
 use trial_node::Time;
-use trial_records::{Account, ChainStep, ClientPeriod, SuspectSetting};
-use trial_service::RunView;
+use trial_run_record::{Account, ChainStep, ClientPeriod, SuspectSetting};
+use trial_service_api::RunView;
 
 use super::WorkersWatch;
 use super::placement::Downtime;

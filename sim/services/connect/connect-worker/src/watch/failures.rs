@@ -1,9 +1,9 @@
 //! Reports the connectors and tasks that have failed and stayed down.
 
 use trial_node::{Offset, Property, PropertyInfo, ServiceProperty, Time, TopicPartition};
-use trial_records::layout::shortened;
-use trial_records::{Account, ChainStep, ClientPeriod};
-use trial_service::{CauseScope, RunView, ServiceViolation};
+use trial_run_record::layout::shortened;
+use trial_run_record::{Account, ChainStep, ClientPeriod};
+use trial_service_api::{CauseScope, RunView, ServiceViolation};
 
 use super::WorkersWatch;
 use crate::Herder;

@@ -7,7 +7,7 @@ mod placement;
 mod record;
 
 use trial_node::{Offset, Span, Time, TopicPartition};
-use trial_service::{RunView, ServiceNode};
+use trial_service_api::{RunView, ServiceNode};
 use trial_sorted::{SortedMap, SortedSet};
 
 use self::failures::LastFailure;

@@ -1,7 +1,7 @@
 //! Finds what a group of workers still has to do.
 
 use trial_node::{Pending, Symptom, TopicPartition};
-use trial_service::{LogEnds, RunView};
+use trial_service_api::{LogEnds, RunView};
 use trial_sorted::SortedMap;
 
 use super::WorkersWatch;

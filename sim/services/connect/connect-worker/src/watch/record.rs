@@ -1,8 +1,8 @@
 //! The workers' part of a run's report.
 
 use serde::{Deserialize, Serialize};
-use trial_records::layout::{Block, Column, Section, Summary, Table};
-use trial_records::{Presentation, Work};
+use trial_run_record::layout::{Block, Column, Section, Summary, Table};
+use trial_run_record::{Presentation, Work};
 use trial_text::format::{count, counted, span};
 
 /// The figures of a group of workers. Times are in ns of simulated time.

@@ -1,6 +1,6 @@
 //! Finds the documented differences from the real connectors that a run has met.
 
-use trial_service::{Reservation, ReservationKind};
+use trial_service_api::{Reservation, ReservationKind};
 use trial_sorted::SortedSet;
 
 use super::TableWatcher;

@@ -1,7 +1,7 @@
 //! The list `[[expect.tables]]`.
 
 use serde::Deserialize;
-use trial_records::{Expectation, Subject};
+use trial_run_record::{Expectation, Subject};
 use trial_text::format::counted;
 
 use super::record::{Figures, TablesRecord};

@@ -1,8 +1,8 @@
 //! Puts a violation into words, with the events that led to it.
 
 use trial_node::{Property, Time};
-use trial_records::{Account, ChainStep, ClientPeriod, SuspectSetting};
-use trial_service::{CauseScope, ServiceSuspect, ServiceViolation};
+use trial_run_record::{Account, ChainStep, ClientPeriod, SuspectSetting};
+use trial_service_api::{CauseScope, ServiceSuspect, ServiceViolation};
 use trial_sorted::Sort;
 use trial_text::format::counted;
 

@@ -1,7 +1,7 @@
 //! Notes the records in the brokers' logs as they are committed, before retention or compaction can remove them.
 
 use serde_json::Value;
-use trial_connector::{SourceOffset, SourcePartition};
+use trial_connect_api::{SourceOffset, SourcePartition};
 use trial_kit::follow::{Follower, Leader, LogEvent};
 use trial_node::view::{BrokerView, LogRecordView};
 use trial_node::{Disk, Offset, Time};

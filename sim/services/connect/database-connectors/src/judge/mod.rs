@@ -15,9 +15,9 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
-use trial_records::promise::Stage;
-use trial_records::{Account, ReservationKind, ServiceRecord};
-use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
+use trial_run_record::promise::Stage;
+use trial_run_record::{Account, ReservationKind, ServiceRecord};
+use trial_service_api::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
 
 pub use self::expect::ExpectedRows;
 use self::harm::Harm;

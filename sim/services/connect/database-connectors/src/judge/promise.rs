@@ -1,8 +1,8 @@
 //! Accounts for the rows and records of each connector. No setting excuses a difference here.
 
 use trial_node::{Offset, TopicPartition};
-use trial_records::promise::{HarmKind, Stage, Weakness};
-use trial_service::RunView;
+use trial_run_record::promise::{HarmKind, Stage, Weakness};
+use trial_service_api::RunView;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::{CopyFigures, Figures, MISSED_ROW, TableWatcher, WRONG_COPY};

@@ -1,8 +1,8 @@
 //! The figures of tables and of the connectors that use them.
 
 use serde::{Deserialize, Serialize};
-use trial_records::layout::{Block, Section, Summary};
-use trial_records::{Presentation, Work};
+use trial_run_record::layout::{Block, Section, Summary};
+use trial_run_record::{Presentation, Work};
 use trial_text::format::{count, counted};
 
 /// The figures of a scenario's tables: first the tables, then the sources, then each sink with its copies.

@@ -1,6 +1,6 @@
 //! Compares a table with its topic.
 
-use trial_connector::SourceOffset;
+use trial_connect_api::SourceOffset;
 use trial_node::Time;
 use trial_sorted::{SortedMap, SortedSet};
 

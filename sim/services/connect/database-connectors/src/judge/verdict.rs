@@ -1,7 +1,7 @@
 //! Gathers the figures, harms and remarks at the end of a run.
 
 use trial_node::{Offset, TopicPartition};
-use trial_service::RunView;
+use trial_service_api::RunView;
 use trial_text::format::{count, counted};
 
 use super::TableWatcher;

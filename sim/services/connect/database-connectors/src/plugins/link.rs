@@ -1,6 +1,6 @@
 //! A task's connection to its database.
 
-use trial_connector::{Context, Settings};
+use trial_connect_api::{Context, Settings};
 use trial_node::{ConnId, Endpoint, Input, Io, Now, Span, Time};
 use trial_wire::http::{HttpRequest, Method};
 

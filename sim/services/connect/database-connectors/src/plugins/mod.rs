@@ -10,11 +10,11 @@ mod tests;
 
 use std::sync::Arc;
 
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Connector, ConnectorType, Context, DEBEZIUM_RELEASE, FixedTasks, Plugin, Plugins,
     Properties, Settings, SinkTask, SourceOffsets, SourceTask, Validation, WholePattern,
 };
-use trial_service::ScenarioView;
+use trial_service_api::ScenarioView;
 
 use self::debezium::{Engine, LogSettings, LogTask};
 pub use self::needs::{NeededTable, tables_of};

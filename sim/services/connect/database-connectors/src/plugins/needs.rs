@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_connector::{Properties, Settings};
+use trial_connect_api::{Properties, Settings};
 
 use super::polling::tables::{columns_of, table_in};
 use super::{Kind, Role, TablePlugin, is_plain};

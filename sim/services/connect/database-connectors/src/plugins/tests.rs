@@ -1,9 +1,9 @@
 //! The records that the connectors write and take, on a worker.
 
 use serde_json::{Value, json};
-use trial_connect::task::TaskSettings;
-use trial_connect::{PORT, Worker, WorkerConfig, WorkerSettings};
-use trial_connector::{Cluster, Environment};
+use trial_connect_api::{Cluster, Environment};
+use trial_connect_worker::task::TaskSettings;
+use trial_connect_worker::{PORT, Worker, WorkerConfig, WorkerSettings};
 use trial_node::Span;
 
 use super::*;

@@ -1,7 +1,7 @@
 //! Finds the mistakes in `[[table]]` entries.
 
 use trial_node::Span;
-use trial_service::{Problem, ScenarioView, Spanned};
+use trial_service_api::{Problem, ScenarioView, Spanned};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::count;
 

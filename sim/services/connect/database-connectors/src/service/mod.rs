@@ -8,7 +8,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use trial_node::Time;
-use trial_service::{
+use trial_service_api::{
     Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, ServiceSuspect,
     Spanned, WatchOptions, Watcher,
 };

@@ -5,14 +5,14 @@
 
 use std::sync::Arc;
 
-use trial_connect::task::{dead_letter_topic, sink_group, topics_of};
-use trial_connect::{ConnectDeployment, DeclaredConnector, ExactlyOnce, WorkerSettings};
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Properties, Record, Settings, SourcePartition, Transforms, WholePattern,
 };
-use trial_formats::Datum;
+use trial_connect_worker::task::{dead_letter_topic, sink_group, topics_of};
+use trial_connect_worker::{ConnectDeployment, DeclaredConnector, ExactlyOnce, WorkerSettings};
 use trial_node::{Offset, Span};
-use trial_service::{Deployment, ScenarioView};
+use trial_schema_formats::Datum;
+use trial_service_api::{Deployment, ScenarioView};
 use trial_sorted::SortedMap;
 
 use crate::plugins::Role;

@@ -1,8 +1,8 @@
 //! The settings of tables and their connectors that `trial why` can try.
 
-use trial_connect::FAILED_TASK;
+use trial_connect_worker::FAILED_TASK;
 use trial_node::{Property, Span};
-use trial_service::{Processors, Remedy, ServiceSuspect};
+use trial_service_api::{Processors, Remedy, ServiceSuspect};
 use trial_text::quantity::format_span;
 
 use super::TableDeployment;

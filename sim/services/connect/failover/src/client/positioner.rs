@@ -3,7 +3,7 @@
 use std::task::{Poll, ready};
 
 use trial_kit::wait::{Answer, Ask, Offsets as PartitionOffsets, all};
-use trial_mirror::Checkpoint;
+use trial_mirror_maker::Checkpoint;
 use trial_node::{ConnId, Disk, DiskError, Input, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
 use trial_wire::ErrorCode;
 use trial_wire::list_offsets::{EARLIEST, LATEST};

@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::{Endpoint, Pending, Span, Symptom};
-use trial_service::{
+use trial_service_api::{
     Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service, ServiceHost,
     Spanned, WatchOptions, Watcher,
 };

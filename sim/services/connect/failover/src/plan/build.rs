@@ -1,7 +1,7 @@
 //! Builds a plan step by step, and refuses a step that cannot work.
 
 use trial_node::Time;
-use trial_service::{Problem, ScenarioView, Spanned};
+use trial_service_api::{Problem, ScenarioView, Spanned};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
 use trial_workloads::Workload;

@@ -3,8 +3,8 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use trial_mirror::{Flow, MirrorDeployment, Mirrors};
-use trial_service::{ScenarioView, Service};
+use trial_mirror_maker::{Flow, MirrorDeployment, Mirrors};
+use trial_service_api::{ScenarioView, Service};
 use trial_sorted::{SortedMap, SortedSet};
 
 /// The clusters of a scenario, and the ways in which records get from one to another.

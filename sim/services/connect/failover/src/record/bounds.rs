@@ -1,6 +1,6 @@
 //! Lists the figures that a scenario can bound, and whose worst case a campaign seeks.
 
-use trial_records::{Expectation, Mishandled, Mishandling, Subject};
+use trial_run_record::{Expectation, Mishandled, Mishandling, Subject};
 use trial_text::format::{counted, span};
 
 use super::{Cost, FailoverRecord, Figure, StepCost};

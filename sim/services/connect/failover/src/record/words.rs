@@ -1,7 +1,7 @@
 //! Puts the figures into the first lines of the summary, and on top of the report's page.
 
-use trial_records::layout::{Block, Column, Section, Summary, Table};
-use trial_records::{Presentation, Work};
+use trial_run_record::layout::{Block, Column, Section, Summary, Table};
+use trial_run_record::{Presentation, Work};
 use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment, span};
 

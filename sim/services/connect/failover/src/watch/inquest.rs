@@ -1,7 +1,7 @@
 //! The facts that the figures of one step share.
 
 use trial_node::{Span, Time};
-use trial_service::RunView;
+use trial_service_api::RunView;
 use trial_sorted::{Sort, SortedMap};
 
 use super::ledger::{Ack, GroupHistory, Ledger, Log, LogIndex, Record};

@@ -14,11 +14,11 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Effect, Property, Span, Time};
-use trial_records::promise::{HarmKind, Stage};
-use trial_records::{
+use trial_run_record::promise::{HarmKind, Stage};
+use trial_run_record::{
     Account, ClientPeriod, Expectation, Mishandled, Placement, ServiceRecord, Subject, SuspectSetting,
 };
-use trial_service::{CauseScope, Findings, RunView, Service, ServiceViolation, WatchedStep, Watcher};
+use trial_service_api::{CauseScope, Findings, RunView, Service, ServiceViolation, WatchedStep, Watcher};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
 use trial_workloads::ClientNode;

@@ -1,7 +1,7 @@
 //! The properties of a failover, and the stories of their violations.
 
 use trial_node::{Property, PropertyInfo, ServiceProperty, Time};
-use trial_records::ChainStep;
+use trial_run_record::ChainStep;
 use trial_text::format::counted;
 
 use super::groups::GroupOutcome;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use trial_client::admin::Admin;
 use trial_client::consumer::Consumer;
 use trial_client::producer::Producer;
-use trial_connector::{Cluster, ConnectError, Context, Environment, Properties, Settings, with_prefix};
+use trial_connect_api::{Cluster, ConnectError, Context, Environment, Properties, Settings, with_prefix};
 
 use crate::{FlowSettings, Side};
 

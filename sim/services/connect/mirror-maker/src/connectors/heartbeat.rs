@@ -1,7 +1,7 @@
 //! `MirrorHeartbeatConnector`: writes a record to the target's topic `heartbeats` at a fixed interval.
 
 use serde_json::json;
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Connector, Machine, Properties, SourcePartition, SourceRecord, SourceTask,
 };
 use trial_node::{Io, Now, Span, Time};

@@ -12,7 +12,7 @@ mod tests;
 use std::sync::Arc;
 
 use trial_client::consumer::Consumer;
-use trial_connector::{
+use trial_connect_api::{
     ConnectError, Connector, ConnectorType, Context, Data, Plugin, Properties, Record, Settings,
     SourceOffset, SourceOffsets, SourcePartition, SourceRecord, SourceTask, Validation,
 };

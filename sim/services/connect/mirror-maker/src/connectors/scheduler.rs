@@ -6,7 +6,7 @@ use std::task::{Poll, ready};
 
 use trial_client::admin::NewTopic;
 use trial_client::timeout;
-use trial_connector::{ConnectError, Connector, Machine, Properties};
+use trial_connect_api::{ConnectError, Connector, Machine, Properties};
 use trial_kit::wait::{Ask, Calls, Kafka, compacted_topic};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
 

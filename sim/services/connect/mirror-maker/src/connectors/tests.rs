@@ -1,9 +1,9 @@
 //! The connectors and their tasks between two clusters, without a Connect worker.
 
 use trial_client::admin::{AdminCall, AlterConfig, ConfigTarget};
-use trial_connector::{Cluster, Environment, Machine};
+use trial_connect_api::{Cluster, Environment, Machine};
 use trial_node::{Input, Node, Offset, OpenError, Span, TopicPartition};
-use trial_rig::{BROKER as SOURCE, Rig};
+use trial_service_test_rig::{BROKER as SOURCE, Rig};
 
 use super::*;
 use crate::OffsetSync;

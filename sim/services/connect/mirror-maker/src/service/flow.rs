@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use trial_connect::{DeclaredConnector, ExactlyOnce, PORT, Worker, WorkerConfig, WorkerSettings};
-use trial_connector::{Properties, Settings};
+use trial_connect_api::{Properties, Settings};
+use trial_connect_worker::{DeclaredConnector, ExactlyOnce, PORT, Worker, WorkerConfig, WorkerSettings};
 use trial_node::Time;
-use trial_service::{
+use trial_service_api::{
     Actor, ClientKind, Problem, Process, Safeguard, SafeguardKind, ScenarioView, ServiceSuspect, SettingTable,
 };
 use trial_text::format::counted;
@@ -205,7 +205,7 @@ impl Flow {
         let mut validation = WorkerSettings::validate(&self.worker_config);
         validation.merge(Settings::validate(&self.config, |given| given.flag(INTERNAL_REST, true)));
         for connector in &worker.declared {
-            validation.merge(trial_connect::task::validate(&connector.config, &worker.tasks));
+            validation.merge(trial_connect_worker::task::validate(&connector.config, &worker.tasks));
         }
         mistakes.extend(validation.errors.into_iter().map(|(name, errors)| (name, errors.join("; "))));
 
@@ -250,7 +250,7 @@ impl Flow {
         let config = self.connector(Class::Source).config;
         let tasks = self.worker(target).tasks;
         let [mut own, producer] =
-            trial_connect::task::setting_tables(&self.to_string(), "mirror.config.", &config, &tasks);
+            trial_connect_worker::task::setting_tables(&self.to_string(), "mirror.config.", &config, &tasks);
 
         own.settings.splice(..0, WorkerSettings::validate(&self.worker_config).settings(&self.worker_config));
         own.settings.retain(|it| matches!(config_use(&it.name), ConfigUse::Connector | ConfigUse::Worker));

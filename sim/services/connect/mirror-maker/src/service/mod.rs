@@ -8,10 +8,10 @@ mod table;
 
 use std::sync::Arc;
 
-use trial_connector::TaskId;
+use trial_connect_api::TaskId;
 use trial_java::WholePattern;
 use trial_node::Span;
-use trial_service::{
+use trial_service_api::{
     ConfigNames, Deployment, Inventory, JmxExporter, Manifest, Problem, Process, ReservationKind,
     ScenarioView, Service, ServiceHost, ServiceSuspect, SettingTable, Spanned, WatchOptions, Watcher,
 };
@@ -38,7 +38,7 @@ impl Service for Mirrors {
 
     const MANIFEST: Manifest = Manifest {
         properties: properties::ALL,
-        shared_properties: &[trial_connect::FAILED_TASK],
+        shared_properties: &[trial_connect_worker::FAILED_TASK],
         configs: Some(ConfigNames { is_own, standard: |written| written.trim().to_owned() }),
         in_every_cluster: true,
         reader: Some(secret::settings),
@@ -123,7 +123,7 @@ fn inventory(cluster: &str, flows: &[Arc<Flow>], copies: &Copies) -> Inventory {
             let first = TaskId { connector: Class::Source.simple_name().to_owned(), task: 0 };
             inventory
                 .transactional_ids
-                .push(trial_connect::task::transactional_id(&flow.workers.group, &first));
+                .push(trial_connect_worker::task::transactional_id(&flow.workers.group, &first));
         }
 
         // A lost worker's tasks wait, and a connector that starts during an outage waits for its next refresh.
@@ -203,7 +203,7 @@ impl Deployment for MirrorDeployment {
 
     fn exporter(&self) -> Option<JmxExporter> {
         let hosts = Vec::from_iter(self.flows.iter().flat_map(|flow| flow.hosts.clone()));
-        (!hosts.is_empty()).then(|| trial_connect::exporter("mirrormaker2", hosts))
+        (!hosts.is_empty()).then(|| trial_connect_worker::exporter("mirrormaker2", hosts))
     }
 
     fn settings(&self, scenario: &dyn ScenarioView) -> Vec<SettingTable> {

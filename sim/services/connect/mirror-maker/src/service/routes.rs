@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_service::{Problem, ScenarioView};
+use trial_service_api::{Problem, ScenarioView};
 use trial_sorted::SortedMap;
 
 use super::Flow;

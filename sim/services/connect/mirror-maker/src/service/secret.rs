@@ -1,8 +1,8 @@
 //! Tells which settings of a mirror have an effect, so that the values of all others can be hidden.
 
-use trial_connect::secret::{is_read, reaches_reader, validate_common};
-use trial_connector::Properties;
-use trial_service::secret::{HIDDEN, Secrets, needed};
+use trial_connect_api::Properties;
+use trial_connect_worker::secret::{is_read, reaches_reader, validate_common};
+use trial_service_api::secret::{HIDDEN, Secrets, needed};
 
 use crate::{ConfigUse, config_use, is_unobeyed};
 

@@ -1,7 +1,7 @@
 //! The settings that `trial why` tries for a mirror's violations.
 
 use trial_node::Property;
-use trial_service::{Remedy, ScenarioView, ServiceSuspect};
+use trial_service_api::{Remedy, ScenarioView, ServiceSuspect};
 
 use super::Flow;
 use crate::watcher::properties::{ABORTED, GAP, OFFSET, ORDER};

@@ -3,8 +3,8 @@
 use serde::Deserialize;
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_records::promise::Terms;
-use trial_records::{Expectation, Subject};
+use trial_run_record::promise::Terms;
+use trial_run_record::{Expectation, Subject};
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};
 use trial_text::quantity;

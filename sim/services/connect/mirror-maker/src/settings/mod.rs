@@ -2,7 +2,7 @@
 
 mod names;
 
-use trial_connector::Settings;
+use trial_connect_api::Settings;
 use trial_java::WholePattern;
 use trial_node::Span;
 
@@ -246,7 +246,7 @@ fn replicas(given: &mut Settings<'_>, name: &str, default: i16) -> i16 {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use trial_connector::ConnectError;
+    use trial_connect_api::ConnectError;
 
     use super::*;
 

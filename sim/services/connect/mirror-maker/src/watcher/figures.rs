@@ -1,7 +1,7 @@
 //! A flow's part of a run's results.
 
-use trial_records::{Mishandled, Mishandling, SuspectSetting};
-use trial_service::RunView;
+use trial_run_record::{Mishandled, Mishandling, SuspectSetting};
+use trial_service_api::RunView;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
 

@@ -12,13 +12,13 @@ mod verdict;
 use std::any::Any;
 use std::sync::Arc;
 
-use trial_connect::{Worker, WorkersWatch};
+use trial_connect_worker::{Worker, WorkersWatch};
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, Pending, Symptom, Time, TopicPartition};
-use trial_records::ReservationKind::{KnownDifference, NotJudged};
-use trial_records::promise::Stage;
-use trial_records::{Account, Reservation, ServiceRecord};
-use trial_service::{
+use trial_run_record::ReservationKind::{KnownDifference, NotJudged};
+use trial_run_record::promise::Stage;
+use trial_run_record::{Account, Reservation, ServiceRecord};
+use trial_service_api::{
     Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
 };
 use trial_sorted::SortedMap;

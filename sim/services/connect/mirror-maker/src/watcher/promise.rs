@@ -1,7 +1,7 @@
 //! Accounts for the records of a flow, topic by topic.
 
-use trial_records::promise::{HarmKind, Stage, Weakness};
-use trial_records::{Mishandling, Subject};
+use trial_run_record::promise::{HarmKind, Stage, Weakness};
+use trial_run_record::{Mishandling, Subject};
 
 use super::flow::FlowWatch;
 use super::properties::{GAP, ORDER};

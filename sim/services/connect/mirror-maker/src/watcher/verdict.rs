@@ -1,8 +1,8 @@
 //! Turns a flow's ledgers into violations, each with the way in which it came about.
 
 use trial_node::{Offset, Property, Time};
-use trial_records::{Account, ChainStep, ClientPeriod, SuspectSetting};
-use trial_service::{CauseScope, ServiceViolation};
+use trial_run_record::{Account, ChainStep, ClientPeriod, SuspectSetting};
+use trial_service_api::{CauseScope, ServiceViolation};
 use trial_sorted::Sort;
 use trial_text::format::counted;
 

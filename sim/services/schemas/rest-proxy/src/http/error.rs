@@ -3,10 +3,10 @@
 use serde_json::{Value, json};
 use trial_client::admin::CallError;
 use trial_client::errors;
-use trial_formats::SchemaError;
 use trial_kit::wait::KafkaError;
 use trial_node::TopicPartition;
-use trial_serdes::RegistryError;
+use trial_registry_client::RegistryError;
+use trial_schema_formats::SchemaError;
 use trial_wire::http::{HttpResponse, StatusCode};
 use trial_wire::{ErrorCode, StrBytes};
 

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use trial_formats::SchemaType;
+use trial_schema_formats::SchemaType;
 
 use super::{ApiError, Request};
 

@@ -9,7 +9,7 @@ use serde_json::Value;
 use trial_client::admin::AdminCall;
 use trial_kit::wait::{Answer, Ask, Calls};
 use trial_node::{Now, Rng, Span, Time};
-use trial_serdes::{RegistryError, Schemas};
+use trial_registry_client::{RegistryError, Schemas};
 use trial_wire::ResponseKind;
 use trial_wire::http::{HttpResponse, StatusCode};
 

@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use trial_client::admin::AdminCall;
 use trial_client::consumer::{Consumer, ConsumerConfig, ConsumerEvent};
 use trial_client::errors;
-use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
 use trial_java::WholePattern;
 use trial_kit::wait::{Committed, GroupOffsets, commit_call};
 use trial_node::{Now, Offset, Span, Time, TopicPartition};
+use trial_schema_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::{StrBytes, TopicName};
 

@@ -24,8 +24,8 @@ use trial_node::{
     Behavior, ConnId, Endpoint, HaltReason, Input, Io, Node, Now, Offset, OpenError, Signal, Span, Time,
     TopicPartition,
 };
-use trial_serdes::{RegistryClient, RegistryConfig};
-use trial_service::stream;
+use trial_registry_client::{RegistryClient, RegistryConfig};
+use trial_service_api::stream;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::StrBytes;
 use trial_wire::http::{HttpRequest, HttpResponse};

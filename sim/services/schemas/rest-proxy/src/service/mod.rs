@@ -10,7 +10,7 @@ mod watcher;
 use std::sync::Arc;
 
 use trial_node::{Endpoint, Span, Time};
-use trial_service::{
+use trial_service_api::{
     Actor, ClientKind, Deployment, HttpPort, Inventory, Manifest, Problem, Process, ReadSetting, Remedy,
     ScenarioView, Service, ServiceHost, ServiceSuspect, SettingTable, Spanned, WatchOptions, Watcher,
 };

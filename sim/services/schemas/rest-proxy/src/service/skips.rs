@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, Offset, Time, TopicPartition};
-use trial_service::RunView;
+use trial_service_api::RunView;
 use trial_sorted::SortedMap;
 
 use super::client::Place;

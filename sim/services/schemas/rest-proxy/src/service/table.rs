@@ -5,8 +5,8 @@ use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_node::Span;
 use trial_node::config::{Value, plain_value};
-use trial_records::promise::Terms;
-use trial_service::ScenarioView;
+use trial_run_record::promise::Terms;
+use trial_service_api::ScenarioView;
 use trial_sorted::SortedMap;
 use trial_text::quantity;
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
-use trial_records::promise::{HarmKind, Stage, Weakness};
-use trial_records::{Account, ChainStep, ClientPeriod, ServiceRecord, SuspectSetting};
-use trial_service::{
+use trial_run_record::promise::{HarmKind, Stage, Weakness};
+use trial_run_record::{Account, ChainStep, ClientPeriod, ServiceRecord, SuspectSetting};
+use trial_service_api::{
     CauseScope, Deployment, Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
 };
 use trial_sorted::Sort;

@@ -1,8 +1,8 @@
 //! A request, taken apart.
 
 use serde::de::DeserializeOwned;
-use trial_formats::Release;
 use trial_kit::http::{Target, without_byte_order_mark};
+use trial_schema_formats::Release;
 use trial_wire::http::HttpRequest;
 
 use super::ApiError;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use trial_formats::{Incompatibility, Rules, Schema};
+use trial_schema_formats::{Incompatibility, Rules, Schema};
 
 use super::call::{Call, Wanted};
 use super::references::Parser;

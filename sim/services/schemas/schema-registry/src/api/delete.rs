@@ -1,6 +1,6 @@
 //! Soft and hard deletion. A soft-deleted schema keeps its id, so that old records stay readable.
 
-use trial_formats::Release;
+use trial_schema_formats::Release;
 use trial_wire::http::StatusCode;
 
 use super::call::{Call, context_named};

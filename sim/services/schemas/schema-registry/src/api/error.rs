@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 use trial_client::errors;
-use trial_formats::SchemaError;
 use trial_kit::http::RouteError;
 use trial_kit::log::LogError;
+use trial_schema_formats::SchemaError;
 use trial_wire::ErrorCode;
 use trial_wire::http::StatusCode;
 

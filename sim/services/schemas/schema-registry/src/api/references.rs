@@ -1,6 +1,6 @@
 //! Parses schemas together with those that they refer to.
 
-use trial_formats::{Checks, Schema};
+use trial_schema_formats::{Checks, Schema};
 use trial_sorted::SortedMap;
 
 use super::ApiError;

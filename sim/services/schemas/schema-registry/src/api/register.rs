@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::json;
-use trial_formats::{Checks, Release, Schema, SchemaType};
+use trial_schema_formats::{Checks, Release, Schema, SchemaType};
 use trial_sorted::Sort;
 
 use super::call::{Call, Wanted};

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use serde::Serialize;
 use serde_json::Value;
-use trial_formats::{Checks, SchemaType};
+use trial_schema_formats::{Checks, SchemaType};
 use trial_sorted::SortedSet;
 use trial_wire::http::StatusCode;
 

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use trial_client::network::NetworkClient;
 use trial_node::{Endpoint, Io, Now, OpenError, Span};
-use trial_service::{GroupMember, MemberConfig, MemberProtocol};
+use trial_service_api::{GroupMember, MemberConfig, MemberProtocol};
 use trial_wire::StrBytes;
 use trial_wire::messages::JoinGroupResponse;
 

@@ -12,11 +12,11 @@ mod writes;
 use trial_client::network::NetworkConfig;
 use trial_client::properties::Properties;
 use trial_client::timeout;
-use trial_formats::Release;
 use trial_kit::log::{LogConfig, TopicLog};
 use trial_node::{
     Behavior, ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time,
 };
+use trial_schema_formats::Release;
 use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_workloads::conn_of;

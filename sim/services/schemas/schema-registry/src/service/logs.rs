@@ -1,7 +1,7 @@
 //! Gathers what the workloads' clients do with schemas, across their restarts.
 
-use trial_formats::SchemaId;
 use trial_node::Time;
+use trial_schema_formats::SchemaId;
 use trial_sorted::SortedMap;
 use trial_workloads::{SchemaEvent, SchemaLog};
 

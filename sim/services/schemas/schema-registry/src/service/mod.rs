@@ -13,7 +13,7 @@ mod watcher;
 use std::sync::Arc;
 
 use trial_node::{Endpoint, Span, Time};
-use trial_service::{
+use trial_service_api::{
     Deployment, HttpPort, Inventory, Manifest, Problem, Process, ReadSetting, ScenarioView, Service,
     ServiceConfig, ServiceHost, ServiceKind, ServiceSuspect, SettingTable, Spanned, WatchOptions, Watcher,
 };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use trial_node::Time;
-use trial_records::ClientPeriod;
+use trial_run_record::ClientPeriod;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 

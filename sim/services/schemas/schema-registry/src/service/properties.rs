@@ -1,8 +1,8 @@
 //! The properties of a registry, and the settings that can break them.
 
 use trial_node::{Property, PropertyInfo, ServiceProperty, Time, TopicPartition};
-use trial_records::{Account, ChainStep, SuspectSetting};
-use trial_service::{CauseScope, Remedy, ServiceSuspect, ServiceViolation};
+use trial_run_record::{Account, ChainStep, SuspectSetting};
+use trial_service_api::{CauseScope, Remedy, ServiceSuspect, ServiceViolation};
 
 use super::table::RegistryTable;
 use crate::{Level, TOPIC};

@@ -1,8 +1,8 @@
 //! Checks that every reader can read every record, and else names the change that broke it.
 
-use trial_formats::{Schema, SchemaId};
 use trial_node::Time;
-use trial_service::CauseScope;
+use trial_schema_formats::{Schema, SchemaId};
+use trial_service_api::CauseScope;
 use trial_sorted::SortedSet;
 use trial_workloads::{RecordPlace, SchemaEvent, Unreadable, UserSchema};
 
@@ -144,7 +144,7 @@ impl Readers<'_> {
         (id, writer): (SchemaId, &Schema),
         reader: &UserSchema,
     ) {
-        let own_subject = trial_serdes::subject_of(&place.tp.topic, place.is_key);
+        let own_subject = trial_registry_client::subject_of(&place.tp.topic, place.is_key);
         let written = self.versions_with(id).min_by_key(|it| it.registration.key.subject.name != own_subject);
         let Some(written) = written else {
             // Only the producer can tell what a real cluster's registry did.

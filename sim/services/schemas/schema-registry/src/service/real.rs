@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use trial_node::Property;
-use trial_service::Deployment;
+use trial_service_api::Deployment;
 
 use super::RegistryDeployment;
 use super::properties::UNREADABLE_RECORD;

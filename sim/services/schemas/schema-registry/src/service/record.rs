@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use trial_node::Time;
-use trial_records::layout::{Block, Section, Summary};
-use trial_records::{Expectation, Presentation, Subject, Work};
+use trial_run_record::layout::{Block, Section, Summary};
+use trial_run_record::{Expectation, Presentation, Subject, Work};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRegistry;

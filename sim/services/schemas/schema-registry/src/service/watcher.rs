@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use trial_formats::SchemaId;
 use trial_node::{Pending, Span, Symptom, Time, TopicPartition};
-use trial_records::{Account, ServiceRecord};
-use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
+use trial_run_record::{Account, ServiceRecord};
+use trial_schema_formats::SchemaId;
+use trial_service_api::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
 use trial_workloads::{AwaitedSchema, ClientNode};
 
 use super::logs::ClientLogs;

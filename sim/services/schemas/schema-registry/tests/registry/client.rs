@@ -1,8 +1,8 @@
-//! The questions of `trial-serdes` against the API.
+//! The questions of `trial-registry-client` against the API.
 
 use serde_json::json;
-use trial_formats::{SchemaId, SchemaType};
-use trial_serdes::{Answer, NewSchema, Reference, RegistryError, Schemas};
+use trial_registry_client::{Answer, NewSchema, Reference, RegistryError, Schemas};
+use trial_schema_formats::{SchemaId, SchemaType};
 use trial_wire::http::{HttpResponse, StatusCode};
 
 use crate::{Registry, invoice, order};

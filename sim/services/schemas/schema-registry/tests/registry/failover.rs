@@ -1,11 +1,11 @@
-//! The client of `trial-serdes` in a node, on a network without delays.
+//! The client of `trial-registry-client` in a node, on a network without delays.
 
 use std::collections::VecDeque;
 use std::task::Poll;
 
 use trial_client::testing::Files;
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Now, Rng, Span, Time};
-use trial_serdes::{RegistryClient, RegistryConfig, RegistryError};
+use trial_registry_client::{RegistryClient, RegistryConfig, RegistryError};
 use trial_sorted::SortedMap;
 use trial_wire::http::{HttpResponse, StatusCode};
 

@@ -11,8 +11,8 @@ mod schemas;
 mod settings;
 
 use serde_json::{Value, json};
-use trial_formats::Release;
-use trial_registry::{Level, Record, State, api};
+use trial_schema_formats::Release;
+use trial_schema_registry::{Level, Record, State, api};
 use trial_wire::http::{HttpRequest, HttpResponse};
 
 /// A leader whose writes arrive at once. Every record goes through its bytes.

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 use trial_kit::http::Target;
-use trial_query::Settings;
+use trial_streams_runtime::Settings;
 use trial_wire::http::{HttpResponse, StatusCode};
 
 use super::{ApiError, json_response};

@@ -2,8 +2,8 @@
 
 use serde_json::{Value as Json, json};
 use trial_sorted::SortedMap;
-use trial_sql::{Query, Source};
-use trial_streams::{Plan, RowColumn, Schema, Type, WindowKind};
+use trial_sql_compiler::{Query, Source};
+use trial_streams_operators::{Plan, RowColumn, Schema, Type, WindowKind};
 
 use super::about::address;
 use crate::node::{Engine, OpenPushQuery};
@@ -53,7 +53,7 @@ impl<'a> QueryFacts<'a> {
     pub fn planned(sql: &'a str, schema: &'a Schema, plan: &'a Plan) -> QueryFacts<'a> {
         QueryFacts {
             sql,
-            is_persistent: !plan.output_topics().contains(&trial_sql::PushQuery::TOPIC),
+            is_persistent: !plan.output_topics().contains(&trial_sql_compiler::PushQuery::TOPIC),
             schema: Some(schema),
             plan: Some(plan),
             ..QueryFacts::default()

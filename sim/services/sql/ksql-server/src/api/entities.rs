@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, Listing, Outline, Source, SourceKind, Statement};
+use trial_sql_compiler::{Catalog, Listing, Outline, Source, SourceKind, Statement};
 
 use super::descriptions::{self, QueryFacts};
 use crate::node::Engine;

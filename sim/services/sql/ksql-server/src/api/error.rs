@@ -1,11 +1,11 @@
 //! The reasons why a request fails, with ksqlDB's codes.
 
 use serde_json::{Value as Json, json};
-use trial_executor::ExecError;
 use trial_kit::http::RouteError;
 use trial_node::OpenError;
-use trial_sql::SqlError;
-use trial_streams::PartitionError;
+use trial_sql_compiler::SqlError;
+use trial_sql_executor::ExecError;
+use trial_streams_operators::PartitionError;
 use trial_wire::ErrorCode;
 use trial_wire::http::{HttpResponse, StatusCode};
 

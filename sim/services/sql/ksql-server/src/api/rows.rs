@@ -1,8 +1,8 @@
 //! Writes the rows of a query in the three layouts of ksqlDB.
 
 use serde_json::{Value as Json, json};
-use trial_executor::{Ending, Fetched};
-use trial_streams::{RowColumn, Type, Value};
+use trial_sql_executor::{Ending, Fetched};
+use trial_streams_operators::{RowColumn, Type, Value};
 
 use super::{ApiError, DELIMITED, JSON, KSQL_V1};
 

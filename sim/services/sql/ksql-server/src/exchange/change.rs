@@ -7,11 +7,11 @@ use std::collections::VecDeque;
 use std::task::{Poll, ready};
 
 use serde_json::json;
-use trial_executor::{COMMAND_TOPIC, Caller, Command, ExecError, Ticket, TopicEnd, internal_topics};
 use trial_kit::wait::{Calls, Offsets};
 use trial_node::{ConnId, Span, Time};
-use trial_sql::{Outline, Query, SourceKind, Statement, StatementTopic};
-use trial_streams::TopicKind;
+use trial_sql_compiler::{Outline, Query, SourceKind, Statement, StatementTopic};
+use trial_sql_executor::{COMMAND_TOPIC, Caller, Command, ExecError, Ticket, TopicEnd, internal_topics};
+use trial_streams_operators::TopicKind;
 use trial_wire::ErrorCode;
 
 use super::session::{Session, check_properties, check_writable, statement};

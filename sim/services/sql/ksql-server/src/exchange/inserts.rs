@@ -5,12 +5,12 @@ use std::task::{Poll, ready};
 
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value as Json, json};
-use trial_executor::{Caller, Ticket};
 use trial_kit::http;
 use trial_kit::wait::Calls;
 use trial_node::ConnId;
-use trial_service::stream;
-use trial_sql::SqlError;
+use trial_service_api::stream;
+use trial_sql_compiler::SqlError;
+use trial_sql_executor::{Caller, Ticket};
 use trial_wire::http::{HttpRequest, StatusCode};
 
 use super::Answer;

@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::task::{Poll, ready};
 
 use serde_json::json;
-use trial_executor::{Caller, Ticket};
 use trial_kit::wait::Calls;
 use trial_node::{ConnId, Span, Time};
-use trial_sql::{Catalog, Outline, SqlError, Statement};
+use trial_sql_compiler::{Catalog, Outline, SqlError, Statement};
+use trial_sql_executor::{Caller, Ticket};
 use trial_wire::http::{HttpRequest, HttpResponse, StatusCode};
 
 use super::change::{Change, command_id};
@@ -44,7 +44,7 @@ enum Stage {
 impl Script {
     pub fn new(engine: &Engine, request: &HttpRequest) -> Result<Script, ApiError> {
         let arguments = Arguments::read(&request.body)?;
-        let statements = trial_sql::split(arguments.text("ksql")?);
+        let statements = trial_sql_compiler::split(arguments.text("ksql")?);
         if statements.len() > STATEMENTS_MAX {
             return Err(ApiError::TooMany { what: "statements", max: STATEMENTS_MAX });
         }

@@ -2,14 +2,14 @@
 
 use std::task::{Poll, ready};
 
-use trial_executor::{Caller, CatchUp, Ending, ExecError, Scan, ScanItem, ScanStep};
 use trial_kit::http;
 use trial_kit::wait::Calls;
 use trial_node::{ConnId, Span, Time};
-use trial_query::Instance;
-use trial_service::stream;
-use trial_sql::{Outline, PullQuery, PushQuery, Statement};
-use trial_streams::{Context, Value};
+use trial_service_api::stream;
+use trial_sql_compiler::{Outline, PullQuery, PushQuery, Statement};
+use trial_sql_executor::{Caller, CatchUp, Ending, ExecError, Scan, ScanItem, ScanStep};
+use trial_streams_operators::{Context, Value};
+use trial_streams_runtime::Instance;
 use trial_wire::http::{HttpRequest, StatusCode};
 
 use super::Answer;
@@ -71,7 +71,9 @@ impl Select {
         };
 
         let arguments = Arguments::read(&request.body)?;
-        let [statement] = trial_sql::split(arguments.text(if is_older { "ksql" } else { "sql" })?)[..] else {
+        let [statement] =
+            trial_sql_compiler::split(arguments.text(if is_older { "ksql" } else { "sql" })?)[..]
+        else {
             return Err(ApiError::NoQuery);
         };
         let number = engine.next_statement();

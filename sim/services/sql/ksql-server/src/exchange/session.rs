@@ -3,12 +3,12 @@
 use std::task::{Poll, ready};
 
 use trial_client::consumer::ResetPolicy;
-use trial_executor::{ExecError, LogEnd, sets_offset_reset};
 use trial_node::Time;
-use trial_query::Settings;
-use trial_sql::{
+use trial_sql_compiler::{
     Catalog, Outline, SchemaAnswer, SchemaRequest, SourceKind, SqlError, Statement, StatementText,
 };
+use trial_sql_executor::{ExecError, LogEnd, sets_offset_reset};
+use trial_streams_runtime::Settings;
 
 use crate::PATIENCE;
 use crate::api::{ApiError, Arguments};
@@ -113,9 +113,9 @@ impl Session {
     }
 }
 
-/// Returns the only statement of a text that [`trial_sql::split`] has cut out.
+/// Returns the only statement of a text that [`trial_sql_compiler::split`] has cut out.
 pub(super) fn statement(sql: &str) -> StatementText<'_> {
-    trial_sql::split(sql).pop().expect("the text is a statement")
+    trial_sql_compiler::split(sql).pop().expect("the text is a statement")
 }
 
 pub(super) fn outline(catalog: &Catalog, sql: &str) -> Result<Outline, ApiError> {
@@ -129,7 +129,7 @@ pub(super) fn outline(catalog: &Catalog, sql: &str) -> Result<Outline, ApiError>
 
     // The parser stops at the first semicolon.
     let statement = statement(sql);
-    if trial_sql::split(&catalog.expand(&statement)).len() > 1 {
+    if trial_sql_compiler::split(&catalog.expand(&statement)).len() > 1 {
         return Err(ApiError::StatementInVariable);
     }
     Ok(catalog.outline(&statement)?)

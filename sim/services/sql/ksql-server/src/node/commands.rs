@@ -4,14 +4,14 @@
 
 use std::task::{Poll, ready};
 
-use trial_executor::{
-    Access, COMMAND_TOPIC, Command, Definitions, ExecError, Executor, LogEnd, Replayed, TopicEnd,
-};
 use trial_kit::log::{LogReader, Partitions};
 use trial_kit::wait::Calls;
 use trial_node::{Input, Io, Now, Offset, OpenError, Span, Time};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, Query, SourceKind, SqlError, Statement, StatementTopic};
+use trial_sql_compiler::{Catalog, Query, SourceKind, SqlError, Statement, StatementTopic};
+use trial_sql_executor::{
+    Access, COMMAND_TOPIC, Command, Definitions, ExecError, Executor, LogEnd, Replayed, TopicEnd,
+};
 use trial_wire::ErrorCode;
 use trial_workloads::{conn_of, topic_name};
 

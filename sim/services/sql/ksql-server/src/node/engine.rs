@@ -1,10 +1,10 @@
 //! The executor, definitions and queries that all requests share.
 
 use trial_client::timeout;
-use trial_executor::{Caller, Command, Executor, ExecutorConfig};
 use trial_node::{ConnId, Input, Io, Node, Now, OpenError, Time};
-use trial_query::InstanceState;
 use trial_sorted::SortedMap;
+use trial_sql_executor::{Caller, Command, Executor, ExecutorConfig};
+use trial_streams_runtime::InstanceState;
 
 use super::queries::Queries;
 use super::{CommandTopic, ServerConfig};

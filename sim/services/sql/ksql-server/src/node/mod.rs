@@ -9,9 +9,9 @@ mod engine;
 mod queries;
 
 use trial_client::timeout;
-use trial_executor::Access;
 use trial_node::{Behavior, ConnId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time};
 use trial_sorted::SortedMap;
+use trial_sql_executor::Access;
 
 pub(crate) use self::commands::{Applied, CommandTopic};
 use self::connection::Connection;

@@ -1,11 +1,11 @@
 //! Keeps one instance running for each persistent query of the catalog.
 
 use trial_client::consumer::ResetPolicy;
-use trial_executor::{Command, Executor};
 use trial_node::{Io, OpenError, Span, Time};
-use trial_query::Settings;
 use trial_sorted::SortedMap;
-use trial_sql::Query;
+use trial_sql_compiler::Query;
+use trial_sql_executor::{Command, Executor};
+use trial_streams_runtime::Settings;
 use trial_workloads::App;
 
 use super::CommandTopic;

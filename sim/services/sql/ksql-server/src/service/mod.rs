@@ -5,16 +5,16 @@ mod watcher;
 use std::sync::Arc;
 
 use serde::Deserialize;
-use trial_executor::{Access, COMMAND_TOPIC};
 use trial_node::config::{Value, properties};
 use trial_node::{Endpoint, Span};
-use trial_query::Settings;
-use trial_service::{
+use trial_service_api::{
     Deployment, HttpPort, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
     WatchOptions, Watcher,
 };
 use trial_sorted::SortedMap;
-use trial_sql::Catalog;
+use trial_sql_compiler::Catalog;
+use trial_sql_executor::{Access, COMMAND_TOPIC};
+use trial_streams_runtime::Settings;
 
 pub use self::watcher::KsqlRecord;
 use self::watcher::{KsqlWatcher, PROPERTIES};
@@ -54,7 +54,7 @@ impl Service for Ksql {
 
     const MANIFEST: Manifest = Manifest {
         properties: PROPERTIES,
-        reader: Some(trial_query::secret::settings),
+        reader: Some(trial_streams_runtime::secret::settings),
         port: Some(HttpPort {
             usual: 8088,
             variable: "KSQL_URL",

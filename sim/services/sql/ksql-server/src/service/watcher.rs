@@ -1,12 +1,12 @@
 //! Holds the server to the definitions that it has acknowledged.
 
 use serde::{Deserialize, Serialize};
-use trial_executor::{COMMAND_TOPIC, Command};
 use trial_node::{Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time, TopicPartition};
-use trial_query::InstanceState;
-use trial_records::layout::{Block, Section, Summary};
-use trial_records::{Presentation, ReservationKind, ServiceRecord, Work};
-use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_run_record::layout::{Block, Section, Summary};
+use trial_run_record::{Presentation, ReservationKind, ServiceRecord, Work};
+use trial_service_api::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_sql_executor::{COMMAND_TOPIC, Command};
+use trial_streams_runtime::InstanceState;
 use trial_text::format::counted;
 
 use super::{HOST, Ksql};

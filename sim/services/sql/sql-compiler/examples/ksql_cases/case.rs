@@ -1,6 +1,6 @@
 //! The JSON of a case.
 
-use trial_streams::format::json;
+use trial_streams_operators::format::json;
 
 /// JSON as text, which keeps every digit of a number.
 #[derive(Clone, Copy)]

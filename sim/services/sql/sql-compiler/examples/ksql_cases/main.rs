@@ -1,6 +1,6 @@
 //! Runs ksqlDB's query validation tests, which are not part of this repository:
 //!
-//! `cargo run -p trial-sql --example ksql_cases -- KSQL/ksqldb-functional-tests/src/test/resources/query-validation-tests`
+//! `cargo run -p trial-sql-compiler --example ksql_cases -- KSQL/ksqldb-functional-tests/src/test/resources/query-validation-tests`
 //!
 //! It prints each case that fails, then the totals with and without schemas or headers. It compares the records of sink topics and the schemas of
 //! sources, and for `rest-query-validation-tests` the rows of queries, in any order.
@@ -16,9 +16,9 @@ use std::{env, fs, io};
 
 use serde_json::Value as Tree;
 use trial_sorted::{Sort, SortedMap};
-use trial_sql::{Catalog, PushQuery, Source, SourceKind, Statement};
-use trial_streams::format::json;
-use trial_streams::{Codec, Plan, RowColumn, TopicKind, TopologyDriver, Value};
+use trial_sql_compiler::{Catalog, PushQuery, Source, SourceKind, Statement};
+use trial_streams_operators::format::json;
+use trial_streams_operators::{Codec, Plan, RowColumn, TopicKind, TopologyDriver, Value};
 
 use case::{Json, variants};
 use records::{Message, encode, expected_tree, headers, same, to_tree};
@@ -105,7 +105,7 @@ fn compile(case: Json, script: &str) -> Result<(Catalog, Vec<Statement>, Registr
     let (mut catalog, mut statements) = (Catalog::default(), Vec::new());
     let declared = |topic: Json| Some((topic.get("name").text(), topic.number("partitions")? as u32));
     let mut topics: SortedMap<_, _> = case.list("topics").into_iter().filter_map(declared).collect();
-    for statement in trial_sql::split(script) {
+    for statement in trial_sql_compiler::split(script) {
         topics.extend(catalog.sources().map(|source| (source.topic.clone(), source.partitions)));
         catalog.set_topics(topics.clone());
         let result = catalog.execute_with(&statement, |request| registry.answer(request)).or_else(|error| {
@@ -229,7 +229,10 @@ fn answer(
                 replay(&catalog.queries().find(|query| query.id == pull.query)?.plan).scan(&pull.store);
             entries.retain(|entry| pull.keys.as_ref().is_none_or(|keys| keys.contains(&entry.key)));
             (
-                pull.rows(entries, &trial_streams::Context::default()).into_iter().map(Value::row).collect(),
+                pull.rows(entries, &trial_streams_operators::Context::default())
+                    .into_iter()
+                    .map(Value::row)
+                    .collect(),
                 &pull.columns,
                 None,
             )

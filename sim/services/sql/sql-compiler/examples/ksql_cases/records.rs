@@ -2,9 +2,9 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value as Tree;
-use trial_sql::Source;
-use trial_streams::format::json;
-use trial_streams::{Codec, Format, Header, TopologyDriver, Type, Value, Window, WindowKind};
+use trial_sql_compiler::Source;
+use trial_streams_operators::format::json;
+use trial_streams_operators::{Codec, Format, Header, TopologyDriver, Type, Value, Window, WindowKind};
 
 use crate::case::Json;
 use crate::registry::Registry;

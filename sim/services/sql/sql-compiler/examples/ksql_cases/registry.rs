@@ -2,11 +2,11 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value as Tree;
-use trial_formats::{Codec, Datum, Field, Frame, Schema, SchemaType, Shape, TimeUnit};
+use trial_schema_formats::{Codec, Datum, Field, Frame, Schema, SchemaType, Shape, TimeUnit};
 use trial_sorted::SortedMap;
-use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
-use trial_streams::format::json;
-use trial_streams::{Decimal, KnownSchemas, Subject};
+use trial_sql_compiler::{SchemaAnswer, SchemaRequest, StoredSchema};
+use trial_streams_operators::format::json;
+use trial_streams_operators::{Decimal, KnownSchemas, Subject};
 
 use crate::case::Json;
 

@@ -1,6 +1,6 @@
 //! Checks calls of functions.
 
-use trial_streams::{RowColumn, Type};
+use trial_streams_operators::{RowColumn, Type};
 
 use super::coerce::{convert, is_assignable};
 use super::{Binder, require_boolean};

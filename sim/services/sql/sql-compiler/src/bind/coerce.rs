@@ -1,6 +1,6 @@
 //! Conversions that need no `CAST`.
 
-use trial_streams::{Decimal, Type, Value};
+use trial_streams_operators::{Decimal, Type, Value};
 
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Arithmetic, ComparisonOperator, Expr, Op, Slot, cast, parse_boolean};

@@ -1,6 +1,6 @@
 //! Resolves the names of columns.
 
-use trial_streams::{RowColumn, Type};
+use trial_streams_operators::{RowColumn, Type};
 
 use super::Binder;
 use crate::Source;

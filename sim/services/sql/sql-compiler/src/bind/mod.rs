@@ -4,7 +4,7 @@ mod calls;
 pub mod coerce;
 mod inputs;
 
-use trial_streams::{RowColumn, Type};
+use trial_streams_operators::{RowColumn, Type};
 
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::{Arithmetic, ComparisonOperator, Expr, Op, can_cast};

@@ -1,7 +1,7 @@
 //! Compiles the `ASSERT` statements of tests. They change nothing in the catalog.
 
 use trial_sorted::Sort;
-use trial_streams::{Codec, Format, RowColumn, Value, WindowKind};
+use trial_streams_operators::{Codec, Format, RowColumn, Value, WindowKind};
 
 use super::Catalog;
 use super::properties::With;

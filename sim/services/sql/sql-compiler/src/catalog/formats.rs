@@ -1,6 +1,6 @@
 //! Chooses the encodings of keys and values.
 
-use trial_streams::{Codec, Format, RowColumn, Type};
+use trial_streams_operators::{Codec, Format, RowColumn, Type};
 
 use super::properties::With;
 use crate::error::{Mistake, Result, bail, ensure};

@@ -1,6 +1,6 @@
 //! Columns that hold a record's headers.
 
-use trial_streams::{Header, Record, RowColumn, Type, Value};
+use trial_streams_operators::{Header, Record, RowColumn, Type, Value};
 
 use crate::Source;
 use crate::error::{Result, ensure};

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use trial_sorted::SortedMap;
-use trial_streams::{Codec, Context, KnownSchemas, Record, RowColumn, Type, Value};
+use trial_streams_operators::{Codec, Context, KnownSchemas, Record, RowColumn, Type, Value};
 
 use super::Catalog;
 use super::sources::check_writable;

@@ -3,8 +3,8 @@
 //! A topic's JSON is read leniently. Here a value that does not fit its column is refused, as in `INSERT`.
 
 use trial_sorted::SortedMap;
-use trial_streams::format::json;
-use trial_streams::{RowColumn, Type, Value};
+use trial_streams_operators::format::json;
+use trial_streams_operators::{RowColumn, Type, Value};
 
 use super::Catalog;
 use super::insert::ROWTIME;

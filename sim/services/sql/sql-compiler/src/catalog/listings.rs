@@ -1,7 +1,7 @@
 //! `SHOW`, `DESCRIBE` and `EXPLAIN`.
 
 use trial_sorted::SortedSet;
-use trial_streams::{Codec, RowColumn, Schema, Subject, WindowKind};
+use trial_streams_operators::{Codec, RowColumn, Schema, Subject, WindowKind};
 
 use super::Catalog;
 use super::subjects::registry_subject;

@@ -18,7 +18,7 @@ mod sources;
 mod subjects;
 
 use trial_sorted::SortedMap;
-use trial_streams::Type;
+use trial_streams_operators::Type;
 
 use crate::error::{Mistake, Result, bail, ensure, suggestion};
 use crate::expr::{Expr, Op};

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use trial_java::calendar::{self, Zone};
-use trial_streams::{Record, Schema, Type, WindowKind};
+use trial_streams_operators::{Record, Schema, Type, WindowKind};
 
 use super::Catalog;
 use crate::error::{Mistake, Result, bail, ensure};

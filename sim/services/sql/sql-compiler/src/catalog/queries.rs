@@ -1,6 +1,6 @@
 //! Statements that hold a `SELECT`.
 
-use trial_streams::{Codec, RowColumn, Type};
+use trial_streams_operators::{Codec, RowColumn, Type};
 
 use super::Catalog;
 use super::properties::{COMMON, OF_INSERTS, With};

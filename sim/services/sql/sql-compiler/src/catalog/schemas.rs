@@ -1,7 +1,7 @@
 //! Finds or makes the schemas of a topic's keys and values, and the columns that follow from them.
 
-use trial_formats::{Field, Nullable, Schema, SchemaType, Shape};
-use trial_streams::{Codec, Format, RowColumn, Subject, Type};
+use trial_schema_formats::{Field, Nullable, Schema, SchemaType, Shape};
+use trial_streams_operators::{Codec, Format, RowColumn, Subject, Type};
 
 use super::properties::With;
 use super::shapes::{Inference, shape_of};

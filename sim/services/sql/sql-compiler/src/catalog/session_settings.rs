@@ -1,6 +1,6 @@
 //! `SET` and `UNSET`. The catalog keeps all settings, and obeys those that concern the compiler.
 
-use trial_streams::{COMPILER_SETTINGS, standard_setting_name};
+use trial_streams_operators::{COMPILER_SETTINGS, standard_setting_name};
 
 use super::Catalog;
 use super::formats::parse_format;

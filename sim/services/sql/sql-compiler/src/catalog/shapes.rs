@@ -1,8 +1,8 @@
 //! Converts between SQL's types and the shapes of schemas, as ksqlDB does through Kafka Connect.
 
-use trial_formats::{Field, Shape, TimeUnit};
-use trial_streams::format::branch_field;
-use trial_streams::{Decimal, Format, RowColumn, Type};
+use trial_schema_formats::{Field, Shape, TimeUnit};
+use trial_streams_operators::format::branch_field;
+use trial_streams_operators::{Decimal, Format, RowColumn, Type};
 
 /// Kafka Connect's precision for a decimal whose schema gives none.
 const DEFAULT_PRECISION: u32 = 64;

@@ -1,7 +1,7 @@
 //! Lets many sessions use one set of definitions, as the requests to a server do.
 
 use trial_sorted::SortedMap;
-use trial_streams::Type;
+use trial_streams_operators::Type;
 
 use super::Catalog;
 use crate::StatementText;

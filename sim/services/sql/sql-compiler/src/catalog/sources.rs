@@ -1,6 +1,6 @@
 //! Creates, changes and drops streams and tables.
 
-use trial_streams::{Codec, Format, Schema};
+use trial_streams_operators::{Codec, Format, Schema};
 
 use super::Catalog;
 use super::properties::{COMMON, OF_WINDOWS, With};

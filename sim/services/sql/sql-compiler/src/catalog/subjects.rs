@@ -2,8 +2,8 @@
 //!
 //! A statement registers and deletes last, so that one with a mistake leaves the registry as it was.
 
-use trial_formats::Schema;
-use trial_streams::{Codec, Subject};
+use trial_schema_formats::Schema;
+use trial_streams_operators::{Codec, Subject};
 
 use super::Catalog;
 use super::schemas::record_name;

@@ -2,8 +2,8 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use trial_java::calendar;
-use trial_streams::value::{DAY_MS, Rounding};
-use trial_streams::{Decimal, Type, Value};
+use trial_streams_operators::value::{DAY_MS, Rounding};
+use trial_streams_operators::{Decimal, Type, Value};
 
 pub fn can_cast(from: &Type, to: &Type) -> bool {
     match (from, to) {

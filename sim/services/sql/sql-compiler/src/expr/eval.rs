@@ -6,7 +6,7 @@
 
 use std::cell::Cell;
 
-use trial_streams::{Record, Type, Value};
+use trial_streams_operators::{Record, Type, Value};
 
 use super::{Arithmetic, ComparisonOperator, Expr, Iteration, Op, Slot, cast, quoted};
 use crate::functions::{BYTES_MAX, LENGTH_MAX, ScalarCall};

@@ -4,7 +4,7 @@ mod cast;
 mod eval;
 mod operators;
 
-use trial_streams::{Decimal, Type, Value};
+use trial_streams_operators::{Decimal, Type, Value};
 
 use crate::functions::{Aggregate, ScalarCall};
 pub use cast::{can_cast, cast, parse_boolean};

@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
-use trial_streams::value::{DAY_MS, Rounding};
-use trial_streams::{Decimal, Type, Value};
+use trial_streams_operators::value::{DAY_MS, Rounding};
+use trial_streams_operators::{Decimal, Type, Value};
 
 use super::cast::{cast, to_decimal};
 use super::quoted;

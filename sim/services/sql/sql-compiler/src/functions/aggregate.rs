@@ -1,6 +1,6 @@
 //! Aggregate functions. Each takes one value per record, and keeps its state in a value.
 
-use trial_streams::{Context, Decimal, RowColumn, Type, Value};
+use trial_streams_operators::{Context, Decimal, RowColumn, Type, Value};
 
 use super::signature::wrong_arguments;
 use crate::error::{Result, bail, ensure};

@@ -1,7 +1,7 @@
 //! Functions on arrays, maps and nulls.
 
 use trial_sorted::{Sort, SortedSet};
-use trial_streams::{RowColumn, Type, Value};
+use trial_streams_operators::{RowColumn, Type, Value};
 
 use super::Kind::*;
 use super::{Args, Function, TOO_LARGE, array_of, can_repeat, function, of};

@@ -1,7 +1,7 @@
 //! Conversions between bytes, text and numbers.
 
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD, Engine};
-use trial_streams::Value;
+use trial_streams_operators::Value;
 use uuid::{Builder, Uuid};
 
 use super::Kind::*;

@@ -1,7 +1,7 @@
 //! Functions on strings that hold JSON.
 
-use trial_streams::format::json::{compact, decode, elements, members};
-use trial_streams::{Type, Value};
+use trial_streams_operators::format::json::{compact, decode, elements, members};
+use trial_streams_operators::{Type, Value};
 
 use super::Kind::*;
 use super::strings::STRING_MAP;

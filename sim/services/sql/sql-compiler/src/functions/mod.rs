@@ -20,7 +20,7 @@ use std::fmt::Display;
 
 use trial_java::Pattern;
 use trial_java::calendar::{self, Zone};
-use trial_streams::{Record, Type, Value};
+use trial_streams_operators::{Record, Type, Value};
 
 use crate::error::{Mistake, Result, suggestion};
 use crate::expr::{Expr, Iteration, quoted};

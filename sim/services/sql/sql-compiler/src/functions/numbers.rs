@@ -1,7 +1,7 @@
 //! Numeric functions. `libm` gives the same bits on every machine, which the standard library does not promise.
 
-use trial_streams::value::Rounding;
-use trial_streams::{Decimal, Type, Value};
+use trial_streams_operators::value::Rounding;
+use trial_streams_operators::{Decimal, Type, Value};
 
 use super::Kind::*;
 use super::{Args, Function, LENGTH_MAX, TOO_LONG, array_of, function, of};

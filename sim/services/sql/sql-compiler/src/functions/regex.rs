@@ -1,7 +1,7 @@
 //! Functions with Java's regular expressions.
 
 use trial_java::{MatchError, PatternError};
-use trial_streams::Value;
+use trial_streams_operators::Value;
 
 use super::Kind::*;
 use super::{Args, Function, array_of, function, of};

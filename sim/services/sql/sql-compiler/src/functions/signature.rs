@@ -1,7 +1,7 @@
 //! The signatures of scalar functions, and the choice between overloads.
 
 use trial_java::calendar::{self, Zone};
-use trial_streams::{Type, Value};
+use trial_streams_operators::{Type, Value};
 
 use super::{Args, FunctionDefinition, ScalarCall, regex};
 use crate::bind::coerce::{common_type, convert, spells_time};

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use trial_streams::{Type, Value};
+use trial_streams_operators::{Type, Value};
 
 use super::Kind::*;
 use super::{Args, Function, Kind, LENGTH_MAX, TOO_LARGE, TOO_LONG, array_of, can_repeat, function, of};

@@ -1,8 +1,8 @@
 //! Functions on dates and times.
 
 use trial_java::calendar;
-use trial_streams::Value;
-use trial_streams::value::DAY_MS;
+use trial_streams_operators::Value;
+use trial_streams_operators::value::DAY_MS;
 
 use super::Kind::*;
 use super::{Args, Function, function, of};

@@ -1,6 +1,6 @@
 //! Functions on URLs.
 
-use trial_streams::Value;
+use trial_streams_operators::Value;
 
 use super::Kind::*;
 use super::uri::{Uri, cut};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_streams::{Aggregation, KTable, Record, RowColumn, Suppressed, Value};
+use trial_streams_operators::{Aggregation, KTable, Record, RowColumn, Suppressed, Value};
 
 use super::layout::{key, row, serde};
 use super::{Filter, Flow, Grouping, Planner, WindowedState};

@@ -1,7 +1,7 @@
 //! Binds the clauses of a `SELECT` and checks that they go together.
 
-use trial_streams::value::DAY_MS;
-use trial_streams::{RowColumn, Type, WindowKind, Windows};
+use trial_streams_operators::value::DAY_MS;
+use trial_streams_operators::{RowColumn, Type, WindowKind, Windows};
 
 use super::join_rules::{self, JoinStep};
 use super::ranking::{self, Ranking, SortKey};

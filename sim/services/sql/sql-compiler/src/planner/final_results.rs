@@ -4,7 +4,7 @@
 //! partition and open in another, and an aggregate by window then holds only a part of its results.
 
 use trial_sorted::{SortedMap, SortedSet};
-use trial_streams::{Record, Value, Window, Windows};
+use trial_streams_operators::{Record, Value, Window, Windows};
 
 use super::QueryAnalysis;
 use crate::Query;

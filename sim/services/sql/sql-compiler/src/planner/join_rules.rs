@@ -1,7 +1,7 @@
 //! Decides which kind of join each `JOIN` is, and what the result's key is.
 
 use trial_sorted::Sort;
-use trial_streams::{JoinWindows, RowColumn};
+use trial_streams_operators::{JoinWindows, RowColumn};
 
 use super::check_key_type;
 use super::select_list::Aliases;

@@ -1,6 +1,8 @@
 //! Plans joins. A joined row is the left row followed by the right one.
 
-use trial_streams::{Codec, Format, JoinKind, JoinWindows, Record, Repartitioned, RowColumn, Value};
+use trial_streams_operators::{
+    Codec, Format, JoinKind, JoinWindows, Record, Repartitioned, RowColumn, Value,
+};
 
 use super::join_rules::{JoinSide, JoinStep, Method};
 use super::{Flow, Planner, RowLayout, serde};

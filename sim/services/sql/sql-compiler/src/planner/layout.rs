@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use trial_sorted::SortedSet;
-use trial_streams::{Codec, Consumed, Format, Position, Record, Serde, StreamsBuilder, Type, Value};
+use trial_streams_operators::{
+    Codec, Consumed, Format, Position, Record, Serde, StreamsBuilder, Type, Value,
+};
 
 use super::{Flow, QueryAnalysis, QueryShape};
 use crate::expr::{ColumnId, Expr, Op, Slot};

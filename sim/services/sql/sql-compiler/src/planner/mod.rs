@@ -13,7 +13,9 @@ mod select_list;
 
 use std::sync::Arc;
 
-use trial_streams::{Codec, KStream, KTable, Plan, Produced, Record, StreamsBuilder, Value, Windows};
+use trial_streams_operators::{
+    Codec, KStream, KTable, Plan, Produced, Record, StreamsBuilder, Value, Windows,
+};
 
 use crate::catalog::TimestampColumn;
 use crate::error::{Mistake, Result};

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use trial_streams::{Codec, KStream, Record, Value};
+use trial_streams_operators::{Codec, KStream, Record, Value};
 
 use super::layout::{key, serde};
 use super::{Flow, Planner, QueryShape};

@@ -1,7 +1,7 @@
 //! Queries that read the store of a running query.
 
 use trial_sorted::{Sort, SortedSet};
-use trial_streams::{Codec, Context, Record, RowColumn, Type, Value, WindowKind};
+use trial_streams_operators::{Codec, Context, Record, RowColumn, Type, Value, WindowKind};
 
 use super::{FinalResults, QueryAnalysis, Ranking, RowLayout, TableView};
 use crate::error::{Result, bail};

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use trial_sorted::Sort;
-use trial_streams::Value;
+use trial_streams_operators::Value;
 
 use super::Item;
 use crate::bind::Binder;

@@ -1,7 +1,7 @@
 //! Expands and names the items of a `SELECT` list, and divides them into key and value.
 
 use trial_sorted::{Sort, SortedSet};
-use trial_streams::{RowColumn, Schema, Type};
+use trial_streams_operators::{RowColumn, Schema, Type};
 
 use super::QueryAnalysis;
 use crate::bind::{Binder, FromSource, system_slot};

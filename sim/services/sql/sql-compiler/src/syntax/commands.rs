@@ -1,7 +1,7 @@
 //! The statements.
 
 use sqlparser::tokenizer::Token;
-use trial_streams::RowColumn;
+use trial_streams_operators::RowColumn;
 
 use super::{ColumnDefinition, Create, Cursor, Name, ParsedStatement, ShowSubject, WithProperty};
 use crate::error::{Result, bail, ensure};

@@ -10,7 +10,7 @@ use sqlparser::dialect::{Dialect, Precedence};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 use trial_sorted::SortedMap;
-use trial_streams::{Type, Value};
+use trial_streams_operators::{Type, Value};
 
 use super::{Cursor, ExprNode, Form, NESTING_MAX};
 use crate::error::{Mistake, Result, bail, ensure};

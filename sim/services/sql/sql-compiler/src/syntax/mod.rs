@@ -13,7 +13,7 @@ mod types;
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Tokenizer};
 use trial_sorted::SortedMap;
-use trial_streams::Type;
+use trial_streams_operators::Type;
 
 use crate::error::{Mistake, Result, ensure};
 use crate::script::STATEMENT_BYTES_MAX;

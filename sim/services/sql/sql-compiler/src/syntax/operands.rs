@@ -2,7 +2,7 @@
 
 use sqlparser::dialect::Precedence;
 use sqlparser::tokenizer::Token;
-use trial_streams::{Decimal, Value};
+use trial_streams_operators::{Decimal, Value};
 
 use super::{Cursor, ExprNode, Form};
 use crate::error::{Mistake, Result, bail};

@@ -1,8 +1,8 @@
 //! The clauses of `SELECT`.
 
 use sqlparser::tokenizer::Token;
-use trial_streams::value::DAY_MS;
-use trial_streams::{JoinWindows, Windows};
+use trial_streams_operators::value::DAY_MS;
+use trial_streams_operators::{JoinWindows, Windows};
 
 use super::{
     Cursor, Emit, ExprNode, JoinClause, JoinCondition, JoinType, Name, OrderKey, Relation, Select,

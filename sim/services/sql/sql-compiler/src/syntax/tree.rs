@@ -1,6 +1,6 @@
 //! Statements and expressions as they were written. Every `at` is a byte offset into the statement.
 
-use trial_streams::{JoinWindows, RowColumn, Type, Value, Windows};
+use trial_streams_operators::{JoinWindows, RowColumn, Type, Value, Windows};
 
 use crate::expr::{Arithmetic, ComparisonOperator};
 use crate::{Print, SourceKind};

@@ -2,7 +2,7 @@
 
 use sqlparser::ast::{DataType, ExactNumberInfo};
 use sqlparser::tokenizer::Token;
-use trial_streams::{Decimal, RowColumn, Type};
+use trial_streams_operators::{Decimal, RowColumn, Type};
 
 use super::{Cursor, NESTING_MAX};
 use crate::error::{Mistake, Result, bail, ensure};

@@ -1,7 +1,7 @@
 //! The bytes of declared streams.
 
-use trial_sql::Catalog;
-use trial_streams::Codec;
+use trial_sql_compiler::Catalog;
+use trial_streams_operators::Codec;
 
 const COLUMNS: &str = "s STRING, d DECIMAL(30, 2), t TIMESTAMP, b BYTES";
 

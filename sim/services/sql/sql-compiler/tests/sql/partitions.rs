@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_sorted::{Sort, SortedMap};
-use trial_sql::{Catalog, Insert, Statement};
-use trial_streams::{Plan, Position, Route, SourceRecord, Task, TopicKind};
+use trial_sql_compiler::{Catalog, Insert, Statement};
+use trial_streams_operators::{Plan, Position, Route, SourceRecord, Task, TopicKind};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// The kind, name, key format and partition count of each source. All have the columns `k`, `a` and `b`.
@@ -120,7 +120,7 @@ impl Cluster {
             VecDeque::from([Message { topic, partition, key, value, timestamp: timestamp.unwrap() }]);
         while let Some(message) = pending.pop_front() {
             (0..self.plans.len()).for_each(|plan| pending.extend(self.deliver(plan, &message)));
-            if message.topic == trial_sql::PushQuery::TOPIC {
+            if message.topic == trial_sql_compiler::PushQuery::TOPIC {
                 self.results.push((message.key, message.value, message.timestamp));
             }
         }

@@ -1,7 +1,7 @@
 //! Whole queries. Each paragraph of `queries.txt` is a script and the rows that it prints.
 
-use trial_sql::{Statement, is_complete, split};
-use trial_streams::{TopologyDriver, Value};
+use trial_sql_compiler::{Statement, is_complete, split};
+use trial_streams_operators::{TopologyDriver, Value};
 
 use crate::session::Session;
 

@@ -1,10 +1,10 @@
 //! Formats with a schema, and header columns. The test plays the registry and the producers.
 
 use expect_test::expect;
-use trial_formats::{Codec, Frame, Schema, SchemaType};
+use trial_schema_formats::{Codec, Frame, Schema, SchemaType};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, PushQuery, SchemaAnswer, SchemaRequest, Statement, StoredSchema};
-use trial_streams::{Header, KnownSchemas, TopologyDriver};
+use trial_sql_compiler::{Catalog, PushQuery, SchemaAnswer, SchemaRequest, Statement, StoredSchema};
+use trial_streams_operators::{Header, KnownSchemas, TopologyDriver};
 
 const ORDER: &str = r#"{"type": "record", "name": "Order", "fields": [
     {"name": "id", "type": "int"},
@@ -62,7 +62,7 @@ impl Lab {
     /// Returns the last statement, or the first error's message.
     fn run(&mut self, script: &str) -> Result<Statement, String> {
         let mut catalog = std::mem::take(&mut self.catalog);
-        let texts = trial_sql::split(script);
+        let texts = trial_sql_compiler::split(script);
         let all: Result<Vec<_>, _> =
             texts.iter().map(|text| catalog.execute_with(text, |it| self.answer(it))).collect();
         self.catalog = catalog;
@@ -108,8 +108,9 @@ impl Lab {
             return error.to_string();
         }
 
-        let row =
-            trial_streams::Codec::INTERNAL.decode(driver.read(PushQuery::TOPIC)[0].value.as_deref()).unwrap();
+        let row = trial_streams_operators::Codec::INTERNAL
+            .decode(driver.read(PushQuery::TOPIC)[0].value.as_deref())
+            .unwrap();
         Vec::from_iter(row.items().iter().zip(&push.columns).map(|(value, it)| value.to_text(&it.ty)))
             .join(" | ")
     }
@@ -228,7 +229,7 @@ fn only_a_statement_that_succeeds_changes_the_registry() {
 fn a_statement_compiles_again_from_its_stored_answers() {
     let mut lab = Lab::with("t-value", SchemaType::Avro, ORDER);
     let mut replica = lab.catalog.clone();
-    let text = trial_sql::split("CREATE STREAM s WITH (KAFKA_TOPIC='t', VALUE_FORMAT='AVRO')")[0];
+    let text = trial_sql_compiler::split("CREATE STREAM s WITH (KAFKA_TOPIC='t', VALUE_FORMAT='AVRO')")[0];
     let request = *replica.execute(&text).unwrap_err().request.unwrap();
     let stored = serde_json::to_string(&(&request, lab.answer(&request))).unwrap();
 

@@ -1,8 +1,8 @@
 //! Carries out statements in memory.
 
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, Listing, PushQuery, SourceKind, SqlError, Statement};
-use trial_streams::{Codec, Context, Plan, RowColumn, TopicKind, TopologyDriver, Value};
+use trial_sql_compiler::{Catalog, Listing, PushQuery, SourceKind, SqlError, Statement};
+use trial_streams_operators::{Codec, Context, Plan, RowColumn, TopicKind, TopologyDriver, Value};
 
 pub const SHOP: &str = "
 CREATE STREAM orders (id INT KEY, customer STRING, amount INT, tags ARRAY<STRING>)

@@ -1,7 +1,7 @@
 //! Failures of functions, and queries that get a caveat.
 
-use trial_sql::{Caveat, PushQuery, Statement};
-use trial_streams::{Context, Record, TopologyDriver, Value, Window};
+use trial_sql_compiler::{Caveat, PushQuery, Statement};
+use trial_streams_operators::{Context, Record, TopologyDriver, Value, Window};
 
 use crate::session::Session;
 

@@ -2,7 +2,7 @@
 //!
 //! They hash their arguments, so that a wrong argument or a wrong order of calls changes the output.
 
-use trial_streams::{Aggregation, Record, Value};
+use trial_streams_operators::{Aggregation, Record, Value};
 
 /// One key is the prefix of another, to catch range scans that go too far.
 pub const KEYS: [&str; 4] = ["a", "b", "ab", "c"];

@@ -10,7 +10,7 @@ use std::io::{BufWriter, Write, stdout};
 
 use random_plan::Case;
 use trial_sorted::Sort;
-use trial_streams::{Emitted, Plan, TopicKind, TopologyDriver};
+use trial_streams_operators::{Emitted, Plan, TopicKind, TopologyDriver};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();

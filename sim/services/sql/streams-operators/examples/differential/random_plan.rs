@@ -1,7 +1,7 @@
 //! Draws a plan and out-of-order input from a seed. The result of every step goes to a topic of its own.
 
-use trial_streams::serdes::{long, string};
-use trial_streams::{
+use trial_streams_operators::serdes::{long, string};
+use trial_streams_operators::{
     Consumed, Emitted, JoinKind, JoinWindows, KStream, KTable, Plan, Produced, Record, Repartitioned,
     StreamsBuilder, Suppressed, TopologyDriver, Value, WindowKind, Windows,
 };

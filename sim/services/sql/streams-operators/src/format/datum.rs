@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use trial_formats::{Datum, Field, Shape, TimeUnit};
+use trial_schema_formats::{Datum, Field, Shape, TimeUnit};
 
 use super::json::is_upper_case_of;
 use super::{DecodeError, scalar};

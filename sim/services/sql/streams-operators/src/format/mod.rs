@@ -10,7 +10,7 @@ mod subject;
 
 use std::fmt;
 
-use trial_formats::{RecordError, SchemaId, SchemaType};
+use trial_schema_formats::{RecordError, SchemaId, SchemaType};
 
 use crate::value::Type;
 pub use codec::Codec;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_formats::{Frame, RecordError, Schema, SchemaError, SchemaType, Shape};
+use trial_schema_formats::{Frame, RecordError, Schema, SchemaError, SchemaType, Shape};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{DecodeError, Format, datum, json, utf8};
@@ -23,14 +23,14 @@ pub struct Subject {
     /// A hash of the schema's text.
     pub(crate) fingerprint: u64,
     /// It writes the id 0.
-    codec: trial_formats::Codec,
+    codec: trial_schema_formats::Codec,
     shape: Arc<Shape>,
 }
 
 impl Subject {
     /// Describes a schema that has no id yet. `message` picks one of a Protobuf file's messages.
     pub fn new(name: String, schema: &Schema, message: Option<&str>) -> Result<Subject, SchemaError> {
-        let codec = trial_formats::Codec::new(schema, 0, message)?;
+        let codec = trial_schema_formats::Codec::new(schema, 0, message)?;
         let fingerprint = xxh3_64(schema.canonical().as_bytes());
         Ok(Subject { name, id: None, fingerprint, shape: Arc::new(codec.shape()?), codec })
     }

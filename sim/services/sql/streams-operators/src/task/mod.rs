@@ -14,7 +14,7 @@ mod table;
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
+use trial_schema_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
 
 pub use progress::{InvalidProgress, Progress};
 

@@ -9,8 +9,8 @@ mod random_plan;
 mod recovery;
 mod tasks;
 
-use trial_streams::serdes::{native, string};
-use trial_streams::{Consumed, KStream, Plan, Produced, Record, StreamsBuilder, Value};
+use trial_streams_operators::serdes::{native, string};
+use trial_streams_operators::{Consumed, KStream, Plan, Produced, Record, StreamsBuilder, Value};
 
 fn text() -> Consumed {
     Consumed::with(string(), string())

@@ -1,7 +1,7 @@
 //! One small example for each stateful operator.
 
-use trial_streams::serdes::string;
-use trial_streams::{
+use trial_streams_operators::serdes::string;
+use trial_streams_operators::{
     JoinKind, JoinWindows, KStream, KTable, StreamsBuilder, Suppressed, TopologyDriver, Value, Windows,
 };
 

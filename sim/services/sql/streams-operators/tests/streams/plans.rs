@@ -1,8 +1,8 @@
 //! Names, settings, partition counts and mistakes.
 
 use expect_test::expect;
-use trial_streams::serdes::string;
-use trial_streams::{Aggregation, JoinKind, Plan, StreamsBuilder, Suppressed, Value, Windows};
+use trial_streams_operators::serdes::string;
+use trial_streams_operators::{Aggregation, JoinKind, Plan, StreamsBuilder, Suppressed, Value, Windows};
 
 use crate::{pair, plan, text, value};
 

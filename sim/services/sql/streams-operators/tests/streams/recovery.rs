@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 use trial_sorted::SortedSet;
-use trial_streams::{Emitted, Plan, StoreId, TopicKind, TopologyDriver};
+use trial_streams_operators::{Emitted, Plan, StoreId, TopicKind, TopologyDriver};
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::random_plan::{Case, Input};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use expect_test::expect;
-use trial_streams::serdes::{long, string};
-use trial_streams::{
+use trial_streams_operators::serdes::{long, string};
+use trial_streams_operators::{
     Codec, Consumed, Counts, Emitted, Format, JoinKind, Plan, Position, Produced, Progress, RecordError,
     Route, SourceRecord, StoreId, Task, TopicId, TopologyDriver, Type, Value, Windows,
 };

@@ -2,7 +2,7 @@
 
 use trial_node::Offset;
 use trial_sorted::{SortedMap, SortedSet};
-use trial_streams::{Plan, Record, StoreId, Task, TopicId};
+use trial_streams_operators::{Plan, Record, StoreId, Task, TopicId};
 
 use crate::pull::{self, ActiveAnswer};
 use crate::{PullStats, TaskId};

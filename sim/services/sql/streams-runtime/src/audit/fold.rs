@@ -5,7 +5,7 @@ use trial_coordinator::CONSUMER_OFFSETS;
 use trial_coordinator::group::record::GroupRecord;
 use trial_node::{Offset, Time};
 use trial_sorted::SortedMap;
-use trial_streams::{Emitted, Task, TopicId, TopicKind};
+use trial_streams_operators::{Emitted, Task, TopicId, TopicKind};
 
 use super::answers::Answers;
 use super::logs::Logs;

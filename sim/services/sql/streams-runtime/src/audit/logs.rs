@@ -6,7 +6,7 @@ use trial_kit::follow::{Follower, Leader, LogEvent};
 use trial_node::view::{BrokerView, LogRecordView};
 use trial_node::{Disk, DiskError, Offset, ProducerId};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_streams::{Plan, Store, StoreId, TopicId};
+use trial_streams_operators::{Plan, Store, StoreId, TopicId};
 
 use crate::inputs::{Arena, PartitionRecord};
 use crate::journal::InputHeaders;

@@ -2,7 +2,7 @@
 
 use trial_node::{Offset, Span, Time};
 use trial_sorted::{Sort, SortedMap};
-use trial_streams::{Emitted, RecordError, Task, TopicId, TopicKind};
+use trial_streams_operators::{Emitted, RecordError, Task, TopicId, TopicKind};
 use trial_wire::ErrorCode;
 
 use super::fold::Fold;

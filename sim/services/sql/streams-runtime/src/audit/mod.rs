@@ -27,7 +27,7 @@ use trial_coordinator::CONSUMER_OFFSETS;
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, ProducerId, Span, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_streams::{Counts, KnownSchemas, Plan, Task};
+use trial_streams_operators::{Counts, KnownSchemas, Plan, Task};
 
 use crate::journal::{Entry, Step, TenureId};
 use crate::{Instance, PullStats, QueryNode, Settings, TaskId};

@@ -3,7 +3,7 @@
 use trial_client::producer::partition_for_key;
 use trial_node::Time;
 use trial_sorted::{SortedMap, SortedSet};
-use trial_streams::{Route, TopicId, TopicKind};
+use trial_streams_operators::{Route, TopicId, TopicKind};
 
 use super::fold::{Fold, Output};
 use super::{Outcome, PartitionRecord, Property, shown};

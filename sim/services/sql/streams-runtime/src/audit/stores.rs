@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use trial_node::Time;
 use trial_sorted::SortedSet;
-use trial_streams::{Store, Task};
+use trial_streams_operators::{Store, Task};
 
 use super::fold::Fold;
 use super::{Outcome, Property, shown};

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use trial_coordinator::group::record::{GroupRecord, OffsetCommit, OffsetCommitKey};
 use trial_node::{Behavior, Endpoint, LeaderEpoch};
-use trial_streams::{
+use trial_streams_operators::{
     Consumed, KGroupedStream, KStream, KTable, Produced, Record, StreamsBuilder, Suppressed, Windows, serdes,
 };
 

@@ -4,7 +4,7 @@ use trial_client::admin::AdminCall;
 use trial_client::errors;
 use trial_client::producer::ProducerTransactionState;
 use trial_node::{Decision, Io, Now, Offset, Time, TopicPartition};
-use trial_streams::{TopicId, TopicKind};
+use trial_streams_operators::{TopicId, TopicKind};
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::process::handle_error;

@@ -5,7 +5,7 @@ use trial_client::consumer::Consumer;
 use trial_client::producer::Producer;
 use trial_kit::wait::Kafka;
 use trial_node::{Behavior, Endpoint, OpenError};
-use trial_streams::Plan;
+use trial_streams_operators::Plan;
 use trial_wire::StrBytes;
 
 use crate::{Settings, topics};

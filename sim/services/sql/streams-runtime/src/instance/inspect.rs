@@ -5,7 +5,7 @@ use std::cmp::max_by_key;
 use trial_client::producer::partition_for_key;
 use trial_node::Offset;
 use trial_sorted::SortedMap;
-use trial_streams::{Plan, Record, StoreId, Value};
+use trial_streams_operators::{Plan, Record, StoreId, Value};
 use trial_workloads::AssignedPartition;
 
 use super::{Instance, Phase};

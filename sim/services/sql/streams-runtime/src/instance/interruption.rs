@@ -2,7 +2,7 @@
 
 use trial_client::errors;
 use trial_node::{Io, Now, TraceEvent};
-use trial_streams::TopicId;
+use trial_streams_operators::TopicId;
 use trial_wire::ErrorCode;
 
 use super::rebalance::list;

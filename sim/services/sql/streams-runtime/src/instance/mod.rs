@@ -13,7 +13,7 @@ use trial_client::consumer::{Consumer, ConsumerEvent};
 use trial_kit::wait::Kafka;
 use trial_node::{ConnId, DecisionPace, Input, Io, Now, OpenError, ProducerId, Span, Time};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_streams::{Emitted, PartitionCounts};
+use trial_streams_operators::{Emitted, PartitionCounts};
 use trial_wire::ErrorCode;
 use trial_workloads::{App, ClientView, conn_of, topic_name};
 

@@ -1,7 +1,7 @@
 //! Moves records from the consumer through the tasks to the producer.
 
 use trial_node::{Decision, Io, Now};
-use trial_streams::RecordError;
+use trial_streams_operators::RecordError;
 
 use super::{Instance, Interruption};
 use crate::changelog_reader::GlobalRecord;

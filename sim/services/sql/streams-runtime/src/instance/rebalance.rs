@@ -3,7 +3,7 @@
 use trial_client::consumer::{ConsumerEvent, ResetPolicy};
 use trial_client::network::TopicSlot;
 use trial_node::{Io, Now, Offset, TraceEvent};
-use trial_streams::{TopicId, TopicKind};
+use trial_streams_operators::{TopicId, TopicKind};
 
 use super::{Instance, Interruption};
 use crate::assignor::{self, Placement, Subscription};

@@ -5,7 +5,7 @@ use std::task::Poll;
 use trial_client::consumer::Consumer;
 use trial_kit::wait::{Answer, Calls, Kafka, KafkaError};
 use trial_node::{Decision, DecisionEffect, Io, Now, Offset, TraceEvent};
-use trial_streams::{Plan, TopicId};
+use trial_streams_operators::{Plan, TopicId};
 use trial_wire::list_offsets::LATEST;
 
 use super::{Instance, Interruption};

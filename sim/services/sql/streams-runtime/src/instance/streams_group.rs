@@ -5,7 +5,7 @@ use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_node::{Io, Now};
 use trial_sorted::SortedSet;
-use trial_streams::{SubTopology, TopicId, TopicKind};
+use trial_streams_operators::{SubTopology, TopicId, TopicKind};
 use trial_wire::messages::streams_group_heartbeat_request as wire;
 use trial_wire::messages::streams_group_heartbeat_response::TopicPartition;
 use trial_wire::{ErrorCode, StrBytes};

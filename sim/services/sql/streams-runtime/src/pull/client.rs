@@ -2,7 +2,7 @@
 
 use trial_node::{ConnId, Endpoint, Input, Io, Now, Span, Time};
 use trial_sorted::SortedMap;
-use trial_streams::{Record, Value};
+use trial_streams_operators::{Record, Value};
 
 use super::PartitionAnswer;
 use crate::QUERY_PORT;

@@ -7,7 +7,7 @@ mod client;
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use trial_streams::{Context, Record, StoreId, Task, Value, Window};
+use trial_streams_operators::{Context, Record, StoreId, Task, Value, Window};
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode};
 
 use crate::Instance;

@@ -3,9 +3,9 @@
 mod page;
 
 use serde::{Deserialize, Serialize};
-pub use trial_records::layout::TopologyNode;
-use trial_records::layout::{Section, Summary};
-use trial_records::{Presentation, ResultSet, Work};
+pub use trial_run_record::layout::TopologyNode;
+use trial_run_record::layout::{Section, Summary};
+use trial_run_record::{Presentation, ResultSet, Work};
 use trial_text::format::{bytes, count, counted, span};
 
 /// All persistent queries of a run.

@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use trial_records::ResultSet;
-use trial_records::layout::{Block, Cell, Column, LagChart, Section, Table, Text, Topology, shortened};
+use trial_run_record::ResultSet;
+use trial_run_record::layout::{Block, Cell, Column, LagChart, Section, Table, Text, Topology, shortened};
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, counted, moment, span};
 

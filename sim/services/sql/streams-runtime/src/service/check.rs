@@ -2,7 +2,7 @@
 
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_service::{Problem, ScenarioView};
+use trial_service_api::{Problem, ScenarioView};
 use trial_text::nearest;
 
 use super::{QueryDeployment, QueryEntry};

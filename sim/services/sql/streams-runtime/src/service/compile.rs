@@ -2,10 +2,10 @@
 
 use trial_node::OpenError;
 use trial_node::config::{Value, properties};
-use trial_service::{Problem, ScenarioTopic, ScenarioView, Spanned};
+use trial_service_api::{Problem, ScenarioTopic, ScenarioView, Spanned};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, Caveat, Statement};
-use trial_streams::{COMPILER_SETTINGS, Plan};
+use trial_sql_compiler::{Catalog, Caveat, Statement};
+use trial_streams_operators::{COMPILER_SETTINGS, Plan};
 
 use super::subjects::PlannedSubjects;
 use super::{Application, QueryEntry};
@@ -66,7 +66,7 @@ impl Compiler<'_> {
         }
 
         let mut clock_note = None;
-        for text in trial_sql::split(&self.entry.sql.text.clone()) {
+        for text in trial_sql_compiler::split(&self.entry.sql.text.clone()) {
             let statement =
                 self.catalog.execute_with(&text, |request| self.subjects.answer(request, self.scenario));
             let statement = statement
@@ -159,8 +159,10 @@ impl Compiler<'_> {
             .max(1)
     }
 
-    fn create(&mut self, topic: Option<trial_sql::StatementTopic>) {
-        let Some(trial_sql::StatementTopic { name, partitions, replicas, configs }) = topic else { return };
+    fn create(&mut self, topic: Option<trial_sql_compiler::StatementTopic>) {
+        let Some(trial_sql_compiler::StatementTopic { name, partitions, replicas, configs }) = topic else {
+            return;
+        };
         let replication_factor = replicas.map_or(self.replication_factor(), u32::from);
         let config = configs.into_iter().map(|(name, value)| (name, Value::Text(value))).collect();
         self.topics.push(ScenarioTopic { name, partitions, replication_factor, config });

@@ -1,8 +1,8 @@
 //! Reads the rows of `[[expect.queries]]`, with the types of their stream or table.
 
 use toml::Table;
-use trial_sql::{Catalog, Row, Source};
-use trial_streams::{RowColumn, Type, Value};
+use trial_sql_compiler::{Catalog, Row, Source};
+use trial_streams_operators::{RowColumn, Type, Value};
 use trial_text::nearest;
 
 use super::{ExpectedQuery, QueryEntry};

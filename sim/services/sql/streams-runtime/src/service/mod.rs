@@ -12,13 +12,13 @@ use std::sync::Arc;
 
 use toml::Table;
 use trial_node::Endpoint;
-use trial_service::secret::Script;
-use trial_service::{
+use trial_service_api::secret::Script;
+use trial_service_api::{
     ConfigNames, Deployment, Inventory, Lookup, Manifest, Problem, Process, ReadSetting, ReservationKind,
     ScenarioTopic, ScenarioView, Service, ServiceHost, SettingTable, Spanned, WatchOptions, Watcher,
 };
-use trial_sql::Catalog;
-use trial_streams::{Plan, TopicKind};
+use trial_sql_compiler::Catalog;
+use trial_streams_operators::{Plan, TopicKind};
 use trial_workloads::WorkloadConfig;
 
 pub(crate) use expected_rows::ExpectedRows;
@@ -106,7 +106,7 @@ pub(crate) struct QueryDeployment {
     /// Those among them that statements create.
     created: Vec<Spanned<ScenarioTopic>>,
     registry: Vec<Endpoint>,
-    actors: Vec<trial_service::Actor>,
+    actors: Vec<trial_service_api::Actor>,
     /// True if internal topics follow the scenario's topics, and not the brokers' default.
     pub has_kinder_replicas: bool,
 }

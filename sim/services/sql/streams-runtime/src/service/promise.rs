@@ -1,6 +1,6 @@
 //! Describes queries to a campaign that tests a promise.
 
-use trial_service::{Actor, SafeguardKind, ScenarioView};
+use trial_service_api::{Actor, SafeguardKind, ScenarioView};
 use trial_wire::ApiKey;
 
 use super::{Application, QueryEntry};

@@ -1,8 +1,8 @@
 //! Stands in for the registry while a scenario is read, since the registry does not run yet.
 
-use trial_service::ScenarioView;
+use trial_service_api::ScenarioView;
 use trial_sorted::SortedMap;
-use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
+use trial_sql_compiler::{SchemaAnswer, SchemaRequest, StoredSchema};
 
 /// The subjects that the statements so far will have registered. Others have the schema that a workload starts with.
 #[derive(Default)]

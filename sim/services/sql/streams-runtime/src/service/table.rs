@@ -3,11 +3,11 @@
 use serde::Deserialize;
 use trial_node::config::Value;
 use trial_node::{Span, Time};
-use trial_records::promise::Terms;
-use trial_service::{NamedFile, Process, ScenarioView};
+use trial_run_record::promise::Terms;
+use trial_service_api::{NamedFile, Process, ScenarioView};
 use trial_sorted::SortedMap;
-use trial_sql::{Catalog, Insert, PullQuery, Source};
-use trial_streams::Plan;
+use trial_sql_compiler::{Catalog, Insert, PullQuery, Source};
+use trial_streams_operators::Plan;
 use trial_text::quantity;
 
 use crate::node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};

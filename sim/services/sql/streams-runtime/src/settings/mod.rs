@@ -11,9 +11,9 @@ use trial_client::properties::advice_if_unknown;
 use trial_client::properties::{ClientKind, Properties, ReadSetting, Translation, invalid, unobeyed};
 use trial_node::config::plain_value;
 use trial_node::{OpenError, Span};
-use trial_service::SettingTable;
+use trial_service_api::SettingTable;
 use trial_sorted::SortedMap;
-use trial_streams::{COMPILER_SETTINGS, standard_setting_name};
+use trial_streams_operators::{COMPILER_SETTINGS, standard_setting_name};
 use trial_text::{folded, nearest};
 pub use version::VersionNeed;
 

@@ -1,9 +1,9 @@
 //! Judges `rows` and `rows_include` of `expect.queries`.
 
-use trial_records::Expectation;
-use trial_records::Mishandling::{Dropped, Failed, Late, Surplus};
+use trial_run_record::Expectation;
+use trial_run_record::Mishandling::{Dropped, Failed, Late, Surplus};
 use trial_sorted::SortedMap;
-use trial_sql::{Row, Source, SourceKind, unmatched};
+use trial_sql_compiler::{Row, Source, SourceKind, unmatched};
 use trial_text::format::counted;
 
 use super::mishandled::subject;

@@ -1,9 +1,9 @@
 //! Samples the tasks of queries, and fills in their part of a run's record.
 
 use trial_node::{Offset, Span, Time, TopicPartition};
-use trial_service::RunView;
+use trial_service_api::RunView;
 use trial_sorted::SortedMap;
-use trial_streams::{NodeDescription, Plan};
+use trial_streams_operators::{NodeDescription, Plan};
 
 use super::QueryWatcher;
 use crate::audit::Outcome;

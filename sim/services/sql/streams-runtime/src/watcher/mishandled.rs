@@ -1,8 +1,8 @@
 //! Reports the records that queries dropped, failed on or made too many of, with what may be to blame.
 
 use trial_node::Time;
-use trial_records::{ClientPeriod, Mishandled, Mishandling, Subject, SuspectInput, SuspectSetting};
-use trial_streams::Value;
+use trial_run_record::{ClientPeriod, Mishandled, Mishandling, Subject, SuspectInput, SuspectSetting};
+use trial_streams_operators::Value;
 use trial_text::format::{counted, span};
 
 use super::QueryWatcher;

@@ -15,9 +15,9 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
-use trial_records::ServiceRecord;
-use trial_records::promise::Stage;
-use trial_service::{
+use trial_run_record::ServiceRecord;
+use trial_run_record::promise::Stage;
+use trial_service_api::{
     CauseScope, Findings, GroupProgress, RunView, RunningProcess, Service, ServiceNode, ServiceViolation,
     WatchOptions, WatchedStep, Watcher,
 };

@@ -1,7 +1,7 @@
 //! Finds what a persistent query still has to do.
 
 use trial_node::{Offset, Pending, Symptom, TopicPartition};
-use trial_service::{LogEnds, RunView};
+use trial_service_api::{LogEnds, RunView};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::AssignedPartition;
 

@@ -2,7 +2,7 @@
 
 use trial_client::consumer::ResetPolicy;
 use trial_node::Time;
-use trial_service::{GroupProgress, RunView};
+use trial_service_api::{GroupProgress, RunView};
 
 use crate::service::QueryDeployment;
 use crate::{Instance, TaskRole};

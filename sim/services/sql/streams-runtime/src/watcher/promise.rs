@@ -1,8 +1,8 @@
 //! Accounts for the records of each persistent query.
 
-use trial_records::Mishandling::{Dropped, Failed, Late, Surplus};
-use trial_records::promise::{HarmKind, Stage, Weakness};
-use trial_service::RunView;
+use trial_run_record::Mishandling::{Dropped, Failed, Late, Surplus};
+use trial_run_record::promise::{HarmKind, Stage, Weakness};
+use trial_service_api::RunView;
 
 use super::QueryWatcher;
 use super::mishandled::subject;

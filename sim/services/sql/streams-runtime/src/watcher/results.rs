@@ -1,13 +1,13 @@
 //! Judges `expect.queries`, and notes what the queries skipped, repeated and answered.
 
 use trial_client::consumer::ResetPolicy;
-use trial_records::Mishandling::{Dropped, Failed, Late, Surplus};
-use trial_records::ReservationKind::{KnownDifference, NotJudged};
-use trial_records::{Account, Expectation, Reservation, Subject};
-use trial_service::RunView;
+use trial_run_record::Mishandling::{Dropped, Failed, Late, Surplus};
+use trial_run_record::ReservationKind::{KnownDifference, NotJudged};
+use trial_run_record::{Account, Expectation, Reservation, Subject};
+use trial_service_api::RunView;
 use trial_sorted::{SortedMap, SortedSet};
-use trial_sql::PullQuery;
-use trial_streams::Context;
+use trial_sql_compiler::PullQuery;
+use trial_streams_operators::Context;
 use trial_text::format::counted;
 use trial_text::quantity::format_span;
 

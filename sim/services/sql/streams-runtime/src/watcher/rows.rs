@@ -1,9 +1,9 @@
 //! Reduces a query's input and output to hashes that can be compared between runs.
 
-use trial_records::{ResultRow, ResultSet};
+use trial_run_record::{ResultRow, ResultSet};
 use trial_sorted::{Sort, SortedMap, SortedSet};
-use trial_sql::{Source, SourceKind, key_text, value_text};
-use trial_streams::{Plan, Subject};
+use trial_sql_compiler::{Source, SourceKind, key_text, value_text};
+use trial_streams_operators::{Plan, Subject};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::audit::{Audit, PartitionRecord};

@@ -2,7 +2,7 @@
 
 use trial_client::consumer::ResetPolicy;
 use trial_node::Time;
-use trial_records::{Account, ChainStep, Expectation, SuspectSetting};
+use trial_run_record::{Account, ChainStep, Expectation, SuspectSetting};
 
 use crate::Settings;
 use crate::audit::Outcome;

@@ -12,10 +12,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_node::Property;
-use trial_query::{Queries, QueryRecord};
 use trial_reports::{ResultSet, RunRecord};
-use trial_service::Service;
+use trial_service_api::Service;
 use trial_sorted::{Sort, SortedMap};
+use trial_streams_runtime::{Queries, QueryRecord};
 use trial_text::format::counted;
 
 use super::Campaign;

@@ -19,9 +19,9 @@ use std::io::{self, BufReader, Cursor, Read};
 use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
+use trial_log::dump::{Decoder, Dump, DumpOptions};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedMap;
-use trial_storage::dump::{Decoder, Dump, DumpOptions};
 use trial_text::decode_text;
 use trial_text::format::counted;
 use trial_text::sieve::{Sieve, around, captures, line_end, shaped};

@@ -1,7 +1,7 @@
 //! Masks the connectors' configs that clients send to Connect's REST API.
 
 use serde_json::Value;
-use trial_connect::{Connectors, secret};
+use trial_connect_worker::{Connectors, secret};
 use trial_scenarios::Scenario;
 use trial_scenarios::secret::{AllowList, HIDDEN, Reader};
 use trial_sorted::SortedMap;

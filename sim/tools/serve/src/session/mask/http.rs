@@ -4,11 +4,11 @@ use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value};
 use trial_kit::http::{Target, without_byte_order_mark};
 use trial_node::{ConnId, Endpoint};
-use trial_query::secret;
 use trial_scenarios::secret::{AllowList, HIDDEN, Reader};
 use trial_scenarios::{HttpService, Scenario};
-use trial_service::stream::{comes_in_pieces, goes_on};
+use trial_service_api::stream::{comes_in_pieces, goes_on};
 use trial_sorted::{SortedMap, SortedSet};
+use trial_streams_runtime::secret;
 use trial_wire::http::{HttpRequest, Method};
 
 use super::connect::SentConfigs;

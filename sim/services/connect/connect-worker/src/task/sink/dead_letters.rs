@@ -6,7 +6,7 @@ use bytes::Bytes;
 use trial_client::NewTopic;
 use trial_client::network::TopicSlot;
 use trial_client::producer::{Producer, ProducerRecord, SendError};
-use trial_connector::{ConnectError, TaskId};
+use trial_connect_api::{ConnectError, TaskId};
 use trial_node::{Io, Now};
 use trial_wire::TopicName;
 

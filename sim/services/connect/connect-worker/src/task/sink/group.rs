@@ -1,7 +1,7 @@
 //! Follows a sink's partitions through rebalances, and commits their offsets.
 
 use trial_client::consumer::{CommitId, ConsumerEvent};
-use trial_connector::{ConnectError, SinkOffsets};
+use trial_connect_api::{ConnectError, SinkOffsets};
 use trial_node::{Now, Offset, Time, TopicPartition};
 
 use super::{Phase, SinkRun};

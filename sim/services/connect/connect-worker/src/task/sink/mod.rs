@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 
 use trial_client::consumer::{CommitId, Consumer};
 use trial_client::timeout;
-use trial_connector::{ConnectError, Settings, SinkRecord, SinkTask};
+use trial_connect_api::{ConnectError, Settings, SinkRecord, SinkTask};
 use trial_node::{ConnId, Input, Io, Now, Offset, Span, Time, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;

@@ -2,7 +2,7 @@
 
 use std::task::Poll;
 
-use trial_connector::{Errant, SinkRecord};
+use trial_connect_api::{Errant, SinkRecord};
 use trial_node::{Io, Now, Offset, Span, Time};
 
 use super::SinkRun;

@@ -1,7 +1,7 @@
 //! Keeps a sink's consumer subscribed to `topics`, or to the topics that match `topics.regex`.
 
 use trial_client::consumer::Consumer;
-use trial_connector::{Settings, WholePattern};
+use trial_connect_api::{Settings, WholePattern};
 use trial_node::{Now, Span, Time};
 use trial_sorted::Sort;
 use trial_wire::TopicName;

@@ -1,7 +1,7 @@
 //! Commits the offsets of an at-least-once source through the worker.
 
 use trial_client::timeout;
-use trial_connector::SourceOffsets;
+use trial_connect_api::SourceOffsets;
 use trial_node::{Now, Span, Time};
 
 use super::submitted::Submitted;

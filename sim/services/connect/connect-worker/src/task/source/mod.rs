@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use trial_client::network::TopicSlot;
 use trial_client::producer::{Producer, ProducerTransactionState};
 use trial_client::timeout;
-use trial_connector::{ConnectError, Settings, SourceOffsets, SourceRecord, SourceTask};
+use trial_connect_api::{ConnectError, Settings, SourceOffsets, SourceRecord, SourceTask};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
 use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, TopicName};

@@ -4,7 +4,7 @@ use std::task::Poll;
 
 use trial_client::network::TopicSlot;
 use trial_client::producer::{ProducerRecord, ProducerTransactionState, SendError};
-use trial_connector::{Acknowledged, ConnectError, Data};
+use trial_connect_api::{Acknowledged, ConnectError, Data};
 use trial_node::{Io, Now, Offset, Time, TopicPartition};
 use trial_wire::{ErrorCode, TopicName};
 

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use trial_connector::{Acknowledged, SourceOffset, SourceOffsets, SourcePartition};
+use trial_connect_api::{Acknowledged, SourceOffset, SourceOffsets, SourcePartition};
 use trial_node::{Offset, TopicPartition};
 use trial_sorted::SortedMap;
 

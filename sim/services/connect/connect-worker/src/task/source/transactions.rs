@@ -2,7 +2,7 @@
 
 use trial_client::network::TopicSlot;
 use trial_client::producer::{Producer, ProducerRecord, ProducerTransactionState as State, SendError};
-use trial_connector::{Acknowledged, ConnectError, SourceOffsets, SourceRecord};
+use trial_connect_api::{Acknowledged, ConnectError, SourceOffsets, SourceRecord};
 use trial_node::{Io, Now, Time};
 use trial_wire::{ErrorCode, TopicName};
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use trial_connector::{Data, Record};
-use trial_formats::{Datum, Field, Shape};
+use trial_connect_api::{Data, Record};
+use trial_schema_formats::{Datum, Field, Shape};
 use trial_wire::{StrBytes, TopicName};
 
 use super::{BINLOG, Engine};

@@ -4,9 +4,9 @@ mod events;
 mod task;
 
 use serde_json::json;
-use trial_connector::{Record, Settings, SourceOffset, SourcePartition, WholePattern, has_placeholder};
-use trial_formats::TimeUnit;
+use trial_connect_api::{Record, Settings, SourceOffset, SourcePartition, WholePattern, has_placeholder};
 use trial_node::Span;
+use trial_schema_formats::TimeUnit;
 
 pub(crate) use self::events::CapturedTable;
 use self::events::Names;

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use trial_connector::{ConnectError, Context, Machine, SourceOffsets, SourceRecord, SourceTask};
+use trial_connect_api::{ConnectError, Context, Machine, SourceOffsets, SourceRecord, SourceTask};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
 use trial_workloads::conn_of;
 

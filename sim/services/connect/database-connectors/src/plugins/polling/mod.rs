@@ -6,7 +6,7 @@ mod task;
 use std::sync::Arc;
 
 use serde_json::{Map, Value};
-use trial_connector::{Data, Record, Settings, SourceOffset, SourcePartition};
+use trial_connect_api::{Data, Record, Settings, SourceOffset, SourcePartition};
 use trial_node::Span;
 use trial_wire::TopicName;
 

@@ -1,7 +1,7 @@
 //! Selects the tables of a JDBC source, and checks the columns by which it polls them.
 
 use serde_json::json;
-use trial_connector::{Settings, SourcePartition, WholePattern};
+use trial_connect_api::{Settings, SourcePartition, WholePattern};
 use trial_wire::{StrBytes, TopicName};
 
 use super::{Mode, PolledTable};

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use trial_connector::{ConnectError, Context, Machine, SourceOffsets, SourceRecord, SourceTask};
+use trial_connect_api::{ConnectError, Context, Machine, SourceOffsets, SourceRecord, SourceTask};
 use trial_node::{ConnId, Input, Io, Now, Time};
 
 use super::{Mode, PollSettings};

@@ -3,7 +3,7 @@
 mod statement;
 mod task;
 
-use trial_connector::Settings;
+use trial_connect_api::Settings;
 use trial_node::Span;
 
 pub(super) use self::task::WriteTask;

@@ -1,7 +1,7 @@
 //! Turns a record into a statement.
 
-use trial_connector::{ConnectError, Data, Record};
-use trial_formats::Datum;
+use trial_connect_api::{ConnectError, Data, Record};
+use trial_schema_formats::Datum;
 use trial_sorted::SortedMap;
 
 use super::{Dialect, KeyMode, SinkSettings};

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::task::Poll;
 
-use trial_connector::{ConnectError, Context, Errant, Machine, PutResult, SinkRecord, SinkTask};
+use trial_connect_api::{ConnectError, Context, Errant, Machine, PutResult, SinkRecord, SinkTask};
 use trial_node::{ConnId, Input, Io, Now, Time};
 
 use super::{Dialect, SinkSettings};

@@ -2,7 +2,7 @@
 
 use std::task::{Poll, ready};
 
-use trial_connector::ConnectError;
+use trial_connect_api::ConnectError;
 use trial_kit::wait::{Ask, Committed, GroupOffsets, all, commit_call};
 use trial_node::{Io, Now, Time, TopicPartition};
 use trial_sorted::SortedMap;

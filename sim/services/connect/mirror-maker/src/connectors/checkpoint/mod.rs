@@ -7,7 +7,7 @@ mod task;
 use std::sync::Arc;
 use std::task::{Poll, ready};
 
-use trial_connector::{ConnectError, Connector, FixedTasks, Properties};
+use trial_connect_api::{ConnectError, Connector, FixedTasks, Properties};
 use trial_kit::wait::all;
 use trial_node::{NodeId, Now, Time};
 use trial_sorted::SortedSet;

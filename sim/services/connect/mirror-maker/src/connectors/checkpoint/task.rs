@@ -7,7 +7,7 @@ use std::task::Poll;
 
 use serde_json::json;
 use trial_client::timeout;
-use trial_connector::{
+use trial_connect_api::{
     Acknowledged, ConnectError, Machine, MetricSink, SourcePartition, SourceRecord, SourceTask,
 };
 use trial_kit::log::{LogReader, Partitions};

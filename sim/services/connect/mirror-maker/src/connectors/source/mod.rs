@@ -10,7 +10,7 @@ use std::task::{Poll, ready};
 
 use trial_client::admin::{AdminCall, AlterConfig, ConfigTarget, NewTopic};
 use trial_client::timeout;
-use trial_connector::{ConnectError, Connector, FixedTasks, Properties};
+use trial_connect_api::{ConnectError, Connector, FixedTasks, Properties};
 use trial_kit::wait::{Answer, Ask};
 use trial_node::{Now, Time};
 use trial_sorted::SortedMap;

@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use serde_json::json;
 use trial_client::consumer::Consumer;
 use trial_client::timeout;
-use trial_connector::{
+use trial_connect_api::{
     Acknowledged, ConnectError, Data, Header, Machine, MetricSink, Record, SourceOffset, SourceOffsets,
     SourcePartition, SourceRecord, SourceTask,
 };

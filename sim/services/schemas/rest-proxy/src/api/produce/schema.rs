@@ -2,8 +2,8 @@
 
 use std::str::FromStr;
 
-use trial_formats::{Checks, Codec, Schema, SchemaType, Shape};
-use trial_serdes::{NewSchema, Registered, subject_of};
+use trial_registry_client::{NewSchema, Registered, subject_of};
+use trial_schema_formats::{Checks, Codec, Schema, SchemaType, Shape};
 
 use crate::http::{ApiError, Format};
 use crate::node::{Call, Step, Stop};

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value, json};
 use trial_java::json::Json;
-use trial_service::stream::goes_on;
+use trial_service_api::stream::goes_on;
 use trial_sorted::SortedSet;
 use trial_wire::http::StatusCode;
 

@@ -6,8 +6,8 @@ use std::ops::Range;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::de::IgnoredAny;
-use trial_formats::Frame;
 use trial_node::{Span, Time, TopicPartition};
+use trial_schema_formats::Frame;
 use trial_sorted::SortedMap;
 use trial_wire::http::StatusCode;
 
@@ -192,7 +192,7 @@ fn decode(call: &mut Call<'_>, format: Format, record: &Polled, part: usize) -> 
         Format::Schema(expected) => {
             let header = record.schema_headers[part].as_deref();
             let frame = Frame::read(bytes, header).map_err(|error| unreadable(&error))?;
-            let subject = trial_serdes::subject_of(&record.partition.topic, part == 0);
+            let subject = trial_registry_client::subject_of(&record.partition.topic, part == 0);
             let schema = match call.registry(|schemas| schemas.by_id(frame.id, &subject)) {
                 Err(Stop::Failed(ApiError::Registry(error))) => return Err(unreadable(&error)),
                 answer => answer?,
