@@ -9,8 +9,7 @@
 //! - [`queue`] gives the same jobs to a share group, a consumer group and RabbitMQ.
 //! - [`calibrate`] fits a simulated machine to a real cluster.
 //!
-//! Sizing, RabbitMQ and the files of the OpenMessaging Benchmark have crates of their own, in the folders beside
-//! this one.
+//! The meter, sizing and RabbitMQ have crates of their own, in the folders beside this one.
 //!
 //! A *load* is the topics and clients of a benchmark, and a *stage* is one measured run of them. Clients
 //! report each batch, and the meter matches acknowledged batches with those that were read. Records need no
@@ -39,7 +38,7 @@ pub mod highest_rate;
 pub mod limits;
 pub mod load;
 mod memory;
-pub mod meter;
+
 pub mod miniature;
 pub mod openmessaging;
 pub mod plan;

@@ -5,6 +5,7 @@
 
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
+use trial_meter::OmittedBytes;
 use trial_node::Span;
 use trial_text::quantity::{format_bandwidth, parse_bandwidth};
 use trial_wire::batch::{BatchBuilder, HEADER_LEN, RECORD_OVERHEAD_MAX};
@@ -45,15 +46,6 @@ pub struct Miniature {
     real_batch_bytes: usize,
     /// The records in either.
     batch_records: usize,
-}
-
-/// The bytes that a stand-in lacks.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct OmittedBytes {
-    /// Of the real value.
-    pub value: u64,
-    /// Of the real record as it is sent.
-    pub sent: u64,
 }
 
 impl Miniature {

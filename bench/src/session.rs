@@ -10,6 +10,7 @@ mod warm_up;
 
 use serde::{Deserialize, Serialize};
 use trial_faults::ResolvedFault;
+use trial_meter::{Excess, Guarded, LoadNames, LoadStatus, Meter};
 use trial_node::{Endpoint, Span, Time};
 use trial_reports::{BenchInterval, BenchRun, LoadResult, MachineUse, RunState};
 use trial_runner::Member;
@@ -17,8 +18,7 @@ use trial_workloads::{ClientView, ConsumerView, Pace, topic_name};
 use trial_world::{Engine, FaultError, HostId, Usage, WorldError};
 
 use crate::load::{Load, Properties};
-use crate::memory::{Excess, Guarded};
-use crate::meter::{LoadNames, LoadStatus, Meter};
+use crate::memory::excess_answer;
 use crate::queue::ContenderKind;
 use crate::simulated::Site;
 use crate::{limits, steady};
@@ -312,7 +312,7 @@ impl<E: Engine<Member>> BenchSession<E> {
 
     /// Puts the clients on simulated machines.
     pub(crate) fn at(mut self, site: Site) -> BenchSession<E> {
-        self.meter.count_in_full(&site.miniatures);
+        self.meter.count_in_full(site.miniatures.iter().map(|it| it.omitted_bytes()).collect());
         BenchSession { site: Some(site), ..self }
     }
 
@@ -591,7 +591,7 @@ impl<E: Engine<Member>> StageRunner for BenchSession<E> {
     }
 
     fn excess_answer(&self, run: &BenchRun) -> Option<String> {
-        self.excess.answer(run)
+        excess_answer(&self.excess, run)
     }
 }
 

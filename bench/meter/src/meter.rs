@@ -8,16 +8,14 @@ use std::collections::VecDeque;
 use std::ops::ControlFlow;
 
 use trial_node::{Effect, HaltReason, Input, Intended, Measure, Span, Time, TopicPartition};
-use trial_remote_cluster::{Pushback, Throttles};
+use trial_observer::Member;
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
-use trial_runner::Member;
+use trial_sockets::pushback::{Pushback, Throttles};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
-use crate::miniature::{Miniature, OmittedBytes};
-
-pub(crate) use parts::PartitionOffsets;
+pub use parts::PartitionOffsets;
 
 /// Absolute resolution of latencies within a batch.
 const FINEST_NS: u64 = 10_000;
@@ -41,6 +39,15 @@ pub struct LoadNames {
     pub groups: Vec<String>,
 }
 
+/// The bytes that a stand-in lacks.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct OmittedBytes {
+    /// Of the real value.
+    pub value: u64,
+    /// Of the real record as it is sent.
+    pub sent: u64,
+}
+
 /// Collects client measurements, separately for each load.
 #[derive(Clone, Debug)]
 pub struct Meter {
@@ -62,9 +69,9 @@ pub struct Meter {
     /// The consumers whose coordinator has failed to store their group.
     unstored_members: SortedSet<HostId>,
     /// True once that has happened to one of them twice. A single such error may have another cause, and pass.
-    pub(crate) has_unstored_group: bool,
+    pub has_unstored_group: bool,
     /// The refusals and throttles of this stage. Set only for a real cluster, since a simulated one has neither.
-    pub(crate) pushback: Option<Pushback>,
+    pub pushback: Option<Pushback>,
 }
 
 #[derive(Clone, Debug)]
@@ -277,7 +284,7 @@ impl Meter {
     }
 
     /// Forgets the reads of batches that other producers must have written.
-    pub(crate) fn forget_unmatched_reads(&mut self, now: Time) {
+    pub fn forget_unmatched_reads(&mut self, now: Time) {
         let forgotten = Time(now.0.saturating_sub(self.unmatched_read_ttl.0));
         for partition in self.loads.iter_mut().flat_map(|load| &mut load.partitions).flatten() {
             partition.early.retain(|_, reads| reads.iter().any(|(_, at)| *at >= forgotten));
@@ -309,14 +316,14 @@ impl Meter {
     }
 
     /// Counts the records of each load at their real size.
-    pub(crate) fn count_in_full(&mut self, miniatures: &[Miniature]) {
-        for (load, miniature) in self.loads.iter_mut().zip(miniatures) {
-            load.omitted = miniature.omitted_bytes();
+    pub fn count_in_full(&mut self, omitted: Vec<OmittedBytes>) {
+        for (load, omitted) in self.loads.iter_mut().zip(omitted) {
+            load.omitted = omitted;
         }
     }
 
     /// Leaves the latencies out of all further intervals.
-    pub(crate) fn time_only_totals(&mut self) {
+    pub fn time_only_totals(&mut self) {
         self.loads.iter_mut().for_each(|load| load.times_intervals = false);
     }
 

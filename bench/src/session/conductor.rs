@@ -7,6 +7,7 @@
 #[cfg(test)]
 mod tests;
 
+use trial_meter::{LoadStatus, Meter};
 use trial_node::{Span, Time};
 use trial_reports::{BenchInterval, BenchRun, PartUse, RunState, Throttled};
 
@@ -18,7 +19,6 @@ use super::{
     meter_of, offered,
 };
 use crate::load::{Load, Properties};
-use crate::meter::{LoadStatus, Meter};
 
 /// The most times that one stage is repeated because a part was lost.
 const REPEATS_MAX: u32 = 3;

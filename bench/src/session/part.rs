@@ -1,6 +1,7 @@
 //! One part of a split load, and the messages between it and its leader.
 
 use serde::{Deserialize, Serialize};
+use trial_meter::PartitionOffsets;
 use trial_node::Span;
 use trial_remote_cluster::Remote;
 use trial_reports::{LoadResult, Throttled};
@@ -12,7 +13,6 @@ use trial_world::{Engine, Platform};
 use super::warm_up::Assignment;
 use super::{BenchSession, BenchStage, SessionError, Unattended};
 use crate::load::Load;
-use crate::meter::PartitionOffsets;
 
 /// The time between looks for an order while no producer runs. Parts start within about this time of each other.
 const IDLE_STEP: Span = Span::from_millis(2);

@@ -1,6 +1,4 @@
 //! Drives a simulated session step by step, with faults in between.
-//!
-//! These functions are not generic, so the world's loop is compiled in this crate and not again in each caller's.
 
 use trial_faults::ResolvedFault;
 use trial_node::Span;

@@ -1,6 +1,7 @@
 //! The hosts of a user's application. The caller runs its processes, and keeps them in step with their hosts.
 
 use trial_node::{ConnId, Time};
+use trial_observer::AppOrder;
 use trial_scenarios::{OUTSIDE, app_host};
 use trial_world::{ClusterId, HostId, HostRow, Lifecycle, Platform, Role};
 
@@ -30,44 +31,6 @@ impl OutsideHost {
         match self {
             OutsideHost::Shared => 0,
             OutsideHost::App(instance) => instance as usize + 1,
-        }
-    }
-}
-
-/// Something that happened to an instance's host, and must happen to its process too.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AppOrder {
-    /// The simulated time.
-    pub at: Time,
-    /// The instance's number.
-    pub instance: u32,
-    /// The change.
-    pub action: ProcessAction,
-}
-
-/// A change to a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ProcessAction {
-    /// Start it.
-    Start,
-    /// SIGKILL.
-    Kill,
-    /// SIGTERM.
-    Terminate,
-    /// SIGSTOP.
-    Pause,
-    /// SIGCONT.
-    Resume,
-}
-
-impl ProcessAction {
-    pub(crate) fn of(event: &Lifecycle) -> Option<ProcessAction> {
-        match event {
-            Lifecycle::Started => Some(ProcessAction::Start),
-            Lifecycle::Killed | Lifecycle::PoweredOff => Some(ProcessAction::Kill),
-            Lifecycle::Paused => Some(ProcessAction::Pause),
-            Lifecycle::Resumed => Some(ProcessAction::Resume),
-            Lifecycle::Halted(_) | Lifecycle::OpenFailed(_) => None,
         }
     }
 }

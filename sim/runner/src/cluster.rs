@@ -1,11 +1,11 @@
 //! Starts a simulated cluster for use outside a scenario run, such as in benchmarks.
 
 use trial_node::{Span, Time};
+use trial_observer::Member;
 use trial_scenarios::{Scenario, plan};
 use trial_world::{Engine, HostControl, Ignore, World, WorldConfig, WorldError};
 
 use crate::hosts;
-use crate::member::Member;
 use crate::profiles;
 
 /// Poll interval while waiting for topic creation.

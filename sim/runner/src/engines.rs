@@ -1,6 +1,4 @@
 //! Carries out a [`RunSpec`] on the engine that it names.
-//!
-//! The entry point is not generic, so the engines are compiled in this crate and at its optimization level.
 
 use std::sync::Arc;
 

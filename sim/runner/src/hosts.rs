@@ -6,6 +6,7 @@ use trial_broker::{BrokerConfig, ProcessRoles};
 use trial_checkers::{DeclaredLoad, DeclaredReader};
 use trial_client::consumer::ResetPolicy;
 use trial_node::{Endpoint, RunMark, Time};
+use trial_observer::MemberConfig;
 use trial_scenarios::Scenario;
 use trial_scenarios::admin::{calls, new_topic};
 use trial_scenarios::plan::{
@@ -19,8 +20,6 @@ use trial_workloads::{
     WorkloadConfig,
 };
 use trial_world::{ClusterId, HostRow, HostSpec, MachineProfile, Role, ServerRole};
-
-use crate::member::MemberConfig;
 
 /// A host that is yet to be put on an engine.
 #[derive(Clone)]

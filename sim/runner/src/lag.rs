@@ -3,11 +3,11 @@
 //! Lag counts from what a group has processed. Counted from its commits, it would mostly show the commit interval;
 //! counted from its polls, it would hide up to `max.poll.records` in each member.
 
-mod samples;
-
 use trial_client::consumer::ResetPolicy;
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{Offset, Span, Time, TopicPartition};
+use trial_observer::Member;
+use trial_observer::lag::{Reading, UNBOUNDED};
 use trial_run_record::{
     Expectation, GroupFigures, GroupLag, LagBound, ReservationKind, RunRecord, ShareGroupRecord, Subject,
 };
@@ -16,24 +16,11 @@ use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::{ConsumerView, Lifetime, Workload};
 use trial_world::Role;
 
-use crate::member::Member;
 use crate::run::AnyRun;
 use crate::view::ClusterView;
-pub(crate) use samples::LagSamples;
 
 /// A run stops for a sample once a second, and more often for other reasons.
 const SAMPLE_GAP_MIN: Span = Span::from_millis(250);
-
-/// A group at one time.
-#[derive(Default)]
-struct Reading {
-    name: String,
-    progress: GroupProgress,
-    /// The records that a share group has finished out of order.
-    done_ahead: SortedMap<TopicPartition, u64>,
-    /// The place at which it starts to read.
-    reset: Option<ResetPolicy>,
-}
 
 impl AnyRun {
     /// Takes a sample, if one is due or this is the last.
@@ -43,7 +30,7 @@ impl AnyRun {
             let view = self.cluster(cluster);
             let is_due =
                 now.since(view.watch.lag.taken_at) > if is_last { Span::ZERO } else { SAMPLE_GAP_MIN };
-            let for_promise = view.watch.scenario.has_promise.then_some(samples::UNBOUNDED);
+            let for_promise = view.watch.scenario.has_promise.then_some(UNBOUNDED);
             if (view.watch.scenario.expect.lag_max.is_empty() && for_promise.is_none())
                 || !is_due
                 || view.lost_at().is_some()

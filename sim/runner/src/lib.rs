@@ -5,8 +5,8 @@
 //! - [`RealRun`] puts real processes in the place of its servers, after a [`Rehearsal`].
 //! - [`DataDir`] keeps a served cluster's data between sessions.
 //!
-//! The runner has the list of services, in [`built_in`]. It judges nothing itself, but feeds each step to the judges
-//! of the cluster whose host took it.
+//! The runner has the list of services, in [`built_in`]. It judges nothing itself: [`trial_observer`] feeds each step
+//! to the judges of the cluster whose host took it.
 
 mod app;
 mod bounds;
@@ -22,12 +22,9 @@ mod hidden_configs;
 pub mod hosts;
 mod lag;
 mod live;
-mod member;
 mod monitoring;
 mod nemesis;
-mod observe;
 mod outside;
-mod producer_ids;
 mod profiles;
 mod promise;
 pub mod proof;
@@ -43,16 +40,15 @@ pub mod spec;
 mod stuck;
 mod view;
 
-pub use app::{AppOrder, OutsideHost, ProcessAction};
+pub use app::OutsideHost;
 pub use built_in::ReadScenario;
 pub use data_dir::{DataDir, DataDirError};
 pub use engines::{Capture, Preloaded, PreparedRun};
 pub use live::LIVE_SAMPLING;
-pub use member::{Member, MemberConfig};
-pub use observe::{ClusterWatch, RunObserver};
 pub use real::{Gates, RealRun, Rehearsal};
 pub use record::json_line;
 pub use run::{AnyRun, Finished, Run, RunError, RunOptions, unfinished_at, with_values};
 pub use spec::RunSpec;
 pub use trial_explain::Detail;
+pub use trial_observer::{AppOrder, ClusterWatch, Member, MemberConfig, ProcessAction, RunObserver};
 pub use trial_world::Wire;

@@ -5,13 +5,13 @@ use std::cmp::Reverse;
 use trial_faults::{Fault, Links};
 use trial_monitoring::live::ClusterNow;
 use trial_node::{Span, Time};
+use trial_observer::ClusterWatch;
 use trial_run_record::live::{Live, LiveFault, LiveGroup, LiveNode, LivePartition, NodeState, StoryKind};
 use trial_run_record::{FaultSpan, Lane, RunRecord, Timeline};
 use trial_scenarios::Scenario;
 use trial_sorted::Sort;
 use trial_world::{Engine, HostId, HostState, Role};
 
-use crate::observe::ClusterWatch;
 use crate::run::{Active, Run};
 
 /// The time between the readings behind lag in seconds and other metrics that compare two moments.

@@ -2,9 +2,9 @@
 
 use trial_monitoring::prometheus::{Monitor, Probe, ScrapeTarget, Unanswered, WorkerProbe};
 use trial_node::Time;
+use trial_observer::Member;
 use trial_world::{ClusterId, HostId, HostState};
 
-use crate::member::Member;
 use crate::run::{AnyRun, Run};
 
 impl AnyRun {

@@ -5,6 +5,7 @@ use trial_impact::RequestStats;
 use trial_metadata::MetadataImage;
 use trial_metadata::config::StaticConfig;
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Swap, Time};
+use trial_observer::ClusterWatch;
 use trial_run_record::OutsideTraffic;
 use trial_scenarios::plan;
 use trial_scenarios::properties;
@@ -13,7 +14,6 @@ use trial_wire::message::MessageError;
 use trial_world::{ClusterId, Engine, Platform};
 
 use crate::OutsideHost;
-use crate::observe::ClusterWatch;
 use crate::run::{AnyRun, Run, RunError};
 
 /// The interface for external clients. Requires [`RunOptions::outside`](crate::RunOptions::outside).

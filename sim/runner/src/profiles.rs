@@ -1,11 +1,11 @@
 //! Gives each host of a scenario its machine.
 
+use trial_observer::MemberConfig;
 use trial_scenarios::{Scenario, Workload, properties};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{DiskProfile, MachineProfile, Role};
 
 use crate::hosts::HostPlan;
-use crate::member::MemberConfig;
 
 /// Returns the profile of each of `hosts`.
 ///

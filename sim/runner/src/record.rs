@@ -5,6 +5,7 @@ use trial_faults::FaultPlan;
 use trial_memory::OutOfMemory;
 use trial_node::view::BrokerView;
 use trial_node::{DiskError, Offset, Time};
+use trial_observer::{ClusterWatch, Member};
 use trial_run_record::{
     ClusterRecord, CompressionFigures, Expectation, ExpectedHarm, FaultSpan, LostRecords, PipelineRecord,
     ProducerIds, Restarts, RunRecord, SCHEMA, Subject, Verdict, ViolationCount, ViolationFacts,
@@ -14,8 +15,6 @@ use trial_scenarios::Expect;
 use trial_service_api::Service;
 use trial_world::{ClusterId, Engine};
 
-use crate::member::Member;
-use crate::observe::ClusterWatch;
 use crate::run::{AnyRun, Run, RunError};
 use crate::{bounds, causes, share_groups};
 

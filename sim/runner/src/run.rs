@@ -11,6 +11,7 @@ mod loss;
 mod recovery;
 mod regions;
 mod roll;
+mod samples;
 mod setup;
 mod supervisor;
 
@@ -26,6 +27,7 @@ use trial_memory::{OutOfMemory, TooLarge};
 use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_node::{ClientEvent, ConnId, Span, Time};
+use trial_observer::{Member, RunObserver};
 use trial_run_record::{FaultSpan, GuestRecord, LinkTraffic, Reservation, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
@@ -33,14 +35,11 @@ use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_world::{Abilities, ClusterId, Engine, HostId, RunEnd, Wire, World, WorldError};
 
 use crate::hosts;
-use crate::member::Member;
 use crate::nemesis::Drawing;
-use crate::observe::RunObserver;
 use crate::real::RealRun;
 
 pub use recovery::unfinished_at;
 pub use setup::with_values;
-pub(crate) use supervisor::Supervision;
 
 /// Run settings that are not part of the scenario.
 #[derive(Clone, Debug, Default)]
@@ -245,18 +244,15 @@ pub struct Run<E: ?Sized = World<Member>> {
 /// A run on any engine. Its methods are compiled once, and not for each engine in each crate that uses one.
 pub type AnyRun = Run<dyn Engine<Member>>;
 
-// These two instantiate the whole engine. A crate reuses this crate's copy only of functions that are never inlined.
 impl<E: Engine<Member> + 'static> Deref for Run<E> {
     type Target = AnyRun;
 
-    #[inline(never)]
     fn deref(&self) -> &AnyRun {
         self
     }
 }
 
 impl<E: Engine<Member> + 'static> DerefMut for Run<E> {
-    #[inline(never)]
     fn deref_mut(&mut self) -> &mut AnyRun {
         self
     }
@@ -496,22 +492,5 @@ impl AnyRun {
     fn check_memory(&mut self) -> Result<(), RunError> {
         self.stopped = trial_memory::spent();
         self.stopped.map_or(Ok(()), |reason| Err(reason.into()))
-    }
-
-    /// Takes the samples that are due, for the report's slider and the services' charts.
-    fn sample(&mut self) {
-        self.sample_producer_ids(false);
-        self.sample_lag(false);
-
-        let now = self.world.now();
-        for cluster in self.watch.cluster_ids() {
-            let is_due = |recorder: &mut Box<Recorder>| recorder.wants_sample(now, self.scenario.duration);
-            if let Some(mut recorder) = self.watch.of_mut(cluster).recorder.take_if(is_due) {
-                let brokers = self.cluster(cluster).running().map(|(host, broker)| (host, broker as _));
-                recorder.sample(now, &Vec::from_iter(brokers));
-                self.watch.of_mut(cluster).recorder = Some(recorder);
-            }
-            self.ask_services(cluster, |watcher, run| watcher.sample(run));
-        }
     }
 }

@@ -2,6 +2,7 @@
 
 use trial_checkers::{Part, Stall};
 use trial_node::{Disk, DiskError, Offset, Pending, Time, TopicPartition};
+use trial_observer::Member;
 use trial_service_api::{
     CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, WatchedStep, Watcher,
 };
@@ -9,7 +10,6 @@ use trial_sorted::SortedMap;
 use trial_workloads::ClientNode;
 use trial_world::{ClusterId, Role};
 
-use crate::member::Member;
 use crate::run::AnyRun;
 use crate::view::ClusterView;
 
@@ -121,23 +121,6 @@ impl AnyRun {
             }
         }
     }
-}
-
-/// Shows a watcher the step of a node in any cluster.
-pub(crate) fn show_step(
-    watcher: &mut dyn Watcher,
-    step: &WatchedStep<'_>,
-    (role, node): (Role, &Member),
-    disk: &mut dyn Disk,
-) -> Result<(), DiskError> {
-    match (node, role) {
-        (Member::Broker(broker), _) => watcher.broker_stepped(step, &**broker, disk)?,
-        (Member::Client(client), Role::Workload(_)) => watcher.client_stepped(step, Some(client)),
-        // The audit reads everything once more, which is not what an application saw.
-        (_, Role::Auditor) => {}
-        _ => watcher.client_stepped(step, None),
-    }
-    Ok(())
 }
 
 impl RunView for ServiceView<'_> {

@@ -4,12 +4,12 @@ use trial_broker::Broker;
 use trial_faults::FaultEntry;
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView};
 use trial_node::{NodeId, Offset, TopicPartition};
+use trial_observer::ClusterWatch;
 use trial_service_api::LogEnds;
 use trial_sockets::servers::{LogOffsets, Survey};
 use trial_sorted::SortedMap;
 use trial_world::{ClusterId, HostId, HostRow, ServerRole};
 
-use crate::observe::ClusterWatch;
 use crate::run::{AnyRun, Run};
 
 /// One cluster of a run, at the current time.

@@ -17,7 +17,7 @@ pub(super) type Owners = SortedMap<[usize; 4], (u32, Option<i32>)>;
 
 /// The offsets of a partition that one part has seen.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct PartitionOffsets {
+pub struct PartitionOffsets {
     load: usize,
     topic: usize,
     index: usize,
@@ -28,12 +28,12 @@ pub(crate) struct PartitionOffsets {
 
 impl Meter {
     /// Prepares for other parts that write to the same partitions.
-    pub(crate) fn expect_other_parts(&mut self) {
+    pub fn expect_other_parts(&mut self) {
         self.unmatched_read_ttl = UNMATCHED_READ_TTL;
     }
 
     /// Stops waiting for reads of the partitions that none of this part's `consumers` owns.
-    pub(crate) fn leave_to_other_parts(&mut self, consumers: &[ConsumerView]) {
+    pub fn leave_to_other_parts(&mut self, consumers: &[ConsumerView]) {
         // An eager rebalance takes all partitions away first. Only the next assignment tells which have moved.
         let current =
             SortedSet::from_iter(consumers.iter().map(|consumer| (consumer.number, consumer.epoch)));
@@ -70,7 +70,7 @@ impl Meter {
     }
 
     /// Lists the offsets that this part has seen.
-    pub(crate) fn offsets(&self) -> Vec<PartitionOffsets> {
+    pub fn offsets(&self) -> Vec<PartitionOffsets> {
         let mut all = Vec::new();
         for (load, metered) in self.loads.iter().enumerate() {
             for (topic, partitions) in metered.partitions.iter().enumerate() {
@@ -90,7 +90,7 @@ impl Meter {
     }
 
     /// Takes in a part's [`Meter::offsets`], so that [`Meter::lags`] covers all parts.
-    pub(crate) fn absorb_offsets(&mut self, offsets: &[PartitionOffsets]) {
+    pub fn absorb_offsets(&mut self, offsets: &[PartitionOffsets]) {
         for seen in offsets {
             let Some(load) = self.loads.get_mut(seen.load).filter(|load| seen.topic < load.partitions.len())
             else {
@@ -110,7 +110,7 @@ impl Meter {
     }
 
     /// Counts what a part has measured in the current interval.
-    pub(crate) fn absorb(&mut self, results: &[LoadResult]) {
+    pub fn absorb(&mut self, results: &[LoadResult]) {
         for (load, part) in self.loads.iter_mut().zip(results) {
             let latest = &mut load.latest;
             latest.acked_records += part.acked_records;

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use crate::connect::Reactor;
 use crate::connections::Connections;
 use crate::error::ClusterError;
 use crate::security::Security;
 use crate::software::Software;
 use trial_node::Endpoint;
+use trial_sockets::engine::outbound::Reactor;
 use trial_sorted::SortedMap;
 
 /// A snapshot of cluster metadata.

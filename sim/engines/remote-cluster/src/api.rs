@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::{Method, Response};
+use trial_sockets::engine::outbound::Reactor;
 
 use crate::certificates::read;
-use crate::connect::Reactor;
 use crate::error::ConnectFailure;
 use crate::login::http::{Http, Patience, encoded};
 use crate::registry::{Credentials, locations};

@@ -7,12 +7,13 @@ use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 use trial_node::Endpoint;
+use trial_sockets::stream::Stream;
 use trial_wire::frame::{FRAME_MAX, decode_response_frame, encode_request_frame, split};
 use trial_wire::message::request_api;
 use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse, MetadataRequest, SaslHandshakeRequest};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api, older};
 
-use crate::connect::{Stream, reach, secure};
+use crate::connect::{reach, secure};
 use crate::error::{ConnectFailure, classify_tls_error};
 use crate::login::{Broker, SaslSession};
 use crate::security::Security;

@@ -12,45 +12,10 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 use trial_node::Endpoint;
+use trial_sockets::stream::Stream;
 
 use crate::error::{ConnectFailure, classify_tls_error};
 use crate::tls::ClientTls;
-
-/// A single-threaded Tokio runtime that does not wait for pending DNS lookups when dropped.
-pub(super) struct Reactor(Option<Runtime>);
-
-impl Reactor {
-    pub fn new() -> io::Result<Reactor> {
-        Builder::new_current_thread().enable_all().build().map(|runtime| Reactor(Some(runtime)))
-    }
-}
-
-impl Deref for Reactor {
-    type Target = Runtime;
-
-    fn deref(&self) -> &Runtime {
-        self.0.as_ref().expect("only taken on drop")
-    }
-}
-
-impl Drop for Reactor {
-    fn drop(&mut self) {
-        if let Some(runtime) = self.0.take() {
-            runtime.shutdown_background();
-        }
-    }
-}
-
-/// A connection to a broker.
-#[derive(Debug)]
-pub enum Stream {
-    /// Plaintext TCP.
-    Plain(TcpStream),
-    /// TLS over TCP.
-    Tls(Box<TlsStream<TcpStream>>),
-    /// A pipe to a task that owns the socket and logs in.
-    Relayed(DuplexStream),
-}
 
 /// Connects to a broker. The time limit includes the TLS handshake.
 ///
@@ -74,7 +39,7 @@ pub(super) async fn secure(
     let Some(tls) = tls else { return Ok(Stream::Plain(stream)) };
     tracing::debug!("{to}: starting the TLS handshake");
     match tls.connect(&to.host, stream).await {
-        Ok(stream) => Ok(Stream::Tls(Box::new(stream))),
+        Ok(stream) => Ok(Stream::Tls(Box::new(stream.into()))),
         Err(error) => Err(classify_tls_error(&error, tls.has_certificate()).unwrap_or(ConnectFailure::NoTls)),
     }
 }
@@ -104,56 +69,4 @@ pub(super) async fn reach(to: &Endpoint, time_limit: Duration) -> Result<TcpStre
         tracing::debug!("{to}: cannot connect to {address}: {cause}");
     }
     Err(cause)
-}
-
-impl AsyncRead for Stream {
-    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        match self.get_mut() {
-            Stream::Plain(stream) => Pin::new(stream).poll_read(cx, buf),
-            Stream::Tls(stream) => Pin::new(stream).poll_read(cx, buf),
-            Stream::Relayed(stream) => Pin::new(stream).poll_read(cx, buf),
-        }
-    }
-}
-
-impl AsyncWrite for Stream {
-    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        match self.get_mut() {
-            Stream::Plain(stream) => Pin::new(stream).poll_write(cx, buf),
-            Stream::Tls(stream) => Pin::new(stream).poll_write(cx, buf),
-            Stream::Relayed(stream) => Pin::new(stream).poll_write(cx, buf),
-        }
-    }
-
-    fn poll_write_vectored(
-        self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bufs: &[IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        match self.get_mut() {
-            Stream::Plain(stream) => Pin::new(stream).poll_write_vectored(cx, bufs),
-            Stream::Tls(stream) => Pin::new(stream).poll_write_vectored(cx, bufs),
-            Stream::Relayed(stream) => Pin::new(stream).poll_write_vectored(cx, bufs),
-        }
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        true
-    }
-
-    fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match self.get_mut() {
-            Stream::Plain(stream) => Pin::new(stream).poll_flush(cx),
-            Stream::Tls(stream) => Pin::new(stream).poll_flush(cx),
-            Stream::Relayed(stream) => Pin::new(stream).poll_flush(cx),
-        }
-    }
-
-    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match self.get_mut() {
-            Stream::Plain(stream) => Pin::new(stream).poll_shutdown(cx),
-            Stream::Tls(stream) => Pin::new(stream).poll_shutdown(cx),
-            Stream::Relayed(stream) => Pin::new(stream).poll_shutdown(cx),
-        }
-    }
 }

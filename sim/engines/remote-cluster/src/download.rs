@@ -11,8 +11,10 @@ use hyper::{Method, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use trial_sockets::engine::outbound::Reactor;
+use trial_sockets::stream::Stream;
 
-use crate::connect::{Reactor, Stream, reach, secure};
+use crate::connect::{reach, secure};
 use crate::error::ConnectFailure;
 use crate::login::http::{Http, Patience, Url};
 use crate::tls::ClientTls;

@@ -12,10 +12,11 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::{LocalSet, yield_now};
 use trial_faults::Fault;
 use trial_node::{Endpoint, Time};
+use trial_sockets::engine::outbound::{Dialer, Dialing, Outbound, Reactor};
+use trial_sockets::stream::Stream;
 
-use crate::alarm::Alarm;
 use crate::channel::Channel;
-use crate::connect::{Reactor, Stream, connect};
+use crate::connect::connect;
 use crate::error::{ConnectError, ConnectFailure, classify_tls_error};
 use crate::login::relay::hand_over;
 use crate::registry::RemoteRegistry;
@@ -34,10 +35,7 @@ const ERRORS_MAX: usize = 100;
 /// Such runs are not reproducible, so nothing is hashed. A `Remote` is single-threaded; create one per core
 /// to use several.
 pub struct Remote {
-    // Both are declared before the runtime, which must still exist when they are dropped.
-    tasks: LocalSet,
-    alarm: Alarm,
-    runtime: Reactor,
+    outbound: Outbound,
     began: Instant,
     security: Security,
     registry: Option<RemoteRegistry>,
@@ -80,26 +78,17 @@ impl RemoteSockets {
     }
 }
 
-impl Stack for RemoteSockets {
-    type Listener = ();
-    type Stream = Stream;
-
-    async fn listen(&self, _port: u16) -> io::Result<()> {
-        Err(ErrorKind::Unsupported.into())
-    }
-
-    async fn accept(_listener: &()) -> io::Result<Stream> {
-        pending().await
-    }
-
-    async fn connect(&self, to: &Endpoint) -> io::Result<Stream> {
-        self.open(to).await.map_err(|cause| {
-            let kind = match cause {
-                ConnectFailure::TimedOut(_) => ErrorKind::TimedOut,
-                _ => ErrorKind::ConnectionRefused,
-            };
-            note(&self.errors, to.clone(), cause);
-            kind.into()
+impl Dialer for RemoteSockets {
+    fn dial<'a>(&'a self, to: &'a Endpoint) -> Dialing<'a> {
+        Box::pin(async move {
+            self.open(to).await.map_err(|cause| {
+                let kind = match cause {
+                    ConnectFailure::TimedOut(_) => ErrorKind::TimedOut,
+                    _ => ErrorKind::ConnectionRefused,
+                };
+                note(&self.errors, to.clone(), cause);
+                kind.into()
+            })
         })
     }
 
@@ -122,15 +111,8 @@ impl Remote {
     /// # Errors
     /// The async runtime or timer cannot be created.
     pub fn new(security: &Security) -> io::Result<Remote> {
-        let runtime = Reactor::new()?;
-        let alarm = {
-            let _inside = runtime.enter();
-            Alarm::new()?
-        };
         Ok(Remote {
-            tasks: LocalSet::new(),
-            alarm,
-            runtime,
+            outbound: Outbound::new()?,
             began: Instant::now(),
             security: security.clone(),
             registry: None,
@@ -156,15 +138,12 @@ impl Remote {
     }
 
     fn start(&self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call> {
-        let (calls, taken) = unbounded_channel();
-        let stack = RemoteSockets {
+        let dialer = RemoteSockets {
             security: self.security.clone(),
             registry: self.registry.clone(),
             errors: self.errors.clone(),
         };
-        let kernel = Kernel { host, stack, events: to_driver.events, ids: to_driver.ids };
-        self.tasks.spawn_local(kernel.run(taken));
-        calls
+        self.outbound.start(host, Box::new(dialer), to_driver)
     }
 }
 
@@ -194,6 +173,7 @@ impl Fabric for Remote {
         }
     }
 
+    #[inline]
     fn now(&self) -> Time {
         Time(u64::try_from(self.began.elapsed().as_nanos()).expect("no run lasts 584 years"))
     }
@@ -222,25 +202,13 @@ impl Fabric for Remote {
         // Clients do not talk to each other, and we do not control their links to the cluster.
     }
 
+    #[inline]
     fn pass(
         &mut self,
         until: Time,
         events: &mut UnboundedReceiver<KernelEvent>,
     ) -> Result<Option<KernelEvent>, String> {
-        let wait = Duration::from_nanos(until.since(self.now()).0);
-        let next = self.tasks.run_until(async {
-            if wait.is_zero() {
-                // Poll the sockets even if a node's timeout is already due.
-                yield_now().await;
-                return Ok(None);
-            }
-            select! {
-                biased;
-                event = events.recv() => Ok(event),
-                rung = self.alarm.ring(until, wait) => rung.map(|()| None),
-            }
-        });
-        self.runtime.block_on(next).map_err(|error| format!("timer failed: {error}"))
+        self.outbound.pass(self.now(), until, events).map_err(|error| format!("timer failed: {error}"))
     }
 
     fn garbled(&mut self, peer: Option<&Endpoint>, what: String) -> Result<(), String> {

@@ -20,7 +20,6 @@
 
 mod address;
 mod admin;
-mod alarm;
 mod api;
 mod bootstrap;
 mod certificates;

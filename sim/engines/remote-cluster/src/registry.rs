@@ -19,13 +19,14 @@ use percent_encoding::percent_decode_str;
 use serde_json::{Value as Json, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use trial_node::Endpoint;
+use trial_sockets::engine::outbound::Reactor;
+use trial_sockets::stream::Stream;
 use trial_sorted::SortedSet;
 use trial_wire::http::{self, HttpRequest, HttpResponse, Method, StatusCode};
 
 pub use self::location::without_logins;
 pub(crate) use self::location::{Credentials, Location, locations};
 use self::server::{Failure, Server};
-use crate::connect::{Reactor, Stream};
 use crate::error::ClusterError;
 use crate::login::http::{Http, Patience, encoded};
 use crate::security::PropertiesError;

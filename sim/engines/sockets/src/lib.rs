@@ -1,7 +1,7 @@
 //! Runs nodes on sockets.
 //!
 //! - [`engine`] drives a scenario's nodes over turmoil or loopback sockets.
-//! - [`edge`] turns frames from a socket into requests.
+//! - [`edge`] turns frames from a socket into requests, and serves the sockets of `trial serve`.
 //! - [`pushback`] reads refusals and throttles from responses.
 //! - [`servers`] is the interface to real brokers that Trial starts. A browser has only these two parts.
 //!
@@ -27,3 +27,5 @@ pub mod edge;
 pub mod engine;
 pub mod pushback;
 pub mod servers;
+#[cfg(not(target_family = "wasm"))]
+pub mod stream;

@@ -7,8 +7,8 @@ use trial_sorted::SortedMap;
 use trial_world::{ClusterId, HostId, HostTable, Role, StepFacts, StepInput};
 
 use super::ClusterWatch;
+use crate::cluster::show_step;
 use crate::member::Member;
-use crate::services::show_step;
 
 /// The watchers that follow all clusters, and the connections between clusters.
 #[derive(Clone)]

@@ -11,7 +11,7 @@ use trial_impact::coverage::Coverage;
 use trial_impact::{Impact, LoadFigures, OutsideCoordination, Story, TimelineBuilder};
 use trial_monitoring::prometheus::Monitor;
 use trial_node::{
-    ClientEvent, DiskError, Effect, Input, KafkaFault, Message, NodeId, Pending, Time, TraceEvent,
+    ClientEvent, Disk, DiskError, Effect, Input, KafkaFault, Message, NodeId, Pending, Time, TraceEvent,
 };
 use trial_scenarios::Scenario;
 use trial_service_api::{WatchOptions, WatchedStep, Watcher};
@@ -20,90 +20,81 @@ use trial_wire::{ApiKey, RequestKind};
 use trial_workloads::Workload;
 use trial_world::{ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Role, StepFacts, StepInput};
 
-use super::tell_checkers;
-use crate::hosts;
+use crate::announce::tell_checkers;
 use crate::lag::LagSamples;
 use crate::member::Member;
 use crate::producer_ids::ProducerIdSamples;
 use crate::real::RealWatch;
-use crate::run::Supervision;
-use crate::services::show_step;
 use crate::stuck::StuckClients;
+use crate::supervision::Supervision;
 
 /// The number of trace lines kept with each violation.
 const TRACE_LINES: usize = 12;
 
 /// The judges of one cluster. Each cluster has its own, because node ids and topic names repeat between clusters.
 pub struct ClusterWatch {
-    pub(crate) id: ClusterId,
+    /// The cluster.
+    pub id: ClusterId,
     /// The scenario that describes the cluster, its load and its expectations.
-    pub(crate) scenario: Scenario,
+    pub scenario: Scenario,
     /// Set if the servers are real processes.
-    pub(crate) real: Option<Box<RealWatch>>,
+    pub real: Option<Box<RealWatch>>,
     /// The checkers.
     pub checkers: Checkers,
     /// Set if the scenario has a probe.
-    pub(crate) contracts: Option<Box<Contracts>>,
-    pub(crate) load: LoadFigures,
-    pub(crate) impact: Impact,
-    pub(crate) outside: OutsideCoordination,
-    pub(crate) producer_ids: ProducerIdSamples,
-    pub(crate) lag: LagSamples,
-    pub(crate) stuck: StuckClients,
+    pub contracts: Option<Box<Contracts>>,
+    /// The figures of the workloads' records.
+    pub load: LoadFigures,
+    /// The outages and latencies.
+    pub impact: Impact,
+    /// The external clients' groups and transactions.
+    pub outside: OutsideCoordination,
+    /// The producer ids that brokers remember.
+    pub producer_ids: ProducerIdSamples,
+    /// The lag of the groups.
+    pub lag: LagSamples,
+    /// The progress of the clients.
+    pub stuck: StuckClients,
     /// Set if the scenario has a supervisor. The run acts on it; here it only follows the servers.
-    pub(crate) supervision: Option<Supervision>,
+    pub supervision: Option<Supervision>,
     /// The timeline.
     pub timeline: TimelineBuilder,
     /// One watcher for each of the scenario's services.
     pub services: Vec<Box<dyn Watcher>>,
 
     /// Set if anybody wants metrics.
-    pub(crate) monitor: Option<Box<Monitor>>,
+    pub monitor: Option<Box<Monitor>>,
     /// Set if a live page may be watching.
-    pub(crate) story: Option<Story>,
+    pub story: Option<Story>,
     /// The protocol states reached, if requested.
-    pub(crate) coverage: Option<Box<Coverage>>,
+    pub coverage: Option<Box<Coverage>>,
     /// The client history, if requested.
     pub history: Option<Vec<(Time, ClientEvent)>>,
     /// The recorder, unless the run records nothing.
-    pub(crate) recorder: Option<Box<Recorder>>,
+    pub recorder: Option<Box<Recorder>>,
 
     /// The first thing that had not recovered when the time for that was over.
-    pub(crate) unrecovered: Option<Pending>,
+    pub unrecovered: Option<Pending>,
     /// The trace event kinds seen since the load started.
-    pub(crate) reached: SortedSet<&'static str>,
+    pub reached: SortedSet<&'static str>,
     /// The hosts whose clocks have been set ahead or behind.
-    pub(crate) wrong_clocks: SortedSet<(HostId, KafkaFault)>,
+    pub wrong_clocks: SortedSet<(HostId, KafkaFault)>,
     /// The start times of the brokers that have not been unfenced since.
-    pub(crate) starting: SortedMap<HostId, Time>,
+    pub starting: SortedMap<HostId, Time>,
     /// The trace lines leading up to each recorded violation.
     traces: Vec<Vec<String>>,
     recent: VecDeque<(Time, HostId, TraceEvent)>,
 }
 
 impl ClusterWatch {
-    /// Creates the judges that every run has. `wall_start_ms` is the run's wall clock at its start.
-    pub(crate) fn new(
+    /// Creates the judges that every run has.
+    pub fn new(
         id: ClusterId,
         scenario: Scenario,
         table: &HostTable,
-        wall_start_ms: i64,
+        checkers: Checkers,
         options: WatchOptions,
     ) -> ClusterWatch {
-        let mut checkers = Checkers::new(&scenario.selected_properties());
-        checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
-        if scenario.has_promise {
-            checkers.follow_reads();
-        }
-        if scenario.can_have_share_groups() {
-            checkers.follow_share_groups(crate::share_groups::has_dead_letter_queues(&scenario));
-        }
-        let mut deployments = scenario.services.iter().map(|service| &service.deployment);
-        if deployments.any(|it| it.writes_for_outside_clients()) {
-            // Mirrored records and dead letters carry the ids of their originals.
-            checkers.admit_outside_clients(scenario.enabled_workloads().any(|it| it.producer().is_some()));
-        }
-
         let services = scenario.services.iter().map(|service| service.deployment.clone().watcher(options));
         let is_probe = |index: usize| matches!(scenario.workloads[index].get_ref(), Workload::Probe(_));
         let mut hosts = table.of(id).filter(|_| scenario.has_probe());
@@ -140,12 +131,12 @@ impl ClusterWatch {
     }
 
     /// The recorder, if it follows every step.
-    pub(crate) fn full_recorder(&mut self) -> Option<&mut Recorder> {
+    pub fn full_recorder(&mut self) -> Option<&mut Recorder> {
         self.recorder.as_deref_mut().filter(|recorder| recorder.is_full())
     }
 
     /// Sees a request that an external client sends.
-    pub(crate) fn outside_request(&mut self, host: HostId, request: &RequestKind) {
+    pub fn outside_request(&mut self, host: HostId, request: &RequestKind) {
         self.checkers.links_mut().requested(host.0, request);
         tell_checkers(request, &mut self.checkers);
         self.outside.requested(request);
@@ -174,7 +165,7 @@ impl ClusterWatch {
     }
 
     /// The violations with their traces.
-    pub(crate) fn violations(&self) -> impl Iterator<Item = (&Violation, &Vec<String>)> {
+    pub fn violations(&self) -> impl Iterator<Item = (&Violation, &Vec<String>)> {
         self.checkers.violations().iter().zip(&self.traces)
     }
 
@@ -432,4 +423,21 @@ impl ClusterWatch {
             _ => false,
         }
     }
+}
+
+/// Shows a watcher the step of a node in any cluster.
+pub(crate) fn show_step(
+    watcher: &mut dyn Watcher,
+    step: &WatchedStep<'_>,
+    (role, node): (Role, &Member),
+    disk: &mut dyn Disk,
+) -> Result<(), DiskError> {
+    match (node, role) {
+        (Member::Broker(broker), _) => watcher.broker_stepped(step, &**broker, disk)?,
+        (Member::Client(client), Role::Workload(_)) => watcher.client_stepped(step, Some(client)),
+        // The audit reads everything once more, which is not what an application saw.
+        (_, Role::Auditor) => {}
+        _ => watcher.client_stepped(step, None),
+    }
+    Ok(())
 }

@@ -5,19 +5,31 @@ use std::cmp::Reverse;
 use trial_client::consumer::ResetPolicy;
 use trial_node::{Offset, Span, Time, TopicPartition};
 use trial_run_record::{GroupLag, LagBound, LagSample};
-use trial_service_api::LogEnds;
+use trial_service_api::{GroupProgress, LogEnds};
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::TopicName;
 
-use super::Reading;
-
 /// The bound of a group that is sampled only for a promise.
-pub(super) const UNBOUNDED: LagBound = LagBound::WaitNs(u64::MAX);
+pub const UNBOUNDED: LagBound = LagBound::WaitNs(u64::MAX);
+
+/// A group at one time.
+#[derive(Default)]
+pub struct Reading {
+    /// Its name in reports.
+    pub name: String,
+    /// Its topics and positions.
+    pub progress: GroupProgress,
+    /// The records that a share group has finished out of order.
+    pub done_ahead: SortedMap<TopicPartition, u64>,
+    /// The place at which it starts to read.
+    pub reset: Option<ResetPolicy>,
+}
 
 /// The lag of one cluster's groups.
 #[derive(Clone, Default)]
-pub(crate) struct LagSamples {
-    pub(super) taken_at: Time,
+pub struct LagSamples {
+    /// The time of the latest sample.
+    pub taken_at: Time,
     /// A partition without a leader stays as it was.
     logs: SortedMap<TopicPartition, Log>,
     groups: SortedMap<String, Group>,
@@ -46,7 +58,8 @@ struct Group {
 }
 
 impl LagSamples {
-    pub(super) fn records(&self) -> impl Iterator<Item = &GroupLag> {
+    /// Lists the groups that have a bound.
+    pub fn records(&self) -> impl Iterator<Item = &GroupLag> {
         self.groups.values().map(|group| &group.record).filter(|lag| lag.bound != UNBOUNDED)
     }
 
@@ -57,7 +70,7 @@ impl LagSamples {
     }
 
     /// Begins a sample.
-    pub(super) fn see_logs(
+    pub fn see_logs(
         &mut self,
         now: Time,
         ends: SortedMap<TopicPartition, LogEnds>,
@@ -80,7 +93,7 @@ impl LagSamples {
     }
 
     /// Adds a group to the sample.
-    pub(super) fn see_group(&mut self, reading: Reading, blank: GroupLag) {
+    pub fn see_group(&mut self, reading: Reading, blank: GroupLag) {
         let Reading { progress, done_ahead, reset, .. } = reading;
         let now = self.taken_at;
         let group = self.groups.entry(progress.group).or_insert(Group {

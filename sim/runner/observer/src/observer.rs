@@ -1,9 +1,5 @@
 //! Hands each step of a run to the judges of its host's cluster, and stops the run when something needs it.
 
-mod across;
-mod announce;
-mod cluster;
-
 use std::ops::ControlFlow;
 
 use trial_explain::Recorder;
@@ -15,10 +11,8 @@ use trial_world::{
     ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Observer, Role, Step, StepInput,
 };
 
-use across::Across;
-use announce::tell_checkers;
-pub use cluster::ClusterWatch;
-
+use crate::across::Across;
+use crate::cluster::ClusterWatch;
 use crate::member::Member;
 use crate::{AppOrder, ProcessAction};
 
@@ -27,28 +21,29 @@ pub struct RunObserver {
     /// All hosts.
     pub hosts: HostTable,
     /// The judges of each cluster, by its id. There is at least one.
-    pub(crate) clusters: Vec<ClusterWatch>,
+    pub clusters: Vec<ClusterWatch>,
     across: Option<Box<Across>>,
     /// Hosts that halted or failed to start, with the time and reason.
-    pub(crate) halted: SortedMap<HostId, (Time, String)>,
+    pub halted: SortedMap<HostId, (Time, String)>,
     /// The failures of processes that nobody has been told of, if anybody wants to know.
-    pub(crate) untold: Option<Vec<(HostId, String)>>,
+    pub untold: Option<Vec<(HostId, String)>>,
     /// The changes to the application's hosts that its processes have yet to follow.
-    pub(crate) app_orders: Vec<AppOrder>,
+    pub app_orders: Vec<AppOrder>,
     /// Set if a judge failed to read a log.
-    pub(crate) disk_error: Option<DiskError>,
+    pub disk_error: Option<DiskError>,
     /// The APIs whose next message stops the run, for the nemesis.
-    pub(crate) cues: Vec<ApiKey>,
+    pub cues: Vec<ApiKey>,
     /// The host that received that message.
-    pub(crate) cued: Option<HostId>,
+    pub cued: Option<HostId>,
     /// Set if the cluster is real.
     pub pushback: Option<Pushback>,
     /// False while somebody else ends the run when memory is spent.
-    pub(crate) stops_at_budget: bool,
+    pub stops_at_budget: bool,
 }
 
 impl RunObserver {
-    pub(crate) fn new(hosts: HostTable, clusters: Vec<ClusterWatch>) -> RunObserver {
+    /// Creates the observer of these hosts.
+    pub fn new(hosts: HostTable, clusters: Vec<ClusterWatch>) -> RunObserver {
         RunObserver {
             hosts,
             across: Across::new(&clusters),
@@ -74,24 +69,28 @@ impl RunObserver {
         self.of_mut(ClusterId::FIRST)
     }
 
-    pub(crate) fn of(&self, cluster: ClusterId) -> &ClusterWatch {
+    /// The judges of a cluster.
+    pub fn of(&self, cluster: ClusterId) -> &ClusterWatch {
         &self.clusters[cluster.0 as usize]
     }
 
-    pub(crate) fn of_mut(&mut self, cluster: ClusterId) -> &mut ClusterWatch {
+    /// Like [`RunObserver::of`], for telling them something.
+    pub fn of_mut(&mut self, cluster: ClusterId) -> &mut ClusterWatch {
         &mut self.clusters[cluster.0 as usize]
     }
 
-    pub(crate) fn cluster_ids(&self) -> impl Iterator<Item = ClusterId> + use<> {
+    /// Lists the clusters.
+    pub fn cluster_ids(&self) -> impl Iterator<Item = ClusterId> + use<> {
         (0..self.clusters.len() as u32).map(ClusterId)
     }
 
-    pub(crate) fn recorders(&mut self) -> impl Iterator<Item = &mut Recorder> {
+    /// Lists the recorder of each cluster that has one.
+    pub fn recorders(&mut self) -> impl Iterator<Item = &mut Recorder> {
         self.clusters.iter_mut().filter_map(|cluster| cluster.recorder.as_deref_mut())
     }
 
     /// Registers a host that joins mid-run.
-    pub(crate) fn add_host(&mut self, row: HostRow) -> HostId {
+    pub fn add_host(&mut self, row: HostRow) -> HostId {
         for recorder in self.recorders() {
             recorder.add_host(&row);
         }

@@ -9,10 +9,10 @@ use std::collections::VecDeque;
 use trial_faults::FaultAction;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Span, Time, TopicPartition};
+use trial_observer::{Member, MemberConfig};
 use trial_run_record::{ReservationKind, RunRecord};
 use trial_sorted::{SortedMap, SortedSet};
 
-use crate::member::{Member, MemberConfig};
 use crate::run::{AnyRun, Run, RunError};
 use crate::view::ClusterView;
 

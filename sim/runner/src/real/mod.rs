@@ -4,22 +4,18 @@
 //! the place of the brokers' views, so only [some properties](trial_checkers::is_judged_on_real_brokers) are judged.
 
 mod gates;
-mod judging;
-mod settings;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use trial_faults::{Fault, ResolvedFault};
 use trial_node::{ConnId, Effect, Endpoint, Message, NodeId, Time};
+use trial_observer::{Member, RunObserver};
 use trial_sockets::servers::{Network, REPLICATION_PORT, RealServers, ServerError};
 use trial_wire::StrBytes;
 use trial_world::{Abilities, ClusterId, Engine, HostControl, HostId, Lifecycle, RunEnd, World};
 
 pub use gates::{Gates, Rehearsal};
-pub(crate) use judging::RealWatch;
 
-use crate::member::Member;
-use crate::observe::RunObserver;
 use crate::run::{AnyRun, RunError};
 
 /// The real servers of a run.

@@ -3,6 +3,7 @@
 use trial_checkers::{Part, Stall};
 use trial_node::view::BrokerView;
 use trial_node::{Pending, Symptom, Time, TopicPartition};
+use trial_observer::Member;
 use trial_scenarios::plan;
 use trial_sorted::SortedSet;
 use trial_wire::TopicName;
@@ -11,7 +12,6 @@ use trial_world::{ClusterId, HostId, MachineProfile};
 
 use super::{AnyRun, RunError};
 use crate::hosts::{self, HostPlan};
-use crate::member::Member;
 use crate::view::ClusterView;
 
 /// The state of an auditor's reads.

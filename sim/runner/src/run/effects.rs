@@ -3,12 +3,12 @@
 use trial_faults::{AddressFault, DiskFault, Fault, FaultPlan, Hosts, Leadership, ResolvedFault};
 use trial_node::Time;
 use trial_node::view::BrokerView;
+use trial_observer::Member;
 use trial_run_record::{Reservation, ReservationKind};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{HostId, Role};
 
 use super::AnyRun;
-use crate::member::Member;
 
 /// One time at which an entry of the plan was due.
 #[derive(Clone)]

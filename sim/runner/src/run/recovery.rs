@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use trial_checkers::{CauseKind, ClusterState, Part, Stall};
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Offset, Pending, Property, Span, Symptom, Time, TopicPartition};
+use trial_observer::Member;
 use trial_service_api::LogEnds;
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::ApiKey;
@@ -13,7 +14,6 @@ use trial_world::{HostId, Role};
 
 use super::{AnyRun, RunError};
 use crate::causes;
-use crate::member::Member;
 use crate::view::ClusterView;
 
 /// Poll interval while the cluster drains.

@@ -6,6 +6,7 @@ use trial_explain::rollout::RestartEvent;
 use trial_faults::{Fault, Hosts};
 use trial_node::view::BrokerView;
 use trial_node::{Offset, Span, Time};
+use trial_observer::{Member, MemberConfig};
 use trial_run_record::{
     Account, ChainStep, ClientPeriod, Expectation, Reservation, ReservationKind, RunRecord, Subject,
 };
@@ -15,7 +16,6 @@ use trial_scenarios::{Scenario, properties};
 use trial_world::{ClusterId, HostId};
 
 use super::{AnyRun, RunError};
-use crate::member::{Member, MemberConfig};
 
 /// The progress of one roll.
 #[derive(Clone)]

@@ -1,10 +1,12 @@
 //! Puts a scenario's hosts and observers on an engine.
 
 use bytes::Bytes;
+use trial_checkers::{Checkers, DeclaredLoad};
 use trial_explain::Recorder;
 use trial_faults::{Fault, FaultPlan, Target};
 use trial_impact::{Story, Traffic};
 use trial_monitoring::prometheus::Monitor;
+use trial_observer::{ClusterWatch, Member, RunObserver};
 use trial_scenarios::corpus::{self, CorpusError};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::{OUTSIDE, Scenario};
@@ -14,8 +16,6 @@ use trial_world::{Abilities, ClusterId, Engine, HostTable, MachineProfile, Role,
 
 use super::{Run, RunError, RunOptions, regions};
 use crate::hosts::{self, HostPlan};
-use crate::member::Member;
-use crate::observe::{ClusterWatch, RunObserver};
 
 impl<E: Engine<Member>> Run<E> {
     /// Sets up `scenario` on the engine returned by `make`, without starting it.
@@ -60,13 +60,8 @@ impl<E: Engine<Member>> Run<E> {
             world.add_host(client.on(MachineProfile::default()));
         }
 
-        let cluster = ClusterWatch::new(
-            ClusterId::FIRST,
-            scenario,
-            &table,
-            config.wall_start_ms,
-            WatchOptions::default(),
-        );
+        let cluster =
+            watch_cluster(ClusterId::FIRST, scenario, &table, config.wall_start_ms, WatchOptions::default());
         Run::of(config.seed, plan, world, RunObserver::new(table, vec![cluster]))
     }
 
@@ -140,9 +135,8 @@ fn populate(
     }
 
     let wanted = WatchOptions { all_rows: options.all_rows };
-    let clusters = ids
-        .zip(scenarios)
-        .map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
+    let clusters =
+        ids.zip(scenarios).map(|(id, scenario)| watch_cluster(id, scenario, &table, wall_start_ms, wanted));
     let mut clusters = Vec::from_iter(clusters);
     for watch in &mut clusters {
         add_optional_judges(watch, &table, options, wall_start_ms);
@@ -206,6 +200,31 @@ fn add_hosts(
         resolver.is_spared = table[host].role == Role::Operator;
     }
     Ok(())
+}
+
+/// Creates the judges that every run has. `wall_start_ms` is the run's wall clock at its start.
+fn watch_cluster(
+    id: ClusterId,
+    scenario: Scenario,
+    table: &HostTable,
+    wall_start_ms: i64,
+    options: WatchOptions,
+) -> ClusterWatch {
+    let mut checkers = Checkers::new(&scenario.selected_properties());
+    checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
+    if scenario.has_promise {
+        checkers.follow_reads();
+    }
+    if scenario.can_have_share_groups() {
+        checkers.follow_share_groups(crate::share_groups::has_dead_letter_queues(&scenario));
+    }
+    let mut deployments = scenario.services.iter().map(|service| &service.deployment);
+    if deployments.any(|it| it.writes_for_outside_clients()) {
+        // Mirrored records and dead letters carry the ids of their originals.
+        checkers.admit_outside_clients(scenario.enabled_workloads().any(|it| it.producer().is_some()));
+    }
+
+    ClusterWatch::new(id, scenario, table, checkers, options)
 }
 
 fn add_optional_judges(

@@ -2,6 +2,7 @@
 
 use trial_explain::rollout::RestartEvent;
 use trial_node::{HaltReason, Pending, Span, Symptom, Time};
+use trial_observer::{FailedProbe, Supervision};
 use trial_run_record::Restarts;
 use trial_scenarios::Supervisor;
 use trial_sorted::SortedMap;
@@ -10,120 +11,6 @@ use trial_world::{ClusterId, HostId, HostTable, Lifecycle};
 
 use super::AnyRun;
 
-/// The number of exits in a row that make a crash loop.
-const LOOP_EXITS: u64 = 3;
-
-/// The state of one cluster's supervisor.
-#[derive(Clone)]
-pub(crate) struct Supervision {
-    policy: Supervisor,
-    servers: SortedMap<HostId, Server>,
-}
-
-#[derive(Clone, Default)]
-struct Server {
-    /// The start time of the running process.
-    started_at: Option<Time>,
-    /// The time of the next restart.
-    due: Option<Time>,
-    /// The delay after the last exit, unless the process has been stable since.
-    delay: Option<Span>,
-    /// The time by which the process must have finished starting.
-    start_deadline: Option<Time>,
-    /// The time by which the paused process must have resumed.
-    pause_deadline: Option<Time>,
-    /// The reason for the kill that a probe is about to send.
-    failed_probe: Option<String>,
-    exits_in_a_row: u64,
-    last_exit_at: Time,
-    /// The time for which the last process that failed had run.
-    last_uptime: Span,
-    last_reason: String,
-    restarts: u64,
-}
-
-impl Server {
-    /// Returns true if it kept exiting and is up, but not yet for twice as long as the last time.
-    fn may_exit_again(&self, now: Time) -> bool {
-        let is_young = |started| now.since(started) < self.last_uptime + self.last_uptime;
-        self.exits_in_a_row >= LOOP_EXITS && self.started_at.is_some_and(is_young)
-    }
-}
-
-impl Supervision {
-    pub(crate) fn new(policy: Supervisor) -> Supervision {
-        Supervision { policy, servers: SortedMap::new() }
-    }
-
-    /// Follows a server's process, and schedules a restart if it has failed.
-    pub(crate) fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
-        let server = self.servers.entry(host).or_default();
-        server.pause_deadline =
-            self.policy.liveness_probe.filter(|_| *event == Lifecycle::Paused).map(|limit| at + limit);
-        if !matches!(event, Lifecycle::Paused | Lifecycle::Resumed) {
-            server.start_deadline =
-                self.policy.start_limit().filter(|_| *event == Lifecycle::Started).map(|limit| at + limit);
-        }
-
-        server.last_reason = match event {
-            Lifecycle::Killed if server.failed_probe.is_some() => {
-                server.failed_probe.take().unwrap_or_default()
-            }
-            Lifecycle::Halted(reason @ HaltReason::Fatal(_)) => reason.to_string(),
-            Lifecycle::OpenFailed(_) => event.to_string(),
-            Lifecycle::Paused | Lifecycle::Resumed => return,
-            Lifecycle::Started
-            | Lifecycle::Killed
-            | Lifecycle::PoweredOff
-            | Lifecycle::Halted(HaltReason::Shutdown) => {
-                server.started_at = (*event == Lifecycle::Started).then_some(at);
-                server.due = None;
-                return;
-            }
-        };
-
-        server.last_uptime = server.started_at.take().map_or(Span::ZERO, |started| at.since(started));
-        if server.last_uptime >= Supervisor::STABLE_AFTER {
-            server.delay = None;
-            server.exits_in_a_row = 0;
-        }
-        let delay = self.policy.delay_after(server.delay);
-        server.delay = Some(delay);
-        server.due = Some(at + delay);
-        server.exits_in_a_row += 1;
-        server.last_exit_at = at;
-    }
-
-    /// Returns true if the server has exited and is yet to be started again.
-    pub(crate) fn awaits_restart(&self, host: HostId) -> bool {
-        self.servers.get(&host).is_some_and(|server| server.due.is_some())
-    }
-
-    /// Describes a server's crash loop, if it has kept exiting and last did so after `since`.
-    pub(crate) fn crash_loop(&self, host: HostId, since: Time) -> Option<String> {
-        let server = self.servers.get(&host)?;
-        (server.exits_in_a_row >= LOOP_EXITS && server.last_exit_at >= since).then(|| {
-            let restarts = counted(server.restarts, "restart");
-            format!("it is still in a crash loop after {restarts}; its last exit: {}", server.last_reason)
-        })
-    }
-
-    fn may_exit_again(&self, now: Time) -> bool {
-        self.servers.values().any(|server| server.may_exit_again(now))
-    }
-
-    /// Lists the servers that were restarted.
-    pub(crate) fn restarts(&self, hosts: &HostTable) -> Vec<Restarts> {
-        let restarted = self.servers.iter().filter(|(_, server)| server.restarts > 0);
-        let restarts = restarted.map(|(host, server)| Restarts {
-            host: hosts[*host].name.clone(),
-            count: server.restarts,
-            reason: server.last_reason.clone(),
-        });
-        restarts.collect()
-    }
-}
-
 impl AnyRun {
     fn supervisions(&self) -> impl Iterator<Item = &Supervision> {
         self.watch.clusters.iter().filter_map(|cluster| cluster.supervision.as_ref())
@@ -131,8 +18,7 @@ impl AnyRun {
 
     /// The time of the next restart or probe that is scheduled.
     pub(crate) fn next_restart(&self) -> Option<Time> {
-        let servers = self.supervisions().flat_map(|it| it.servers.values());
-        servers.flat_map(|server| [server.due, server.start_deadline, server.pause_deadline]).flatten().min()
+        self.supervisions().filter_map(Supervision::next_deadline).min()
     }
 
     /// The time up to which the engine can run without missing a restart, even that of a server that exits now.
@@ -148,28 +34,14 @@ impl AnyRun {
     pub(super) fn probe_servers(&mut self) {
         let now = self.world.now();
         let mut failed = Vec::new();
-        for Supervision { policy, servers } in
-            self.watch.clusters.iter_mut().filter_map(|it| it.supervision.as_mut())
-        {
-            for (host, server) in servers.iter_mut() {
-                let is_over = |deadline: &mut Option<Time>| deadline.take_if(|at| *at <= now).is_some();
-                let is_starting =
-                    || self.world.node(*host).and_then(|it| it.broker()).is_some_and(|it| it.is_starting());
-                let (kind, state, limit) = if is_over(&mut server.start_deadline) && is_starting() {
-                    (RestartEvent::SlowStart, "still starting", policy.start_limit())
-                } else if is_over(&mut server.pause_deadline) && !is_starting() {
-                    (RestartEvent::Frozen, "still paused", policy.liveness_probe)
-                } else {
-                    continue;
-                };
-
-                let state = format!("{state} after {}", limit.unwrap_or_default().in_words());
-                server.failed_probe = Some(format!("the probe killed it, {state}"));
-                failed.push((*host, kind, format!("the probe killed {} ({state})", self.world.name(*host))));
-            }
+        let is_starting =
+            |host| self.world.node(host).and_then(|it| it.broker()).is_some_and(|it| it.is_starting());
+        for supervision in self.watch.clusters.iter_mut().filter_map(|it| it.supervision.as_mut()) {
+            failed.extend(supervision.probe(now, &is_starting));
         }
 
-        for (host, kind, what) in failed {
+        for FailedProbe { host, kind, state } in failed {
+            let what = format!("the probe killed {} ({state})", self.world.name(host));
             self.kill_for(host, kind, what);
         }
     }
@@ -184,12 +56,9 @@ impl AnyRun {
 
             let name = self.world.name(host).to_owned();
             let watch = self.watch.of_mut(cluster);
-            let Some(server) = watch.supervision.as_mut().and_then(|it| it.servers.get_mut(&host)) else {
+            let Some(what) = watch.supervision.as_mut().and_then(|it| it.count_restart(host, now)) else {
                 continue;
             };
-            server.restarts += 1;
-            let waited = span(now.since(server.last_exit_at).0);
-            let what = format!("restart {} by the supervisor, {waited} after the exit", server.restarts);
             watch.timeline.note(now, &name, "supervisor-restart", what);
 
             self.world.start(host, &mut self.watch);
@@ -197,49 +66,24 @@ impl AnyRun {
     }
 
     fn take_due(&mut self, now: Time) -> Option<(ClusterId, HostId)> {
-        self.watch.clusters.iter_mut().find_map(|cluster| {
-            let mut servers = cluster.supervision.as_mut()?.servers.iter_mut();
-            let host =
-                servers.find_map(|(host, server)| server.due.take_if(|due| *due <= now).map(|_| *host))?;
-            Some((cluster.id, host))
-        })
+        self.watch
+            .clusters
+            .iter_mut()
+            .find_map(|cluster| Some((cluster.id, cluster.supervision.as_mut()?.take_due(now)?)))
     }
 
     /// Returns true if it is too early to tell whether a crash loop is over.
     pub(super) fn may_be_in_crash_loop(&self) -> bool {
-        self.supervisions().any(|it| it.may_exit_again(self.world.now()))
+        self.supervisions().any(|it| !it.unproven(self.world.now()).is_empty())
     }
 
     /// Lists the servers of a cluster that happen to be up, but have kept exiting until after `since`.
     pub(super) fn running_in_crash_loop(&self, cluster: ClusterId, since: Time) -> Vec<Pending> {
         let Some(supervision) = &self.watch.of(cluster).supervision else { return Vec::new() };
-        let running =
-            supervision.servers.iter().filter(|(_, server)| server.may_exit_again(self.world.now()));
-        let looping = running.filter_map(|(host, _)| {
-            let summary = format!("{} does not stay up", self.world.name(*host));
-            Some(Pending::new(Symptom::BrokerDown, summary).because(supervision.crash_loop(*host, since)?))
+        let looping = supervision.unproven(self.world.now()).into_iter().filter_map(|host| {
+            let summary = format!("{} does not stay up", self.world.name(host));
+            Some(Pending::new(Symptom::BrokerDown, summary).because(supervision.crash_loop(host, since)?))
         });
         looping.collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_crash_loop_is_over_only_once_a_process_has_outlived_the_last_by_far() {
-        let second = |n| Time::ZERO + Span::from_secs(n);
-        let policy = Supervisor::steady(Span::from_secs(1));
-        let mut supervision = Supervision::new(policy);
-        for start in [0, 11, 22] {
-            supervision.lifecycle(second(start), HostId(0), &Lifecycle::Started);
-            let exit = Lifecycle::Halted(HaltReason::Fatal("no disk".into()));
-            supervision.lifecycle(second(start + 10), HostId(0), &exit);
-        }
-        supervision.lifecycle(second(33), HostId(0), &Lifecycle::Started);
-
-        assert!(supervision.may_exit_again(second(52)));
-        assert!(!supervision.may_exit_again(second(53)));
     }
 }

@@ -5,17 +5,19 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use trial_node::{ConnId, Endpoint, Input, Request};
 use trial_runner::OutsideHost;
+use trial_sockets::edge::socket::{Queued, SocketHandle};
 use trial_sorted::SortedMap;
 
+use crate::admission::Admission;
 use crate::cluster::ServedCluster;
 use crate::control::Executed;
 use crate::files::FileServer;
 use crate::listener::PortHandle;
-use crate::login::login_frame;
+
 use crate::service_port::HttpPeers;
-use crate::socket::{Event, PeerId, Queued, SocketHandle};
+use crate::socket::{Event, PeerId};
 use crate::stats::ServerStats;
-use trial_sockets::edge::is_answered;
+use trial_sockets::edge::{is_answered, login_frame};
 
 /// Unread bytes at the broker above which an `acks=0` client gets backpressure. Such requests have no
 /// response to signal completion.
@@ -25,6 +27,8 @@ const UNREAD_MAX: u64 = 1 << 20;
 struct Peer {
     conn: ConnId,
     link: SocketHandle,
+    /// The rule of the port through which the client came.
+    admission: Admission,
     /// Budget held by each request awaiting a response, in order.
     in_flight: VecDeque<u32>,
     /// Budget held by each request that gets no response.
@@ -88,7 +92,7 @@ impl Peers {
         cluster: &mut impl ServedCluster,
     ) -> bool {
         match event {
-            Event::Opened { peer, from, broker, subject, link } => {
+            Event::Opened { peer, from, broker, subject, link, admission } => {
                 self.tally.connections += 1;
                 let mut to = broker_listeners.brokers[broker].clone();
                 let certified = subject.zip(broker_listeners.certified);
@@ -106,6 +110,7 @@ impl Peers {
                     Peer {
                         conn,
                         link,
+                        admission,
                         in_flight: VecDeque::new(),
                         silent: VecDeque::new(),
                         login_responses: 0,
@@ -178,7 +183,7 @@ impl Peers {
     ) {
         // The cluster may have closed the connection since.
         let Some(peer) = self.peers.get_mut(&id) else { return };
-        if peer.link.admission.restrict_request(&mut request.body) {
+        if peer.admission.restrict_request(&mut request.body) {
             frame = login_frame(&request);
         }
 
@@ -219,7 +224,7 @@ impl Peers {
 
                     self.tally.responses += 1;
                     let cost = peer.in_flight.pop_front().expect("a request is answered once");
-                    peer.link.admission.restrict_response(&mut response.body);
+                    peer.admission.restrict_response(&mut response.body);
                     peer.link.respond(response, cost);
                 }
                 Input::HttpResponse { conn, response } => self.http.respond(conn, *response),

@@ -14,6 +14,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
 use trial_node::Endpoint;
 use trial_runner::OutsideHost;
+use trial_sockets::edge::socket::queue;
 
 pub use self::planned::{BoundListener, BoundPlan};
 use crate::admission::Admission;
@@ -27,7 +28,7 @@ use crate::limits::ConnectionLimiter;
 use crate::listener::{Behind, Listener};
 use crate::metrics::{self, TargetLabels};
 use crate::peers::{BrokerListeners, Peers};
-use crate::socket::{Event, ListenerOptions, queue};
+use crate::socket::{Event, ListenerOptions};
 use crate::stats::ServerStats;
 use crate::tls::{Tls, TlsError};
 

@@ -14,8 +14,9 @@ use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 use trial_node::Endpoint;
+use trial_sockets::stream::Stream;
 
-use crate::connect::{Stream, connect};
+use crate::connect::connect;
 use crate::error::{ConnectFailure, classify_tls_error};
 use crate::tls::ClientTls;
 

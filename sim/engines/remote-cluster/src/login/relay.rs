@@ -13,13 +13,13 @@ use tokio::io::{
 };
 use tokio::select;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use trial_sockets::stream::Stream;
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
 use super::{Broker, SaslSession};
 use crate::channel::{CLIENT_ID, Channel};
-use crate::connect::Stream;
 use crate::error::ConnectFailure;
 
 /// The correlation id of the relay's requests. Java reserves the highest ids for SASL too.

@@ -6,8 +6,7 @@ use std::time::{Duration, SystemTime};
 use tokio::select;
 use tokio::sync::watch;
 use tokio::time::sleep;
-
-use crate::connect::Reactor;
+use trial_sockets::engine::outbound::Reactor;
 
 /// The shortest pause between fetches, and the first pause after a failure.
 const PAUSE_MIN: Duration = Duration::from_secs(1);

@@ -9,6 +9,7 @@ use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use bytes::BytesMut;
 use tokio::io::AsyncWriteExt;
 use tokio::task::LocalSet;
+use trial_sockets::engine::outbound::Reactor;
 use trial_wire::ApiKey;
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::messages::MetadataRequest;
@@ -19,7 +20,6 @@ use super::renewed::{Lease, Renewed, Schedule};
 use super::token::Token;
 use super::*;
 use crate::channel::Channel;
-use crate::connect::Reactor;
 use crate::{ClientProperties, Security};
 
 const OAUTH: &str = "sasl.mechanism=OAUTHBEARER\n";

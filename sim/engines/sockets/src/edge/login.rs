@@ -81,7 +81,7 @@ impl Login {
 }
 
 /// Encodes a step of a login that the server has made or changed, without the frame's length.
-pub(crate) fn login_frame(request: &Request) -> Bytes {
+pub fn login_frame(request: &Request) -> Bytes {
     let Request { correlation_id, api_version, client_id, body } = request;
     let mut frame = BytesMut::new();
     encode_request_frame(*correlation_id, *api_version, client_id, body, &mut frame)

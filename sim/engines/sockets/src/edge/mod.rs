@@ -1,5 +1,9 @@
 //! Decodes request frames and rejects malformed or unsupported requests.
 
+mod login;
+mod outgoing;
+pub mod socket;
+
 use bytes::Bytes;
 use trial_node::Request;
 use trial_wire::api::{Api, Listener, lookup};
@@ -7,6 +11,8 @@ use trial_wire::frame::{FrameError, decode_request_header};
 use trial_wire::message::{MessageError, decode_request};
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::{ApiKey, RequestKind};
+
+pub use self::login::login_frame;
 
 /// Invalid client input, which closes the connection.
 #[derive(Debug, thiserror::Error)]

@@ -9,7 +9,7 @@ use trial_wire::ResponseKind;
 use trial_wire::frame::encode_response_frame_vectored;
 use trial_wire::message::MessageError;
 
-use crate::login::BARE_TOKEN;
+use super::login::BARE_TOKEN;
 
 /// Maximum buffer capacity kept for reuse.
 const KEPT_MAX: usize = 2 << 20;

@@ -12,12 +12,14 @@
 //!
 //! Disk latency is not modeled: disk operations are instant and effects apply immediately.
 
+mod alarm;
 mod driver;
 pub mod fabric;
 mod frames;
 mod host;
 pub mod kernel;
 pub mod links;
+pub mod outbound;
 mod platform;
 mod step;
 mod tcp;

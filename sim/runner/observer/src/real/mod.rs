@@ -1,5 +1,7 @@
 //! Tells the judges what surveys, responses and segment files show of real servers.
 
+mod settings;
+
 use trial_checkers::{Retention, StoredReplica};
 use trial_node::{
     ConnId, Effect, Input, NodeId, Offset, Response, Signal, Span, Time, TopicPartition, TraceEvent,
@@ -10,12 +12,12 @@ use trial_wire::list_offsets::EARLIEST;
 use trial_wire::{RequestKind, ResponseKind, TopicName, Uuid};
 use trial_world::{Arrival, HostId, HostRow, HostTable, Lifecycle};
 
-use super::settings;
-use crate::observe::ClusterWatch;
+use crate::ClusterWatch;
 
 /// The knowledge about a cluster of real servers.
 #[derive(Clone, Default)]
-pub(crate) struct RealWatch {
+pub struct RealWatch {
+    /// The latest survey.
     pub survey: Survey,
     /// The servers that have a process.
     pub running: SortedSet<NodeId>,
@@ -33,7 +35,8 @@ pub(crate) struct RealWatch {
 }
 
 impl ClusterWatch {
-    pub(super) fn watch_real_servers(&mut self) {
+    /// Lets surveys take the place of the brokers' views.
+    pub fn watch_real_servers(&mut self) {
         let names = self.scenario.topics.iter().map(|topic| &topic.get_ref().name);
         let retention = names
             .map(|name| (trial_scenarios::plan::topic_name(name), settings::retention(&self.scenario, name)));
@@ -63,11 +66,13 @@ impl ClusterWatch {
         }
     }
 
-    pub(super) fn take_real_changes(&mut self) -> Vec<(NodeId, Lifecycle)> {
+    /// Drains the changes to hosts that the processes have yet to follow.
+    pub fn take_real_changes(&mut self) -> Vec<(NodeId, Lifecycle)> {
         std::mem::take(&mut self.of_real().changes)
     }
 
-    pub(super) fn real_input(&mut self, hosts: &HostTable, Arrival { at, host, input }: &Arrival) {
+    /// Sees an input before a real server gets it.
+    pub fn real_input(&mut self, hosts: &HostTable, Arrival { at, host, input }: &Arrival) {
         match input {
             Input::Signal(Signal::Terminate) => {
                 self.trace(&hosts[*host], *at, *host, &TraceEvent::ShutdownStarted)
@@ -89,7 +94,7 @@ impl ClusterWatch {
 
     /// A client acts on a response before the next survey, so the checkers must learn of new topics and of deleted
     /// records from the response too.
-    pub(super) fn real_response(&mut self, at: Time, (host, conn): (HostId, ConnId), response: &Response) {
+    pub fn real_response(&mut self, at: Time, (host, conn): (HostId, ConnId), response: &Response) {
         match &*response.body {
             ResponseKind::CreateTopics(created) => {
                 for topic in created.topics.iter().filter(|it| it.error_code == 0 && !it.topic_id.is_nil()) {
@@ -121,7 +126,8 @@ impl ClusterWatch {
         }
     }
 
-    pub(super) fn surveyed(&mut self, hosts: &HostTable, at: Time, survey: Survey) {
+    /// Tells the judges what has changed since the last survey.
+    pub fn surveyed(&mut self, hosts: &HostTable, at: Time, survey: Survey) {
         let before = std::mem::take(&mut self.of_real().survey);
         let mut events = events_between(&before, &survey);
         let is_starting =
@@ -148,11 +154,8 @@ impl ClusterWatch {
         self.of_real().survey = survey;
     }
 
-    pub(super) fn compare_segments(
-        &mut self,
-        at: Time,
-        servers: &mut dyn RealServers,
-    ) -> Result<(), ServerError> {
+    /// Has the checkers compare the committed part of the in-sync replicas.
+    pub fn compare_segments(&mut self, at: Time, servers: &mut dyn RealServers) -> Result<(), ServerError> {
         let Some(real) = &self.real else { return Ok(()) };
         for (tp, state) in &real.survey.partitions {
             let committed = match real.survey.offsets.get(tp) {

@@ -3,10 +3,10 @@
 use std::io::{self, Read};
 
 use bytes::Bytes;
+use trial_sockets::edge::socket::REQUEST_MAX;
 
 use super::entry::SessionEntry;
 use super::{MAGIC, VERSION};
-use crate::socket::REQUEST_MAX;
 
 /// Maximum payload size: the largest request plus its entry fields.
 const PAYLOAD_MAX: usize = REQUEST_MAX + 64;

@@ -1,0 +1,25 @@
+//! Shows each step of a run to its judges, and keeps what the runner must know of those steps.
+//!
+//! This is the part of the runner that works per event, so it is optimized and the rest is not.
+
+mod across;
+mod announce;
+mod app;
+mod cluster;
+mod event_loops;
+pub mod lag;
+mod member;
+mod observer;
+mod producer_ids;
+mod real;
+mod stuck;
+mod supervision;
+
+pub use app::{AppOrder, ProcessAction};
+pub use cluster::ClusterWatch;
+pub use member::{Member, MemberConfig};
+pub use observer::RunObserver;
+pub use producer_ids::ProducerIdSamples;
+pub use real::RealWatch;
+pub use stuck::StuckClients;
+pub use supervision::{FailedProbe, Supervision};
