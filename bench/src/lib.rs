@@ -7,6 +7,7 @@
 //! - [`Conductor`](session::Conductor) does the same with the sessions of several threads or machines.
 //! - [`question`] plans the stages needed to answer a question.
 //! - [`queue`] gives the same jobs to a share group, a consumer group and RabbitMQ.
+//! - [`real`] puts the loads on a real cluster.
 //! - [`calibrate`] fits a simulated machine to a real cluster.
 //!
 //! The meter, sizing and RabbitMQ have crates of their own, in the folders beside this one.
@@ -44,6 +45,7 @@ pub mod openmessaging;
 pub mod plan;
 pub mod question;
 pub mod queue;
+pub mod real;
 pub mod scenario;
 pub mod search;
 pub mod session;

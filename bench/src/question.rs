@@ -144,7 +144,6 @@ impl Conductor<'_> {
     }
 }
 
-/// Private so that the sessions are compiled here: the `release` profile does not optimize the calling crate.
 fn ask(
     session: &mut dyn StageRunner,
     question: &BenchQuestion,

@@ -1,6 +1,4 @@
 //! Puts a benchmark's loads on a real cluster: their needs, their disk space and their topics.
-//!
-//! It is apart from `trial-bench` because none of it runs per record, so it need not be optimized.
 
 #![allow(clippy::disallowed_types, reason = "names on a real cluster need the wall clock")]
 
@@ -12,8 +10,8 @@ pub mod split;
 use std::hash::{BuildHasher, RandomState};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use trial_bench::load::{Load, Properties};
-use trial_bench::session::{BenchSession, LoadPart, SessionError, Timing};
+use crate::load::{Load, Properties};
+use crate::session::{BenchSession, LoadPart, SessionError, Timing};
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_node::{Behavior, Span};
 use trial_remote_cluster::{

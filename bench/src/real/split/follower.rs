@@ -6,16 +6,14 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::sync::mpsc::TryRecvError;
 use std::time::{Duration, Instant};
 
+use crate::load::Load;
+use crate::session::{Leader, LoadPart, Order, PartReport, PartState, ProgressListener, ThreadTime, Timing};
 use rustix::time::{ClockId, clock_gettime};
-use trial_bench::load::Load;
-use trial_bench::session::{
-    Leader, LoadPart, Order, PartReport, PartState, ProgressListener, ThreadTime, Timing,
-};
 use trial_remote_cluster::ClusterAddress;
 
 use super::link::{Connection, Link};
 use super::{Call, Hello, RETRY_INTERVAL, Rendezvous, SplitError, wall_ms};
-use crate::{Result, drive};
+use crate::real::{Result, drive};
 
 /// The longest time of one try to join. An interruption is noticed only between tries.
 const TRY_TIMEOUT: Duration = Duration::from_secs(5);

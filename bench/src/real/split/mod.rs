@@ -1,7 +1,7 @@
 //! Connects the parts of a load, on threads or on several machines.
 //!
 //! The process of the first part is the leader. It owns the topics, and its [`PartLinks`] carry the orders of a
-//! [`Conductor`](trial_bench::session::Conductor). Each other process is a [`Follower`], which plans the same
+//! [`Conductor`](crate::session::Conductor). Each other process is a [`Follower`], which plans the same
 //! benchmark from its own flags and has its own login. Only names, rates and figures cross the network.
 //!
 //! Orders do not travel through Kafka, because a benchmark overloads it on purpose.
@@ -18,9 +18,9 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use crate::load::Load;
+use crate::session::{Order, Timing};
 use serde::{Deserialize, Serialize};
-use trial_bench::load::Load;
-use trial_bench::session::{Order, Timing};
 use trial_remote_cluster::RemoteCluster;
 use trial_scenarios::secret::is_secret;
 use trial_text::format::listed;
@@ -105,7 +105,7 @@ pub fn fingerprint(loads: &[Load], timing: Timing, topic: Option<&str>, cluster:
     }
 
     // These are without secrets.
-    text += &format!("{:?}", trial_bench::settings::of(loads, &Default::default(), None));
+    text += &format!("{:?}", crate::settings::of(loads, &Default::default(), None));
     BuildHasherDefault::<DefaultHasher>::new().hash_one(text)
 }
 

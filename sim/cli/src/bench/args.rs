@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use trial_bench::amounts;
-use trial_bench_real::Usage;
+use trial_bench::real::Usage;
 use trial_campaign::campaign::Shard;
 use trial_node::Span;
 use trial_node::config::plain_value;

@@ -10,8 +10,8 @@ use trial_bench::calibrate::{
     self, Budget, Calibration, CheckFigures, CostProbe, Latencies, Measurement, Measurements, PacedProbe,
     ProbeTarget,
 };
+use trial_bench::real::BenchCluster;
 use trial_bench::session::ProgressListener;
-use trial_bench_real::BenchCluster;
 use trial_node::Span;
 use trial_reports::words::{bytes_rate, shell_word};
 use trial_scenarios::Machine;

@@ -192,7 +192,7 @@ fn on_real(
     progress: &mut TerminalProgress,
 ) -> Result<Results> {
     let mut cluster = real::cluster(remote)?;
-    real::fit(bench, &mut plan.bench, &cluster, &trial_bench_real::prefix(trial_bench_real::STEM))?;
+    real::fit(bench, &mut plan.bench, &cluster, &trial_bench::real::prefix(trial_bench::real::STEM))?;
     progress.say("creating topics");
     cluster.prepare(&bench.usage(), &mut plan.bench.loads, plan.work.duration)?;
 

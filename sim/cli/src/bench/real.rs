@@ -6,9 +6,9 @@ use anyhow::{Result, ensure};
 use trial_bench::load::Load;
 use trial_bench::plan::BenchPlan;
 use trial_bench::question::BenchAnswer;
+use trial_bench::real::split::{Follower, PartLinks, Rendezvous, fingerprint};
+use trial_bench::real::{BenchCluster, DiskGuard, STEM, client_notes};
 use trial_bench::session::{Conductor, LoadPart, Parts, ProgressListener, Timing};
-use trial_bench_real::split::{Follower, PartLinks, Rendezvous, fingerprint};
-use trial_bench_real::{BenchCluster, DiskGuard, STEM, client_notes};
 use trial_node::Span;
 use trial_reports::{BenchRecord, TargetKind};
 use trial_text::format::counted;
@@ -101,7 +101,7 @@ pub fn measure(
         return Ok(None);
     }
 
-    let prefix = trial_bench_real::prefix(job.unwrap_or(STEM));
+    let prefix = trial_bench::real::prefix(job.unwrap_or(STEM));
     fit(bench, plan, &cluster, &prefix)?;
     let links = match rendezvous {
         Some(rendezvous) => Some(PartLinks::gather(rendezvous, &prefix, progress)?),

@@ -1,4 +1,3 @@
-
 use std::sync::mpsc;
 
 use trial_wire::StrBytes;
