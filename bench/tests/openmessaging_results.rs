@@ -80,6 +80,7 @@ fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
     BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),
         commit: "unknown".to_owned(),
+        build: None,
         started: None,
         target: BenchTarget { kind, name: "a cluster".to_owned(), brokers: 3, profile: None, bands: None },
         question: String::new(),

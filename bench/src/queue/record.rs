@@ -16,6 +16,9 @@ pub struct QueueRecord {
     pub schema: String,
     /// The commit that the binary was built from, or `unknown`.
     pub commit: String,
+    /// The kind of binary: `release`, `dist`, `pgo`, `quick` or `debug`. Results from before 0.5.0 lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub build: Option<String>,
     /// Start time in UTC (RFC 3339); absent if all times are simulated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started: Option<String>,

@@ -66,7 +66,11 @@ impl QueueRecord {
 
     fn to_html(&self) -> String {
         let targets = self.targets();
-        let facts = [("started", self.started.as_deref()), ("commit", Some(self.commit.as_str()))];
+        let facts = [
+            ("started", self.started.as_deref()),
+            ("commit", Some(self.commit.as_str())),
+            ("build", self.build.as_deref()),
+        ];
         let header = format!(
             "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}</header>\n",
             esc(&targets),

@@ -161,6 +161,7 @@ fn benchmark(load: LoadResult) -> BenchRecord {
     BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),
         commit: "unknown".to_owned(),
+        build: None,
         started: None,
         target: BenchTarget {
             kind: TargetKind::Real,

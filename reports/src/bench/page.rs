@@ -72,6 +72,7 @@ fn header(record: &BenchRecord) -> String {
         ("machine profile", record.target.profile.as_deref()),
         ("started", record.started.as_deref()),
         ("commit", Some(record.commit.as_str())),
+        ("build", record.build.as_deref()),
     ];
     out + &layout::strip(facts.into_iter().filter_map(|(name, value)| Some((name, value?)))) + "</header>\n"
 }

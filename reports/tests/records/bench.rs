@@ -63,6 +63,7 @@ pub fn sweep() -> BenchRecord {
     BenchRecord {
         schema: BENCH_SCHEMA.into(),
         commit: "0dc1754".into(),
+        build: None,
         started: Some("2026-03-02T09:14:07Z".into()),
         target: sweep_target(),
         question: "the best batch.size at 200 k/s".into(),
@@ -116,6 +117,7 @@ pub fn simulated() -> BenchRecord {
     BenchRecord {
         schema: BENCH_SCHEMA.into(),
         commit: "0dc1754".into(),
+        build: None,
         started: None,
         target: BenchTarget {
             kind: TargetKind::Simulated,

@@ -13,7 +13,7 @@ use crate::{
 /// cuts power, breaks the network and kills processes under load, and checks invariants at every step. The
 /// same scenario and seed produce the same run, event for event, on any machine.
 #[derive(Debug, Parser)]
-#[command(name = "trial", version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("TRIAL_COMMIT"), ")"), after_help = "\
+#[command(name = "trial", version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("TRIAL_COMMIT"), ") ", env!("TRIAL_BUILD"), " build"), after_help = "\
 Start here:
   trial init pipeline                     write pipeline.toml: a sound design, and its promise
   trial campaign pipeline.toml            try to break that promise with many faults

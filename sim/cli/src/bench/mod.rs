@@ -28,6 +28,7 @@ use trial_reports::{
 };
 
 use crate::out::{complain, report, say};
+use crate::version;
 use served::Served;
 
 pub use args::{Bench, setting, sweep};
@@ -220,6 +221,7 @@ fn record(
     BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),
         commit: env!("TRIAL_COMMIT").to_owned(),
+        build: Some(version::PROFILE.to_owned()),
         started: None,
         target,
         question: answer.question,

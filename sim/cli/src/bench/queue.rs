@@ -22,6 +22,7 @@ use super::served::Served;
 use super::{preflight, real, report_folder, request};
 use crate::out::{report, say};
 use crate::remote::RemoteArgs;
+use crate::version::{self, Clients};
 
 /// The default rate keeps the workers busy for this part of the time.
 const UTILIZATION: f64 = 0.6;
@@ -217,10 +218,14 @@ fn record(plan: &QueuePlan, results: Results, started: Option<String>) -> QueueR
     let Results { contenders, mut notes, settings } = results;
     let work = &plan.work;
     notes.extend(queue::notes(work, &contenders));
+    if started.is_some() {
+        notes.push(version::note(version::PROFILE, Clients::Queues));
+    }
 
     QueueRecord {
         schema: QUEUE_SCHEMA.to_owned(),
         commit: env!("TRIAL_COMMIT").to_owned(),
+        build: Some(version::PROFILE.to_owned()),
         started,
         work: work.in_words(),
         jobs: work.jobs(),

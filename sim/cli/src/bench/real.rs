@@ -17,6 +17,7 @@ use super::args::PartCount;
 use super::{Bench, REAL, TerminalProgress, record, timing};
 use crate::out::complain;
 use crate::remote::RemoteArgs;
+use crate::version::{self, Clients};
 
 /// Warm-up time assumed when estimating disk space.
 const WARM_UP: Span = Span::from_secs(10);
@@ -127,7 +128,8 @@ pub fn measure(
     progress.done();
 
     let target = cluster.target(if bench.serve { TargetKind::Served } else { TargetKind::Real });
-    let notes = [client_notes(&plan.question, &answer), cluster.notes.clone(), of_parts].concat();
+    let mut notes = [client_notes(&plan.question, &answer), cluster.notes.clone(), of_parts].concat();
+    notes.push(version::note(version::PROFILE, Clients::Kafka));
     Ok(Some(BenchRecord { started: Some(started), ..record(bench, plan, target, answer, notes) }))
 }
 
