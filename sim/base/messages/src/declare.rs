@@ -154,6 +154,11 @@ macro_rules! apis {
                 [$(ApiKey::$api,)*].into_iter()
             }
 
+            /// Returns Kafka's name, such as `EndTxn`. Trace hashes depend on it.
+            pub fn name(&self) -> &'static str {
+                match self { $(ApiKey::$api => stringify!($api),)* }
+            }
+
             /// Returns the versions that can be written and read.
             pub fn valid_versions(&self) -> VersionRange {
                 match self { $(ApiKey::$api => VersionRange { min: $min, max: $max },)* }

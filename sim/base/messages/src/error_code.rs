@@ -1,5 +1,6 @@
 //! The error codes of Kafka's responses.
 
+use std::borrow::Cow;
 use std::fmt;
 
 macro_rules! error_codes {
@@ -34,6 +35,14 @@ macro_rules! error_codes {
                 }
             }
 
+            /// Returns a name such as `NotCoordinator` or `Unknown(999)`. Trace hashes depend on it.
+            pub fn name(&self) -> Cow<'static, str> {
+                Cow::Borrowed(match self {
+                    ErrorCode::Unknown(code) => return format!("Unknown({code})").into(),
+                    $(ErrorCode::$name => stringify!($name),)*
+                })
+            }
+
             /// Returns true if a client may send the same request again.
             pub const fn is_retriable(&self) -> bool {
                 match self {
@@ -49,7 +58,7 @@ impl fmt::Display for ErrorCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ErrorCode::Unknown(code) => write!(f, "Unknown error code: {code}"),
-            known => write!(f, "{known:?}"),
+            known => f.write_str(&known.name()),
         }
     }
 }

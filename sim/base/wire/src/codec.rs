@@ -33,7 +33,7 @@ pub enum Compression {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
     /// The input is not valid for the codec.
-    #[error("{codec:?}: {what}")]
+    #[error("{}: {what}", codec.title())]
     Corrupt {
         /// The codec.
         codec: Compression,
@@ -41,7 +41,7 @@ pub enum CodecError {
         what: String,
     },
     /// The output would exceed the caller's limit.
-    #[error("{codec:?}: expands to more than {limit} bytes")]
+    #[error("{}: expands to more than {limit} bytes", codec.title())]
     TooLarge {
         /// The codec.
         codec: Compression,
@@ -73,6 +73,17 @@ impl Compression {
             "zstd" => Compression::Zstd,
             _ => return None,
         })
+    }
+
+    /// Returns the name that error messages use. They can reach the trace hash.
+    fn title(self) -> &'static str {
+        match self {
+            Compression::None => "None",
+            Compression::Gzip => "Gzip",
+            Compression::Snappy => "Snappy",
+            Compression::Lz4 => "Lz4",
+            Compression::Zstd => "Zstd",
+        }
     }
 
     /// Returns the codec's `compression.type` name.

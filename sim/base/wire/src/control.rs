@@ -61,7 +61,7 @@ pub enum ControlError {
     #[error("control records of type {0} are unknown")]
     UnknownType(i16),
     /// The value is missing or invalid for the type.
-    #[error("the value of a control record of type {kind:?}: {what}")]
+    #[error("the value of a control record of type {}: {what}", kind.title())]
     Value {
         /// The type.
         kind: ControlType,
@@ -71,6 +71,19 @@ pub enum ControlError {
 }
 
 impl ControlType {
+    /// Returns the name that error messages use. They can reach the trace hash.
+    fn title(self) -> &'static str {
+        match self {
+            ControlType::Abort => "Abort",
+            ControlType::Commit => "Commit",
+            ControlType::LeaderChange => "LeaderChange",
+            ControlType::SnapshotHeader => "SnapshotHeader",
+            ControlType::SnapshotFooter => "SnapshotFooter",
+            ControlType::KRaftVersion => "KRaftVersion",
+            ControlType::KRaftVoters => "KRaftVoters",
+        }
+    }
+
     /// Parses the type from a control record's key.
     ///
     /// # Errors

@@ -14,7 +14,7 @@ use crate::primitive::ReadError;
 
 /// A message could not be encoded or decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{api:?} version {version}: {what}")]
+#[error("{} version {version}: {what}", api.name())]
 pub struct MessageError {
     /// The API.
     pub api: ApiKey,

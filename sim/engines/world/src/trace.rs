@@ -1,6 +1,8 @@
 //! The trace hash: a rolling digest of every event in a run. Its checkpoints help locate the first event at
 //! which two runs diverge.
 
+mod event_text;
+
 use std::fmt::{self, Write as _};
 
 use bytes::{Bytes, BytesMut};
@@ -321,14 +323,14 @@ pub(crate) fn put_history(out: &mut BytesMut, event: &ClientEvent) {
             fields.put(first.to_be_bytes());
             fields.put(count.to_be_bytes());
         }
-        // These are rare enough to hash as `Debug` text.
+        // These are rare enough to hash as text.
         ClientEvent::Transaction(event) => {
             fields.put_u8(7);
-            write!(fields, "{event:?}").expect("writing to a buffer cannot fail");
+            event_text::write_transaction(fields, event).expect("writing to a buffer cannot fail");
         }
         ClientEvent::Group(event) => {
             fields.put_u8(8);
-            write!(fields, "{event:?}").expect("writing to a buffer cannot fail");
+            event_text::write_group(fields, event).expect("writing to a buffer cannot fail");
         }
     }
 }

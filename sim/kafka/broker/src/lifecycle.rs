@@ -161,7 +161,7 @@ impl BrokerLifecycle {
     pub fn registration_failure(&self, knows_controller: bool) -> String {
         let reason = match self.refusal {
             _ if !knows_controller => "it knew of no leader of the quorum".to_owned(),
-            Some(error) => format!("the controller last answered {error:?}"),
+            Some(error) => format!("the controller last answered {}", error.name()),
             None => format!(
                 "the last attempt got no answer within broker.heartbeat.interval.ms={}",
                 self.config.heartbeat_interval.as_millis()

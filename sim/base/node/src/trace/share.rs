@@ -93,7 +93,7 @@ impl fmt::Display for ShareEvent {
                 write!(f, " start_offset={start_offset} reset={reset}")
             }
             ShareChange::LoadFailed { error } | ShareChange::WriteFailed { error } => {
-                write!(f, " error={error:?}")
+                write!(f, " error={}", error.name())
             }
             ShareChange::LocksExpired { member, first, last, delivery_count } => {
                 write!(

@@ -99,7 +99,7 @@ impl FaultEntry {
 /// Returns Kafka's name of an error, such as `NOT_COORDINATOR`.
 pub fn error_name(error: ErrorCode) -> String {
     let mut name = String::new();
-    for letter in format!("{error:?}").chars() {
+    for letter in error.name().chars() {
         if letter.is_ascii_uppercase() && !name.is_empty() {
             name.push('_');
         }

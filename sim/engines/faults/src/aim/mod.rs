@@ -113,7 +113,7 @@ impl fmt::Display for Point {
 /// As in "after EndTxn #5 of app-0".
 impl fmt::Display for Trigger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {:?}", self.point, self.api)?;
+        write!(f, "{} {}", self.point, self.api.name())?;
         if self.nth > 1 {
             write!(f, " #{}", self.nth)?;
         }
@@ -187,7 +187,7 @@ impl TryFrom<TriggerForm> for Trigger {
 impl From<Trigger> for TriggerForm {
     fn from(trigger: Trigger) -> TriggerForm {
         let Trigger { point, api, nth, client, topic, group } = trigger;
-        let name = |wanted| (point == wanted).then(|| format!("{api:?}"));
+        let name = |wanted| (point == wanted).then(|| api.name().to_owned());
         let nth = (nth > 1).then_some(nth);
         TriggerForm { before: name(Point::Before), after: name(Point::After), nth, client, topic, group }
     }
@@ -224,7 +224,7 @@ const WITH_GROUPS: [ApiKey; 14] = [
 
 fn parse_api(name: &str) -> Result<ApiKey, String> {
     let of_clients = APIS.iter().filter(|api| api.served_on(Listener::Broker));
-    let known = Vec::from_iter(of_clients.map(|api| (format!("{:?}", api.key), api.key)));
+    let known = Vec::from_iter(of_clients.map(|api| (api.key.name().to_owned(), api.key)));
     if let Some((_, api)) = known.iter().find(|(known, _)| folded(known) == folded(name)) {
         return Ok(*api);
     }

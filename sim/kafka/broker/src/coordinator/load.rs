@@ -19,7 +19,7 @@ pub(super) enum Progress {
 /// A failure to load a coordinator's log.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LoadError {
-    #[error("cannot be read: {0:?}")]
+    #[error("cannot be read: {}", .0.name())]
     Read(ErrorCode),
     #[error(transparent)]
     Batch(#[from] BatchError),

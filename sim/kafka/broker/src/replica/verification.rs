@@ -347,7 +347,7 @@ fn produce_rejection(code: ErrorCode, bumps_epoch: bool, behavior: Behavior) -> 
         | ErrorCode::CoordinatorLoadInProgress
         | ErrorCode::CoordinatorNotAvailable
         | ErrorCode::NotCoordinator => {
-            let message = format!("the transaction could not be verified: {code:?}");
+            let message = format!("the transaction could not be verified: {}", code.name());
             Rejection::new(ErrorCode::NotEnoughReplicas, message)
         }
         code => code.into(),

@@ -19,7 +19,7 @@ pub struct Holdup {
 impl fmt::Display for Holdup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some((api, since)) = self.request {
-            write!(f, "; it has been waiting for a response to {api:?} since {}", since.in_words())?;
+            write!(f, "; it has been waiting for a response to {} since {}", api.name(), since.in_words())?;
         }
         if let Some((error, at)) = self.error {
             write!(f, "; its last error was {error}, at {}", at.in_words())?;

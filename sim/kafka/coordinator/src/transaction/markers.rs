@@ -239,8 +239,9 @@ impl TransactionCoordinator {
                         if self.config.behavior.has(KafkaFault::MarkerDropped) =>
                     {
                         let what = format!(
-                            "the marker of {id} for {tp} failed with {error:?}, and the coordinator dropped \
-                             it along with the rest of the response"
+                            "the marker of {id} for {tp} failed with {}, and the coordinator dropped \
+                             it along with the rest of the response",
+                            error.name()
                         );
                         return self
                             .outputs

@@ -210,10 +210,14 @@ impl ConfigKey {
     pub(super) fn check(&self, value: &str) -> Result<(), String> {
         let Some(text) = self.config_type.normalize(value) else {
             let why = match self.config_type {
-                ConfigType::Boolean => "Expected value to be either true or false".to_owned(),
-                number => format!("Not a number of type {}", format!("{number:?}").to_uppercase()),
+                ConfigType::Boolean => "Expected value to be either true or false",
+                ConfigType::Int => "Not a number of type INT",
+                ConfigType::Short => "Not a number of type SHORT",
+                ConfigType::Long => "Not a number of type LONG",
+                ConfigType::Double => "Not a number of type DOUBLE",
+                _ => unreachable!("any text is a value of the other types"),
             };
-            return Err(self.invalid(value, &why));
+            return Err(self.invalid(value, why));
         };
 
         if self.name == "compression.gzip.level" && !matches!(text.parse(), Ok(-1 | 1..=9)) {

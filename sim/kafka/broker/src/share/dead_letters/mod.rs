@@ -370,7 +370,7 @@ impl Broker {
         }
         let why = match error {
             None | Some(TopicAlreadyExists) => format!("{} had no leader in five attempts", topic.as_str()),
-            Some(error) => format!("creating {} failed with {error:?}", topic.as_str()),
+            Some(error) => format!("creating {} failed with {}", topic.as_str(), error.name()),
         };
         self.end_job(now, io, id, Some(why));
     }
@@ -411,7 +411,7 @@ impl Broker {
                     now,
                     io,
                     id,
-                    Some(format!("the write to {} failed with {error:?}", topic.as_str())),
+                    Some(format!("the write to {} failed with {}", topic.as_str(), error.name())),
                 );
             }
         }

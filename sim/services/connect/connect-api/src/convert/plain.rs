@@ -94,6 +94,17 @@ pub(super) enum NumberType {
 }
 
 impl NumberType {
+    /// Returns the name that error messages use. They can reach the trace hash.
+    fn title(self) -> &'static str {
+        match self {
+            NumberType::Short => "Short",
+            NumberType::Integer => "Integer",
+            NumberType::Long => "Long",
+            NumberType::Float => "Float",
+            NumberType::Double => "Double",
+        }
+    }
+
     pub fn encode(self, data: &Data) -> Result<Bytes, ConnectError> {
         let bytes = match (self, data.datum()) {
             (NumberType::Short, Some(Datum::Int(n))) => {
@@ -107,7 +118,8 @@ impl NumberType {
             (NumberType::Double, Some(Datum::Double(n))) => Some(n.to_be_bytes().to_vec()),
             _ => None,
         };
-        let refusal = || ConnectError::data(format!("Failed to serialize {} as {self:?}", data.type_name()));
+        let refusal =
+            || ConnectError::data(format!("Failed to serialize {} as {}", data.type_name(), self.title()));
         bytes.map(Bytes::from).ok_or_else(refusal)
     }
 
@@ -127,8 +139,9 @@ impl NumberType {
                 bytes.try_into().map(|b| (Shape::Double, Datum::Double(f64::from_be_bytes(b))))
             }
         };
-        let refusal =
-            |_| ConnectError::data(format!("Failed to deserialize {} bytes as {self:?}", bytes.len()));
+        let refusal = |_| {
+            ConnectError::data(format!("Failed to deserialize {} bytes as {}", bytes.len(), self.title()))
+        };
         read.map(|(shape, datum)| Data::Typed(Arc::new(shape.optional()), datum)).map_err(refusal)
     }
 }

@@ -84,7 +84,18 @@ enum Number {
 fn cast_value(value: &Datum, target: &Shape) -> Result<Datum, ConnectError> {
     let refusal = || {
         let found = Data::Schemaless(value.clone()).type_name();
-        ConnectError::data(format!("Cast transformation does not support casting this {found} to {target:?}"))
+        let target = match target {
+            Shape::Int8 => "Int8",
+            Shape::Int16 => "Int16",
+            Shape::Int32 => "Int32",
+            Shape::Int64 => "Int64",
+            Shape::Float => "Float",
+            Shape::Double => "Double",
+            Shape::Bool => "Bool",
+            Shape::Text => "Text",
+            _ => unreachable!("a cast has one of TYPES"),
+        };
+        ConnectError::data(format!("Cast transformation does not support casting this {found} to {target}"))
     };
 
     let number = match (value, target) {

@@ -108,7 +108,12 @@ fn check_policy(settings: &mut Settings<'_>, overrides: &ClientProperties, polic
             let is_allowed = policy == OverridePolicy::All
                 || (policy == OverridePolicy::Principal && PRINCIPAL.contains(&name.as_str()));
             if !is_allowed {
-                let message = format!("The '{policy:?}' policy does not allow '{name}' to be overridden.");
+                let policy = match policy {
+                    OverridePolicy::All => "All",
+                    OverridePolicy::None => "None",
+                    OverridePolicy::Principal => "Principal",
+                };
+                let message = format!("The '{policy}' policy does not allow '{name}' to be overridden.");
                 settings.error(&format!("{client}.override.{name}"), message);
             }
         }
