@@ -6,6 +6,7 @@
 
 mod alerts;
 mod clusters;
+mod expectation;
 mod impact;
 mod impact_words;
 mod lag;
@@ -32,6 +33,7 @@ mod work;
 
 pub use alerts::{AlertRecord, Alerts, Firing, clock};
 pub use clusters::{ClusterRecord, LinkTraffic};
+pub use expectation::{Demand, Expectation, ExpectationId, NamedExpectation};
 pub use impact::*;
 pub use impact_words::RecordCount;
 pub use lag::{GroupLag, LagBound, LagSample, LoadChange};

@@ -122,6 +122,9 @@ pub struct RunRecord {
     /// failovers. The first cluster's record holds them, but they fail only the whole run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub between_clusters: Vec<String>,
+    /// The ids of the expectations in `between_clusters`. The JSON form leaves them out.
+    #[serde(skip)]
+    pub expectations_between_clusters: Vec<crate::ExpectationId>,
     /// The periods in which a producer's `send()` blocked, so that later records were overdue.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocked_sends: Vec<crate::ClientPeriod>,
@@ -207,7 +210,7 @@ pub struct RunRecord {
     #[serde(default)]
     pub mended: Vec<String>,
     /// The scenario's expectations and whether they were met.
-    pub expectations: Vec<Expectation>,
+    pub expectations: Vec<crate::Expectation>,
     /// The results of the alert rules; only with `--alerts`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alerts: Option<Alerts>,
@@ -541,21 +544,6 @@ pub struct Note {
     pub unread: bool,
     /// A sentence with the count and the setting.
     pub what: String,
-}
-
-/// A scenario's expectation and its result.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
-pub struct Expectation {
-    /// A readable description, e.g. `reaches leader-elected`.
-    pub what: String,
-    /// True if the expectation was met.
-    pub met: bool,
-    /// The observed result.
-    pub found: String,
-    /// The figure that it is about. The JSON form leaves it out.
-    #[serde(skip)]
-    pub subject: crate::Subject,
 }
 
 /// Produce and end-to-end latency.

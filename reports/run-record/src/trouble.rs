@@ -136,6 +136,9 @@ pub struct SuspectSetting {
 pub struct Account {
     /// The property that was violated.
     pub property: String,
+    /// The unmet expectation that it explains, in place of a violation. The JSON form leaves it out.
+    #[serde(skip)]
+    pub expectation: Option<crate::ExpectationId>,
     /// The time of the violation, in ns of simulated time.
     pub at_ns: u64,
     /// The events that led to it, as clauses.

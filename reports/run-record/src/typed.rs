@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Pending, Property};
 use trial_sorted::SortedMap;
 
-use crate::{GroupFigures, RunRecord, ViolationRecord, Work};
+use crate::{ExpectationId, GroupFigures, RunRecord, ViolationRecord, Work};
 
 /// The figure that an expectation puts a bound on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,7 +110,10 @@ impl GroupFigures {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TypedFacts {
     violations: Vec<ViolationFacts>,
-    subjects: Vec<Subject>,
+    expectations: Vec<(ExpectationId, Subject)>,
+    expectations_between_clusters: Vec<ExpectationId>,
+    expectations_of_accounts: Vec<Option<ExpectationId>>,
+    expectations_of_chains: Vec<Vec<ExpectationId>>,
     #[serde(default)]
     beyond_survive_ns: Option<u64>,
     slowest_writes_ns: SortedMap<String, u64>,
@@ -125,6 +128,7 @@ pub struct TypedFacts {
 impl RunRecord {
     /// Copies the facts that the JSON form leaves out.
     pub fn typed_facts(&self) -> TypedFacts {
+        let chains = self.why.iter().flat_map(|why| &why.chains);
         TypedFacts {
             violations: self.violations.iter().map(|violation| violation.facts.clone()).collect(),
             slowest_writes_ns: self.slowest_writes_ns.clone(),
@@ -132,7 +136,10 @@ impl RunRecord {
             acked_by_topic: self.acked_by_topic.clone(),
             work: self.services.0.iter().map(|service| (service.key.clone(), service.work.clone())).collect(),
             clusters: self.clusters.iter().map(|cluster| cluster.record.typed_facts()).collect(),
-            subjects: self.expectations.iter().map(|expectation| expectation.subject.clone()).collect(),
+            expectations: self.expectations.iter().map(|it| (it.id.clone(), it.subject.clone())).collect(),
+            expectations_between_clusters: self.expectations_between_clusters.clone(),
+            expectations_of_accounts: self.accounts.iter().map(|it| it.expectation.clone()).collect(),
+            expectations_of_chains: chains.map(|it| it.expectations.clone()).collect(),
         }
     }
 
@@ -142,9 +149,20 @@ impl RunRecord {
         for (violation, facts) in self.violations.iter_mut().zip(&typed.violations) {
             violation.facts.clone_from(facts);
         }
-        for (expectation, subject) in self.expectations.iter_mut().zip(&typed.subjects) {
+
+        for (expectation, (id, subject)) in self.expectations.iter_mut().zip(&typed.expectations) {
+            expectation.id.clone_from(id);
             expectation.subject.clone_from(subject);
         }
+        self.expectations_between_clusters.clone_from(&typed.expectations_between_clusters);
+        for (account, id) in self.accounts.iter_mut().zip(&typed.expectations_of_accounts) {
+            account.expectation.clone_from(id);
+        }
+        let chains = self.why.iter_mut().flat_map(|why| &mut why.chains);
+        for (chain, ids) in chains.zip(&typed.expectations_of_chains) {
+            chain.expectations.clone_from(ids);
+        }
+
         self.slowest_writes_ns.clone_from(&typed.slowest_writes_ns);
         self.acked_by_topic.clone_from(&typed.acked_by_topic);
         self.beyond_survive_ns = typed.beyond_survive_ns;

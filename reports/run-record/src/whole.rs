@@ -42,9 +42,10 @@ impl RunRecord {
     }
 
     fn fails_only_between_clusters(&self) -> bool {
-        let violated = self.violations.iter().filter(|it| !it.expected).map(|it| &it.property);
-        let unmet = self.expectations.iter().filter(|it| !it.met).map(|it| &it.what);
-        violated.chain(unmet).all(|failure| self.between_clusters.contains(failure))
+        let mut violated = self.violations.iter().filter(|it| !it.expected).map(|it| &it.property);
+        let mut unmet = self.expectations.iter().filter(|it| !it.met);
+        violated.all(|property| self.between_clusters.contains(property))
+            && unmet.all(|it| self.expectations_between_clusters.contains(&it.id))
     }
 
     /// Copies the fields that are the same for all clusters.
@@ -158,7 +159,7 @@ impl RunRecord {
         self.notes
             .extend(own.notes.iter().map(|note| crate::Note { what: placed(&note.what), ..note.clone() }));
         for expectation in &own.expectations {
-            let is_own = !own.between_clusters.contains(&expectation.what);
+            let is_own = !own.expectations_between_clusters.contains(&expectation.id);
             let found = if is_own { placed(&expectation.found) } else { expectation.found.clone() };
             self.add_expectation(Expectation { found, ..expectation.clone() });
         }
@@ -189,7 +190,7 @@ impl RunRecord {
 
     /// Lists an expectation once, however many clusters must meet it. If any fails it, only those are named.
     fn add_expectation(&mut self, more: Expectation) {
-        match self.expectations.iter_mut().find(|known| known.what == more.what) {
+        match self.expectations.iter_mut().find(|known| known.id == more.id) {
             None => self.expectations.push(more),
             Some(known) if known.met == more.met => known.found += &format!("; {}", more.found),
             Some(known) if known.met => *known = more,
@@ -219,7 +220,10 @@ impl Explanation {
     pub fn place_in(&mut self, ClusterRecord { name: cluster, record, .. }: &ClusterRecord) {
         for chain in &mut self.chains {
             chain.cluster = Some(cluster.clone());
-            if chain.explains.iter().any(|failure| record.between_clusters.contains(failure)) {
+            let mut violations = record.violations.iter().filter(|it| chain.explains.contains(&it.property));
+            if violations.any(|it| record.between_clusters.contains(&it.property))
+                || chain.expectations.iter().any(|id| record.expectations_between_clusters.contains(id))
+            {
                 continue;
             }
 

@@ -51,6 +51,9 @@ pub struct Chain {
     pub steps: Vec<ChainStep>,
     /// The properties and expectations whose failure it explains.
     pub explains: Vec<String>,
+    /// The ids of the expectations in `explains`, starting with that of `trouble`. The JSON form leaves them out.
+    #[serde(skip)]
+    pub expectations: Vec<crate::ExpectationId>,
     /// The settings behind the harm, as `key=value`: the proved ones if the chain has a `proof`, and
     /// otherwise the suspected ones.
     pub settings: Vec<String>,

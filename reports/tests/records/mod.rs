@@ -365,7 +365,13 @@ impl Noise {
 }
 
 fn expectation(what: &str, met: bool, found: &str) -> Expectation {
-    Expectation { what: what.into(), met, found: found.into(), subject: Default::default() }
+    Expectation {
+        id: Demand::Stored(what.into()).id(),
+        what: what.into(),
+        met,
+        found: found.into(),
+        subject: Default::default(),
+    }
 }
 
 fn state(from_s: u64, to_s: u64, state: LaneState) -> StateSpan {

@@ -1,7 +1,7 @@
 //! Judges the upper bounds in `[expect]` against the figures in a run's record.
 
 use trial_node::Span;
-use trial_run_record::{Expectation, RunRecord, Subject, Unavailability};
+use trial_run_record::{Expectation, ExpectationId, RunRecord, Subject, Unavailability};
 use trial_scenarios::Expect;
 use trial_streams_runtime::QueryRecord;
 use trial_text::format::{count, counted, precise_span, span};
@@ -18,19 +18,51 @@ struct Longest {
 pub(crate) fn judge(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
     // A real cluster's leaders are not visible.
     let leaderless_max = expect.leaderless_max.filter(|_| record.guest.is_none());
+    let key = ExpectationId::key;
     let mut list = vec![
-        records(Subject::Failed, "fails to send", expect.failed_max, record.failed_records),
-        records(Subject::Duplicated, "duplicates", expect.duplicated_max, record.duplicated_records),
-        records(Subject::OutOfOrder, "reorders", expect.out_of_order_max, record.out_of_order_records),
+        records(
+            key("failed_max"),
+            Subject::Failed,
+            "fails to send",
+            expect.failed_max,
+            record.failed_records,
+        ),
+        records(
+            key("duplicated_max"),
+            Subject::Duplicated,
+            "duplicates",
+            expect.duplicated_max,
+            record.duplicated_records,
+        ),
+        records(
+            key("out_of_order_max"),
+            Subject::OutOfOrder,
+            "reorders",
+            expect.out_of_order_max,
+            record.out_of_order_records,
+        ),
         read_again(expect.read_again_max, record),
-        time(Subject::LongestOutage, "the longest outage", expect.outage_max, outage(record)),
         time(
+            key("outage_max"),
+            Subject::LongestOutage,
+            "the longest outage",
+            expect.outage_max,
+            outage(record),
+        ),
+        time(
+            key("write_outage_max"),
             Subject::WriteOutage,
             "the longest wait of producers",
             expect.write_outage_max,
             write_outage(record),
         ),
-        time(Subject::Leaderless, "a partition's time without a leader", leaderless_max, leaderless(record)),
+        time(
+            key("leaderless_max"),
+            Subject::Leaderless,
+            "a partition's time without a leader",
+            leaderless_max,
+            leaderless(record),
+        ),
         producer_ids(expect.producer_ids_max, record),
     ];
 
@@ -38,10 +70,12 @@ pub(crate) fn judge(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
         let group = &expected.group;
         for found in record.pipelines.iter().filter(|found| found.group == *group) {
             let lost = Subject::PipelineLost { group: group.clone() };
-            list.push(records(lost, &format!("{group} loses"), expected.lost_max, found.lost));
+            let id = key("pipelines.lost_max").of(group);
+            list.push(records(id, lost, &format!("{group} loses"), expected.lost_max, found.lost));
 
             let duplicated = Subject::PipelineDuplicated { group: group.clone() };
             list.push(records(
+                key("pipelines.duplicated_max").of(group),
                 duplicated,
                 &format!("{group} duplicates"),
                 expected.duplicated_max,
@@ -52,10 +86,22 @@ pub(crate) fn judge(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
     list.into_iter().flatten().collect()
 }
 
-fn records(subject: Subject, verb: &str, max: Option<u64>, count: u64) -> Option<Expectation> {
+fn records(
+    id: ExpectationId,
+    subject: Subject,
+    verb: &str,
+    max: Option<u64>,
+    count: u64,
+) -> Option<Expectation> {
     let max = max?;
     let what = format!("{verb} at most {}", counted(max, "record"));
-    Some(Expectation { what, met: count <= max, found: counted(count, "record"), subject })
+    Some(Expectation {
+        id: id.bounded(max),
+        what,
+        met: count <= max,
+        found: counted(count, "record"),
+        subject,
+    })
 }
 
 /// Counts the records that queries processed again too, since their groups read those twice.
@@ -67,7 +113,8 @@ fn read_again(max: Option<u64>, record: &RunRecord) -> Option<Expectation> {
     // Only the reads of workloads can be traced.
     let subject =
         if by_queries == 0 || record.read_again_records > max { Subject::ReadAgain } else { Subject::Other };
-    let mut bound = records(subject, "reads again", Some(max), record.read_again_records + by_queries)?;
+    let id = ExpectationId::key("read_again_max");
+    let mut bound = records(id, subject, "reads again", Some(max), record.read_again_records + by_queries)?;
     bound.found.extend((by_queries > 0).then(|| format!(" ({} by queries)", count(by_queries))));
     Some(bound)
 }
@@ -77,6 +124,7 @@ fn producer_ids(max: Option<u64>, record: &RunRecord) -> Option<Expectation> {
     let max = max?;
     let most = record.producer_ids.iter().rev().max_by_key(|ids| ids.peak)?;
     Some(Expectation {
+        id: ExpectationId::key("producer_ids_max").bounded(max),
         what: format!("a broker remembers at most {}", counted(max, "producer id")),
         met: most.peak <= max,
         found: format!("{} ({})", most.peak, most.host),
@@ -84,7 +132,13 @@ fn producer_ids(max: Option<u64>, record: &RunRecord) -> Option<Expectation> {
     })
 }
 
-fn time(subject: Subject, name: &str, max: Option<Span>, longest: Option<Longest>) -> Option<Expectation> {
+fn time(
+    id: ExpectationId,
+    subject: Subject,
+    name: &str,
+    max: Option<Span>,
+    longest: Option<Longest>,
+) -> Option<Expectation> {
     let max = max?.0;
     let met = longest.as_ref().is_none_or(|longest| !longest.ongoing && longest.ns <= max);
     let found = match longest {
@@ -95,7 +149,13 @@ fn time(subject: Subject, name: &str, max: Option<Span>, longest: Option<Longest
         }
     };
     // Campaigns store `what`, so its spelling stays.
-    Some(Expectation { what: format!("{name} is at most {}", precise_span(max)), met, found, subject })
+    Some(Expectation {
+        id: id.bounded(max),
+        what: format!("{name} is at most {}", precise_span(max)),
+        met,
+        found,
+        subject,
+    })
 }
 
 fn outage(record: &RunRecord) -> Option<Longest> {

@@ -4,7 +4,7 @@ use trial_checkers::{Allowed, CauseKind, Checkers};
 use trial_metadata::BootstrapFeatures;
 use trial_metadata::feature::ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE as ELR_VERSION;
 use trial_node::{KafkaFault, Presence};
-use trial_run_record::{CauseRecord, Expectation, Note, Subject};
+use trial_run_record::{CauseRecord, Demand, Expectation, ExpectationId, Note, Subject};
 use trial_scenarios::Scenario;
 use trial_sorted::{Sort, SortedMap};
 use trial_text::format::counted;
@@ -90,15 +90,18 @@ pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<E
         });
 
         if let Some(what) = absence(scenario, fault, causes) {
-            Expectation { what, met: cause.is_none(), found, subject: Subject::Other }
+            let id = Demand::BugAbsent.id().of(name);
+            Expectation { id, what, met: cause.is_none(), found, subject: Subject::Other }
         } else if scenario.behavior().has(fault) {
             // A consumer that this fault kills is started again, and only rarely does its group then fail to form.
             let may_break_nothing =
                 fault.breaks().is_empty() || fault == KafkaFault::EarlyUpgradeKillsConsumer;
             let met = cause.is_some_and(|cause| cause.violations > 0 || may_break_nothing);
-            Expectation { what: format!("shows {name}"), met, found, subject: Subject::Harm }
+            let id = ExpectationId::key("shows").of(name);
+            Expectation { id, what: format!("shows {name}"), met, found, subject: Subject::Harm }
         } else {
             Expectation {
+                id: Demand::BugFixed.id().of(name),
                 what: format!("{name} is fixed"),
                 met: cause.is_none(),
                 found,

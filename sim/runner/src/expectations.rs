@@ -1,7 +1,7 @@
 //! Judges the parts of `[expect]` that need the judges' state, and demands that a run has done some work.
 
 use trial_checkers::Part;
-use trial_run_record::{Expectation, LostRecords, Outage, RunRecord, Subject};
+use trial_run_record::{Demand, Expectation, ExpectationId, LostRecords, Outage, RunRecord, Subject};
 use trial_scenarios::{Expect, ExpectedPipeline};
 use trial_text::format::{self, counted, span};
 use trial_workloads::Workload;
@@ -37,6 +37,7 @@ impl ClusterView<'_> {
         {
             let committed = record.transactions.committed;
             list.push(other(
+                Demand::Commits.id(),
                 "commits at least 1 transaction".to_owned(),
                 committed > 0,
                 counted(committed, "transaction"),
@@ -106,19 +107,33 @@ impl ClusterView<'_> {
             let must_write = needs_work
                 && !self.watch.checkers.missed_expired(group)
                 && !self.are_held_up(&|it| it.pipeline().is_some_and(|it| it.group == group));
-            for (min, what, count, subject) in [
+            for (key, min, what, count, subject) in [
                 (
+                    "pipelines.outputs_min",
                     min(|p| p.outputs_min).or(must_write.then_some(1)),
                     "writes at least",
                     found.outputs,
                     Subject::Other,
                 ),
-                (min(|p| p.lost_min), "loses at least", found.lost, Subject::Harm),
-                (min(|p| p.duplicated_min), "duplicates at least", found.duplicated, Subject::Harm),
+                ("pipelines.lost_min", min(|p| p.lost_min), "loses at least", found.lost, Subject::Harm),
+                (
+                    "pipelines.duplicated_min",
+                    min(|p| p.duplicated_min),
+                    "duplicates at least",
+                    found.duplicated,
+                    Subject::Harm,
+                ),
             ] {
                 list.extend(min.map(|min| {
                     let found = counted(count, "record");
-                    Expectation { what: format!("{group} {what} {min}"), met: count >= min, found, subject }
+                    let id = ExpectationId::key(key).of(group).bounded(min);
+                    Expectation {
+                        id,
+                        what: format!("{group} {what} {min}"),
+                        met: count >= min,
+                        found,
+                        subject,
+                    }
                 }));
             }
         }
@@ -128,6 +143,7 @@ impl ClusterView<'_> {
     fn of_harm(&self, record: &RunRecord) -> Vec<Expectation> {
         let expect = &self.watch.scenario.expect;
         let lost = expect.lost_max.map(|max| Expectation {
+            id: ExpectationId::key("lost_max").bounded(max),
             what: format!("loses at most {max} acknowledged records"),
             met: record.lost_records <= max,
             found: named(&record.lost),
@@ -138,6 +154,7 @@ impl ClusterView<'_> {
         let p99 = record.latency_ns.produce.p99;
         let limit = expect.p99_ms_max.filter(|_| self.run.abilities.models_costs || record.guest.is_some());
         let latency = limit.map(|limit| Expectation {
+            id: ExpectationId::key("p99_ms_max").bounded(limit.0),
             what: format!("produce p99 is at most {} ms", limit.0 as f64 / 1e6),
             met: p99 <= limit.0,
             found: span(p99),
@@ -169,18 +186,25 @@ impl AnyRun {
                 .filter_map(|it| it.checkers.counts().get(property.as_str()).copied())
                 .sum();
             let met = record.violations.iter().any(|violation| &violation.property == property);
-            list.push(harm(format!("{property} is violated"), met, counted(count, "time")));
+            let id = ExpectationId::key("violations").of(property);
+            list.push(harm(id, format!("{property} is violated"), met, counted(count, "time")));
         }
 
         if scenario.nemesis.is_some() && !self.has_attacked() && scenario.must_survive().is_none() {
             let found = "none of the kinds that this seed picked fits the cluster, engine and duration";
-            list.push(other("the nemesis injects a fault".to_owned(), false, found.to_owned()));
+            list.push(other(
+                Demand::NemesisStrikes.id(),
+                "the nemesis injects a fault".to_owned(),
+                false,
+                found.to_owned(),
+            ));
         }
 
         for kind in &scenario.expect.reached {
             let met = watch.clusters.iter().any(|it| it.reached.contains(kind.as_str()));
             let found = if met { "reached" } else { "never happened after load began" };
-            list.push(other(format!("reaches {kind}"), met, found.to_owned()));
+            let id = ExpectationId::key("reached").of(kind);
+            list.push(other(id, format!("reaches {kind}"), met, found.to_owned()));
         }
         list
     }
@@ -188,6 +212,7 @@ impl AnyRun {
 
 fn acked(min: u64, record: &RunRecord) -> Option<Expectation> {
     (min > 0).then(|| Expectation {
+        id: ExpectationId::key("acked_min").bounded(min),
         what: format!("acknowledges at least {min} {}", if min == 1 { "record" } else { "records" }),
         met: record.acked_records >= min,
         found: counted(record.acked_records, "record"),
@@ -198,18 +223,24 @@ fn acked(min: u64, record: &RunRecord) -> Option<Expectation> {
 fn failed(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
     let judge = |(error, min): (&String, &u64)| {
         let failed = record.failures.get(error).copied().unwrap_or(0);
-        harm(format!("at least {min} records fail with {error}"), failed >= *min, counted(failed, "record"))
+        let id = ExpectationId::key("failed_min").of(error).bounded(*min);
+        harm(
+            id,
+            format!("at least {min} records fail with {error}"),
+            failed >= *min,
+            counted(failed, "record"),
+        )
     };
     expect.failed_min.iter().map(judge).collect()
 }
 
 /// Makes an expectation that `why` has no inquiry for.
-fn other(what: String, met: bool, found: String) -> Expectation {
-    Expectation { what, met, found, subject: Subject::Other }
+fn other(id: ExpectationId, what: String, met: bool, found: String) -> Expectation {
+    Expectation { id, what, met, found, subject: Subject::Other }
 }
 
-fn harm(what: String, met: bool, found: String) -> Expectation {
-    Expectation { what, met, found, subject: Subject::Harm }
+fn harm(id: ExpectationId, what: String, met: bool, found: String) -> Expectation {
+    Expectation { id, what, met, found, subject: Subject::Harm }
 }
 
 /// Describes the lost records.

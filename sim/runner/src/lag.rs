@@ -9,7 +9,8 @@ use trial_node::{Offset, Span, Time, TopicPartition};
 use trial_observer::Member;
 use trial_observer::lag::{Reading, UNBOUNDED};
 use trial_run_record::{
-    Expectation, GroupFigures, GroupLag, LagBound, ReservationKind, RunRecord, ShareGroupRecord, Subject,
+    Expectation, ExpectationId, GroupFigures, GroupLag, LagBound, ReservationKind, RunRecord,
+    ShareGroupRecord, Subject,
 };
 use trial_service_api::GroupProgress;
 use trial_sorted::{SortedMap, SortedSet};
@@ -195,6 +196,7 @@ impl ClusterView<'_> {
             if scenario.expect.falls_behind.contains(&whom) && self.got_no_records(&whom) {
                 let what = format!("{} falls behind", GroupFigures::name_of(&whom));
                 record.expectations.push(Expectation {
+                    id: ExpectationId::key("falls_behind").of(&whom),
                     what,
                     met: false,
                     found: why.to_owned(),
@@ -270,8 +272,9 @@ fn is_left_waiting(lag: &GroupLag) -> bool {
 fn expectation(lag: &GroupLag) -> Expectation {
     let GroupLag { name, bound, expected, .. } = lag;
     let peak = lag.peak();
-    let relation = if *expected { "exceeds" } else { "is at most" };
+    let (key, relation) = if *expected { ("falls_behind", "exceeds") } else { ("lag_max", "is at most") };
     Expectation {
+        id: ExpectationId::key(key).of(name).bounded(bound.limit()),
         what: format!("the lag of {name} {relation} {}", bound.amount(bound.limit())),
         met: lag.breach().is_some() == *expected,
         found: match bound.figure(&peak) {

@@ -7,9 +7,9 @@ use trial_node::view::BrokerView;
 use trial_node::{DiskError, Offset, Time};
 use trial_observer::{ClusterWatch, Member};
 use trial_run_record::{
-    ClusterRecord, CompressionFigures, Expectation, ExpectedHarm, FaultSpan, LostRecords, PipelineRecord,
-    ProducerIds, Restarts, RunRecord, SCHEMA, Subject, Verdict, ViolationCount, ViolationFacts,
-    ViolationRecord,
+    ClusterRecord, CompressionFigures, Demand, Expectation, ExpectedHarm, FaultSpan, LostRecords,
+    PipelineRecord, ProducerIds, Restarts, RunRecord, SCHEMA, Subject, Verdict, ViolationCount,
+    ViolationFacts, ViolationRecord,
 };
 use trial_scenarios::Expect;
 use trial_service_api::Service;
@@ -93,6 +93,9 @@ impl AnyRun {
                 let properties = service.manifest.properties.iter().map(|it| it.property.name().to_owned());
                 let bounds = findings.expectations.iter().map(|it| it.what.clone());
                 record.between_clusters.extend(properties.chain(bounds));
+                record
+                    .expectations_between_clusters
+                    .extend(findings.expectations.iter().map(|it| it.id.clone()));
             }
             expectations.extend(findings.expectations);
             remarks.extend(findings.remarks);
@@ -348,6 +351,7 @@ fn end_at_loss(record: &mut RunRecord) {
 fn cut_short(record: &mut RunRecord, reason: OutOfMemory) {
     let found = format!("at {}, {reason}", Time(record.simulated_ns).in_words());
     record.expectations = vec![Expectation {
+        id: Demand::FitsInMemory.id(),
         what: "the run fits in memory".to_owned(),
         met: false,
         found,

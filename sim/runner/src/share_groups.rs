@@ -5,7 +5,7 @@ use trial_impact::LoadFigures;
 use trial_node::view::BrokerView;
 use trial_node::{Offset, Pending, Symptom, Time, TopicPartition};
 use trial_run_record::{
-    Distribution, Expectation, Mishandled, Mishandling, RunRecord, ShareGroupRecord, Subject,
+    Distribution, Expectation, ExpectationId, Mishandled, Mishandling, RunRecord, ShareGroupRecord, Subject,
 };
 use trial_scenarios::{Expect, Scenario};
 use trial_sorted::SortedSet;
@@ -84,8 +84,9 @@ pub(crate) fn bounds(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
             |way| Subject::Service { parts: vec![ShareGroupRecord::name_of(group)], ways: vec![way] };
         let idle = (found.idle_hundredths, found.idle_in_words());
         let figures = [
-            ("accepted records", it.accepted_min, None, whole(found.accepted), Subject::Other),
+            ("accepted", "accepted records", it.accepted_min, None, whole(found.accepted), Subject::Other),
             (
+                "exhausted",
                 "exhausted records",
                 it.exhausted_min,
                 it.exhausted_max,
@@ -93,20 +94,30 @@ pub(crate) fn bounds(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
                 of_group(Mishandling::Dropped),
             ),
             (
+                "redelivered",
                 "redeliveries",
                 it.redelivered_min,
                 it.redelivered_max,
                 whole(found.redelivered),
                 of_group(Mishandling::Repeated),
             ),
-            ("dead letters", it.dead_letters_min, None, whole(found.dead_letters), Subject::Other),
-            ("idle workers", it.idle_workers_min, it.idle_workers_max, idle, Subject::Other),
+            (
+                "dead_letters",
+                "dead letters",
+                it.dead_letters_min,
+                None,
+                whole(found.dead_letters),
+                Subject::Other,
+            ),
+            ("idle_workers", "idle workers", it.idle_workers_min, it.idle_workers_max, idle, Subject::Other),
         ];
 
-        for (name, min, max, (hundredths, found), excess) in figures {
-            let min = min.map(|min| ("least", min, hundredths >= min.saturating_mul(100), Subject::Other));
-            let max = max.map(|max| ("most", max, hundredths <= max.saturating_mul(100), excess));
-            list.extend(min.into_iter().chain(max).map(|(side, bound, met, subject)| Expectation {
+        for (key, name, min, max, (hundredths, found), excess) in figures {
+            let min =
+                min.map(|min| ("min", "least", min, hundredths >= min.saturating_mul(100), Subject::Other));
+            let max = max.map(|max| ("max", "most", max, hundredths <= max.saturating_mul(100), excess));
+            list.extend(min.into_iter().chain(max).map(|(end, side, bound, met, subject)| Expectation {
+                id: ExpectationId::key(&format!("share_groups.{key}_{end}")).of(group).bounded(bound),
                 what: format!("{group} has at {side} {bound} {name}"),
                 met,
                 found: found.clone(),

@@ -33,7 +33,7 @@ pub enum Survive {
 }
 
 /// A kind of harm to records, from the gravest on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum HarmKind {
     /// An expected output is missing.
     Lost,

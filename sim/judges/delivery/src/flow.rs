@@ -8,7 +8,7 @@ mod tests;
 
 use trial_node::Property;
 use trial_run_record::promise::{Damage, HarmKind, Recovery, Stage, Terms, Weakness};
-use trial_run_record::{Expectation, Subject};
+use trial_run_record::{Demand, Expectation, ExpectationId, Subject};
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, span};
 
@@ -113,7 +113,8 @@ impl Flow {
         if judgement.ends.is_empty() {
             let (what, found) =
                 ("records get through".to_owned(), "nothing with a promise writes or reads".to_owned());
-            judgement.claims.push((0, Expectation { what, met: false, found, subject: Subject::Other }));
+            let id = Demand::Delivers.id();
+            judgement.claims.push((0, Expectation { id, what, met: false, found, subject: Subject::Other }));
         }
         judgement
     }
@@ -197,7 +198,7 @@ impl Flow {
                     judgement.weaknesses.extend(Vec::from_iter(new.cloned()));
                 }
             }
-            judgement.add(claim, &self.stages[end], first, "none".to_owned());
+            judgement.add(Demand::NoHarm(harm).id(), claim, &self.stages[end], first, "none".to_owned());
         }
 
         for PlacedStage { stage, .. } in self.stages_to(end, HarmKind::Lost) {
@@ -219,7 +220,13 @@ impl Flow {
         });
 
         let end = &self.stages[end];
-        judgement.add("records get through", end, idle, counted(end.stage.delivered, "record"));
+        judgement.add(
+            Demand::Delivers.id(),
+            "records get through",
+            end,
+            idle,
+            counted(end.stage.delivered, "record"),
+        );
     }
 
     fn judge_waits(&self, end: usize, terms: Terms, faults: &Disturbances, judgement: &mut Judgement) {
@@ -236,7 +243,13 @@ impl Flow {
                 subject: if by.stage.is_origin { Subject::WriteOutage } else { Subject::LongestOutage },
             })
         });
-        judgement.add("writes continue", &self.stages[end], stopped, "no standstill".to_owned());
+        judgement.add(
+            Demand::WritesContinue.id(),
+            "writes continue",
+            &self.stages[end],
+            stopped,
+            "no standstill".to_owned(),
+        );
 
         let Some((ns, by)) =
             way().map(|it| (faults.recovery_ns(&it.stage.waits), it)).max_by_key(|(ns, _)| *ns)
@@ -250,6 +263,7 @@ impl Flow {
             let what = format!("kept a record waiting for {} after a fault", span(ns));
             let slow = (ns > max.0).then_some(Breach { by, what, subject: Subject::LongestOutage });
             judgement.add(
+                Demand::Recovers.id().bounded(max.0),
                 &format!("recovery takes at most {}", max.in_words()),
                 &self.stages[end],
                 slow,
@@ -281,18 +295,26 @@ impl Judgement {
     }
 
     /// Adds a claim about the way to `end`. Stages with one name share it, and their first breach counts.
-    fn add(&mut self, claim: &str, end: &PlacedStage, breach: Option<Breach<'_>>, found: String) {
+    fn add(
+        &mut self,
+        id: ExpectationId,
+        claim: &str,
+        end: &PlacedStage,
+        breach: Option<Breach<'_>>,
+        found: String,
+    ) {
+        let id = id.of(&end.stage.name);
         let what = format!("{claim} on the way to {}", end.stage.name);
-        if self.claims.iter().any(|(_, known)| known.what == what && (!known.met || breach.is_none())) {
+        if self.claims.iter().any(|(_, known)| known.id == id && (!known.met || breach.is_none())) {
             return;
         }
 
-        self.claims.retain(|(_, known)| known.what != what);
+        self.claims.retain(|(_, known)| known.id != id);
         self.claims.push(match breach {
-            None => (end.cluster, Expectation { what, met: true, found, subject: Subject::Promise }),
+            None => (end.cluster, Expectation { id, what, met: true, found, subject: Subject::Promise }),
             Some(Breach { by, what: deed, subject }) => (
                 by.cluster,
-                Expectation { what, met: false, found: format!("{} {deed}", by.stage.name), subject },
+                Expectation { id, what, met: false, found: format!("{} {deed}", by.stage.name), subject },
             ),
         });
     }

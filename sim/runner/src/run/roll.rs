@@ -8,7 +8,7 @@ use trial_node::view::BrokerView;
 use trial_node::{Offset, Span, Time};
 use trial_observer::{Member, MemberConfig};
 use trial_run_record::{
-    Account, ChainStep, ClientPeriod, Expectation, Reservation, ReservationKind, RunRecord, Subject,
+    Account, ChainStep, ClientPeriod, Demand, Expectation, Reservation, ReservationKind, RunRecord, Subject,
 };
 use trial_scenarios::admin::{RollEntry, RollWait};
 use trial_scenarios::plan::broker_names;
@@ -264,13 +264,18 @@ impl AnyRun {
             let found = match &roll.stage {
                 Stage::Finished => format!("it finished at {ended}"),
                 Stage::Stuck(holdup) => {
-                    record.accounts.push(self.account_of(roll, holdup, &what));
                     format!("it gave up at {ended}, after {progress}: {}", holdup.what)
                 }
                 _ => format!("the run ended after {progress}"),
             };
             let met = matches!(roll.stage, Stage::Finished);
-            record.expectations.push(Expectation { what, met, found, subject: Subject::Other });
+            let id = Demand::RollFinishes.id().of(roll.at.0);
+            let expectation = Expectation { id, what, met, found, subject: Subject::Other };
+
+            if let Stage::Stuck(holdup) = &roll.stage {
+                record.accounts.push(self.account_of(roll, holdup, &expectation));
+            }
+            record.expectations.push(expectation);
         }
     }
 
@@ -312,7 +317,7 @@ impl AnyRun {
         })
     }
 
-    fn account_of(&self, roll: &Roll, holdup: &Holdup, expectation: &str) -> Account {
+    fn account_of(&self, roll: &Roll, holdup: &Holdup, expectation: &Expectation) -> Account {
         let at_ns = roll.since.0;
         let waited = roll.timeout.in_words();
         let what = format!(
@@ -322,7 +327,8 @@ impl AnyRun {
         );
         let host = self.world.name(holdup.host).to_owned();
         Account {
-            property: expectation.to_owned(),
+            property: expectation.what.clone(),
+            expectation: Some(expectation.id.clone()),
             at_ns,
             steps: vec![ChainStep { at_ns, what }],
             settings: Vec::new(),

@@ -14,7 +14,7 @@ use trial_node::{
     ServiceProperty, Signal, Symptom, Time,
 };
 use trial_run_record::layout::{Block, Section, Summary};
-use trial_run_record::{Expectation, Presentation, ServiceRecord, Subject};
+use trial_run_record::{Expectation, ExpectationId, Presentation, ServiceRecord, Subject};
 use trial_service_api::{
     CauseScope, Deployment, Findings, HttpPort, Inventory, Manifest, Problem, Process, RunView, ScenarioView,
     Service, ServiceHost, ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
@@ -265,6 +265,7 @@ impl Watcher for CounterWatcher {
         let answered = (self.seen.len() + self.repeated.len()) as u64;
         let expectations =
             self.deployment.expected.iter().map(|ExpectedCounter { answered_min }| Expectation {
+                id: ExpectationId::key("counters.answered_min").bounded(*answered_min),
                 what: format!("counters answer at least {answered_min} times"),
                 met: answered >= *answered_min,
                 found: format!("{answered} times"),

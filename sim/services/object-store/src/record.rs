@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_run_record::layout::{Block, Section, Summary};
-use trial_run_record::{Expectation, Presentation, Subject, Work};
+use trial_run_record::{Expectation, ExpectationId, Presentation, Subject, Work};
 use trial_text::format::{bytes, counted};
 
 use crate::table::ExpectedStore;
@@ -34,13 +34,14 @@ pub struct StoreRecord {
 impl StoreRecord {
     pub(crate) fn judge(&self, expected: &ExpectedStore) -> impl Iterator<Item = Expectation> + use<> {
         let bounds = [
-            (expected.uploaded_min, true, self.uploaded, "gets at least", "segment"),
-            (expected.reads_min, true, self.gets, "serves at least", "read"),
-            (expected.segments_max, false, self.segments, "keeps at most", "segment"),
+            ("uploaded_min", expected.uploaded_min, true, self.uploaded, "gets at least", "segment"),
+            ("reads_min", expected.reads_min, true, self.gets, "serves at least", "read"),
+            ("segments_max", expected.segments_max, false, self.segments, "keeps at most", "segment"),
         ];
-        bounds.into_iter().filter_map(|(bound, is_lower, found, claim, noun)| {
+        bounds.into_iter().filter_map(|(key, bound, is_lower, found, claim, noun)| {
             let bound = bound?;
             Some(Expectation {
+                id: ExpectationId::key(&format!("object_store.{key}")).bounded(bound),
                 what: format!("the object store {claim} {}", counted(bound, noun)),
                 met: if is_lower { found >= bound } else { found <= bound },
                 found: counted(found, noun),

@@ -51,6 +51,7 @@ pub(crate) fn execute(
         let (again, _) = run(job, repeat, build, progress)?;
         record.why = again.record.why.filter(|_| again.record.trace_hash == record.trace_hash);
         output.json = json_line(&record);
+        output.typed = record.typed_facts();
     }
     Ok(output)
 }

@@ -8,7 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Property, Symptom};
-use trial_reports::{Chain, RunRecord, ViolationRecord};
+use trial_reports::{Chain, NamedExpectation, RunRecord, ViolationRecord};
 use trial_runner::RunError;
 use trial_sorted::SortedSet;
 use trial_world::WorldError;
@@ -37,7 +37,7 @@ pub enum RunFailure {
     /// This expectation is not met.
     ///
     /// Its sentence is only ever compared as a whole.
-    Expectation(String),
+    Expectation(#[cfg_attr(feature = "schemars", schemars(with = "String"))] NamedExpectation),
     /// The run crashed, at this place or for this reason.
     Crash(#[serde(deserialize_with = "label::read_crash")] String),
     /// The run made no progress.
@@ -108,7 +108,7 @@ impl RunFailure {
         let (explained, unexplained): (Vec<_>, Vec<_>) =
             record.violations.iter().filter(|v| !v.expected).partition(|v| v.cause.is_some());
         let unmet = record.expectations.iter().filter(|expectation| !expectation.met);
-        let unmet = unmet.map(|e| (RunFailure::Expectation(e.what.clone()), e.found.clone()));
+        let unmet = unmet.map(|e| (RunFailure::Expectation(e.named()), e.found.clone()));
         unexplained.into_iter().chain(explained).map(RunFailure::of_violation).chain(unmet).collect()
     }
 
@@ -164,7 +164,11 @@ impl RunFailure {
     }
 
     pub(crate) fn is_explained_by(&self, chain: &Chain) -> bool {
-        matches!(self, RunFailure::Violation { property: name, .. } | RunFailure::Expectation(name) if chain.explains.contains(name))
+        match self {
+            RunFailure::Violation { property, .. } => chain.explains.contains(property),
+            RunFailure::Expectation(unmet) => unmet.is_explained_by(chain),
+            RunFailure::Crash(_) | RunFailure::Hang => false,
+        }
     }
 
     /// Lists the settings that set this failure apart from others of its kind: a power failure that loses records
@@ -210,7 +214,7 @@ impl fmt::Display for RunFailure {
                 write!(f, "{property} ({})", label::of_symptom(*symptom))
             }
             RunFailure::Violation { property, .. } => f.write_str(property),
-            RunFailure::Expectation(what) => write!(f, "not met: {what}"),
+            RunFailure::Expectation(unmet) => write!(f, "not met: {}", unmet.what),
             RunFailure::Crash(what) => write!(f, "crash: {what}"),
             RunFailure::Hang => f.write_str("hang"),
         }

@@ -65,12 +65,12 @@ impl Experiment {
 
     /// Returns true if a real run checks this expectation, if it is one. It does not demand that something happens.
     pub fn checks(&self, failure: &Failure) -> Result<bool, RealError> {
-        let Failure::Unmet(what) = failure else { return Ok(true) };
+        let Failure::Unmet(unmet) = failure else { return Ok(true) };
         let mut scenario = self.scenario.clone();
         verdict::lift_demands(&mut scenario.expect);
         let mut run = Run::new(scenario, self.options.clone())?;
         run.demands_violations = false;
-        Ok(run.finish(&mut |_| ())?.record.expectations.iter().any(|it| it.what == *what))
+        Ok(run.finish(&mut |_| ())?.record.expectations.iter().any(|it| it.id == unmet.id))
     }
 
     /// The simulated runs, the one with the real run's seed first.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use trial_node::{Property, Symptom};
-use trial_run_record::{RunRecord, Subject, Verdict, ViolationRecord};
+use trial_run_record::{NamedExpectation, RunRecord, Subject, Verdict, ViolationRecord};
 use trial_sorted::Sort;
 
 /// One way in which a run failed.
@@ -19,7 +19,7 @@ pub enum Failure {
         topic: Option<String>,
     },
     /// It did not meet this expectation.
-    Unmet(String),
+    Unmet(NamedExpectation),
 }
 
 impl Failure {
@@ -37,10 +37,8 @@ impl Failure {
         unmet.stable_sort_by_key(|it| matches!(it.subject, Subject::Acked | Subject::Harm | Subject::Other));
 
         let mut all = Vec::new();
-        for failure in violations
-            .into_iter()
-            .map(Failure::of)
-            .chain(unmet.iter().map(|it| Failure::Unmet(it.what.clone())))
+        for failure in
+            violations.into_iter().map(Failure::of).chain(unmet.iter().map(|it| Failure::Unmet(it.named())))
         {
             if !all.contains(&failure) {
                 all.push(failure);
@@ -53,7 +51,7 @@ impl Failure {
     pub fn is_in(&self, record: &RunRecord) -> bool {
         match self {
             Failure::Violation { .. } => record.violations.iter().any(|it| Failure::of(it) == *self),
-            Failure::Unmet(what) => record.expectations.iter().any(|it| !it.met && it.what == *what),
+            Failure::Unmet(unmet) => record.expectations.iter().any(|it| !it.met && it.id == unmet.id),
         }
     }
 
@@ -110,7 +108,7 @@ impl fmt::Display for Failure {
                 write!(f, "a violation of {property} in {topic}")
             }
             Failure::Violation { property, .. } => write!(f, "a violation of {property}"),
-            Failure::Unmet(what) => write!(f, "the unmet expectation \"{what}\""),
+            Failure::Unmet(unmet) => write!(f, "the unmet expectation \"{}\"", unmet.what),
         }
     }
 }

@@ -7,7 +7,9 @@
 use trial_node::{CauseKind, Property};
 use trial_real_brokers::{ClusterStatus, Launcher};
 use trial_run_record::ReservationKind::{FaultMissed, KnownDifference, NotJudged};
-use trial_run_record::{Expectation, Outcome, RealRecord, RunRecord, Subject, Verdict, ViolationRecord};
+use trial_run_record::{
+    Demand, Expectation, Outcome, RealRecord, RunRecord, Subject, Verdict, ViolationRecord,
+};
 use trial_scenarios::Expect;
 use trial_sorted::SortedSet;
 use trial_text::format::listed;
@@ -143,9 +145,9 @@ fn match_causes(simulated: &[&RunRecord], record: &mut RunRecord) -> Vec<String>
         record.remarks.push(remark);
 
         // A run with a known cause need not have done any work.
-        record.expectations.retain(|it| {
-            simulated.iter().any(|run| run.expectations.iter().any(|other| other.what == it.what))
-        });
+        record
+            .expectations
+            .retain(|it| simulated.iter().any(|run| run.expectations.iter().any(|other| other.id == it.id)));
     }
     shown
 }
@@ -191,7 +193,8 @@ fn upgraded(release: &str, status: &ClusterStatus) -> Expectation {
         None => "the roll did not finish".to_owned(),
     };
     let what = format!("every server runs {release}, with its features");
-    Expectation { what, met: matches!(status.features, Some(Ok(_))), found, subject: Subject::Other }
+    let id = Demand::Upgrades.id().of(release);
+    Expectation { id, what, met: matches!(status.features, Some(Ok(_))), found, subject: Subject::Other }
 }
 
 /// A slow machine can cause outages, and the harm that settings allow an outage to do. It does not excuse a broken

@@ -5,7 +5,7 @@ use std::time::Duration;
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_remote_cluster::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Refusal, Remote};
-use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
+use trial_reports::{Demand, Expectation, FaultSpan, RunRecord, Verdict};
 use trial_sockets::engine::Driver;
 use trial_sorted::SortedMap;
 use trial_world::{ClusterId, Engine, HostId, Ignore, Observer, Platform};
@@ -481,14 +481,20 @@ impl GuestRun<'_> {
                     format!("{}{more}", shortened(first))
                 }
             };
-            expect(&mut record, "every fault command exits with code 0", failed.is_empty(), found);
+            expect(
+                &mut record,
+                Demand::FaultCommandsSucceed,
+                "every fault command exits with code 0",
+                failed.is_empty(),
+                found,
+            );
         }
         if let Some(why) = unfinished {
-            expect(&mut record, "the clients finish their work", false, why);
+            expect(&mut record, Demand::ClientsFinish, "the clients finish their work", false, why);
         }
         if broken_off {
             let found = format!("interrupted; the planned duration was {planned}");
-            expect(&mut record, "the run completes", false, found);
+            expect(&mut record, Demand::Completes, "the run completes", false, found);
         }
 
         Ok(Finished {
@@ -504,8 +510,14 @@ impl GuestRun<'_> {
     }
 }
 
-fn expect(record: &mut RunRecord, what: &str, met: bool, found: String) {
-    record.expectations.push(Expectation { what: what.to_owned(), met, found, subject: Default::default() });
+fn expect(record: &mut RunRecord, demand: Demand, what: &str, met: bool, found: String) {
+    record.expectations.push(Expectation {
+        id: demand.id(),
+        what: what.to_owned(),
+        met,
+        found,
+        subject: Default::default(),
+    });
     if !met {
         record.verdict = Verdict::Fail;
     }

@@ -11,7 +11,7 @@
 use std::rc::Rc;
 
 use trial_run_record::{
-    CauseRole, Cure, CutShort, ReservationKind, RunEdit, RunRecord, Subject, SuspectKind,
+    CauseRole, Cure, CutShort, ExpectationId, ReservationKind, RunEdit, RunRecord, Subject, SuspectKind,
 };
 use trial_sorted::Sort;
 
@@ -422,8 +422,8 @@ impl Search<'_, '_> {
 /// Returns true if records are harmed in a way that the promise forbids, and were not before. Skipping every record
 /// that stops a connector is no fix.
 fn breaks_promise(before: &RunRecord, after: &RunRecord) -> bool {
-    let was_kept = |claim: &str| {
-        before.expectations.iter().any(|it| it.met && it.subject == Subject::Promise && it.what == claim)
+    let was_kept = |claim: &ExpectationId| {
+        before.expectations.iter().any(|it| it.met && it.subject == Subject::Promise && it.id == *claim)
     };
 
     // A longer wait is reported as the cost of a fix.
@@ -431,7 +431,7 @@ fn breaks_promise(before: &RunRecord, after: &RunRecord) -> bool {
         .expectations
         .iter()
         .filter(|it| !it.met && !matches!(it.subject, Subject::LongestOutage | Subject::WriteOutage));
-    broken.any(|it| was_kept(&it.what))
+    broken.any(|it| was_kept(&it.id))
 }
 
 /// Returns true if a fault's request no longer comes.

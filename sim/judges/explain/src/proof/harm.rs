@@ -3,7 +3,8 @@
 use trial_node::kafka_fault::LOSS;
 use trial_node::{Property, Symptom};
 use trial_run_record::{
-    Chain, Expectation, GroupLag, Outage, OutageKind, RunRecord, Subject, Trouble, ViolationRecord,
+    Chain, Expectation, ExpectationId, GroupLag, Outage, OutageKind, RunRecord, Subject, Trouble,
+    ViolationRecord,
 };
 use trial_text::format::{counted, span};
 
@@ -19,6 +20,8 @@ pub(super) struct Harm<'a> {
     trouble: Trouble,
     /// The properties whose violations the chain explains.
     properties: &'a [String],
+    /// The expectations that the chain explains.
+    expectations: &'a [ExpectationId],
     original: &'a RunRecord,
     /// The partitions that were out, for an outage of some.
     partitions: Vec<String>,
@@ -55,6 +58,7 @@ impl<'a> Harm<'a> {
         let harm = Harm {
             trouble,
             properties: &chain.explains,
+            expectations: &chain.expectations,
             original,
             partitions,
             is_local: true,
@@ -165,9 +169,9 @@ impl<'a> Harm<'a> {
                 records.max(is_violated.into())
             }
 
-            Trouble::Unmet { what } => {
+            Trouble::Unmet { .. } => {
                 // An expectation that a change has made lapse is not met.
-                let found = run.expectations.iter().find(|it| it.what == *what).or(self.expectation());
+                let found = self.expectation_in(run).or(self.expectation_in(self.original));
                 let size =
                     found.filter(|it| !it.met).map_or(0, |expectation| figure(expectation, run).max(1));
                 size + if self.subject() == Some(&Subject::Failed) { self.still_waiting(run) } else { 0 }
@@ -274,7 +278,7 @@ impl<'a> Harm<'a> {
         // A lag has its own measure, and a cure rightly fails the expectation that the group falls behind.
         let mut expectations = run.expectations.iter().filter(|_| self.lag(run).is_none());
         run.violations.iter().any(|it| !it.expected && is_same(it))
-            || expectations.any(|it| !it.met && self.properties.contains(&it.what))
+            || expectations.any(|it| !it.met && self.expectations.contains(&it.id))
     }
 
     /// Describes a size, or returns `None` for a harm that has none.
@@ -338,13 +342,14 @@ impl<'a> Harm<'a> {
         self.properties.iter().filter(|_| self.is_violation()).filter_map(|name| Property::named(name))
     }
 
-    fn expectation(&self) -> Option<&'a Expectation> {
-        let Trouble::Unmet { what } = &self.trouble else { return None };
-        self.original.expectations.iter().find(|it| it.what == *what)
+    fn expectation_in<'r>(&self, run: &'r RunRecord) -> Option<&'r Expectation> {
+        let Trouble::Unmet { .. } = &self.trouble else { return None };
+        let id = self.expectations.first()?;
+        run.expectations.iter().find(|it| it.id == *id)
     }
 
     fn subject(&self) -> Option<&'a Subject> {
-        self.expectation().map(|it| &it.subject)
+        self.expectation_in(self.original).map(|it| &it.subject)
     }
 
     /// Returns the whole length of the longest period near the harm's own, so that a wait which only moves stays.

@@ -25,7 +25,7 @@ pub(super) fn suspects(scenario: &Scenario) -> Vec<Suspect> {
 
 /// Suspects each join of a stream with a table, if the chain is about a query's results.
 pub(super) fn late_tables(cluster: &Scenario, record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
-    let mut unmet = record.expectations.iter().filter(|it| chain.explains.contains(&it.what));
+    let mut unmet = record.expectations.iter().filter(|it| chain.expectations.contains(&it.id));
     if !unmet.any(|it| matches!(it.subject, Subject::Service { .. })) {
         return Vec::new();
     }

@@ -5,8 +5,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use trial_node::{DecisionEffect, Pending, Property, Symptom};
 use trial_run_record::{
-    Blame, CauseRole, DecidedSetting, Expectation, FaultSpan, FaultWeight, Proof, RunEdit, Subject, Timeline,
-    Trouble, ViolationFacts, ViolationRecord,
+    Blame, CauseRole, DecidedSetting, Expectation, ExpectationId, FaultSpan, FaultWeight, Proof, RunEdit,
+    Subject, Timeline, Trouble, ViolationFacts, ViolationRecord,
 };
 
 use super::*;
@@ -38,6 +38,7 @@ impl MadeUp<'_> {
         let (lost_records, failed_records) =
             if self.trouble == Trouble::Failed { (0, harmed) } else { (harmed, 0) };
         let bound = Expectation {
+            id: ExpectationId::key("lost_max"),
             what: NOTHING_LOST.to_owned(),
             met: harmed == 0,
             found: String::new(),
@@ -59,6 +60,7 @@ impl MadeUp<'_> {
         let chain = Chain {
             harm: "It went wrong".to_owned(),
             trouble: Some(self.trouble.clone()),
+            expectations: vec![ExpectationId::key("lost_max")],
             began_ns: Some(25 * SECOND),
             settings: vec![setting.to_owned()],
             blames: vec![Blame {

@@ -1,7 +1,7 @@
 //! Explains why a group's lag went above its bound.
 
 use trial_node::Time;
-use trial_run_record::{Chain, GroupLag, LagSample, Outage, OutageKind, Subject, Trouble};
+use trial_run_record::{Chain, Expectation, GroupLag, LagSample, Outage, OutageKind, Subject, Trouble};
 use trial_text::format::{count, counted, span};
 
 use super::facts::Facts;
@@ -12,17 +12,21 @@ use crate::describe::when;
 const CALM_SHARE: u64 = 10;
 
 impl<'a> Facts<'a> {
-    /// Explains the lag of a group for the expectation `what`, if it went above its bound.
-    pub(super) fn lag(&'a self, group: &str, what: &str) -> Option<Chain> {
+    /// Explains the lag of a group for an expectation, if it went above its bound.
+    pub(super) fn lag(&'a self, group: &str, expectation: &Expectation) -> Option<Chain> {
         let lag = self.record.lags.iter().find(|lag| lag.group == group)?;
         let chain = self.chain(|inquiry| inquiry.lag(lag))?;
-        Some(Chain { explains: vec![what.to_owned()], ..chain })
+        Some(Chain {
+            explains: vec![expectation.what.clone()],
+            expectations: vec![expectation.id.clone()],
+            ..chain
+        })
     }
 
     /// Explains the groups that fell behind as `expect.falls_behind` demands.
     pub(super) fn expected_lags(&'a self) -> impl Iterator<Item = Chain> {
         self.record.expectations.iter().filter(|it| it.met).filter_map(|it| match &it.subject {
-            Subject::Lag { group } => self.lag(group, &it.what),
+            Subject::Lag { group } => self.lag(group, it),
             _ => None,
         })
     }

@@ -205,7 +205,7 @@ impl<'a> Facts<'a> {
     }
 
     fn unmet(&'a self, record: &'a RunRecord, expectation: &'a Expectation) -> Chain {
-        let Expectation { what, found, subject, .. } = expectation;
+        let Expectation { id, what, found, subject, .. } = expectation;
         let outage_of =
             |name: &str| self.longest_outage(record, Some(self.roster.find_partition(name).ok()?), None);
 
@@ -244,13 +244,13 @@ impl<'a> Facts<'a> {
                         record.mishandled.iter().find(|it| it.how == *how && parts.contains(&it.by))?;
                     self.chain(|it| Some(it.mishandling(entry)))
                 })
-                .or_else(|| self.chain(|it| it.account_of_unmet(what))),
-            Subject::Lag { group } => match self.lag(group, what) {
+                .or_else(|| self.chain(|it| it.account_of_unmet(expectation))),
+            Subject::Lag { group } => match self.lag(group, expectation) {
                 Some(chain) => return chain,
                 None => None,
             },
             Subject::Promise => self.chain(|it| Some(it.broken_promise(found))),
-            Subject::Harm | Subject::Other => self.chain(|it| it.account_of_unmet(what)),
+            Subject::Harm | Subject::Other => self.chain(|it| it.account_of_unmet(expectation)),
         };
 
         let chain = chain.unwrap_or_else(|| {
@@ -265,7 +265,12 @@ impl<'a> Facts<'a> {
             let missed = inquiry.report(&format!("the scenario expects \"{what}\", but found: {found}"));
             Chain { harm: format!("The expectation \"{what}\" is not met ({found})"), ..missed }
         });
-        Chain { explains: vec![what.clone()], trouble: Some(Trouble::Unmet { what: what.clone() }), ..chain }
+        Chain {
+            explains: vec![what.clone()],
+            expectations: vec![id.clone()],
+            trouble: Some(Trouble::Unmet { what: what.clone() }),
+            ..chain
+        }
     }
 }
 
@@ -274,8 +279,12 @@ fn explanation(facts: &Facts<'_>, found: Vec<Chain>) -> Explanation {
     let mut chains: Vec<Chain> = Vec::new();
     for chain in found {
         match chains.iter_mut().find(|known| known.headline == chain.headline) {
-            Some(known) if chain.explains.iter().all(|it| known.explains.contains(it)) => {}
-            Some(known) => known.explains.extend(chain.explains),
+            Some(known) => {
+                known.expectations.extend(chain.expectations);
+                if !chain.explains.iter().all(|it| known.explains.contains(it)) {
+                    known.explains.extend(chain.explains);
+                }
+            }
             None => chains.push(Chain { decided: facts.decided(&chain), ..chain }),
         }
     }

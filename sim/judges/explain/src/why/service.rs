@@ -2,8 +2,8 @@
 
 use trial_node::{Offset, Time};
 use trial_run_record::{
-    Account, ClientPeriod, Mishandled, Mishandling, ShareGroupRecord, SuspectInput, SuspectRecord, Trouble,
-    ViolationRecord,
+    Account, ClientPeriod, Expectation, Mishandled, Mishandling, ShareGroupRecord, SuspectInput,
+    SuspectRecord, Trouble, ViolationRecord,
 };
 use trial_text::format::counted;
 
@@ -74,9 +74,10 @@ impl Inquiry<'_> {
     }
 
     /// Tells a service's own account of an expectation that is not met, if it has one. Returns the harm as a clause.
-    pub(super) fn account_of_unmet(&mut self, what: &str) -> Option<String> {
+    pub(super) fn account_of_unmet(&mut self, unmet: &Expectation) -> Option<String> {
+        let Expectation { id, what, .. } = unmet;
         let facts = self.facts;
-        self.tell_account(facts.record.accounts.iter().find(|it| it.property == what)?);
+        self.tell_account(facts.record.accounts.iter().find(|it| it.expectation.as_ref() == Some(id))?);
         Some(format!("the expectation \"{what}\" was not met"))
     }
 

@@ -6,7 +6,7 @@ use expect_test::expect;
 use trial_node::{
     CauseKind, KafkaFault, LeaderEpoch, Offset, Pending, ProducerId, Property, ServiceProperty, Symptom,
 };
-use trial_run_record::{Subject, ViolationFacts, ViolationRecord};
+use trial_run_record::{ExpectationId, Subject, ViolationFacts, ViolationRecord};
 
 use super::*;
 use crate::{
@@ -159,7 +159,8 @@ impl BuiltRun {
 
     fn missing(mut self, subject: Subject, what: &str) -> BuiltRun {
         let found = "1 record".to_owned();
-        self.record.expectations.push(Expectation { what: what.to_owned(), met: false, found, subject });
+        let id = ExpectationId::key("made_up").of(self.record.expectations.len());
+        self.record.expectations.push(Expectation { id, what: what.to_owned(), met: false, found, subject });
         self
     }
 

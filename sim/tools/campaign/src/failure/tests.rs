@@ -108,3 +108,16 @@ fn crashes_of_release_0_2_join_the_groups_of_today() {
         );
     }
 }
+
+#[test]
+fn a_stored_expectation_keeps_its_form_and_its_group() {
+    let id = trial_reports::ExpectationId::key("failed_max").bounded(0);
+    let fresh =
+        RunFailure::Expectation(NamedExpectation { id, what: "fails to send at most 0 records".to_owned() });
+    let stored = json!({ "expectation": "fails to send at most 0 records" });
+    assert_eq!(json!(fresh), stored);
+
+    for failure in [fresh, serde_json::from_value(stored).unwrap()] {
+        assert_eq!(failure.group(), "not-met-fails-to-send-at-most-0-records");
+    }
+}

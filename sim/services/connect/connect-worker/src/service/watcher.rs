@@ -6,8 +6,8 @@ use trial_connect_api::Settings;
 use trial_node::{Pending, Span, Time, TopicPartition};
 use trial_run_record::promise::Stage;
 use trial_run_record::{
-    Expectation, Mishandled, Mishandling, Reservation, ReservationKind, ServiceRecord, Subject,
-    SuspectSetting,
+    Expectation, ExpectationId, Mishandled, Mishandling, Reservation, ReservationKind, ServiceRecord,
+    Subject, SuspectSetting,
 };
 use trial_service_api::{
     Findings, GroupProgress, RunView, Service, ServiceNode, ServiceSuspect, ServiceViolation, Watcher,
@@ -73,12 +73,14 @@ impl ConnectWatcher {
                     record.connectors.iter().find(|connector| connector.name == *name).unwrap_or(&unseen);
                 findings.expectations.extend(of_connector(expected, found));
 
-                let Some(down) = of_time(name, "is down", expected.down_max, found.longest_down_ns) else {
+                let Some(down) =
+                    of_time("connectors.down_max", name, "is down", expected.down_max, found.longest_down_ns)
+                else {
                     continue;
                 };
                 if !down.met {
                     let delay = self.deployment.rebalance_delay().map(blamed);
-                    findings.accounts.extend(self.workers.downtime_account(run, name, &down.what, delay));
+                    findings.accounts.extend(self.workers.downtime_account(run, name, &down, delay));
                 }
                 findings.expectations.push(down);
             }
@@ -170,6 +172,7 @@ fn blamed(suspect: ServiceSuspect) -> SuspectSetting {
 }
 
 fn of_count(
+    id: ExpectationId,
     claim: &str,
     bound: Option<u64>,
     found: u64,
@@ -177,6 +180,7 @@ fn of_count(
     noun: &str,
 ) -> Option<Expectation> {
     bound.map(|bound| Expectation {
+        id: id.bounded(bound),
         what: format!("{claim} {}", counted(bound, noun)),
         met: holds(&found, &bound),
         found: counted(found, noun),
@@ -184,8 +188,15 @@ fn of_count(
     })
 }
 
-fn of_time(connector: &str, claim: &str, bound: Option<Span>, found_ns: u64) -> Option<Expectation> {
+fn of_time(
+    key: &str,
+    connector: &str,
+    claim: &str,
+    bound: Option<Span>,
+    found_ns: u64,
+) -> Option<Expectation> {
     bound.map(|bound| Expectation {
+        id: ExpectationId::key(key).of(connector).bounded(bound.0),
         what: format!("no task of connector {connector} {claim} for more than {}", bound.in_words()),
         met: Span(found_ns) <= bound,
         found: Span(found_ns).in_words(),
@@ -199,6 +210,7 @@ fn of_workers(
 ) -> impl Iterator<Item = Expectation> + use<> {
     let all = [
         of_count(
+            ExpectationId::key("connect.rebalances_min"),
             "the workers rebalance at least",
             expected.rebalances_min,
             record.rebalances,
@@ -206,6 +218,7 @@ fn of_workers(
             "time",
         ),
         of_count(
+            ExpectationId::key("connect.rebalances_max"),
             "the workers rebalance at most",
             expected.rebalances_max,
             record.rebalances,
@@ -221,14 +234,41 @@ fn of_connector(
     found: &ConnectorRecord,
 ) -> impl Iterator<Item = Expectation> + use<> {
     let by = format!("connector {}", found.name);
-    let skipped =
-        of_count(&format!("{by} skips at most"), expected.skipped_max, found.skipped, u64::le, "record");
+    let id = |key| ExpectationId::key(key).of(&found.name);
+    let skipped = of_count(
+        id("connectors.skipped_max"),
+        &format!("{by} skips at most"),
+        expected.skipped_max,
+        found.skipped,
+        u64::le,
+        "record",
+    );
     let subject = Subject::Service { parts: vec![by.clone()], ways: vec![Mishandling::Failed] };
     let all = [
-        of_count(&format!("{by} moves at least"), expected.records_min, found.records, u64::ge, "record"),
+        of_count(
+            id("connectors.records_min"),
+            &format!("{by} moves at least"),
+            expected.records_min,
+            found.records,
+            u64::ge,
+            "record",
+        ),
         skipped.map(|skipped| Expectation { subject, ..skipped }),
-        of_count(&format!("{by} fails at most"), expected.failures_max, found.failures, u64::le, "time"),
-        of_time(&found.name, "is on two workers", expected.twice_max, found.longest_twice_ns),
+        of_count(
+            id("connectors.failures_max"),
+            &format!("{by} fails at most"),
+            expected.failures_max,
+            found.failures,
+            u64::le,
+            "time",
+        ),
+        of_time(
+            "connectors.twice_max",
+            &found.name,
+            "is on two workers",
+            expected.twice_max,
+            found.longest_twice_ns,
+        ),
     ];
     all.into_iter().flatten()
 }

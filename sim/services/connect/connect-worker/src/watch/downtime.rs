@@ -1,7 +1,7 @@
 //! Tells how a connector's task came to run on no worker.
 
 use trial_node::Time;
-use trial_run_record::{Account, ChainStep, ClientPeriod, SuspectSetting};
+use trial_run_record::{Account, ChainStep, ClientPeriod, Expectation, SuspectSetting};
 use trial_service_api::RunView;
 
 use super::WorkersWatch;
@@ -28,7 +28,7 @@ impl WorkersWatch {
         &self,
         run: &dyn RunView,
         connector: &str,
-        expectation: &str,
+        expectation: &Expectation,
         delay: Option<SuspectSetting>,
     ) -> Option<Account> {
         let own = self.downtimes(run).into_iter().filter(|(job, ..)| job.connector() == connector);
@@ -45,7 +45,8 @@ impl WorkersWatch {
         let end = step(down.to, format!("it had been on no worker for {}", down.length().in_words()));
 
         Some(Account {
-            property: expectation.to_owned(),
+            property: expectation.what.clone(),
+            expectation: Some(expectation.id.clone()),
             at_ns: down.to.0,
             steps: [Some(start), wait, Some(end)].into_iter().flatten().collect(),
             settings: Vec::from_iter(delay.filter(|_| down.delay.is_some())),

@@ -79,6 +79,7 @@ impl LastFailure {
             (!self.is_tolerable).then(|| ClientPeriod { host: host.clone(), from_ns: 0, to_ns: at.0 });
         let account = Account {
             property: FAILED_TASK.name().to_owned(),
+            expectation: None,
             at_ns: at.0,
             steps: evidence.iter().map(|what| ChainStep { at_ns: at.0, what: what.clone() }).collect(),
             settings: Vec::new(),

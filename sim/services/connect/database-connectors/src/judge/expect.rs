@@ -1,7 +1,7 @@
 //! The list `[[expect.tables]]`.
 
 use serde::Deserialize;
-use trial_run_record::{Expectation, Subject};
+use trial_run_record::{Expectation, ExpectationId, Subject};
 use trial_text::format::counted;
 
 use super::record::{Figures, TablesRecord};
@@ -76,21 +76,21 @@ impl Figure {
 impl ExpectedRows {
     pub(super) fn judge(&self, record: &TablesRecord, uncounted: &Uncounted) -> Vec<Expectation> {
         let bounds = [
-            (self.delivered_min, true, Figure::Delivered, "delivered change"),
-            (self.missed_max, false, Figure::Missed, "missed change"),
-            (self.unseen_max, false, Figure::Unseen, "unseen change"),
-            (self.duplicated_min, true, Figure::Duplicates, "duplicate"),
-            (self.duplicated_max, false, Figure::Duplicates, "duplicate"),
-            (self.written_min, true, Figure::Written, "written record"),
-            (self.dead_letters_min, true, Figure::DeadLetters, "dead letter"),
-            (self.dead_letters_max, false, Figure::DeadLetters, "dead letter"),
-            (self.skipped_max, false, Figure::Skipped, "skipped record"),
-            (self.different_max, false, Figure::Different, "different row"),
+            ("delivered_min", self.delivered_min, true, Figure::Delivered, "delivered change"),
+            ("missed_max", self.missed_max, false, Figure::Missed, "missed change"),
+            ("unseen_max", self.unseen_max, false, Figure::Unseen, "unseen change"),
+            ("duplicated_min", self.duplicated_min, true, Figure::Duplicates, "duplicate"),
+            ("duplicated_max", self.duplicated_max, false, Figure::Duplicates, "duplicate"),
+            ("written_min", self.written_min, true, Figure::Written, "written record"),
+            ("dead_letters_min", self.dead_letters_min, true, Figure::DeadLetters, "dead letter"),
+            ("dead_letters_max", self.dead_letters_max, false, Figure::DeadLetters, "dead letter"),
+            ("skipped_max", self.skipped_max, false, Figure::Skipped, "skipped record"),
+            ("different_max", self.different_max, false, Figure::Different, "different row"),
         ];
         let subject =
             self.connector.as_ref().map_or("the connectors have".to_owned(), |name| format!("{name} has"));
 
-        let expectations = bounds.into_iter().filter_map(|(bound, is_lower, figure, noun)| {
+        let expectations = bounds.into_iter().filter_map(|(key, bound, is_lower, figure, noun)| {
             let bound = bound?;
             let stages = record.0.iter().filter_map(|stage| figure.in_stage(stage));
             let own = stages.filter(|(name, _)| self.concerns(name));
@@ -98,7 +98,12 @@ impl ExpectedRows {
 
             // A part of the sum can prove a lower bound, but no upper one.
             let found = sum.filter(|_| is_lower || !self.is_partial(figure, uncounted));
+            let mut id = ExpectationId::key(&format!("tables.{key}")).bounded(bound);
+            if let Some(connector) = &self.connector {
+                id = id.of(connector);
+            }
             Some(Expectation {
+                id,
                 what: format!(
                     "{subject} at {} {}",
                     if is_lower { "least" } else { "most" },

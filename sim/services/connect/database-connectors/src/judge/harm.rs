@@ -55,6 +55,7 @@ impl Harm {
         let suspects = suspects.filter(|suspect| !suspect.setting.contains(STEADY_CLOCK));
         Account {
             property: self.property.name().to_owned(),
+            expectation: None,
             at_ns: to_ns,
             steps: steps.into_iter().map(|(at, what)| ChainStep { at_ns: at.0, what }).collect(),
             settings: suspects

@@ -1,6 +1,6 @@
 //! Lists the figures that a scenario can bound, and whose worst case a campaign seeks.
 
-use trial_run_record::{Expectation, Mishandled, Mishandling, Subject};
+use trial_run_record::{Expectation, ExpectationId, Mishandled, Mishandling, Subject};
 use trial_text::format::{counted, span};
 
 use super::{Cost, FailoverRecord, Figure, StepCost};
@@ -38,6 +38,18 @@ impl Kind {
             Kind::Skipped => "skipped",
             Kind::ConsumersAway => "consumers away",
         }
+    }
+
+    fn id(self, bound: u64) -> ExpectationId {
+        let key = match self {
+            Kind::Lost => "failovers.lost_max",
+            Kind::Rpo => "failovers.rpo_max",
+            Kind::ProducersAway => "failovers.producers_away_max",
+            Kind::ReadAgain => "failovers.read_again_max",
+            Kind::Skipped => "failovers.skipped_max",
+            Kind::ConsumersAway => "failovers.consumers_away_max",
+        };
+        ExpectationId::key(key).bounded(bound)
     }
 
     fn is_of_topics(self) -> bool {
@@ -148,7 +160,8 @@ impl FailoverRecord {
             };
             let what = format!("{}: at most {}", self.name(item), item.kind.in_words(bound));
             let met = item.figure.value().is_some_and(|it| it <= bound);
-            list.push(Expectation { what, met, found: item.found(), subject: item.subject() });
+            let id = item.kind.id(bound).of(item.step).of(item.of);
+            list.push(Expectation { id, what, met, found: item.found(), subject: item.subject() });
         }
 
         // A bound on nothing would pass whatever happens.
@@ -156,7 +169,7 @@ impl FailoverRecord {
             list.extend(kind.own_bound(expected).map(|bound| {
                 let what = format!("{}: at most {}", kind.name(), kind.in_words(bound));
                 let found = "not measured (the failover has no such figure)".to_owned();
-                Expectation { what, met: false, found, subject: Subject::Other }
+                Expectation { id: kind.id(bound), what, met: false, found, subject: Subject::Other }
             }));
         }
         list

@@ -229,7 +229,14 @@ impl Watcher for FailoverWatcher {
             violations.push(ServiceViolation { property, at, evidence, causes });
             let hindered = self.mirror_hosts(step, at);
             let property = property.name().to_owned();
-            accounts.push(Account { property, at_ns: at.0, steps: story, settings, hindered });
+            accounts.push(Account {
+                property,
+                expectation: None,
+                at_ns: at.0,
+                steps: story,
+                settings,
+                hindered,
+            });
         }
         self.results = Some((record, accounts));
         violations

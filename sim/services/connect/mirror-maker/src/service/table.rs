@@ -4,7 +4,7 @@ use serde::Deserialize;
 use trial_node::Span;
 use trial_node::config::Value;
 use trial_run_record::promise::Terms;
-use trial_run_record::{Expectation, Subject};
+use trial_run_record::{Expectation, ExpectationId, Subject};
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};
 use trial_text::quantity;
@@ -76,7 +76,11 @@ impl ExpectedMirror {
     /// Judges a flow's figures. A flow that `changes_records` has none, and misses every bound.
     pub(crate) fn judge(&self, record: &MirrorRecord, changes_records: bool) -> Vec<Expectation> {
         let unmeasured = "not measured (its transforms or converters change records)";
-        let expect = |claim: String, met: bool, found: String| Expectation {
+        let id = |key: &str, bound| {
+            ExpectationId::key(&format!("mirrors.{key}")).of(&record.from).of(&record.to).bounded(bound)
+        };
+        let expect = |id, claim: String, met: bool, found: String| Expectation {
+            id,
             what: format!("the mirror from {} to {} {claim}", record.from, record.to),
             met: met && !changes_records,
             found: if changes_records { unmeasured.to_owned() } else { found },
@@ -84,29 +88,40 @@ impl ExpectedMirror {
         };
 
         let counts = [
-            (self.copied_min, true, record.total.copied, "copies", "record"),
-            (self.duplicated_max, false, record.total.duplicates, "writes", "duplicate"),
-            (self.lag_records_max, false, record.lag_records_max, "lags by", "record"),
-            (self.checkpoints_min, true, record.checkpoints(), "writes", "checkpoint"),
+            ("copied_min", self.copied_min, true, record.total.copied, "copies", "record"),
+            ("duplicated_max", self.duplicated_max, false, record.total.duplicates, "writes", "duplicate"),
+            ("lag_records_max", self.lag_records_max, false, record.lag_records_max, "lags by", "record"),
+            ("checkpoints_min", self.checkpoints_min, true, record.checkpoints(), "writes", "checkpoint"),
         ];
-        let counts = counts.into_iter().filter_map(|(bound, is_lower, found, verb, noun)| {
+        let counts = counts.into_iter().filter_map(|(key, bound, is_lower, found, verb, noun)| {
             let (side, met) = if is_lower { ("least", found >= bound?) } else { ("most", found <= bound?) };
-            Some(expect(format!("{verb} at {side} {}", counted(bound?, noun)), met, counted(found, noun)))
+            Some(expect(
+                id(key, bound?),
+                format!("{verb} at {side} {}", counted(bound?, noun)),
+                met,
+                counted(found, noun),
+            ))
         });
 
         let read_again = self.read_again_max.map(|max| {
             let claim = format!("would have a group read again at most {}", counted(max, "record"));
             let found = record.read_again_max();
+            let id = id("read_again_max", max);
             match record.total.copied > 0 && record.checkpoints() == 0 {
-                true => expect(claim, false, "not measured (it wrote no checkpoint)".to_owned()),
-                false => expect(claim, found <= max, counted(found, "record")),
+                true => expect(id, claim, false, "not measured (it wrote no checkpoint)".to_owned()),
+                false => expect(id, claim, found <= max, counted(found, "record")),
             }
         });
 
         let waited = record.total.lag_max_ns;
-        let lag = self
-            .lag_max
-            .map(|max| expect(format!("lags by at most {}", max.in_words()), waited <= max.0, span(waited)));
+        let lag = self.lag_max.map(|max| {
+            expect(
+                id("lag_max", max.0),
+                format!("lags by at most {}", max.in_words()),
+                waited <= max.0,
+                span(waited),
+            )
+        });
         counts.chain(read_again).chain(lag).collect()
     }
 }

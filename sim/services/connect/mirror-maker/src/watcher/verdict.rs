@@ -60,6 +60,7 @@ impl Verdict {
         };
         Account {
             property: self.property.name().to_owned(),
+            expectation: None,
             at_ns: self.at.0,
             steps: self
                 .steps

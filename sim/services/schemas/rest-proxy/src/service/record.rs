@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_run_record::layout::{Block, Section, Summary};
-use trial_run_record::{Expectation, Presentation, Subject, Work};
+use trial_run_record::{Expectation, ExpectationId, Presentation, Subject, Work};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRest;
@@ -34,14 +34,29 @@ pub struct RestRecord {
 impl RestRecord {
     pub(super) fn judge(&self, expected: &ExpectedRest) -> impl Iterator<Item = Expectation> + use<> {
         let bounds = [
-            (expected.received_min, true, self.received, "REST clients receive", "record"),
-            (expected.read_again_max, false, self.received_again, "REST clients receive again", "record"),
-            (expected.failed_reads_min, true, self.failed_reads, "REST clients lose", "read"),
-            (expected.failed_max, false, self.failed, "the REST proxy fails", "request"),
+            ("received_min", expected.received_min, true, self.received, "REST clients receive", "record"),
+            (
+                "read_again_max",
+                expected.read_again_max,
+                false,
+                self.received_again,
+                "REST clients receive again",
+                "record",
+            ),
+            (
+                "failed_reads_min",
+                expected.failed_reads_min,
+                true,
+                self.failed_reads,
+                "REST clients lose",
+                "read",
+            ),
+            ("failed_max", expected.failed_max, false, self.failed, "the REST proxy fails", "request"),
         ];
-        bounds.into_iter().filter_map(|(bound, is_lower, found, claim, noun)| {
+        bounds.into_iter().filter_map(|(key, bound, is_lower, found, claim, noun)| {
             let bound = bound?;
             Some(Expectation {
+                id: ExpectationId::key(&format!("rest.{key}")).bounded(bound),
                 what: format!(
                     "{claim} at {} {}",
                     if is_lower { "least" } else { "most" },

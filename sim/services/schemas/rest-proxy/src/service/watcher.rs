@@ -131,6 +131,7 @@ impl RestWatcher {
         let settings = self.deployment.suspects().into_iter();
         Account {
             property: SKIP.name().to_owned(),
+            expectation: None,
             at_ns: lost.at.0,
             steps,
             settings: settings.map(|it| SuspectSetting { setting: it.setting, effect: it.effect }).collect(),

@@ -68,6 +68,7 @@ impl Finding {
             violation: ServiceViolation { property, at, evidence: Vec::new(), causes: schemas_topic() },
             account: Account {
                 property: property.name().to_owned(),
+                expectation: None,
                 at_ns: at.0,
                 steps: Vec::new(),
                 settings: Vec::new(),

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_node::Time;
 use trial_run_record::layout::{Block, Section, Summary};
-use trial_run_record::{Expectation, Presentation, Subject, Work};
+use trial_run_record::{Expectation, ExpectationId, Presentation, Subject, Work};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRegistry;
@@ -49,35 +49,67 @@ pub struct Refusal {
 
 impl RegistryRecord {
     pub(super) fn judge(&self, expected: &ExpectedRegistry) -> impl Iterator<Item = Expectation> + use<> {
-        let judge = |bound: Option<u64>, found: u64, holds: fn(&u64, &u64) -> bool, claim: &str, noun| {
-            bound.map(|bound| Expectation {
-                what: format!("{claim} {}", counted(bound, noun)),
-                met: holds(&found, &bound),
-                found: counted(found, noun),
-                subject: Subject::Other,
-            })
-        };
+        let judge =
+            |key: &str, bound: Option<u64>, found: u64, holds: fn(&u64, &u64) -> bool, claim: &str, noun| {
+                bound.map(|bound| Expectation {
+                    id: ExpectationId::key(&format!("registry.{key}")).bounded(bound),
+                    what: format!("{claim} {}", counted(bound, noun)),
+                    met: holds(&found, &bound),
+                    found: counted(found, noun),
+                    subject: Subject::Other,
+                })
+            };
 
         let refused = self.refusals.len() as u64;
         let all = [
             judge(
+                "registered_min",
                 expected.registered_min,
                 self.registered,
                 u64::ge,
                 "the registry acknowledges at least",
                 "version",
             ),
-            judge(expected.failed_max, self.failed, u64::le, "the registry fails at most", "request"),
             judge(
+                "failed_max",
+                expected.failed_max,
+                self.failed,
+                u64::le,
+                "the registry fails at most",
+                "request",
+            ),
+            judge(
+                "elections_min",
                 expected.elections_min,
                 self.elections,
                 u64::ge,
                 "the registry elects a leader at least",
                 "time",
             ),
-            judge(expected.refused_min, refused, u64::ge, "the registry refuses at least", "schema"),
-            judge(expected.refused_max, refused, u64::le, "the registry refuses at most", "schema"),
-            judge(expected.decoded_min, self.decoded, u64::ge, "consumers decode at least", "record"),
+            judge(
+                "refused_min",
+                expected.refused_min,
+                refused,
+                u64::ge,
+                "the registry refuses at least",
+                "schema",
+            ),
+            judge(
+                "refused_max",
+                expected.refused_max,
+                refused,
+                u64::le,
+                "the registry refuses at most",
+                "schema",
+            ),
+            judge(
+                "decoded_min",
+                expected.decoded_min,
+                self.decoded,
+                u64::ge,
+                "consumers decode at least",
+                "record",
+            ),
         ];
         all.into_iter().flatten()
     }

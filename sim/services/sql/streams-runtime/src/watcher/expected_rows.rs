@@ -1,7 +1,7 @@
 //! Judges `rows` and `rows_include` of `expect.queries`.
 
-use trial_run_record::Expectation;
 use trial_run_record::Mishandling::{Dropped, Failed, Late, Surplus};
+use trial_run_record::{Expectation, ExpectationId};
 use trial_sorted::SortedMap;
 use trial_sql_compiler::{Row, Source, SourceKind, unmatched};
 use trial_text::format::counted;
@@ -33,8 +33,13 @@ pub(super) fn judge(query: &QueryEntry, expected: &ExpectedRows<'_>, audit: &Aud
         );
     }
 
-    let verb = if *is_complete { "ends with exactly" } else { "includes" };
+    let (key, verb) = if *is_complete {
+        ("queries.rows", "ends with exactly")
+    } else {
+        ("queries.rows_include", "includes")
+    };
     Expectation {
+        id: ExpectationId::key(key).of(&query.name).of(&source.name).bounded(rows.len() as u64),
         what: format!(
             "{} of {} {verb} {}",
             source.name,

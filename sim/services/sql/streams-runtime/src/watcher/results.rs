@@ -3,7 +3,7 @@
 use trial_client::consumer::ResetPolicy;
 use trial_run_record::Mishandling::{Dropped, Failed, Late, Surplus};
 use trial_run_record::ReservationKind::{KnownDifference, NotJudged};
-use trial_run_record::{Account, Expectation, Reservation, Subject};
+use trial_run_record::{Account, Demand, Expectation, ExpectationId, Reservation, Subject};
 use trial_service_api::RunView;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_sql_compiler::PullQuery;
@@ -113,6 +113,7 @@ impl QueryWatcher {
         }
         let common = ours.len() - surplus.values().filter(|count| **count > 0).sum::<i64>() as usize;
         Expectation {
+            id: ExpectationId::key("queries.same_as").of(&query.name).of(&other.name),
             what: format!("{} ends with the same rows as {}", query.name, other.name),
             met: surplus.values().all(|count| *count == 0),
             found: format!("{} and {} rows, {common} in common", ours.len(), theirs.len()),
@@ -158,6 +159,7 @@ fn some_work(run: &dyn RunView, suspects: &Suspects<'_>) -> Option<Expectation> 
 
     let read = suspects.outcomes.iter().map(|it| it.counts.processed - it.counts.undecodable).sum();
     Some(Expectation {
+        id: Demand::Processes.id().of(&query.name),
         what: format!("{} processes at least 1 record", query.name),
         met: read > 0,
         found: counted(read, "readable record"),
@@ -170,6 +172,7 @@ fn pull_bounds(run: &dyn RunView, query: &QueryEntry, expected: &ExpectedQuery) 
     let bounds = query.pull_clients().map(|(host, pull)| {
         let gap = pull_stats(run, &host).filter(|stats| stats.answered > 0).map(|stats| stats.longest_gap);
         Expectation {
+            id: ExpectationId::key("queries.unanswered_max").of(&pull.table).bounded(limit.0),
             what: format!(
                 "the pull query on {} is unanswered for at most {}",
                 pull.table,
@@ -187,24 +190,39 @@ fn count_bounds(suspects: &Suspects<'_>, expected: &ExpectedQuery) -> Vec<(Miss,
     let Suspects { query, outcomes, .. } = suspects;
     let outputs = outcomes.last().map_or(0, |outcome| outcome.outputs);
     let total = |count: fn(&Outcome) -> u64| outcomes.iter().copied().map(count).sum::<u64>();
-    let bound =
-        |verb: &str, limit: Option<u64>, noun, found: u64, holds: fn(&u64, &u64) -> bool, ways: &[_]| {
-            let what = format!("{} {verb} {}", query.name, counted(limit?, noun));
-            Some(Expectation {
-                what,
-                met: holds(&found, &limit?),
-                found: counted(found, noun),
-                subject: subject(query, ways),
-            })
-        };
+    let bound = |key: &str,
+                 verb: &str,
+                 limit: Option<u64>,
+                 noun,
+                 found: u64,
+                 holds: fn(&u64, &u64) -> bool,
+                 ways: &[_]| {
+        let what = format!("{} {verb} {}", query.name, counted(limit?, noun));
+        Some(Expectation {
+            id: ExpectationId::key(&format!("queries.{key}")).of(&query.name).bounded(limit?),
+            what,
+            met: holds(&found, &limit?),
+            found: counted(found, noun),
+            subject: subject(query, ways),
+        })
+    };
     let suspect = |miss| move |expectation| (miss, expectation);
 
     let bounds = [
-        bound("writes at least", expected.outputs_min, "record", outputs, u64::ge, &[Late, Failed, Dropped])
-            .map(suspect(Miss::FewRows)),
-        bound("writes at most", expected.outputs_max, "record", outputs, u64::le, &[Surplus])
+        bound(
+            "outputs_min",
+            "writes at least",
+            expected.outputs_min,
+            "record",
+            outputs,
+            u64::ge,
+            &[Late, Failed, Dropped],
+        )
+        .map(suspect(Miss::FewRows)),
+        bound("outputs_max", "writes at most", expected.outputs_max, "record", outputs, u64::le, &[Surplus])
             .map(suspect(Miss::Repeats)),
         bound(
+            "different_max",
             "has at most",
             expected.different_max,
             "difference",
@@ -214,6 +232,7 @@ fn count_bounds(suspects: &Suspects<'_>, expected: &ExpectedQuery) -> Vec<(Miss,
         )
         .map(suspect(Miss::Repeats)),
         bound(
+            "late_max",
             "drops at most",
             expected.late_max,
             "late record",

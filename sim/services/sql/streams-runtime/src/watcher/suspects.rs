@@ -69,6 +69,7 @@ impl Suspects<'_> {
         });
         (compaction.is_some() || !suspects.is_empty()).then(|| Account {
             property: unmet.what.clone(),
+            expectation: Some(unmet.id.clone()),
             at_ns: end.0,
             steps: Vec::from_iter(compaction),
             settings: suspects
