@@ -4,7 +4,7 @@ use trial_client::producer::ProducerConfig;
 use trial_node::config::{Value, properties};
 use trial_node::{Promise, Span};
 use trial_run_record::promise::{Survive, Terms};
-use trial_run_record::{Reservation, ReservationKind};
+use trial_run_record::{Reservation, ReservationKind, SettingEdit};
 use trial_service_api::{Actor, Safeguard, SafeguardKind, ScenarioView};
 use trial_text::format::counted;
 use trial_wire::ApiKey;
@@ -181,20 +181,23 @@ fn actor_of(workload: &Workload, position: usize, hosts: Vec<String>) -> Actor {
 
 fn safeguards_of(workload: &Workload, prefix: &str) -> Vec<Safeguard> {
     let Some(producer) = workload.producer() else { return Vec::new() };
-    let safeguard = |kind, removal: &[&str]| Safeguard {
+    let safeguard = |kind, removal: &[(&str, &str)]| Safeguard {
         kind,
-        removal: removal.iter().map(|it| format!("{prefix}{it}")).collect(),
+        removal: removal
+            .iter()
+            .map(|(key, value)| SettingEdit::new(format!("{prefix}{key}"), value))
+            .collect(),
     };
 
     if producer.transactional_id.is_some() {
-        let plain = ["semantics=at-least-once", "producer={}"];
+        let plain = [("semantics", "at-least-once"), ("producer", "{}")];
         return Vec::from_iter(workload.pipeline().map(|_| safeguard(SafeguardKind::Transaction, &plain)));
     }
 
     let Ok(config) = ProducerConfig::from_properties(&properties(producer.config)) else { return Vec::new() };
-    let no_idempotence = "producer.enable.idempotence=false";
-    let acks =
-        (config.acks == -1).then(|| safeguard(SafeguardKind::Acks, &[no_idempotence, "producer.acks=1"]));
+    let no_idempotence = ("producer.enable.idempotence", "false");
+    let acks = (config.acks == -1)
+        .then(|| safeguard(SafeguardKind::Acks, &[no_idempotence, ("producer.acks", "1")]));
     acks.into_iter()
         .chain(config.idempotence.then(|| safeguard(SafeguardKind::Idempotence, &[no_idempotence])))
         .collect()

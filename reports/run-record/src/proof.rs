@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 use trial_node::DecisionEffect;
 use trial_sorted::Sort;
 
+use crate::SettingEdit;
+
 /// A change to a run, as the values of the flags that make it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
@@ -11,7 +13,8 @@ use trial_sorted::Sort;
 pub struct RunEdit {
     /// The values of `--set`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub set: Vec<String>,
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
+    pub set: Vec<SettingEdit>,
     /// The values of `--without-fault`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_faults: Vec<usize>,
@@ -161,7 +164,7 @@ pub enum CutShort {
 impl RunEdit {
     /// Describes a change of one setting.
     pub fn setting(key: &str, value: impl std::fmt::Display) -> RunEdit {
-        RunEdit { set: vec![format!("{key}={value}")], ..RunEdit::default() }
+        RunEdit { set: vec![SettingEdit::new(key, value)], ..RunEdit::default() }
     }
 
     /// Returns both changes as one. If they set the same key, `other` wins.
@@ -174,6 +177,11 @@ impl RunEdit {
         let mut without_faults = merged(&self.without_faults, &other.without_faults);
         without_faults.stable_sort();
         RunEdit { set: merged(&self.set, &other.set), without_faults, mend: merged(&self.mend, &other.mend) }
+    }
+
+    /// Returns true if it sets this key, to whatever value.
+    pub fn sets(&self, key: &str) -> bool {
+        self.set.iter().any(|it| it.key == key)
     }
 
     /// Returns true if this change includes all of `other`.

@@ -9,6 +9,7 @@ use trial_client::producer::ProducerConfig;
 use trial_client::share::ShareConsumerConfig;
 use trial_metadata::config::{ConfigLink, ConfigScope, TOPIC_CONFIGS, broker_configs};
 use trial_node::OpenError;
+use trial_run_record::SettingEdit;
 use trial_service_api::ConfigNames;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::Workload;
@@ -41,11 +42,26 @@ impl FromStr for Setting {
     type Err = ChangeError;
 
     fn from_str(text: &str) -> Result<Setting, ChangeError> {
-        let (key, value) = text
-            .split_once('=')
-            .filter(|(key, _)| (1..=KEY_BYTES_MAX).contains(&key.trim().len()))
-            .ok_or(ChangeError::Malformed)?;
+        let (key, value) = text.split_once('=').ok_or(ChangeError::Malformed)?;
+        Setting::try_from(&SettingEdit::new(key, value))
+    }
+}
+
+impl TryFrom<&SettingEdit> for Setting {
+    type Error = ChangeError;
+
+    fn try_from(SettingEdit { key, value }: &SettingEdit) -> Result<Setting, ChangeError> {
+        // No command could repeat a key with `=`.
+        if !(1..=KEY_BYTES_MAX).contains(&key.trim().len()) || key.contains('=') {
+            return Err(ChangeError::Malformed);
+        }
         Ok(Setting { key: key.trim().replace('"', ""), text: value.trim().to_owned() })
+    }
+}
+
+impl From<Setting> for SettingEdit {
+    fn from(setting: Setting) -> SettingEdit {
+        SettingEdit { key: setting.key, value: setting.text }
     }
 }
 

@@ -42,7 +42,7 @@ pub fn edited(spec: &RunSpec, edit: &RunEdit) -> RunSpec {
 /// Lists the options that make a change, each with one value.
 pub fn options_of(edit: &RunEdit) -> Vec<(&'static RunOption, String)> {
     let RunEdit { set, without_faults, mend } = edit;
-    let set = set.iter().map(|setting| (&SET, setting.clone()));
+    let set = set.iter().map(|setting| (&SET, setting.to_string()));
     let without_faults = without_faults.iter().map(|number| (&WITHOUT_FAULT, number.to_string()));
     let mend = mend.iter().map(|name| (&MEND, name.clone()));
     set.chain(without_faults).chain(mend).collect()

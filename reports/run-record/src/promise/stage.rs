@@ -5,7 +5,7 @@ use trial_node::Property;
 use trial_text::format::counted;
 
 use super::{HarmKind, Terms};
-use crate::Subject;
+use crate::{SettingEdit, Subject};
 
 /// One step on the way of records, at the end of a run. Topics link the stages.
 #[derive(Clone, Debug, Default)]
@@ -72,7 +72,8 @@ pub struct Weakness {
     /// Its effect, in words that follow the setting.
     pub effect: String,
     /// The fix, as values of `--set` that must be given together.
-    pub cure: Vec<String>,
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
+    pub cure: Vec<SettingEdit>,
 }
 
 impl Stage {
@@ -105,7 +106,7 @@ impl Weakness {
         Weakness {
             setting: format!("{name}={value}"),
             effect: effect.to_owned(),
-            cure: vec![format!("{prefix}{name}={better}")],
+            cure: vec![SettingEdit::new(format!("{prefix}{name}"), better)],
         }
     }
 

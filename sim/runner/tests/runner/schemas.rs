@@ -260,7 +260,7 @@ struct Story(Scenario);
 impl Repeater for Story {
     fn repeat(&mut self, runs: &[Repetition]) -> Option<Vec<Option<RunRecord>>> {
         let repeat = |Repetition { seed, edit }: &Repetition| {
-            let settings: Vec<Setting> = edit.set.iter().map(|it| it.parse().unwrap()).collect();
+            let settings: Vec<Setting> = edit.set.iter().map(|it| it.try_into().unwrap()).collect();
             Some(finish(
                 self.0.without_faults(&edit.without_faults).ok()?.with_settings(&settings).ok()?,
                 *seed,
@@ -288,6 +288,7 @@ fn each_story_has_its_cause_and_cure() {
         trial_explain::prove(record, &story, scope, &mut Story(story.clone()));
         let why = record.why.as_ref().unwrap();
         assert_eq!(why.chains[0].settings, [cause], "{why:#?}");
-        assert_eq!(why.cures.as_ref().unwrap()[0].edit.set, [cure], "{why:#?}");
+        let set = &why.cures.as_ref().unwrap()[0].edit.set;
+        assert_eq!(Vec::from_iter(set.iter().map(ToString::to_string)), [cure], "{why:#?}");
     }
 }

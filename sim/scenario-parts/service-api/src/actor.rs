@@ -1,6 +1,7 @@
 //! The facts that a campaign needs to put a part's promise to the test.
 
 use trial_node::Span;
+use trial_run_record::SettingEdit;
 use trial_run_record::promise::{HarmKind, Terms};
 use trial_wire::ApiKey;
 
@@ -30,8 +31,8 @@ pub struct Actor {
 pub struct Safeguard {
     /// Its kind.
     pub kind: SafeguardKind,
-    /// The values of `--set` that take it away.
-    pub removal: Vec<String>,
+    /// The settings that take it away.
+    pub removal: Vec<SettingEdit>,
 }
 
 /// The kinds of [`Safeguard`].
@@ -49,7 +50,7 @@ pub enum SafeguardKind {
 
 impl SafeguardKind {
     /// Describes a safeguard of this kind that one setting takes away.
-    pub fn removed_by(self, setting: String) -> Safeguard {
+    pub fn removed_by(self, setting: SettingEdit) -> Safeguard {
         Safeguard { kind: self, removal: vec![setting] }
     }
 

@@ -2,6 +2,7 @@
 
 use trial_client::properties::{ClientKind, ReadSetting};
 use trial_node::Property;
+use trial_run_record::SettingEdit;
 use trial_sorted::SortedMap;
 
 /// A setting that may cause a harm. `trial why` names it only if the harm goes in runs with one of its remedies.
@@ -21,8 +22,8 @@ pub struct ServiceSuspect {
 /// A change that may prevent a harm.
 #[derive(Clone, Debug)]
 pub struct Remedy {
-    /// The setting with its new value, as `--set` takes them.
-    pub setting: String,
+    /// The setting with its new value.
+    pub setting: SettingEdit,
     /// Its cost, as a clause.
     pub price: &'static str,
 }

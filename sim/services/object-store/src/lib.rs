@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use trial_broker::OBJECT_STORE_PORT;
 use trial_node::{Property, Span};
+use trial_run_record::SettingEdit;
 use trial_service_api::{
     Deployment, Inventory, Manifest, Problem, Process, Remedy, ScenarioTopic, ScenarioView, Service,
     ServiceHost, ServiceKind, ServiceSuspect, Spanned, WatchOptions, Watcher,
@@ -137,9 +138,9 @@ impl Deployment for StoreDeployment {
     }
 
     fn suspects(&self) -> Vec<ServiceSuspect> {
-        let setting = |ms: u64| format!("{TASK_INTERVAL}={ms}");
+        let setting = |ms: u64| SettingEdit::new(TASK_INTERVAL, ms);
         let suspect = ServiceSuspect {
-            setting: setting(self.task_interval_ms),
+            setting: setting(self.task_interval_ms).to_string(),
             effect: "kept closed segments on the disks until the next round of uploads".to_owned(),
             properties: vec![Property::Liveness],
             remedies: vec![Remedy {

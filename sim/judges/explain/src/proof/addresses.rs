@@ -2,7 +2,7 @@
 
 use trial_faults::{AddressFault, Fault};
 use trial_node::Span;
-use trial_run_record::{ReasonKind, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{ReasonKind, RunEdit, RunRecord, SettingEdit, SuspectKind};
 use trial_scenarios::plan::broker_names;
 use trial_scenarios::{Scenario, Workload};
 use trial_sorted::SortedSet;
@@ -48,8 +48,11 @@ fn dns_ttl(scenario: &Scenario, victims: &Victims<'_>) -> Option<Suspect> {
         [Resolver::TTL_DEFAULT, Span::from_secs(5), Span::ZERO].into_iter().filter(|ttl| *ttl < longest);
     let changes = shorter.map(|other| {
         let value = format_span(other);
-        let set =
-            keys.iter().filter(|(_, ttl)| *ttl > other).map(|(key, _)| format!("{key}={value}")).collect();
+        let set = keys
+            .iter()
+            .filter(|(_, ttl)| *ttl > other)
+            .map(|(key, _)| SettingEdit::new(key, &value))
+            .collect();
         Change::new(RunEdit { set, ..RunEdit::default() }, format!("with dns_ttl={value}"))
             .costing("DNS gets more lookups")
     });
@@ -65,8 +68,11 @@ fn dns_ttl(scenario: &Scenario, victims: &Victims<'_>) -> Option<Suspect> {
 fn short_bootstrap(scenario: &Scenario, victims: &Victims<'_>) -> Option<Suspect> {
     let (number, first) = victims.iter().flatten().next()?;
     let all = toml::Value::from(broker_names(scenario));
-    let set =
-        victims.iter().flatten().map(|(number, _)| format!("workload.{number}.bootstrap={all}")).collect();
+    let set = victims
+        .iter()
+        .flatten()
+        .map(|(number, _)| SettingEdit::new(format!("workload.{number}.bootstrap"), &all))
+        .collect();
     let change = Change::new(
         RunEdit { set, ..RunEdit::default() },
         "with every broker in the bootstrap list".to_owned(),

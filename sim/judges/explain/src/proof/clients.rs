@@ -110,7 +110,7 @@ fn records(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
         let setting = scenario.skipping(record.producer, record.number)?;
         let title = format!("record {} of {}", record.number, record.host);
         let change = Change::new(
-            RunEdit { set: vec![setting.to_string()], ..RunEdit::default() },
+            RunEdit { set: vec![setting.into()], ..RunEdit::default() },
             format!("without {title}"),
         );
 

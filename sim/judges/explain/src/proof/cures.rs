@@ -442,9 +442,7 @@ fn dodges_fault(before: &RunRecord, after: &RunRecord) -> bool {
 
 /// Returns true if `edit` changes all that `other` changes, to whatever value.
 fn touches_all_of(edit: &RunEdit, other: &RunEdit) -> bool {
-    let key = |setting: &String| setting.split('=').next().map(str::to_owned);
-    other.set.iter().all(|known| edit.set.iter().any(|it| key(it) == key(known)))
-        && other.mend.iter().all(|it| edit.mend.contains(it))
+    other.set.iter().all(|known| edit.sets(&known.key)) && other.mend.iter().all(|it| edit.mend.contains(it))
 }
 
 /// Warns that the command of a cure ends red for another reason, if it does.

@@ -37,8 +37,7 @@ pub(super) struct Lightening {
 impl Lightening {
     /// Returns true if `change` sets a key that this sets too, and so would mean something else in a light run.
     pub(super) fn collides_with(&self, change: &RunEdit) -> bool {
-        let is_set = |key| self.edit.set.iter().any(|it| it.split('=').next() == key);
-        change.set.iter().any(|it| is_set(it.split('=').next()))
+        change.set.iter().any(|it| self.edit.sets(&it.key))
     }
 }
 

@@ -31,7 +31,8 @@ pub(super) fn weaknesses(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
         let clause = super::blame_of(chain, &weakness.setting)
             .unwrap_or_else(|| format!("{} {}", weakness.setting, weakness.effect));
         let edit = RunEdit { set: weakness.cure.clone(), ..RunEdit::default() };
-        let change = Change::new(edit, format!("with {}", weakness.cure.join(" and ")));
+        let settings = Vec::from_iter(weakness.cure.iter().map(ToString::to_string));
+        let change = Change::new(edit, format!("with {}", settings.join(" and ")));
         Suspect::new(SuspectKind::Setting, &weakness.setting, clause, Standing::Linked, vec![change])
     });
     suspects.collect()

@@ -116,7 +116,7 @@ impl Change {
 
 /// Returns the file that the settings of `edit` lead to, unless they are invalid or change nothing.
 pub(super) fn edited_file(scenario: &Scenario, edit: &RunEdit) -> Option<toml::Table> {
-    let settings: Vec<Setting> = edit.set.iter().map(|text| text.parse().ok()).collect::<Option<_>>()?;
+    let settings: Vec<Setting> = edit.set.iter().map(|it| it.try_into().ok()).collect::<Option<_>>()?;
     let file = scenario.with_settings(&settings).ok()?.file();
     (file != scenario.file()).then_some(file)
 }

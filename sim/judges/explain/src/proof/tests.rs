@@ -119,12 +119,16 @@ fn has(run: &Repetition, fault: usize) -> bool {
     !run.edit.without_faults.contains(&fault)
 }
 
+fn texts(edit: &RunEdit) -> Vec<String> {
+    edit.set.iter().map(ToString::to_string).collect()
+}
+
 fn sets(run: &Repetition, setting: &str) -> bool {
-    run.edit.set.iter().any(|it| it == setting)
+    run.edit.set.iter().any(|it| it.to_string() == setting)
 }
 
 fn is_light(run: &Repetition) -> bool {
-    run.edit.set.iter().any(|it| it.starts_with("workload.1.rate="))
+    run.edit.sets("workload.1.rate")
 }
 
 fn proof(why: &Explanation) -> &Proof {
@@ -136,7 +140,7 @@ fn causes(why: &Explanation) -> Vec<(&str, CauseRole)> {
 }
 
 fn cures(why: &Explanation) -> Vec<String> {
-    why.cures.iter().flatten().map(|cure| cure.edit.set.join(" ")).collect()
+    why.cures.iter().flatten().map(|cure| texts(&cure.edit).join(" ")).collect()
 }
 
 #[test]
@@ -165,7 +169,7 @@ fn a_harm_that_comes_by_chance_has_no_cause_and_no_cure() {
     for dice in 0..40 {
         let why = explain_loss(|run| {
             let mut hasher = DefaultHasher::new();
-            (dice, run.seed, &run.edit.set, &run.edit.without_faults).hash(&mut hasher);
+            (dice, run.seed, texts(&run.edit), &run.edit.without_faults).hash(&mut hasher);
             let is_untouched = run.seed == 1 && run.edit.set.is_empty() && has(run, 1) && has(run, 2);
             is_untouched || hasher.finish() % 5 < 2
         });
@@ -343,8 +347,7 @@ fn a_setting_that_acts_only_on_many_records_is_found() {
 #[test]
 fn light_runs_do_not_vouch_for_a_harm_that_is_rare_at_full_size() {
     // The safeguard that the chain leads to is trusted even for a rare harm, so here it must not help.
-    let is_unlucky =
-        |run: &Repetition| run.seed == 1 && run.edit.set.iter().all(|it| it.starts_with("acks="));
+    let is_unlucky = |run: &Repetition| run.seed == 1 && run.edit.set.iter().all(|it| it.key == "acks");
     let (why, _) = explain_heavy_loss(|run| is_light(run) || is_unlucky(run));
     assert_eq!(cures(&why), [""; 0]);
 }

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use trial_node::{Property, Span};
+use trial_run_record::SettingEdit;
 use trial_service_api::{
     Deployment, Inventory, Manifest, PlacedWorkload, Problem, Process, Remedy, ScenarioView, Service,
     ServiceSuspect, Spanned, WatchOptions, Watcher,
@@ -95,24 +96,20 @@ impl FailoverDeployment {
         let entry = &step.entry;
         let to = self.plan.topology.name(step.to);
         let number = if self.plan.steps.len() == 1 { String::new() } else { format!("{}.", index + 1) };
-        let set = |field: &str| format!("failover.{number}{field}");
-        let suspect = |field: &str, effect: String, property: Property, remedy: &str, price| ServiceSuspect {
-            setting: set(field),
-            effect,
-            properties: vec![property],
-            remedies: vec![Remedy { setting: set(remedy), price }],
+        let key = |field: &str| format!("failover.{number}{field}");
+        let suspect = |field: &str, value: &str, effect: String, property: Property, remedy: &str, price| {
+            ServiceSuspect {
+                setting: format!("{}={value}", key(field)),
+                effect,
+                properties: vec![property],
+                remedies: vec![Remedy { setting: SettingEdit::new(key(field), remedy), price }],
+            }
         };
 
         let mut suspects = Vec::new();
         if entry.planned && !entry.catch_up {
             let effect = format!("let writes begin on {to} before the mirror and the groups had caught up");
-            suspects.push(suspect(
-                "catch_up=false",
-                effect,
-                ORDER,
-                "catch_up=true",
-                "writes stop for longer",
-            ));
+            suspects.push(suspect("catch_up", "false", effect, ORDER, "true", "writes stop for longer"));
         }
         if !step.moves() || entry.catches_up() {
             return suspects;
@@ -123,15 +120,14 @@ impl FailoverDeployment {
         match entry.offsets {
             Offsets::Synced => {
                 let effect = format!("left a partition without an offset on {to} to auto.offset.reset");
-                let remedy = if has_checkpoints { "offsets=checkpoints" } else { "offsets=timestamp" };
-                suspects.push(suspect("offsets=synced", effect, SKIP, remedy, price));
+                let remedy = if has_checkpoints { "checkpoints" } else { "timestamp" };
+                suspects.push(suspect("offsets", "synced", effect, SKIP, remedy, price));
             }
             Offsets::Timestamp if entry.rewind < entry.at => {
-                let [given, whole] =
-                    [entry.rewind, entry.at].map(|span| format!("rewind={}", format_span(span)));
+                let [given, whole] = [entry.rewind, entry.at].map(format_span);
                 let effect =
                     "did not reach back to the oldest record that a group had yet to read".to_owned();
-                suspects.push(suspect(&given, effect, SKIP, &whole, price));
+                suspects.push(suspect("rewind", &given, effect, SKIP, &whole, price));
             }
             Offsets::Timestamp | Offsets::Checkpoints => {}
         }

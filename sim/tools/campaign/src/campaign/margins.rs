@@ -3,6 +3,7 @@
 //! Neither changes the verdict.
 
 use serde::Serialize;
+use trial_reports::SettingEdit;
 use trial_reports::promise::Survive;
 use trial_scenarios::Setting;
 use trial_service_api::{Safeguard, SafeguardKind};
@@ -36,15 +37,15 @@ impl Campaign {
     /// [`CampaignError`] if the pool or the folder fails.
     pub fn try_weaker_designs(&mut self, pool: &mut Pool) -> Result<(), CampaignError> {
         let scenario = &self.planner.scenario;
-        let mut removals: SortedMap<SafeguardKind, Vec<String>> = SortedMap::new();
+        let mut removals: SortedMap<SafeguardKind, Vec<SettingEdit>> = SortedMap::new();
         for Safeguard { kind, removal } in scenario.actors().into_iter().flat_map(|actor| actor.safeguards) {
             removals.entry(kind).or_default().extend(removal);
         }
         let has_topics = scenario.file().contains_key("topic");
-        let one_replica = ["default.replication.factor=1", "min.insync.replicas=1"]
+        let one_replica = ["default.replication.factor", "min.insync.replicas"]
             .into_iter()
-            .chain(has_topics.then_some("topic.replication_factor=1"));
-        removals.insert(SafeguardKind::Replicas, one_replica.map(str::to_owned).collect());
+            .chain(has_topics.then_some("topic.replication_factor"));
+        removals.insert(SafeguardKind::Replicas, one_replica.map(|key| SettingEdit::new(key, 1)).collect());
 
         let promises = scenario.promises();
         removals.retain(|kind, _| promises.iter().any(|terms| terms.forbid(kind.prevents())));
@@ -79,8 +80,12 @@ impl Campaign {
             scenario.each_cluster().any(|it| !it.is_within(&it.failing_with(0, *failure), survive))
         });
         for failure in failures {
-            let margin =
-                self.margin(failure.in_words(), &[format!("survive={failure}")], AimedAt::Servers, pool)?;
+            let margin = self.margin(
+                failure.in_words(),
+                &[SettingEdit::new("survive", failure)],
+                AimedAt::Servers,
+                pool,
+            )?;
             self.summary.beyond.extend(margin);
         }
         Ok(())
@@ -90,12 +95,12 @@ impl Campaign {
     fn margin(
         &self,
         name: String,
-        settings: &[String],
+        settings: &[SettingEdit],
         at: AimedAt,
         pool: &mut Pool,
     ) -> Result<Option<Margin>, CampaignError> {
         let mut margin = Margin { name, runs: 0, found: None, repeat: None };
-        let settings: Result<Vec<Setting>, _> = settings.iter().map(|it| it.parse()).collect();
+        let settings: Result<Vec<Setting>, _> = settings.iter().map(Setting::try_from).collect();
         let Ok(changed) = settings.and_then(|it| self.planner.scenario.with_settings(&it)) else {
             return Ok(Some(margin));
         };

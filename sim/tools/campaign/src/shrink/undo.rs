@@ -1,7 +1,7 @@
 //! A change that takes a failure away, in a form that still applies after shrinking has dropped entries.
 
 use toml::{Table, Value};
-use trial_reports::RunEdit;
+use trial_reports::{RunEdit, SettingEdit};
 use trial_scenarios::write::tables;
 
 use super::Case;
@@ -15,19 +15,19 @@ pub(super) struct Undo {
 
 #[derive(Clone, Debug, PartialEq)]
 enum Setting {
-    Plain(String),
+    Plain(SettingEdit),
     /// `LIST.NUMBER.REST`, with the entry in place of its number.
     OfEntry {
         list: String,
         entry: Table,
-        rest: String,
+        rest: SettingEdit,
     },
 }
 
 impl Undo {
     /// Keeps an edit of `case`. Returns `None` if it only takes faults out, which are kept by their kind.
     pub(super) fn of(edit: &RunEdit, case: &Case) -> Option<Undo> {
-        let settings = Vec::from_iter(edit.set.iter().map(|text| Setting::read(text, &case.file)));
+        let settings = Vec::from_iter(edit.set.iter().map(|it| Setting::read(it, &case.file)));
         let edit = RunEdit { mend: edit.mend.clone(), ..RunEdit::default() };
         (!settings.is_empty() || edit != RunEdit::default()).then_some(Undo { settings, edit })
     }
@@ -40,21 +40,22 @@ impl Undo {
 }
 
 impl Setting {
-    fn read(text: &str, file: &Table) -> Setting {
+    fn read(edit: &SettingEdit, file: &Table) -> Setting {
         let numbered = || {
-            let (list, rest) = text.split_once('.')?;
+            let (list, rest) = edit.key.split_once('.')?;
             let (number, rest) = rest.split_once('.')?;
             let entry = tables(file, list).nth(number.parse::<usize>().ok()?.checked_sub(1)?)?;
-            Some(Setting::OfEntry { list: list.to_owned(), entry: entry.clone(), rest: rest.to_owned() })
+            let rest = SettingEdit::new(rest, &edit.value);
+            Some(Setting::OfEntry { list: list.to_owned(), entry: entry.clone(), rest })
         };
-        numbered().unwrap_or_else(|| Setting::Plain(text.to_owned()))
+        numbered().unwrap_or_else(|| Setting::Plain(edit.clone()))
     }
 
     /// Shrinking edits entries too, so the most similar one is taken. If that is another, the change will not take the
     /// failure away, and the smaller case is refused.
-    fn write(&self, file: &Table) -> Option<String> {
+    fn write(&self, file: &Table) -> Option<SettingEdit> {
         let (list, entry, rest) = match self {
-            Setting::Plain(text) => return Some(text.clone()),
+            Setting::Plain(edit) => return Some(edit.clone()),
             Setting::OfEntry { list, entry, rest } => (list, entry, rest),
         };
 
@@ -62,7 +63,7 @@ impl Setting {
         let differences =
             |other: &Table| entry.iter().filter(|(key, value)| other.get(*key) != Some(value)).count();
         let (_, number) = alike.min_by_key(|(other, _)| differences(other))?;
-        Some(format!("{list}.{number}.{rest}"))
+        Some(SettingEdit::new(format!("{list}.{number}.{}", rest.key), &rest.value))
     }
 }
 
@@ -77,7 +78,8 @@ mod tests {
     use super::*;
 
     fn after_shrinking(setting: &str, before: &str, after: &str) -> Option<String> {
-        Setting::read(setting, &before.parse().unwrap()).write(&after.parse().unwrap())
+        let edit = SettingEdit::try_from(setting.to_owned()).unwrap();
+        Setting::read(&edit, &before.parse().unwrap()).write(&after.parse().unwrap()).map(String::from)
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use trial_node::{Span, Time};
 use trial_run_record::promise::{HarmKind, Stage};
-use trial_run_record::{Mishandling, Subject};
+use trial_run_record::{Mishandling, SettingEdit, Subject};
 use trial_service_api::{Actor, Safeguard, SafeguardKind};
 use trial_wire::ApiKey;
 
@@ -18,7 +18,9 @@ impl ConnectDeployment {
         is_source: bool,
         flush_interval: Span,
     ) -> Actor {
-        let set = |setting: &str| format!("connector.{}.config.{setting}", connector.name);
+        let set = |key: &str, value: &str| {
+            SettingEdit::new(format!("connector.{}.config.{key}", connector.name), value)
+        };
         let mut actor = Actor {
             hosts: self.hosts.clone(),
             promise: self.connectors.promise_of(&connector.name),
@@ -32,8 +34,8 @@ impl ConnectDeployment {
             actor.commit_interval = flush_interval;
         } else if self.settings.exactly_once == ExactlyOnce::Enabled {
             let removal = vec![
-                "connect.config.exactly.once.source.support=disabled".to_owned(),
-                set("exactly.once.support=unset"),
+                SettingEdit::new("connect.config.exactly.once.source.support", "disabled"),
+                set("exactly.once.support", "unset"),
             ];
             actor.commit = Some(ApiKey::EndTxn);
             actor.safeguards.push(Safeguard { kind: SafeguardKind::Transaction, removal });
@@ -41,7 +43,7 @@ impl ConnectDeployment {
             // Until its first offset is stored, a restart is a new start.
             actor.startup = flush_interval;
             actor.commit = Some(ApiKey::Produce);
-            actor.safeguards.push(SafeguardKind::Acks.removed_by(set("producer.override.acks=1")));
+            actor.safeguards.push(SafeguardKind::Acks.removed_by(set("producer.override.acks", "1")));
         }
         actor
     }

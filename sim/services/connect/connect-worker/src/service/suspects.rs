@@ -1,5 +1,6 @@
 //! The settings that can keep a task down. `trial why` tries each only if an account names it.
 
+use trial_run_record::SettingEdit;
 use trial_service_api::{Remedy, ServiceSuspect};
 
 use super::ConnectDeployment;
@@ -21,7 +22,7 @@ impl ConnectDeployment {
             setting: format!("{SETTING}={delay_ms}"),
             effect: "made the task wait for its lost worker".to_owned(),
             properties: Vec::new(),
-            remedies: vec![Remedy { setting: format!("{SETTING}=0"), price }],
+            remedies: vec![Remedy { setting: SettingEdit::new(SETTING, 0), price }],
         })
     }
 }
@@ -41,7 +42,10 @@ pub(super) fn intolerance(
         setting: format!("connector.{name}.config.errors.tolerance=none"),
         effect: "let one bad record stop the task".to_owned(),
         properties: Vec::new(),
-        remedies: vec![Remedy { setting: format!("connector.{name}.config.errors.tolerance=all"), price }],
+        remedies: vec![Remedy {
+            setting: SettingEdit::new(format!("connector.{name}.config.errors.tolerance"), "all"),
+            price,
+        }],
     })
 }
 
@@ -53,6 +57,9 @@ pub(super) fn no_restart(
         setting: format!("connector.{name}.auto_restart=never"),
         effect: "left it down after its failure".to_owned(),
         properties: Vec::new(),
-        remedies: vec![Remedy { setting: format!("connector.{name}.auto_restart=10s"), price }],
+        remedies: vec![Remedy {
+            setting: SettingEdit::new(format!("connector.{name}.auto_restart"), "10s"),
+            price,
+        }],
     })
 }

@@ -1,6 +1,7 @@
 //! Accounts for the rows and records of each connector. No setting excuses a difference here.
 
 use trial_node::{Offset, TopicPartition};
+use trial_run_record::SettingEdit;
 use trial_run_record::promise::{HarmKind, Stage, Weakness};
 use trial_service_api::RunView;
 use trial_sorted::{SortedMap, SortedSet};
@@ -44,7 +45,7 @@ impl TableWatcher {
                 "saw only new rows",
             );
             let column = self.deployment.catalog.tables[route.table].timestamp_column();
-            by_id.cure.push(format!("{prefix}timestamp.column.name={column}"));
+            by_id.cure.push(SettingEdit::new(format!("{prefix}timestamp.column.name"), column));
             damage.weaknesses.push(by_id);
         }
 
@@ -159,8 +160,10 @@ fn inserting(sink: &Sink) -> Weakness {
     let prefix = prefix(&sink.connector);
     let mut weakness =
         Weakness::new(&prefix, ("insert.mode", "insert"), "upsert", "made a new row of each repeat");
-    let key = format!("{prefix}{}=kafka", sink.settings.dialect.key_mode_name());
-    weakness.cure.extend((sink.settings.key_mode == KeyMode::None).then_some(key));
+    if sink.settings.key_mode == KeyMode::None {
+        let key = format!("{prefix}{}", sink.settings.dialect.key_mode_name());
+        weakness.cure.push(SettingEdit::new(key, "kafka"));
+    }
     weakness
 }
 

@@ -2,6 +2,7 @@
 
 use trial_connect_worker::FAILED_TASK;
 use trial_node::{Property, Span};
+use trial_run_record::SettingEdit;
 use trial_service_api::{Processors, Remedy, ServiceSuspect};
 use trial_text::quantity::format_span;
 
@@ -35,7 +36,7 @@ fn suspect(
         setting: format!("{key}={}", now.to_string()),
         effect: effect.to_owned(),
         properties: vec![property],
-        remedies: vec![Remedy { setting: format!("{key}={}", better.to_string()), price }],
+        remedies: vec![Remedy { setting: SettingEdit::new(key, better.to_string()), price }],
     }
 }
 

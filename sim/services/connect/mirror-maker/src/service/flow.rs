@@ -5,6 +5,7 @@ use std::fmt;
 use trial_connect_api::{Properties, Settings};
 use trial_connect_worker::{DeclaredConnector, ExactlyOnce, PORT, Worker, WorkerConfig, WorkerSettings};
 use trial_node::Time;
+use trial_run_record::SettingEdit;
 use trial_service_api::{
     Actor, ClientKind, Problem, Process, Safeguard, SafeguardKind, ScenarioView, ServiceSuspect, SettingTable,
 };
@@ -260,15 +261,15 @@ impl Flow {
     }
 
     pub(super) fn actor(&self) -> Actor {
-        let set = |setting: &str| format!("mirror.config.{setting}");
+        let set = |(key, value): (&str, &str)| SettingEdit::new(format!("mirror.config.{key}"), value);
         let (kind, removal) = match self.is_exactly_once {
             true => (
                 SafeguardKind::Transaction,
-                ["exactly.once.source.support=disabled", "exactly.once.support=unset"],
+                [("exactly.once.source.support", "disabled"), ("exactly.once.support", "unset")],
             ),
             false => (
                 SafeguardKind::Acks,
-                ["producer.override.acks=1", "producer.override.enable.idempotence=false"],
+                [("producer.override.acks", "1"), ("producer.override.enable.idempotence", "false")],
             ),
         };
         Actor {

@@ -1,6 +1,7 @@
 //! The settings that `trial why` tries for a mirror's violations.
 
 use trial_node::Property;
+use trial_run_record::SettingEdit;
 use trial_service_api::{Remedy, ScenarioView, ServiceSuspect};
 
 use super::Flow;
@@ -141,6 +142,6 @@ fn suspect(
         setting: format!("{key}={value}"),
         effect: effect.to_owned(),
         properties: vec![property],
-        remedies: vec![Remedy { setting: format!("{key}={remedy}"), price }],
+        remedies: vec![Remedy { setting: SettingEdit::new(key, remedy), price }],
     }
 }

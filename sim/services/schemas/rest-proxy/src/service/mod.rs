@@ -10,6 +10,7 @@ mod watcher;
 use std::sync::Arc;
 
 use trial_node::{Endpoint, Span, Time};
+use trial_run_record::SettingEdit;
 use trial_service_api::{
     Actor, ClientKind, Deployment, HttpPort, Inventory, Manifest, Problem, Process, ReadSetting, Remedy,
     ScenarioView, Service, ServiceHost, ServiceSuspect, SettingTable, Spanned, WatchOptions, Watcher,
@@ -178,22 +179,22 @@ impl Deployment for RestDeployment {
     }
 
     fn suspects(&self) -> Vec<ServiceSuspect> {
-        let suspect = |setting: &str, effect: &str, remedy: &str, price| ServiceSuspect {
+        let suspect = |setting: &str, effect: &str, remedy, price| ServiceSuspect {
             setting: setting.to_owned(),
             effect: effect.to_owned(),
             properties: vec![SKIP],
-            remedies: vec![Remedy { setting: remedy.to_owned(), price }],
+            remedies: vec![Remedy { setting: remedy, price }],
         };
         let retry = suspect(
             "rest.on_failure=retry",
             "let a client read on from an instance that had moved past a lost response",
-            "rest.on_failure=new-instance",
+            SettingEdit::new("rest.on_failure", "new-instance"),
             "each failed read rebalances the group, and some records come twice",
         );
         let auto_commit = suspect(
             "rest.auto_commit=true",
             "let the proxy commit records that no client had received",
-            "rest.auto_commit=false",
+            SettingEdit::new("rest.auto_commit", "false"),
             "clients have to commit the records of each response",
         );
 

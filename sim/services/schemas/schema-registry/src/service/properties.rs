@@ -1,7 +1,7 @@
 //! The properties of a registry, and the settings that can break them.
 
 use trial_node::{Property, PropertyInfo, ServiceProperty, Time, TopicPartition};
-use trial_run_record::{Account, ChainStep, SuspectSetting};
+use trial_run_record::{Account, ChainStep, SettingEdit, SuspectSetting};
 use trial_service_api::{CauseScope, Remedy, ServiceSuspect, ServiceViolation};
 
 use super::table::RegistryTable;
@@ -102,7 +102,7 @@ impl RegistryTable {
             setting: format!("registry.eligible={eligible}"),
             effect: "let a second instance lead while the first went on writing".to_owned(),
             properties: vec![SCHEMA_ID, LOST_SCHEMA, UNREADABLE_RECORD],
-            remedies: vec![Remedy { setting: "registry.eligible=1".to_owned(), price }],
+            remedies: vec![Remedy { setting: SettingEdit::new("registry.eligible", 1), price }],
         })
     }
 
@@ -115,7 +115,7 @@ impl RegistryTable {
         };
 
         let remedies = Level::ALL.into_iter().filter(is_stricter).map(|level| Remedy {
-            setting: format!("registry.compatibility={level}"),
+            setting: SettingEdit::new("registry.compatibility", level),
             price: "the registry refuses such a change, so the new schema has to be reworked",
         });
         ServiceSuspect {

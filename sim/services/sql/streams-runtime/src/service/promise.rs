@@ -1,5 +1,6 @@
 //! Describes queries to a campaign that tests a promise.
 
+use trial_run_record::SettingEdit;
 use trial_service_api::{Actor, SafeguardKind, ScenarioView};
 use trial_wire::ApiKey;
 
@@ -7,7 +8,8 @@ use super::{Application, QueryEntry};
 
 pub(super) fn actors(query: &QueryEntry, scenario: &dyn ScenarioView) -> Vec<Actor> {
     let actor = |Application { settings, .. }: &Application| {
-        let at_least_once = format!("query.{}.processing.guarantee=at_least_once", query.name);
+        let at_least_once =
+            SettingEdit::new(format!("query.{}.processing.guarantee", query.name), "at_least_once");
         Actor {
             hosts: query.servers().collect(),
             promise: query.promise,
