@@ -3,7 +3,7 @@
 //! One run makes the boldest valid change of each member. If the harm stays, the whole group is ruled out. Otherwise
 //! each half is tested, down to single suspects. A member that does the same harm in a new way can hide another.
 
-use trial_run_record::{CutShort, RunEdit, RunRecord};
+use trial_run_record::{CutShort, Reservation, RunEdit, RunRecord};
 use trial_scenarios::Scenario;
 
 use super::harm::{Effect, Harm};
@@ -45,9 +45,9 @@ impl<'a> Sweep<'a> {
 
             let outcome = lab.run_one(World::Own, &runs[0].1)?;
             let mut group = self.groups.remove(0);
-            // A further reservation means that a fault no longer struck, or that something went unjudged.
-            let is_judged =
-                outcome.as_ref().is_some_and(|run| run.reservations.len() <= baseline.reservations.len());
+            let is_judged = outcome
+                .as_ref()
+                .is_some_and(|run| !has_new_reservation(&baseline.reservations, &run.reservations));
             let is_broken = outcome.as_ref().is_none_or(|run| harm.breaks_otherwise(baseline, run));
             match harm.effect(baseline, outcome.as_deref()) {
                 Effect::Gone if group.len() == 1 && is_judged => return Ok(group.pop()),
@@ -92,4 +92,34 @@ impl<'a> Sweep<'a> {
 
 fn boldest(group: &[Suspect]) -> RunEdit {
     Change::all(group.iter().filter_map(|suspect| suspect.changes.last())).edit
+}
+
+/// A new reservation means that a fault no longer struck, or that something went unjudged.
+fn has_new_reservation(before: &[Reservation], after: &[Reservation]) -> bool {
+    let count = |all: &[Reservation], one: &Reservation| all.iter().filter(|it| *it == one).count();
+    after.iter().any(|it| count(after, it) > count(before, it))
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_run_record::ReservationKind::{FaultMissed, NotJudged};
+
+    use super::*;
+
+    #[test]
+    fn a_new_reservation_cannot_hide_behind_one_that_went_away() {
+        let missed = |fault: &str| FaultMissed.because(fault.to_owned());
+        let unjudged = || NotJudged.because("lag".to_owned());
+        let before = [missed("kill"), unjudged()];
+
+        for (after, is_new) in [
+            (vec![], false),
+            (vec![unjudged(), missed("kill")], false),
+            (vec![missed("pause"), unjudged()], true),
+            (vec![missed("pause")], true),
+            (vec![missed("kill"), missed("kill")], true),
+        ] {
+            assert_eq!(has_new_reservation(&before, &after), is_new, "{after:?}");
+        }
+    }
 }
