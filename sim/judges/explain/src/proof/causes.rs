@@ -1,7 +1,7 @@
 //! Finds out which suspects are causes of one harm.
 //!
 //! 1. Events after the harm began are taken out, so that none of them can be blamed, or hide a result.
-//! 2. The suspects are [screened](super::screening) in the run's own world. Unlikely ones wait until they are needed.
+//! 2. The suspects are [screened](super::screening) in the run's own draw. Unlikely ones wait until they are needed.
 //! 3. The others must pass the test against [luck](super::luck).
 //! 4. Suspects that change nothing alone are taken away together, to find causes that are each enough.
 //! 5. If the setup is still not explained, a [sweep](super::sweep) tries all other settings.
@@ -18,8 +18,8 @@ use std::rc::Rc;
 use trial_run_record::{CauseRole, CutShort, RunEdit, RunRecord, SuspectKind};
 use trial_sorted::Sort;
 
-use super::harm::{Effect, Harm};
-use super::lab::{Lab, Outcome, World};
+use super::harm::{Harm, Relief};
+use super::lab::{Draw, Lab, Outcome};
 use super::light::LightRun;
 use super::luck::{Answer, Confirmation, Family, Sample};
 use super::screening::Screening;
@@ -40,7 +40,7 @@ pub(super) struct Tested {
     pub(super) is_late: bool,
     /// True once its turn to be screened has come, even if no repetition was left for it.
     pub(super) was_screened: bool,
-    /// The best of its changes in the run's own world.
+    /// The best of its changes in the run's own draw.
     pub(super) screening: Option<Screening>,
     /// True if it went through the test against luck, whatever came of it.
     pub(super) was_doubted: bool,
@@ -54,7 +54,7 @@ pub(super) struct Proved {
     pub(super) change: Change,
     /// The part of that change which only lays bare what the suspects did.
     pub(super) backdrop: Option<Change>,
-    /// The size of the harm in the run's own world, with the change.
+    /// The size of the harm in the run's own draw, with the change.
     pub(super) size: u64,
     /// `None` for a change that leaves the run as it is until the harm is done.
     pub(super) confirmation: Option<Confirmation>,
@@ -165,7 +165,7 @@ impl<'a> Investigation<'a> {
     fn find_baseline(&mut self, lab: &mut Lab<'_>) -> Result<Rc<RunRecord>, CutShort> {
         let late = self.tested.iter().filter(|it| it.is_late).map(|it| &it.suspect.changes[0]);
         for base in [Change::all(late).edit, RunEdit::default()] {
-            let Some(run) = lab.run_one(World::Own, &base)?.filter(|run| self.harm.shows_in(run)) else {
+            let Some(run) = lab.run_one(Draw::Own, &base)?.filter(|run| self.harm.shows_in(run)) else {
                 continue;
             };
             self.base = base;
@@ -226,9 +226,9 @@ impl<'a> Investigation<'a> {
         suspect: &Suspect,
     ) -> Result<Option<Screening>, CutShort> {
         for change in &suspect.changes {
-            let outcome = lab.run_one(World::Own, &self.base.and(&change.edit))?;
-            if self.harm.effect(baseline, outcome.as_deref()) == Effect::Gone {
-                return Ok(Some(Screening { change: change.clone(), effect: Effect::Gone, outcome }));
+            let outcome = lab.run_one(Draw::Own, &self.base.and(&change.edit))?;
+            if self.harm.effect(baseline, outcome.as_deref()) == Relief::Gone {
+                return Ok(Some(Screening { change: change.clone(), effect: Relief::Gone, outcome }));
             }
         }
         Ok(None)
@@ -241,7 +241,7 @@ impl<'a> Investigation<'a> {
 
     /// Puts the suspects of one standing that passed the screening to the test against luck.
     fn confirm_each(&mut self, lab: &mut Lab<'_>, standing: Standing) -> Result<(), CutShort> {
-        for wanted in [Effect::Gone, Effect::Shrinks] {
+        for wanted in [Relief::Gone, Relief::Shrinks] {
             for index in 0..self.tested.len() {
                 let Tested { suspect, screening: Some(screening), is_late, was_doubted: false, .. } =
                     &self.tested[index]
@@ -257,7 +257,7 @@ impl<'a> Investigation<'a> {
 
                 let role = match wanted {
                     _ if *is_late && self.harm.is_wait() => CauseRole::Prolonged,
-                    Effect::Gone => CauseRole::Needed,
+                    Relief::Gone => CauseRole::Needed,
                     _ => CauseRole::Worsened,
                 };
                 let size = screening.outcome.as_ref().map_or(0, |run| self.harm.size(run));
@@ -276,8 +276,8 @@ impl<'a> Investigation<'a> {
 
     /// Many timers scale a harm a little, and so does any event that shifts their phase in every seed alike. Without
     /// a link to the harm, such an event is never named, and such a timer only if nothing else explains the records.
-    fn is_worth_naming(&self, suspect: &Suspect, effect: Effect) -> bool {
-        let only_scales = effect == Effect::Shrinks && suspect.standing != Standing::Linked;
+    fn is_worth_naming(&self, suspect: &Suspect, effect: Relief) -> bool {
+        let only_scales = effect == Relief::Shrinks && suspect.standing != Standing::Linked;
         if suspect.kind.is_event() {
             return !only_scales || self.harm.is_wait() && self.is_near(suspect);
         }
@@ -309,7 +309,7 @@ impl<'a> Investigation<'a> {
             return Ok(());
         }
 
-        // Retimed worlds differ less than a change may, so only a suspect with a known link can rest on them.
+        // Retimed draws differ less than a change may, so only a suspect with a known link can rest on them.
         let events = (0..self.tested.len())
             .filter(|it| self.tested[*it].suspect.kind.is_event() && self.is_in_play(*it));
         let is_plausible = if is_event {
@@ -364,7 +364,7 @@ impl<'a> Investigation<'a> {
     fn find_enough(&mut self, lab: &mut Lab<'_>, baseline: &RunRecord, among: Among) -> Result<(), CutShort> {
         let mut taken = Vec::from_iter((0..self.tested.len()).filter(|index| {
             let Tested { suspect, screening, is_late, .. } = &self.tested[*index];
-            let stays = screening.as_ref().is_none_or(|it| it.effect == Effect::Stays);
+            let stays = screening.as_ref().is_none_or(|it| it.effect == Relief::Stays);
             let is_linked = suspect.standing == Standing::Linked;
             let is_among = match suspect.kind.is_event() {
                 true => among == Among::Events || (among == Among::Both && is_linked),
@@ -377,17 +377,17 @@ impl<'a> Investigation<'a> {
         let without =
             |taken: &[usize]| Change::all(taken.iter().map(|index| &self.tested[*index].suspect.changes[0]));
         let mut effect = |taken: &[usize]| {
-            let outcome = lab.run_one(World::Own, &self.base.and(&without(taken).edit))?;
+            let outcome = lab.run_one(Draw::Own, &self.base.and(&without(taken).edit))?;
             Ok(self.harm.effect(baseline, outcome.as_deref()))
         };
-        if taken.len() < 2 || effect(&taken)? != Effect::Gone {
+        if taken.len() < 2 || effect(&taken)? != Relief::Gone {
             return Ok(());
         }
 
         let but =
             |taken: &[usize], index| Vec::from_iter(taken.iter().copied().filter(|other| *other != index));
         for index in taken.clone().into_iter().rev() {
-            if taken.len() > 1 && effect(&but(&taken, index))? == Effect::Gone {
+            if taken.len() > 1 && effect(&but(&taken, index))? == Relief::Gone {
                 taken = but(&taken, index);
             }
         }
@@ -397,7 +397,7 @@ impl<'a> Investigation<'a> {
 
         // Each must bring the whole harm back by itself.
         for index in &taken {
-            if effect(&but(&taken, *index))? != Effect::Stays {
+            if effect(&but(&taken, *index))? != Relief::Stays {
                 return Ok(());
             }
         }

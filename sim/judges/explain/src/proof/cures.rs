@@ -17,8 +17,8 @@ use trial_sorted::Sort;
 
 use super::causes::Investigation;
 use super::cost::costs;
-use super::harm::{Effect, Harm, new_violations};
-use super::lab::{Lab, Outcome, World};
+use super::harm::{Harm, Relief, new_violations};
+use super::lab::{Draw, Lab, Outcome};
 use super::light::Lightening;
 use super::luck::{BATCH, Family, Sample, chance};
 use super::suspect::{Change, Standing};
@@ -48,12 +48,12 @@ struct Candidate {
     rank: u8,
 }
 
-/// A world with its unchanged run.
-type Unchanged = (World, Rc<RunRecord>);
+/// A draw with its unchanged run.
+type Unchanged = (Draw, Rc<RunRecord>);
 
-/// The other worlds in which changes are tried.
+/// The other draws in which changes are tried.
 #[derive(Clone)]
-struct OtherWorlds {
+struct OtherDraws {
     runs: Vec<Unchanged>,
     /// Set if the runs are light ones.
     light: Option<Lightening>,
@@ -61,11 +61,11 @@ struct OtherWorlds {
     are_few: bool,
 }
 
-/// The result of trying a change in several worlds.
+/// The result of trying a change in several draws.
 enum Trial {
     /// It works in all of them, with these runs.
     Works(Vec<Rc<RunRecord>>),
-    /// The first world in which it does not.
+    /// The first draw in which it does not.
     FailsIn(Unchanged),
 }
 
@@ -76,7 +76,7 @@ pub(super) fn find(
     has_other_seeds: bool,
     cures: &mut Vec<Cure>,
 ) -> Result<(), CutShort> {
-    let original = lab.run_one(World::Own, &RunEdit::default())?.ok_or(CutShort::NotRepeatable)?;
+    let original = lab.run_one(Draw::Own, &RunEdit::default())?.ok_or(CutShort::NotRepeatable)?;
     let family = if has_other_seeds { Family::Seeds } else { Family::Retimings };
     let harm = investigation.harm.at_any_time();
     Search { investigation, harm, family, original, others: None, cures }.run(lab)
@@ -86,9 +86,9 @@ struct Search<'s, 'a> {
     investigation: &'s mut Investigation<'a>,
     harm: Harm<'a>,
     family: Family,
-    /// The unchanged run in its own world.
+    /// The unchanged run in its own draw.
     original: Rc<RunRecord>,
-    others: Option<OtherWorlds>,
+    others: Option<OtherDraws>,
     cures: &'s mut Vec<Cure>,
 }
 
@@ -134,7 +134,7 @@ impl Search<'_, '_> {
             let promising = tested
                 .screening
                 .as_ref()
-                .filter(|it| it.effect == Effect::Gone && (is_sure || !tested.was_doubted));
+                .filter(|it| it.effect == Relief::Gone && (is_sure || !tested.was_doubted));
             let Some(change) = finding.map(|it| &it.change).or(promising.map(|it| &it.change)) else {
                 continue;
             };
@@ -164,7 +164,7 @@ impl Search<'_, '_> {
         candidates
     }
 
-    /// Lists the mildest change of each remedy that works in the run's own world.
+    /// Lists the mildest change of each remedy that works in the run's own draw.
     fn of_remedies(&self, lab: &mut Lab<'_>) -> Result<Vec<Candidate>, CutShort> {
         let remedies = self
             .investigation
@@ -180,7 +180,7 @@ impl Search<'_, '_> {
         while !open.is_empty() {
             let next = Vec::from_iter(open.drain(..).filter_map(|mut rest| Some((rest.next()?, rest))));
             let outcomes =
-                lab.run(&Vec::from_iter(next.iter().map(|(it, _)| (World::Own, it.edit.clone()))))?;
+                lab.run(&Vec::from_iter(next.iter().map(|(it, _)| (Draw::Own, it.edit.clone()))))?;
             for ((change, rest), outcome) in next.into_iter().zip(outcomes) {
                 match self.works(change, &self.original, &outcome) {
                     true => candidates.push(Candidate {
@@ -197,34 +197,34 @@ impl Search<'_, '_> {
         Ok(candidates)
     }
 
-    /// Returns the other worlds, which are drawn for the first candidate.
-    fn others(&mut self, lab: &mut Lab<'_>) -> Result<OtherWorlds, CutShort> {
+    /// Returns the other draws, which are chosen for the first candidate.
+    fn others(&mut self, lab: &mut Lab<'_>) -> Result<OtherDraws, CutShort> {
         let others = match self.others.take() {
             Some(others) => others,
             None => {
-                self.first_worlds(lab, self.investigation.light.as_ref().map(|it| it.lightening.clone()))?
+                self.first_draws(lab, self.investigation.light.as_ref().map(|it| it.lightening.clone()))?
             }
         };
         Ok(self.others.insert(others).clone())
     }
 
-    /// Returns the first few worlds if they all have the harm, and otherwise many.
-    fn first_worlds(&self, lab: &mut Lab<'_>, light: Option<Lightening>) -> Result<OtherWorlds, CutShort> {
+    /// Returns the first few draws if they all have the harm, and otherwise many.
+    fn first_draws(&self, lab: &mut Lab<'_>, light: Option<Lightening>) -> Result<OtherDraws, CutShort> {
         let edit = light.as_ref().map(|light| light.edit.clone()).unwrap_or_default();
         let lightly = self.harm.in_light_runs().filter(|_| light.is_some());
         let sample = Sample::begin(lab, lightly.as_ref().unwrap_or(&self.harm), edit, self.family)?;
         match sample.is_uniform() {
-            true => Ok(OtherWorlds { runs: sample.runs, light, are_few: true }),
-            false => self.many_worlds(lab),
+            true => Ok(OtherDraws { runs: sample.runs, light, are_few: true }),
+            false => self.many_draws(lab),
         }
     }
 
-    fn many_worlds(&self, lab: &mut Lab<'_>) -> Result<OtherWorlds, CutShort> {
+    fn many_draws(&self, lab: &mut Lab<'_>) -> Result<OtherDraws, CutShort> {
         let count = (lab.left() / (CURES_MAX + 1)).clamp(RUNS_MIN, RUNS);
-        let worlds = Vec::from_iter((1..count as u32).map(|number| self.family.world(number)));
-        let outcomes = lab.run_in(&worlds, &RunEdit::default())?;
-        let runs = worlds.into_iter().zip(outcomes).filter_map(|(world, run)| Some((world, run?)));
-        Ok(OtherWorlds { runs: runs.collect(), light: None, are_few: false })
+        let draws = Vec::from_iter((1..count as u32).map(|number| self.family.draw(number)));
+        let outcomes = lab.run_in(&draws, &RunEdit::default())?;
+        let runs = draws.into_iter().zip(outcomes).filter_map(|(draw, run)| Some((draw, run?)));
+        Ok(OtherDraws { runs: runs.collect(), light: None, are_few: false })
     }
 
     fn try_candidate(&mut self, lab: &mut Lab<'_>, candidate: Candidate) -> Result<(), CutShort> {
@@ -234,7 +234,7 @@ impl Search<'_, '_> {
 
         let mut change = candidate.change;
         // A run in which a fault no longer strikes says nothing about that fault.
-        let changed = lab.run_one(World::Own, &change.edit)?;
+        let changed = lab.run_one(Draw::Own, &change.edit)?;
         let missed = |run: &RunRecord| {
             run.reservations.iter().filter(|it| it.kind == ReservationKind::FaultMissed).count()
         };
@@ -246,14 +246,14 @@ impl Search<'_, '_> {
             if let Trial::Works(_) = self.try_everywhere(lab, &change)? {
                 break;
             }
-            if self.works(&bolder, &self.original, &lab.run_one(World::Own, &bolder.edit)?) {
+            if self.works(&bolder, &self.original, &lab.run_one(Draw::Own, &bolder.edit)?) {
                 change = bolder;
             }
         }
 
         for _ in 0..=EXTENSIONS_MAX {
             let failing = match self.try_everywhere(lab, &change)? {
-                // The worlds may be other ones by now.
+                // The draws may be other ones by now.
                 Trial::Works(_) if !candidate.is_proved && self.may_be_luck(lab)? => break,
                 Trial::Works(runs) => {
                     let others = self.others(lab)?;
@@ -273,23 +273,23 @@ impl Search<'_, '_> {
         Ok(())
     }
 
-    /// Returns true if so few of the other worlds have the harm that any change might seem to work in them.
+    /// Returns true if so few of the other draws have the harm that any change might seem to work in them.
     fn may_be_luck(&mut self, lab: &mut Lab<'_>) -> Result<bool, CutShort> {
-        let OtherWorlds { runs, are_few, .. } = self.others(lab)?;
+        let OtherDraws { runs, are_few, .. } = self.others(lab)?;
         let witnesses = runs.iter().filter(|(_, run)| self.harm.shows_in(run)).count();
         Ok(!are_few && chance(runs.len(), witnesses, 0) > CHANCE_MAX)
     }
 
-    /// Tries a change in the run's own world, whose run comes first, and then in the others.
+    /// Tries a change in the run's own draw, whose run comes first, and then in the others.
     fn try_everywhere(&mut self, lab: &mut Lab<'_>, change: &Change) -> Result<Trial, CutShort> {
-        let own = lab.run_one(World::Own, &change.edit)?;
+        let own = lab.run_one(Draw::Own, &change.edit)?;
         if !self.works(change, &self.original, &own) {
-            return Ok(Trial::FailsIn((World::Own, self.original.clone())));
+            return Ok(Trial::FailsIn((Draw::Own, self.original.clone())));
         }
 
         let mut others = self.others(lab)?;
         if others.light.as_ref().is_some_and(|light| light.collides_with(&change.edit)) {
-            others = self.first_worlds(lab, None)?;
+            others = self.first_draws(lab, None)?;
         }
 
         // A failure in light runs may come from their being light. One at full size shows that the seed matters, and
@@ -297,7 +297,7 @@ impl Search<'_, '_> {
         let mut trial = self.try_in(lab, &others, change)?;
         while matches!(trial, Trial::FailsIn(_)) && others.are_few {
             others =
-                if others.light.is_some() { self.first_worlds(lab, None)? } else { self.many_worlds(lab)? };
+                if others.light.is_some() { self.first_draws(lab, None)? } else { self.many_draws(lab)? };
             trial = self.try_in(lab, &others, change)?;
         }
         self.others = Some(others);
@@ -308,12 +308,12 @@ impl Search<'_, '_> {
         Ok(trial)
     }
 
-    fn try_in(&self, lab: &mut Lab<'_>, worlds: &OtherWorlds, change: &Change) -> Result<Trial, CutShort> {
+    fn try_in(&self, lab: &mut Lab<'_>, draws: &OtherDraws, change: &Change) -> Result<Trial, CutShort> {
         let edit =
-            worlds.light.as_ref().map_or_else(|| change.edit.clone(), |light| light.edit.and(&change.edit));
+            draws.light.as_ref().map_or_else(|| change.edit.clone(), |light| light.edit.and(&change.edit));
         let mut runs = Vec::new();
-        for batch in worlds.runs.chunks(BATCH) {
-            let outcomes = lab.run_in(&Vec::from_iter(batch.iter().map(|(world, _)| *world)), &edit)?;
+        for batch in draws.runs.chunks(BATCH) {
+            let outcomes = lab.run_in(&Vec::from_iter(batch.iter().map(|(draw, _)| *draw)), &edit)?;
             for (unchanged @ (_, before), outcome) in batch.iter().zip(outcomes) {
                 if !self.works(change, before, &outcome) {
                     return Ok(Trial::FailsIn(unchanged.clone()));
@@ -324,12 +324,12 @@ impl Search<'_, '_> {
         Ok(Trial::Works(runs))
     }
 
-    /// Adds the fewest safeguards with which the change also works in one more world.
+    /// Adds the fewest safeguards with which the change also works in one more draw.
     fn extend(
         &self,
         lab: &mut Lab<'_>,
         change: &Change,
-        (world, before): &Unchanged,
+        (draw, before): &Unchanged,
     ) -> Result<Option<Change>, CutShort> {
         let suspects =
             self.investigation.tested.iter().map(|it| &it.suspect).filter(|it| super::is_safeguard(it));
@@ -340,7 +340,7 @@ impl Search<'_, '_> {
         let with = |added: &[&Change]| Change::all([change].into_iter().chain(added.iter().copied()));
         let mut works = |added: &[&Change]| {
             let extended = with(added);
-            Ok(self.works(&extended, before, &lab.run_one(*world, &extended.edit)?))
+            Ok(self.works(&extended, before, &lab.run_one(*draw, &extended.edit)?))
         };
         if added.is_empty() || !works(&added)? {
             return Ok(None);
@@ -371,14 +371,14 @@ impl Search<'_, '_> {
         self.harm.size(after) <= size_max && !self.harm.keeps_red(after) && (is_price || is_sound)
     }
 
-    fn describe(&self, change: Change, others: &OtherWorlds, runs: &[Rc<RunRecord>]) -> Cure {
+    fn describe(&self, change: Change, others: &OtherDraws, runs: &[Rc<RunRecord>]) -> Cure {
         let original = &*self.original;
         let worst = runs.iter().map(|run| self.harm.size(run)).max().unwrap_or(0);
         let result = match self.harm.amount(worst).zip(self.harm.amount(self.harm.size(original))) {
             Some((now, then)) if worst > 0 => format!("the wait is at most {now}, not {then},"),
             _ => self.harm.absence(),
         };
-        let worlds = if self.family == Family::Seeds { "seeds" } else { "runs with other timing" };
+        let draws = if self.family == Family::Seeds { "seeds" } else { "runs with other timing" };
 
         let before = Vec::from_iter([original].into_iter().chain(others.runs.iter().map(|(_, run)| &**run)));
         let after = Vec::from_iter(runs.iter().map(|run| &**run));
@@ -405,7 +405,7 @@ impl Search<'_, '_> {
             None => String::new(),
         };
         let what = format!(
-            "{warning}{}, {result} in {count} of {count} {worlds}{remark}; {cost}.{}",
+            "{warning}{}, {result} in {count} of {count} {draws}{remark}; {cost}.{}",
             change.in_words(),
             still_red(&runs[0])
         );

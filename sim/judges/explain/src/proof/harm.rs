@@ -33,7 +33,7 @@ pub(super) struct Harm<'a> {
 
 /// The effect of a change on a harm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Effect {
+pub(super) enum Relief {
     /// The run broke in another way, so it shows nothing.
     Unclear,
     Stays,
@@ -236,20 +236,20 @@ impl<'a> Harm<'a> {
     }
 
     /// Judges a change by the runs with and without it.
-    pub(super) fn effect(&self, before: &RunRecord, after: Option<&RunRecord>) -> Effect {
-        let Some(after) = after else { return Effect::Unclear };
+    pub(super) fn effect(&self, before: &RunRecord, after: Option<&RunRecord>) -> Relief {
+        let Some(after) = after else { return Relief::Unclear };
         let (was, is) = (self.size(before), self.size(after));
         if is.saturating_mul(2) > was {
-            Effect::Stays
+            Relief::Stays
         } else if self.breaks_otherwise(before, after)
             || (self.is_wait()
                 && waits_elsewhere(before, after, self.lag(before).map_or(was, GroupLag::wait_max_ns)))
         {
-            Effect::Unclear
+            Relief::Unclear
         } else if is == 0 || (is.saturating_mul(TRACE_SHARE) <= was && !self.is_verdict()) {
-            Effect::Gone
+            Relief::Gone
         } else {
-            Effect::Shrinks
+            Relief::Shrinks
         }
     }
 

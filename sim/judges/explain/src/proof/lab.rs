@@ -8,7 +8,7 @@ use trial_scenarios::Scenario;
 use trial_sorted::{Sort, SortedMap};
 use trial_text::quantity::format_span;
 
-/// The jitter that each retimed world has more than the one before it.
+/// The jitter that each retimed draw has more than the one before it.
 const RETIMING_STEP: Span = Span::from_micros(170);
 const RETIMED_SETTING: &str = "network.jitter";
 
@@ -28,9 +28,9 @@ pub trait Repeater {
     fn repeat(&mut self, runs: &[Repetition]) -> Option<Vec<Option<RunRecord>>>;
 }
 
-/// The luck of a run: all that varies without a suspect being touched.
+/// One draw of a run's luck: all that varies without a suspect being touched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum World {
+pub(super) enum Draw {
     /// That of the run itself.
     Own,
     /// A later seed, counted from 1. Replicas are placed anew, and all timing differs.
@@ -64,14 +64,14 @@ impl<'a> Lab<'a> {
         self.limit.saturating_sub(self.used()) as usize
     }
 
-    /// Returns true if this change has been made in the run's own world.
+    /// Returns true if this change has been made in the run's own draw.
     pub(super) fn knows(&self, edit: &RunEdit) -> bool {
-        self.known.contains_key(&self.repetition(World::Own, edit))
+        self.known.contains_key(&self.repetition(Draw::Own, edit))
     }
 
     /// Makes all of these runs, or none if they exceed the limit.
-    pub(super) fn run(&mut self, runs: &[(World, RunEdit)]) -> Result<Vec<Outcome>, CutShort> {
-        let wanted = Vec::from_iter(runs.iter().map(|(world, edit)| self.repetition(*world, edit)));
+    pub(super) fn run(&mut self, runs: &[(Draw, RunEdit)]) -> Result<Vec<Outcome>, CutShort> {
+        let wanted = Vec::from_iter(runs.iter().map(|(draw, edit)| self.repetition(*draw, edit)));
         let mut new = Vec::from_iter(wanted.iter().filter(|it| !self.known.contains_key(it)).cloned());
         new.stable_sort();
         new.dedup();
@@ -84,22 +84,22 @@ impl<'a> Lab<'a> {
         Ok(wanted.iter().map(|run| self.known[run].clone()).collect())
     }
 
-    pub(super) fn run_one(&mut self, world: World, edit: &RunEdit) -> Result<Outcome, CutShort> {
-        Ok(self.run(&[(world, edit.clone())])?.remove(0))
+    pub(super) fn run_one(&mut self, draw: Draw, edit: &RunEdit) -> Result<Outcome, CutShort> {
+        Ok(self.run(&[(draw, edit.clone())])?.remove(0))
     }
 
-    /// Makes the same change in several worlds.
-    pub(super) fn run_in(&mut self, worlds: &[World], edit: &RunEdit) -> Result<Vec<Outcome>, CutShort> {
-        self.run(&Vec::from_iter(worlds.iter().map(|world| (*world, edit.clone()))))
+    /// Makes the same change in several draws.
+    pub(super) fn run_in(&mut self, draws: &[Draw], edit: &RunEdit) -> Result<Vec<Outcome>, CutShort> {
+        self.run(&Vec::from_iter(draws.iter().map(|draw| (*draw, edit.clone()))))
     }
 
-    fn repetition(&self, world: World, edit: &RunEdit) -> Repetition {
-        match world {
-            World::Own => Repetition { seed: self.seed, edit: edit.clone() },
-            World::Seed(number) => {
+    fn repetition(&self, draw: Draw, edit: &RunEdit) -> Repetition {
+        match draw {
+            Draw::Own => Repetition { seed: self.seed, edit: edit.clone() },
+            Draw::Seed(number) => {
                 Repetition { seed: self.seed.wrapping_add(number.into()), edit: edit.clone() }
             }
-            World::Retimed(number) => {
+            Draw::Retimed(number) => {
                 let jitter = self.scenario.network.jitter + RETIMING_STEP.times(number.into());
                 let retiming = RunEdit::setting(RETIMED_SETTING, format_span(jitter));
                 Repetition { seed: self.seed, edit: retiming.and(edit) }

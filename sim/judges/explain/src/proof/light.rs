@@ -13,7 +13,7 @@ use trial_text::quantity::format_span;
 use trial_workloads::Rate;
 
 use super::harm::Harm;
-use super::lab::{Lab, World};
+use super::lab::{Draw, Lab};
 use super::luck::{Family, Sample};
 use crate::describe::list;
 
@@ -58,7 +58,7 @@ impl LightRun {
         let Some(harm) = harm.in_light_runs() else { return Ok(None) };
         for lightening in lightenings(lab.scenario, &harm, full) {
             let edit = lightening.edit.and(base);
-            let Some(baseline) = lab.run_one(World::Own, &edit)? else { break };
+            let Some(baseline) = lab.run_one(Draw::Own, &edit)? else { break };
             if baseline.events * 2 > full.events {
                 break;
             }

@@ -1,4 +1,4 @@
-//! Takes each suspect away in the run's own world, to find the few that are worth a test against luck.
+//! Takes each suspect away in the run's own draw, to find the few that are worth a test against luck.
 //!
 //! Most suspects change nothing. The report names events and linked suspects even then, so those are tried at full
 //! size. The others are tried in a [light](super::light) run first, if there is one. But a setting may act only on
@@ -10,18 +10,18 @@
 use trial_run_record::{CutShort, RunEdit, RunRecord};
 
 use super::causes::{Investigation, Tested};
-use super::harm::Effect;
-use super::lab::{Lab, Outcome, World};
+use super::harm::Relief;
+use super::lab::{Draw, Lab, Outcome};
 use super::light::LightRun;
 use super::suspect::{Change, Standing, Suspect};
 
 /// The most events that are tested one by one.
 const EVENTS_MAX: usize = 16;
 
-/// The result of one change in the run's own world.
+/// The result of one change in the run's own draw.
 pub(super) struct Screening {
     pub(super) change: Change,
-    pub(super) effect: Effect,
+    pub(super) effect: Relief,
     pub(super) outcome: Outcome,
 }
 
@@ -74,7 +74,7 @@ impl Investigation<'_> {
         let open = suspects.iter().copied().filter(|index| {
             let Tested { suspect, screening, .. } = &self.tested[*index];
             let is_open = round < suspect.changes.len()
-                && screening.as_ref().is_none_or(|best| best.effect < Effect::Gone);
+                && screening.as_ref().is_none_or(|best| best.effect < Relief::Gone);
             events += usize::from(is_open && suspect.kind.is_event());
             is_open && (!suspect.kind.is_event() || events <= EVENTS_MAX)
         });
@@ -100,7 +100,7 @@ impl Investigation<'_> {
                 !is_reported(&self.tested[*index].suspect) && !lightening.collides_with(&change.edit)
             });
             screenings = self.try_changes(lab, &unreported, &lightening.edit.and(&self.base), baseline)?;
-            screenings.retain(|(_, screening)| screening.effect == Effect::Stays);
+            screenings.retain(|(_, screening)| screening.effect == Relief::Stays);
             changes.retain(|(index, _)| screenings.iter().all(|(dismissed, _)| dismissed != index));
         }
 
@@ -116,7 +116,7 @@ impl Investigation<'_> {
         base: &RunEdit,
         baseline: &RunRecord,
     ) -> Result<Vec<(usize, Screening)>, CutShort> {
-        let runs = Vec::from_iter(changes.iter().map(|(_, change)| (World::Own, base.and(&change.edit))));
+        let runs = Vec::from_iter(changes.iter().map(|(_, change)| (Draw::Own, base.and(&change.edit))));
         let screenings = changes.iter().zip(lab.run(&runs)?).map(|((index, change), outcome)| {
             let effect = self.harm.effect(baseline, outcome.as_deref());
             (*index, Screening { change: (*change).clone(), effect, outcome })

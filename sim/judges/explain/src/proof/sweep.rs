@@ -6,8 +6,8 @@
 use trial_run_record::{CutShort, Reservation, RunEdit, RunRecord};
 use trial_scenarios::Scenario;
 
-use super::harm::{Effect, Harm};
-use super::lab::{Lab, World};
+use super::harm::{Harm, Relief};
+use super::lab::{Draw, Lab};
 use super::suspect::{Change, Suspect, edited_file, keep_usable};
 
 /// The number of groups that are run at once. It does not depend on the machine, so neither does any answer.
@@ -26,7 +26,7 @@ impl<'a> Sweep<'a> {
         Sweep { scenario, groups, allowance }
     }
 
-    /// Returns the next suspect that ends the harm in the run's own world, when changed on top of `base`.
+    /// Returns the next suspect that ends the harm in the run's own draw, when changed on top of `base`.
     pub(super) fn next(
         &mut self,
         lab: &mut Lab<'_>,
@@ -36,23 +36,23 @@ impl<'a> Sweep<'a> {
         while self.allowance >= GROUPS_AT_ONCE && self.validate_first() {
             // The lab remembers the outcomes of the groups whose turn has not come.
             let first = self.groups.iter().take(GROUPS_AT_ONCE);
-            let runs = Vec::from_iter(first.map(|group| (World::Own, base.and(&boldest(group)))));
+            let runs = Vec::from_iter(first.map(|group| (Draw::Own, base.and(&boldest(group)))));
             if !lab.knows(&runs[0].1) {
                 let left = lab.left();
                 lab.run(&runs)?;
                 self.allowance -= left - lab.left();
             }
 
-            let outcome = lab.run_one(World::Own, &runs[0].1)?;
+            let outcome = lab.run_one(Draw::Own, &runs[0].1)?;
             let mut group = self.groups.remove(0);
             let is_judged = outcome
                 .as_ref()
                 .is_some_and(|run| !has_new_reservation(&baseline.reservations, &run.reservations));
             let is_broken = outcome.as_ref().is_none_or(|run| harm.breaks_otherwise(baseline, run));
             match harm.effect(baseline, outcome.as_deref()) {
-                Effect::Gone if group.len() == 1 && is_judged => return Ok(group.pop()),
+                Relief::Gone if group.len() == 1 && is_judged => return Ok(group.pop()),
                 effect
-                    if group.len() > 1 && (is_broken || matches!(effect, Effect::Gone | Effect::Unclear)) =>
+                    if group.len() > 1 && (is_broken || matches!(effect, Relief::Gone | Relief::Unclear)) =>
                 {
                     self.insert_halves(0, group)
                 }

@@ -1,4 +1,4 @@
-//! Proofs in made-up worlds, whose true causes are known.
+//! Proofs in made-up systems, whose true causes are known.
 
 use std::cell::RefCell;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -21,7 +21,7 @@ workload = [{ kind = "produce", topic = "orders", rate = "10/s", config = { acks
 fault = [{ at = "10s", kill = "broker-1" }, { at = "20s", kill = "broker-2" }, { at = "30s", kill = "broker-3" }]
 "#;
 
-/// A world in which a function decides how many records are harmed.
+/// A system in which a function decides how many records are harmed.
 struct MadeUp<'a> {
     trouble: Trouble,
     harmed: &'a dyn Fn(&Repetition) -> u64,
@@ -385,10 +385,10 @@ fn a_proof_that_is_cut_short_keeps_what_it_has() {
     assert_eq!((why.effort.unwrap().cut_short, why.cures), (Some(CutShort::Interrupted), None));
 
     for limit in [0, 1, 5, 20, 26] {
-        let mut world = losing(&harmed);
-        let effort = world.prove("acks=1", Vec::new(), limit).effort.unwrap();
-        assert!(world.made <= limit as usize, "{} of {limit}", world.made);
-        assert_eq!((effort.reruns as usize, effort.cut_short), (world.made, Some(CutShort::Limit)));
+        let mut system = losing(&harmed);
+        let effort = system.prove("acks=1", Vec::new(), limit).effort.unwrap();
+        assert!(system.made <= limit as usize, "{} of {limit}", system.made);
+        assert_eq!((effort.reruns as usize, effort.cut_short), (system.made, Some(CutShort::Limit)));
     }
 }
 

@@ -4,7 +4,7 @@ use trial_run_record::{CauseRole, Chain, FaultWeight, Proof, ProvedCause, Suspec
 use trial_sorted::Sort;
 
 use super::causes::{Investigation, Proved, Tested};
-use super::harm::Effect;
+use super::harm::Relief;
 use super::luck::{Confirmation, Family};
 use super::suspect::{Standing, Suspect};
 use crate::describe::{list, printable};
@@ -57,7 +57,7 @@ impl Investigation<'_> {
                 fault.mattered = self
                     .finding_of(index)
                     .map(|_| true)
-                    .or((screening.effect == Effect::Stays).then_some(false));
+                    .or((screening.effect == Relief::Stays).then_some(false));
             } else if *is_late && is_cut {
                 fault.without = Some("the same; it came too late".to_owned());
                 fault.mattered = Some(false);
@@ -176,7 +176,7 @@ impl Investigation<'_> {
 
         let others = match finding.confirmation {
             None => "Until that bug strikes, the two runs are the same.".to_owned(),
-            Some(Confirmation { family, worlds, before, after, smaller, is_light }) => {
+            Some(Confirmation { family, draws, before, after, smaller, is_light }) => {
                 let family = if family == Family::Seeds { "other seeds" } else { "runs with other timing" };
                 let after = after + smaller;
                 let rest = if smaller > 0 {
@@ -191,7 +191,7 @@ impl Investigation<'_> {
                     .map(|it| format!(" To save time, all those runs were made {}.", it.lightening.phrase))
                     .unwrap_or_default();
                 format!(
-                    "{presence} in {before} of {worlds} {family} too, and in {after} of them with this change.{rest}{load}"
+                    "{presence} in {before} of {draws} {family} too, and in {after} of them with this change.{rest}{load}"
                 )
             }
         };
@@ -215,8 +215,8 @@ impl Investigation<'_> {
         let linked = linked.filter(|it| !is_proved(&it.suspect.clause));
         let open = linked.filter_map(|Tested { suspect, screening, was_doubted, .. }| {
             let state = match screening.as_ref().map(|it| it.effect) {
-                Some(Effect::Stays) => return None,
-                Some(Effect::Unclear) => "Without it, the run does less work or goes wrong in another way.",
+                Some(Relief::Stays) => return None,
+                Some(Relief::Unclear) => "Without it, the run does less work or goes wrong in another way.",
                 Some(_) if *was_doubted => "This run is better without it, but that may be luck.",
                 _ => "It was not fully tested.",
             };
@@ -231,7 +231,7 @@ impl Investigation<'_> {
     }
 
     fn ruled_out(&self) -> Vec<String> {
-        let stays = |it: &&Tested| it.screening.as_ref().is_some_and(|it| it.effect == Effect::Stays);
+        let stays = |it: &&Tested| it.screening.as_ref().is_some_and(|it| it.effect == Relief::Stays);
         let linked = self.unproved().filter(stays).filter(|it| it.suspect.standing == Standing::Linked);
 
         // A safeguard was only tested with more of it.
