@@ -48,22 +48,6 @@ pub struct Outcome {
     pub longest_outage_ns: u64,
 }
 
-impl Outcome {
-    /// Counts the `simulated` runs that have its verdict, its kinds of harm, and one of its failures if it has any.
-    /// Timing decides which failures follow from one harm, so it is enough that each of the others is in some run.
-    pub fn count_alike(&self, simulated: &[Outcome]) -> usize {
-        if !self.failures.iter().all(|failure| simulated.iter().any(|it| it.failures.contains(failure))) {
-            return 0;
-        }
-        let kinds =
-            |it: &Outcome| (it.verdict, it.lost > 0, it.duplicated > 0, it.stuck, it.failures.is_empty());
-        let shares_one = |it: &Outcome| {
-            self.failures.is_empty() || self.failures.iter().any(|failure| it.failures.contains(failure))
-        };
-        simulated.iter().filter(|it| kinds(it) == kinds(self) && shares_one(it)).count()
-    }
-}
-
 impl RealRecord {
     /// Continues the verdict: "on Apache Kafka 4.1.1, as in the simulator".
     pub fn in_words(&self) -> String {
@@ -131,26 +115,5 @@ impl RealRecord {
         } else {
             "the real clock"
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn outcome(lost: u64, failures: &[&str]) -> Outcome {
-        Outcome { lost, failures: failures.iter().map(|it| it.to_string()).collect(), ..Outcome::default() }
-    }
-
-    #[test]
-    fn runs_are_alike_by_the_kinds_of_harm_and_not_by_their_amounts() {
-        let simulated =
-            [outcome(0, &[]), outcome(54, &["lost-write"]), outcome(9, &["lost-write", "poll-skip"])];
-
-        assert_eq!(outcome(1_039, &["lost-write"]).count_alike(&simulated), 2);
-        assert_eq!(outcome(0, &[]).count_alike(&simulated), 1);
-        assert_eq!(outcome(0, &["poll-skip"]).count_alike(&simulated), 0);
-        assert_eq!(outcome(54, &["lost-write", "aborted-read"]).count_alike(&simulated), 0);
-        assert_eq!(Outcome { stuck: true, ..outcome(0, &[]) }.count_alike(&simulated), 0);
     }
 }

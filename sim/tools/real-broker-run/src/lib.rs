@@ -5,24 +5,29 @@
 //!    -> Experiment: a rehearsal and some more seeds in the simulator
 //!    -> launch: the same cluster as processes, with the rehearsal's placement and first controller
 //!    -> verdict: the real record, judged with what the simulator knows of its causes
+//!       (excuse: which violations count; likeness and Failure: whether two runs went alike)
 //! ```
 //!
 //! Architecture invariant: nothing is downloaded or started before the scenario has been found fit.
 
+mod excuse;
 mod experiment;
 mod failure;
 mod fit;
 mod launch;
+mod likeness;
 mod roll;
+#[cfg(test)]
+mod tests;
 mod verdict;
 
+pub use excuse::TOO_SLOW;
 pub use experiment::{Experiment, Progress};
 pub use failure::Failure;
 pub use fit::{Fitting, fit};
 pub use launch::{Started, start_for_application};
 pub use roll::rolling;
 pub use trial_real_brokers::{Kafka, Launcher, OtherBroker, Software};
-pub use verdict::TOO_SLOW;
 
 /// The reason why a scenario has no result on real brokers.
 #[derive(Debug, thiserror::Error)]

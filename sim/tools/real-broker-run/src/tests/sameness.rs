@@ -1,0 +1,98 @@
+//! The failures and the runs that count as the same.
+
+use trial_node::CauseKind::PowerLoss;
+use trial_node::Property::TransactionMarker;
+use trial_node::Symptom::{ConsumerBehind, GroupRebalancing, LogDirOffline, UnderReplicated};
+
+use super::*;
+use crate::Failure;
+use crate::likeness::count_alike;
+
+#[test]
+fn violations_are_the_same_by_property_and_by_topic_or_symptom() {
+    for (case, simulated, real, is_same, is_akin) in [
+        ("equal", lost("a"), lost("a"), true, true),
+        ("allowed", lost("a"), allowed(PowerLoss, lost("a")), true, true),
+        ("another topic", lost("a"), lost("b"), false, true),
+        ("another property", lost("a"), twice("a"), false, false),
+        ("stuck elsewhere", stuck(UnderReplicated, "a"), stuck(UnderReplicated, "b"), true, true),
+        ("another symptom", stuck(UnderReplicated, "a"), stuck(ConsumerBehind, "a"), false, true),
+        ("as a survey sees it", stuck(LogDirOffline, "a"), stuck(UnderReplicated, "a"), true, true),
+    ] {
+        let sought = &Failure::all(&violating(&[simulated]))[0];
+        assert_eq!(sought.is_akin(&Failure::of(&real)), is_akin, "{case}");
+        assert_eq!(sought.is_in(&violating(&[real])), is_same, "{case}");
+    }
+}
+
+#[test]
+fn unmet_expectations_are_the_same_by_id() {
+    let sought = &Failure::all(&expecting(unmet("lost_max")))[0];
+    for (case, real, is_same) in [
+        ("equal", unmet("lost_max"), true),
+        ("reworded", Expectation { what: "other words".to_owned(), ..unmet("lost_max") }, true),
+        ("another subject", Expectation { subject: Subject::Lost, ..unmet("lost_max") }, true),
+        ("met", met("lost_max"), false),
+        ("another key", unmet("failed_max"), false),
+    ] {
+        assert_eq!(sought.is_in(&expecting(real)), is_same, "{case}");
+    }
+}
+
+#[test]
+fn failures_are_listed_once_and_the_gravest_first() {
+    let loss = || Failure::of(&lost("a"));
+    let behind = || stuck(ConsumerBehind, "a");
+    let about = |key, subject| Expectation { subject, ..unmet(key) };
+    let missed = |key| Failure::Unmet(unmet(key).named());
+    let bounds = [about("acked_min", Subject::Acked), met("failed_max"), about("lost_max", Subject::Lost)];
+
+    for (case, record, wanted) in [
+        ("by rank", violating(&[behind(), lost("a"), lost("a")]), vec![loss(), Failure::of(&behind())]),
+        ("allowed, green", violating(&[allowed(PowerLoss, lost("a"))]), vec![loss()]),
+        ("allowed, red", violating(&[allowed(PowerLoss, lost("b")), lost("a")]), vec![loss()]),
+        ("bounds", run(&[lost("a")], &bounds), vec![loss(), missed("lost_max"), missed("acked_min")]),
+        ("latency", expecting(about("p99_ms_max", Subject::ProduceLatency)), vec![]),
+    ] {
+        assert_eq!(Failure::all(&record), wanted, "{case}");
+    }
+}
+
+#[test]
+fn the_inner_state_of_real_brokers_is_not_visible() {
+    for (violation, is_visible) in [
+        (lost("a"), true),
+        (stuck(ConsumerBehind, "a"), true),
+        (stuck(GroupRebalancing, "a"), false),
+        (violation(TransactionMarker, None), false),
+    ] {
+        assert_eq!(Failure::of(&violation).is_visible(false), is_visible, "{violation:?}");
+    }
+}
+
+#[test]
+fn runs_are_alike_by_the_kinds_of_harm_and_not_by_their_amounts() {
+    let losing = |lost_records, violations: &[_]| RunRecord { lost_records, ..violating(violations) };
+    let simulated = [
+        violating(&[]),
+        violating(&[allowed(PowerLoss, violation(TransactionMarker, None))]),
+        losing(54, &[lost("a")]),
+        losing(9, &[lost("a"), twice("a")]),
+        expecting(unmet("outage_max")),
+    ];
+
+    for (case, real, alike) in [
+        ("green, as far as it is judged", violating(&[]), 2),
+        ("another amount", losing(1_039, &[lost("a")]), 2),
+        ("one failure in common", losing(1, &[lost("a"), twice("a")]), 2),
+        ("the rarer failure", losing(1, &[twice("a")]), 1),
+        ("without the loss", violating(&[twice("a")]), 0),
+        ("another verdict", losing(54, &[allowed(PowerLoss, lost("a"))]), 0),
+        ("with duplicates", RunRecord { duplicated_records: 1, ..violating(&[]) }, 0),
+        ("stuck", losing(54, &[lost("a"), stuck(ConsumerBehind, "a")]), 0),
+        ("the same bound", expecting(unmet("outage_max")), 1),
+        ("a further bound", run(&[], &[unmet("outage_max"), unmet("lag_max")]), 0),
+    ] {
+        assert_eq!(count_alike(&simulated.each_ref(), &real), alike, "{case}");
+    }
+}
