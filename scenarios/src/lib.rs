@@ -34,7 +34,6 @@ mod text;
 mod unobeyed;
 
 pub mod catalog;
-pub mod corpus;
 pub mod footprint;
 pub mod machines;
 pub mod plan;
@@ -69,6 +68,7 @@ pub use tables::variants::{NoSuchVariant, ProtocolChoice, Variant, Variants};
 pub use text::{culprit, explain, of_key};
 pub use trial_metadata::config::{ConfigKind, ConfigLink, TOPIC_CONFIGS, broker_configs};
 pub use trial_node::config::{Value, properties};
+pub use trial_payloads as corpus;
 pub use trial_workloads::Workload;
 
 /// A scenario with three brokers and no topics, load or faults. Read it for [`Purpose::Serve`].
