@@ -7,7 +7,7 @@
 use trial_node::CauseKind;
 use trial_real_brokers::ClusterStatus;
 use trial_run_record::ReservationKind::KnownDifference;
-use trial_run_record::{Expectation, RunRecord, Verdict, ViolationRecord};
+use trial_run_record::{Demand, Expectation, RunRecord, Verdict, ViolationRecord};
 use trial_sorted::SortedSet;
 use trial_text::format::listed;
 
@@ -113,7 +113,9 @@ fn fails_simulation(real: &ViolationRecord, simulated: &[&RunRecord]) -> bool {
 
 /// A run with a known cause need not have done any work, so the simulator leaves such expectations out.
 fn is_waived(real: &Expectation, simulated: &[&RunRecord]) -> bool {
-    simulated.iter().flat_map(|run| &run.expectations).all(|it| it.id != real.id)
+    // Only a run that was cut short has this one.
+    let is_cut_short = real.id == Demand::FitsInMemory.id();
+    !is_cut_short && simulated.iter().flat_map(|run| &run.expectations).all(|it| it.id != real.id)
 }
 
 /// A slow machine can cause outages, and the harm that settings allow an outage to do. It does not excuse a broken

@@ -4,6 +4,7 @@ use trial_node::CauseKind::{PowerLoss, UncleanElection};
 use trial_node::KafkaFault;
 use trial_node::Property::{AbortedRead, TransactionMarker};
 use trial_real_brokers::ClusterStatus;
+use trial_run_record::Demand;
 use trial_run_record::ReservationKind::{FaultMissed, KnownDifference, NotJudged};
 use trial_run_record::Verdict::{Fail, Pass};
 use trial_scenarios::Expect;
@@ -52,11 +53,13 @@ fn a_violation_is_excused_by_an_allowed_cause_in_the_same_place() {
 fn a_known_cause_waives_only_what_no_simulated_run_demands() {
     let seed = |key| run(&[allowed(PowerLoss, lost("a"))], &[met(key)]);
     let idle = || run(&[lost("a")], &[unmet("acked_min")]);
+    let cut_short = Expectation { id: Demand::FitsInMemory.id(), ..unmet("") };
 
     for (case, simulated, real, wanted) in [
         ("not demanded", vec![seed("lost_max")], idle(), Pass),
         ("demanded", vec![seed("acked_min")], idle(), Fail),
         ("demanded in one seed", vec![seed("lost_max"), seed("acked_min")], idle(), Fail),
+        ("out of memory", vec![seed("lost_max")], run(&[lost("a")], &[cut_short]), Fail),
         ("no sign of the cause", vec![seed("lost_max")], expecting(unmet("acked_min")), Fail),
     ] {
         assert_eq!(verdict(&simulated, real), wanted, "{case}");
