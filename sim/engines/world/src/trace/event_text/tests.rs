@@ -111,5 +111,9 @@ fn apis_and_errors_keep_their_names() {
     let apis = String::from_iter(ApiKey::iter().map(|api| api.name()));
     let errors = String::from_iter((-1..256).filter_map(ErrorCode::try_from_code).map(|error| error.name()));
     let digests = [apis, errors].map(|names| xxh3_64(names.as_bytes()));
-    assert_eq!(digests, [0, 0], "renew these for a new API or error, but not for a renamed one");
+    assert_eq!(
+        digests,
+        [3_252_096_591_776_787_496, 5_645_444_198_136_911_606],
+        "renew these for a new API or error, but not for a renamed one"
+    );
 }
