@@ -41,6 +41,13 @@ fn a_violation_is_excused_by_an_allowed_cause_in_the_same_place() {
         ("no topic, another effect", vec![loss()], vec![violation(Duplicate, None)], Fail),
         ("a forbidden cause", vec![forbidden(lost("a"))], vec![twice("a")], Fail),
         ("another cause's topic", vec![loss(), forbidden(lost("b"))], vec![twice("b")], Fail),
+        ("two causes, one allowed", vec![loss(), forbidden(lost("a"))], vec![twice("a")], Pass),
+        (
+            "expected anyway",
+            vec![forbidden(lost("a"))],
+            vec![ViolationRecord { expected: true, ..lost("a") }],
+            Pass,
+        ),
         ("also red in a seed", vec![loss(), lost("a")], vec![lost("a")], Fail),
         ("red elsewhere in a seed", vec![loss(), lost("b")], vec![lost("a")], Pass),
     ] {

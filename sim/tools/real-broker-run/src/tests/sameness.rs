@@ -73,13 +73,17 @@ fn the_inner_state_of_real_brokers_is_not_visible() {
 #[test]
 fn runs_are_alike_by_the_kinds_of_harm_and_not_by_their_amounts() {
     let losing = |lost_records, violations: &[_]| RunRecord { lost_records, ..violating(violations) };
-    let simulated = [
+    let mut simulated = [
         violating(&[]),
         violating(&[allowed(PowerLoss, violation(TransactionMarker, None))]),
         losing(54, &[lost("a")]),
         losing(9, &[lost("a"), twice("a")]),
         expecting(unmet("outage_max")),
     ];
+    // The simulator checks more than a real run can.
+    for run in &mut simulated {
+        run.checkers.push(TransactionMarker.name().to_owned());
+    }
 
     for (case, real, alike) in [
         ("green, as far as it is judged", violating(&[]), 2),
