@@ -1,5 +1,8 @@
 //! Makes one try, from a new cluster to its record.
 
+#[cfg(test)]
+mod tests;
+
 use std::path::Path;
 use std::time::Instant;
 
@@ -11,15 +14,14 @@ use trial_sorted::{Sort, SortedSet};
 use trial_text::format::listed;
 
 use crate::baseline::Baseline;
-use crate::catch_up::streams::Goal;
-use crate::catch_up::{Caught, accepted, streams};
+use crate::catch_up::{Caught, Goal, catch_up};
 use crate::conduct::Conduct;
 use crate::diagnosis::{Evidence, excuse_for_stall, mistake};
 use crate::feed::{Feed, WAVES};
 use crate::input::Prepared;
 use crate::obstacle::{Halt, Obstacle};
 use crate::plan::Drive;
-use crate::reading::{committed, unfed};
+use crate::reading::unfed;
 use crate::rig::{ClusterSetup, Oversight, Rig, Seen};
 use crate::script::{Player, Strike};
 use crate::share_group::ShareGroup;
@@ -45,6 +47,7 @@ pub(crate) struct Attempt {
 }
 
 /// The facts of a try, before they are put into words.
+#[cfg_attr(test, derive(Default))]
 pub(crate) struct Findings {
     /// Its harms are only those that break the promise, the gravest first.
     pub caught: Caught,
@@ -173,10 +176,7 @@ fn find(rig: &mut Rig<'_>, input: &[Prepared], it: &Try) -> Result<Findings, Hal
     let goal = known.and_then(|it| {
         Some(Goal { expected: it.expected.as_ref()?, inputs: &it.inputs, commits: it.commits(plan) })
     });
-    let mut caught = match plan.drive() {
-        Drive::Streams => streams::catch_up(rig, goal)?,
-        Drive::Requests | Drive::Itself => accepted::catch_up(rig)?,
-    };
+    let mut caught = catch_up(rig, goal)?;
     if plan.ordered {
         caught.harms.extend(judge_order(&caught.delivered));
     }
@@ -200,10 +200,10 @@ fn find(rig: &mut Rig<'_>, input: &[Prepared], it: &Try) -> Result<Findings, Hal
         share_groups: rig.conducts().iter().filter_map(|conduct| ShareGroup::of(rig, conduct)).collect(),
         strike,
         idle_faults: idle_faults.collect(),
-        unfed: unfed(rig),
+        unfed: unfed(rig.conducts(), &rig.log_ends()),
         last_refusal: rig.requests.last_refusal.clone(),
         version_hint: rig.version_hints().into_iter().next(),
-        commits_one_short: !last_offsets.is_empty() && committed(rig) == *last_offsets,
+        commits_one_short: !last_offsets.is_empty() && rig.reading().committed() == *last_offsets,
     })
 }
 

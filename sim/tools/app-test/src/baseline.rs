@@ -19,6 +19,7 @@ const NO_ROWS: &str =
 
 /// The application as it is without faults.
 #[derive(Clone, Debug)]
+#[cfg_attr(test, derive(Default))]
 pub(crate) struct Baseline {
     /// By application.
     pub conducts: Vec<Conduct>,

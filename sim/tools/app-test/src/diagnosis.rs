@@ -1,6 +1,9 @@
 //! Names the mistake behind a harm, where the requests show it. Saying nothing is better than a false cause.
 
-use trial_delivery::{Comparison, Harm, HarmKind};
+#[cfg(test)]
+mod tests;
+
+use trial_delivery::{Comparison, Harm, HarmKind, Promise};
 use trial_process::WriteKind;
 use trial_wire::ApiKey;
 
@@ -11,6 +14,7 @@ use crate::catch_up::Stall;
 use crate::conduct::Conduct;
 use crate::mistake::Mistake;
 use crate::plan::Drive;
+use crate::reading::is_committed;
 use crate::rig::Seen;
 use crate::tries::{BrokerFault, Script};
 
@@ -54,7 +58,11 @@ pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
 /// Returns the reason why a stall that a restart mended is no mistake of the application, if it is none.
 pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> {
     let Evidence { script, findings, .. } = *evidence;
-    match (script, findings.caught.stall.filter(|_| findings.caught.unreached == 0)?) {
+    if findings.caught.unreached > 0 {
+        return None;
+    }
+
+    match (script, findings.caught.stall?) {
         (Script::Error(aim, _), Stall::Silent) if aim.api == ApiKey::Produce => Some(
             "Kafka's clients may treat that error as fatal, so this is not counted. Let the process exit then.",
         ),
@@ -74,9 +82,8 @@ fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
         || evidence.conduct.has_consumer;
     let is_relay = !has_own_work && evidence.conduct.sends(ApiKey::Produce);
     let has_both = plan.sink.command.is_some() && evidence.conduct.writes_to(&plan.sink) > 0;
-    let was_committed = evidence
-        .was_committed_before_kill()
-        .filter(|_| evidence.conduct.sends(ApiKey::OffsetCommit) && !evidence.has_checkpoints());
+    let relies_on_commits = evidence.conduct.sends(ApiKey::OffsetCommit) && !evidence.has_checkpoints();
+    let was_committed = if relies_on_commits { evidence.was_committed_before_kill() } else { None };
     let conduct = evidence.conduct;
     let has_input = !conduct.sources.is_empty();
     let is_transactional = conduct.sends(ApiKey::EndTxn);
@@ -121,6 +128,10 @@ fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
 }
 
 fn of_repeat(evidence: &Evidence<'_>) -> Option<Mistake> {
+    if evidence.plan.promise != Promise::ExactlyOnce {
+        return None;
+    }
+
     let conduct = evidence.conduct;
     let has_input = !conduct.sources.is_empty();
     let is_transactional = conduct.sends(ApiKey::EndTxn);
@@ -160,7 +171,6 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<Mistake> {
         _ if has_input && writes_topics && !is_transactional => Mistake::NoTransactions,
         _ => return None,
     })
-    .filter(|_| evidence.plan.promise == crate::Promise::ExactlyOnce)
 }
 
 impl Evidence<'_> {
@@ -193,13 +203,15 @@ impl Evidence<'_> {
         let committed = self.seen.committed_at_kill.as_ref()?;
         let mut answers = self.harms_of(HarmKind::Lost).map(|harm| {
             let place = harm.place.as_ref().filter(|place| self.conduct.fetches(&place.topic))?;
-            Some(committed.get(&(place.topic.clone(), place.partition)) > Some(&place.offset))
+            Some(is_committed(committed, place))
         });
-        let first = answers.next()?;
+        let first = answers.next().flatten()?;
+
         // The offsets are those of the first kill, and may have moved before a later one.
-        first
-            .filter(|was| *was || !matches!(self.script, Script::KillWhileProcessing(..)))
-            .filter(|_| answers.all(|answer| answer == first))
+        if !first && matches!(self.script, Script::KillWhileProcessing(..)) {
+            return None;
+        }
+        answers.all(|answer| answer == Some(first)).then_some(first)
     }
 
     /// Returns true if it seems to keep its offsets in files, as Flink does. Its commits then only inform others.

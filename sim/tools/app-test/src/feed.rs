@@ -11,7 +11,6 @@ use crate::TestPlan;
 use crate::input::Prepared;
 use crate::obstacle::Halt;
 use crate::plan::Drive;
-use crate::reading::has_fetched_all;
 use crate::rig::{Patience, Rig};
 
 /// The number of waves of each input.
@@ -94,7 +93,7 @@ impl Feed {
         is_enough: impl Fn(&Rig<'_>) -> bool,
     ) -> Result<(), Halt> {
         self.send(rig);
-        rig.wait(WAVE_READ, |rig| is_enough(rig) || has_fetched_all(rig))?;
+        rig.wait(WAVE_READ, |rig| is_enough(rig) || rig.has_fetched_all())?;
         rig.wait(Patience::exactly(WAVE_GAP), |rig| is_enough(rig)).map(drop)
     }
 

@@ -44,6 +44,8 @@ mod share_group;
 mod start;
 mod subject;
 mod sweep;
+#[cfg(test)]
+mod timeline;
 mod tries;
 mod verdict;
 mod words;

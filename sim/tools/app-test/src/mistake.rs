@@ -4,7 +4,7 @@ use serde::Serialize;
 use trial_reports::app::TryRecord;
 
 /// A mistake. It displays with its usual fix. CI jobs match on the names, so those must not change.
-#[derive(Clone, Copy, Debug, Serialize, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Mistake {
     #[error(

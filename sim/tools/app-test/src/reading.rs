@@ -1,105 +1,132 @@
-//! Tells how far the applications have read their topics.
+//! Tells how far the applications have read their topics. It does no I/O; `Rig::reading` supplies the offsets.
 
-use trial_node::TopicPartition;
+#[cfg(test)]
+mod tests;
+
+use trial_delivery::{Entry, Place};
 use trial_sorted::SortedSet;
 
-use crate::conduct::{Conduct, Offsets};
-use crate::rig::{self, Rig};
+use crate::TestPlan;
+use crate::baseline::Baseline;
+use crate::conduct::{Conduct, Offsets, Partition};
+use crate::rig::Seen;
 
-/// Returns true if all requests are answered, and the readers of each stream have asked for what comes after its end.
-pub(crate) fn has_fetched_all(rig: &Rig<'_>) -> bool {
-    rig.is_fed() && has_fetched(rig, &rig.clients.feeder.last_offsets)
+/// The offsets of the applications and the ends of their topics, at one moment.
+pub(crate) struct Reading<'a> {
+    pub plan: &'a TestPlan,
+    /// By application.
+    pub conducts: &'a [Conduct],
+    /// The committed offsets, by application.
+    pub commits: Vec<Offsets>,
+    /// True if all input so far is written or answered.
+    pub is_fed: bool,
+    /// The last offsets that Trial has written to the streams.
+    pub last_fed: &'a Offsets,
+    /// The last offsets that Trial has read itself.
+    pub last_read: &'a Offsets,
+    /// See [`given_up`].
+    pub given_up: SortedSet<String>,
+}
+
+impl Reading<'_> {
+    /// Returns true if all requests are answered, and the readers of each stream have asked for what comes after its end.
+    pub fn has_fetched_all(&self) -> bool {
+        self.is_fed && has_fetched(self.conducts, self.last_fed)
+    }
+
+    /// Returns true if all streams are committed. Outside a share group, the last record of each partition may be left.
+    pub fn has_committed_all(&self) -> bool {
+        let committed = self.committed();
+        let may_be_left = if self.has_share_group() { 0 } else { 1 };
+        let mut ends = self.last_fed.iter();
+        self.is_fed && ends.all(|(partition, last)| is_past(&committed, partition, last - may_be_left))
+    }
+
+    pub fn has_share_group(&self) -> bool {
+        self.conducts.iter().any(Conduct::is_in_share_group)
+    }
+
+    /// Returns the committed offsets in the streams. Where several applications read one, the slowest counts.
+    pub fn committed(&self) -> Offsets {
+        let in_streams = self.commits.iter().flatten().filter(|((topic, _), _)| self.plan.is_stream(topic));
+        let mut slowest = Offsets::new();
+        for (partition, &offset) in in_streams {
+            let known = slowest.entry(partition.clone()).or_insert(offset);
+            *known = offset.min(*known);
+        }
+        slowest
+    }
+
+    /// Lists those of the inner sources in which records wait, as far as Trial has read them itself. A consumer fetches a
+    /// record long before it is due, so only a commit shows that it is done.
+    pub fn backlog(&self) -> SortedSet<String> {
+        let mut topics = SortedSet::new();
+        for (conduct, committed) in self.conducts.iter().zip(&self.commits) {
+            let sources = SortedSet::from_iter(inner_sources(self.plan, conduct, &self.given_up));
+            let done = if conduct.commit().is_some() { committed } else { &conduct.positions };
+
+            for (partition @ (topic, _), last) in self.last_read {
+                if sources.contains(&topic) && !is_past(done, partition, *last) {
+                    topics.insert(topic.clone());
+                }
+            }
+        }
+        topics
+    }
+
+    /// Lists the ids of the inputs that are not committed. If no application commits in Kafka, there are none.
+    pub fn unsettled(&self, inputs: &[Entry]) -> SortedSet<String> {
+        if self.conducts.iter().all(|conduct| conduct.commit().is_none()) {
+            return SortedSet::new();
+        }
+
+        let committed = self.committed();
+        let is_unsettled =
+            |input: &&Entry| input.place.as_ref().is_some_and(|place| !is_committed(&committed, place));
+        inputs.iter().filter(is_unsettled).filter_map(|input| input.id.clone()).collect()
+    }
 }
 
 /// Returns true if each of these partitions has readers, and all of them are past its last offset.
-pub(crate) fn has_fetched(rig: &Rig<'_>, last_offsets: &Offsets) -> bool {
+pub(crate) fn has_fetched(conducts: &[Conduct], last_offsets: &Offsets) -> bool {
     last_offsets.iter().all(|(partition, last)| {
-        rig.conducts().iter().filter_map(|conduct| conduct.positions.get(partition)).min() > Some(last)
+        let slowest = conducts.iter().filter_map(|conduct| conduct.positions.get(partition)).min();
+        slowest.is_some_and(|position| position > last)
     })
 }
 
-/// Returns true if all streams are committed. Outside a share group, the last record of each partition may be left.
-pub(crate) fn has_committed_all(rig: &Rig<'_>) -> bool {
-    let committed = committed(rig);
-    let beyond = i64::from(rig.conducts().iter().any(Conduct::is_in_share_group));
-    let mut ends = rig.clients.feeder.last_offsets.iter();
-    rig.is_fed() && ends.all(|(partition, last)| committed.get(partition) >= Some(&(last + beyond)))
+/// Returns true if the committed offsets are past the record in this place.
+pub(crate) fn is_committed(committed: &Offsets, place: &Place) -> bool {
+    is_past(committed, &(place.topic.clone(), place.partition), place.offset)
 }
 
-/// Returns the committed offsets in the streams. Where several applications read one, the slowest counts.
-pub(crate) fn committed(rig: &Rig<'_>) -> Offsets {
-    let all = rig.conducts().iter().flat_map(|conduct| committed_by(rig, conduct));
-    let mut slowest = Offsets::new();
-    for (partition, offset) in all.filter(|((topic, _), _)| rig.plan.is_stream(topic)) {
-        let known = slowest.entry(partition).or_insert(offset);
-        *known = offset.min(*known);
-    }
-    slowest
-}
-
-/// Returns true for a topic whose end no try waits for, since the application never gets there.
-pub(crate) fn is_given_up(rig: &Rig<'_>, topic: &String) -> bool {
-    rig.seen.endless.contains(topic)
-        || rig.baseline.is_some_and(|it| it.endless.contains(topic) || it.unfinished.contains(topic))
-}
-
-/// A share group has an offset from the moment at which it starts in a partition.
-pub(crate) fn committed_by(rig: &Rig<'_>, conduct: &Conduct) -> Offsets {
-    if let Some(group) = conduct.group.as_ref().filter(|_| conduct.is_in_share_group()) {
-        let topics = rig.plan.topics.iter();
-        let partitions =
-            topics.flat_map(|topic| (0..rig::partitions(rig.plan, topic) as i32).map(move |it| (topic, it)));
-        let position = |(topic, index): (&String, i32)| {
-            let offset = rig.run().share_group_position(group, &TopicPartition::new(topic.clone(), index))?;
-            Some(((topic.clone(), index), offset.0))
-        };
-        return partitions.filter_map(position).collect();
-    }
-
-    let all = rig.run().committed_offsets().into_iter();
-    let own = all.filter(|((group, tp), _)| conduct.groups.get(tp.topic.as_str()) == Some(group));
-    own.map(|((_, tp), offset)| ((tp.topic.to_string(), tp.partition), offset.0)).collect()
+/// Lists the topics whose end no try waits for, since the application never gets there.
+pub(crate) fn given_up(seen: &Seen, baseline: Option<&Baseline>) -> SortedSet<String> {
+    let known = baseline.into_iter().flat_map(|baseline| baseline.endless.iter().chain(&baseline.unfinished));
+    seen.endless.iter().chain(known).cloned().collect()
 }
 
 /// Lists the topics that bring an application work which Trial has not written: links, and its own topics for retries.
-pub(crate) fn inner_sources<'a>(rig: &'a Rig<'_>, conduct: &'a Conduct) -> impl Iterator<Item = &'a String> {
+pub(crate) fn inner_sources<'a>(
+    plan: &'a TestPlan,
+    conduct: &'a Conduct,
+    given_up: &'a SortedSet<String>,
+) -> impl Iterator<Item = &'a String> {
     let in_groups = conduct.groups.keys().filter(|topic| conduct.fetches(topic));
-    conduct
-        .sources
-        .iter()
-        .chain(in_groups)
-        .filter(move |topic| !rig.plan.is_stream(topic) && !is_given_up(rig, topic))
-}
-
-/// Lists those of the inner sources in which records wait, as far as Trial has read them itself. A consumer fetches a
-/// record long before it is due, so only a commit shows that it is done.
-pub(crate) fn backlog(rig: &Rig<'_>) -> SortedSet<String> {
-    let mut topics = SortedSet::new();
-    for conduct in rig.conducts() {
-        let sources = SortedSet::from_iter(inner_sources(rig, conduct));
-        if sources.is_empty() {
-            continue;
-        }
-
-        let done =
-            if conduct.commit().is_some() { committed_by(rig, conduct) } else { conduct.positions.clone() };
-        let ends = rig.clients.reader.last_offsets.iter().filter(|((topic, _), _)| sources.contains(&topic));
-        topics.extend(
-            ends.filter(|(partition, last)| done.get(*partition) <= Some(last))
-                .map(|((topic, _), _)| topic.clone()),
-        );
-    }
-    topics
+    let sources = conduct.sources.iter().chain(in_groups);
+    sources.filter(|topic| !plan.is_stream(topic) && !given_up.contains(*topic))
 }
 
 /// Lists the topics that an application reads and that have no record, and those that it asks for in vain.
-pub(crate) fn unfed(rig: &Rig<'_>) -> SortedSet<String> {
-    let ends = rig.run().log_ends();
+pub(crate) fn unfed(conducts: &[Conduct], log_ends: &Offsets) -> SortedSet<String> {
     let is_unfed = |conduct: &Conduct, topic: &str| {
-        let own = ends.iter().filter(|(tp, _)| tp.topic.as_str() == topic);
-        own.map(|(_, ends)| ends.log_end_offset.0).max().is_none_or(|end| end == 0 && conduct.fetches(topic))
+        let own = log_ends.iter().filter(|((name, _), _)| name == topic);
+        own.map(|(_, end)| *end).max().is_none_or(|end| end == 0 && conduct.fetches(topic))
     };
-    let all =
-        rig.conducts().iter().flat_map(|it| it.named_topics.iter().filter(move |topic| is_unfed(it, topic)));
+    let all = conducts.iter().flat_map(|it| it.named_topics.iter().filter(move |topic| is_unfed(it, topic)));
     all.filter(|topic| !topic.is_empty()).cloned().collect()
+}
+
+fn is_past(offsets: &Offsets, partition: &Partition, record: i64) -> bool {
+    offsets.get(partition).is_some_and(|next| *next > record)
 }

@@ -11,7 +11,6 @@ use crate::conduct::Conduct;
 use crate::feed::{self, CLUSTER_PATIENCE, Feed};
 use crate::obstacle::Halt;
 use crate::plan::Drive;
-use crate::reading::{backlog, has_committed_all, has_fetched_all};
 use crate::rig::{Patience, Rig};
 use crate::tries::{Aim, BrokerFault, Moment, Script};
 use crate::{input, start, words};
@@ -145,9 +144,10 @@ impl Player<'_, '_> {
         let plan = self.rig.plan;
         let commits = self.rig.baseline.is_some_and(|baseline| baseline.commits(plan));
         let is_done = |rig: &mut Rig<'_>| {
-            (if commits { has_committed_all(rig) } else { has_fetched_all(rig) })
+            (if commits { rig.reading().has_committed_all() } else { rig.has_fetched_all() })
                 && (plan.links.is_empty()
-                    || (rig.is_output_read() && backlog(rig).iter().all(|it| !plan.links.contains(it))))
+                    || (rig.is_output_read()
+                        && rig.reading().backlog().iter().all(|it| !plan.links.contains(it))))
         };
         self.rig.wait(patience, is_done).map(drop)
     }
@@ -253,7 +253,7 @@ impl Player<'_, '_> {
         self.rig.wait_for_shutdowns()?;
         self.rig.wait(self.rig.start_patience(), |rig| rig.is_up(instance) || !rig.is_running(instance))?;
         self.rig
-            .wait(RECOVERY, |rig| has_nothing_to_show(rig) || (rig.is_up(instance) && has_fetched_all(rig)))
+            .wait(RECOVERY, |rig| has_nothing_to_show(rig) || (rig.is_up(instance) && rig.has_fetched_all()))
             .map(drop)
     }
 
@@ -309,7 +309,7 @@ impl Player<'_, '_> {
         let work = |rig: &Rig<'_>| rig.seen.busy_looks - before;
         let is_first = self.usual.sources.iter().any(|topic| self.rig.plan.is_stream(topic));
         self.rig.is_watching_closely = true;
-        self.rig.wait(BATCH, |rig| work(rig) >= enough || (is_first && has_committed_all(rig)))?;
+        self.rig.wait(BATCH, |rig| work(rig) >= enough || (is_first && rig.reading().has_committed_all()))?;
         self.rig.is_watching_closely = false;
         Ok(Some(work(self.rig)))
     }

@@ -4,7 +4,7 @@ use trial_process::Exit;
 use trial_text::format::listed;
 
 use crate::obstacle::Halt;
-use crate::reading::{committed_by, has_fetched};
+use crate::reading::has_fetched;
 use crate::rig::{self, Oddity, Patience, Rig};
 use crate::words::seconds;
 
@@ -125,7 +125,7 @@ fn wait_for_tables(rig: &mut Rig<'_>) -> Result<(), Halt> {
     }
 
     // One that loads a table once stops at its last record, and never asks for the next.
-    rig.wait(Patience::of(15, 5, 200), |rig| has_fetched(rig, &rig.table_ends))?;
+    rig.wait(Patience::of(15, 5, 200), |rig| has_fetched(rig.conducts(), &rig.table_ends))?;
     let unread = |rig: &Rig<'_>| {
         let mut topics = rig.table_ends.keys().map(|(topic, _)| topic);
         topics.find(|topic| !rig.conducts().iter().any(|it| it.fetches(topic))).cloned()
@@ -150,7 +150,7 @@ fn wait_for_reading(rig: &mut Rig<'_>, app: usize, topic: &String) -> Result<(),
     // An application may start at the end of the log, so no input is sent before it has a position.
     let positions = |rig: &Rig<'_>| {
         let conduct = &rig.conducts()[app];
-        let shared = conduct.is_in_share_group().then(|| committed_by(rig, conduct));
+        let shared = conduct.is_in_share_group().then(|| rig.committed_by(conduct));
         shared.as_ref().unwrap_or(&conduct.positions).keys().filter(|(own, _)| own == topic).count()
     };
     let is_over = |rig: &Rig<'_>| positions(rig) >= partitions || rig.seen.exits.len() >= 2;

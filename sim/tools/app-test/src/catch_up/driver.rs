@@ -1,22 +1,148 @@
-//! Reads the results of live processes.
+//! Runs the waits on live processes: it observes the rig, and carries out what they decide.
 
 use std::time::{Duration, Instant};
 
 use trial_delivery::{Delivered, Entry};
 use trial_node::Span;
 
-use super::Caught;
+use super::accepted::{self, Scope};
+use super::observation::Observation;
+use super::streams::{self, Ending, Goal};
+use super::{Caught, GIVEN_UP, Stall, producing};
 use crate::obstacle::Halt;
-use crate::reading::{backlog, committed};
+use crate::plan::Drive;
 use crate::rig::{Patience, Reader, Rig};
+use crate::script::has_nothing_to_show;
 
 /// The time between two looks at the results.
 const LOOK_INTERVAL: Span = Span::from_millis(500);
 /// The shortest real time between two runs of `--result`.
 const COMMAND_INTERVAL: Duration = Duration::from_millis(200);
 
+/// Waits for the application, ends it and judges what is committed. Only a reader of streams uses the goal.
+pub(crate) fn catch_up(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Caught, Halt> {
+    match (rig.plan.drive(), goal) {
+        (Drive::Streams, Some(goal)) => {
+            let stall = reach(rig, goal)?;
+            let caught = Caught { stall, ..read_all(rig)? };
+            Ok(goal.judge(caught, &rig.reading()))
+        }
+        (Drive::Streams, None) => {
+            let ending = settle_streams(rig, None)?;
+            if ending.needs_flush_without_goal(&rig.reading()) {
+                rig.stop_all()?;
+            }
+            Ok(Caught { stall: ending.stall(), ..read_all(rig)? })
+        }
+        (Drive::Requests, _) => {
+            let stall = rig.requests.is_given_up.then_some(Stall::Refusing);
+            Ok(Caught { stall, ..settle_accepted(rig, Scope::All)? })
+        }
+        (Drive::Itself, _) => {
+            let ending = let_it_produce(rig)?;
+            let outputs = look_at_outputs(rig)?.unwrap_or_default();
+            let scope = Scope::so_far(&rig.seen, outputs);
+            Ok(Caught {
+                stall: ending.stall(),
+                has_idled: ending.has_idled(),
+                ..settle_accepted(rig, scope)?
+            })
+        }
+    }
+}
+
+/// Tries to get all outputs: by waiting, then by a clean shutdown, and last by a restart.
+fn reach(rig: &mut Rig<'_>, goal: Goal<'_>) -> Result<Option<Stall>, Halt> {
+    let first = settle_streams(rig, Some(goal))?;
+    let instances = rig.live_instances();
+
+    if first.needs_flush() {
+        let outputs = flush(rig)?;
+        if goal.is_reached(&outputs, rig.plan.comparison) {
+            return Ok(None);
+        }
+    }
+    if !first.needs_restart(goal) {
+        return Ok(None);
+    }
+
+    rig.event("outputs are missing, so Trial restarts the application".to_owned());
+    for (instance, number) in instances {
+        rig.discard(instance)?;
+        rig.start(instance, number)?;
+    }
+    let second = settle_streams(rig, Some(goal))?;
+    rig.stop_all()?;
+    Ok(first.stall_after_restart(second))
+}
+
+/// Stops the application with SIGTERM, and returns the outputs.
+fn flush(rig: &mut Rig<'_>) -> Result<Vec<Entry>, Halt> {
+    rig.stop_all()?;
+    rig.wait(GIVEN_UP, |rig| rig.is_output_read())?;
+    Ok(look_at_outputs(rig)?.unwrap_or_default())
+}
+
+fn settle_streams(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
+    let mut wait = streams::Wait::new(goal, rig.mark(), rig.seen.crashes());
+    loop {
+        let outputs = look_at_outputs(rig)?;
+        let is_read = rig.is_output_read();
+
+        let ending = wait.look(observe(rig, outputs, is_read));
+        wait.learned().note_in(&mut rig.seen);
+        if let Some(ending) = ending {
+            return Ok(ending);
+        }
+    }
+}
+
+fn settle_accepted(rig: &mut Rig<'_>, scope: Scope) -> Result<Caught, Halt> {
+    let mut wait = accepted::Wait::new(rig.plan, rig.baseline, scope, rig.mark());
+    while !has_nothing_to_show(rig) {
+        let is_read = rig.is_output_read();
+        let outputs = look_at_outputs(rig)?;
+
+        let is_over = wait.look(observe(rig, outputs, is_read), &rig.requests.offers);
+        wait.learned().note_in(&mut rig.seen);
+        if is_over {
+            break;
+        }
+    }
+    if wait.needs_flush() {
+        rig.stop_all()?;
+    }
+
+    let requests = rig.requests.offers.clone();
+    let caught = read_all(rig)?;
+    Ok(wait.judge(caught, &rig.seen, &requests))
+}
+
+fn let_it_produce(rig: &mut Rig<'_>) -> Result<producing::Ending, Halt> {
+    let mut wait = producing::Wait::new(rig.baseline, &rig.seen, rig.mark());
+    loop {
+        if let Some(ending) = wait.look(rig.clock(), &rig.seen, has_nothing_to_show(rig)) {
+            return Ok(ending);
+        }
+        rig.tick()?;
+    }
+}
+
+fn observe<'a>(rig: &'a Rig<'_>, outputs: Option<Vec<Entry>>, is_read: bool) -> Observation<'a> {
+    Observation {
+        clock: rig.clock(),
+        baseline: rig.baseline,
+        seen: &rig.seen,
+        reading: rig.reading(),
+        written: rig.clients.feeder.written,
+        outputs,
+        is_read,
+        is_starting: rig.is_starting(),
+    }
+}
+
 /// Lets some time pass, and returns the outputs. A database may be locked while the application runs.
-pub(super) fn look_at_outputs(rig: &mut Rig<'_>) -> Result<Option<Vec<Entry>>, Halt> {
+fn look_at_outputs(rig: &mut Rig<'_>) -> Result<Option<Vec<Entry>>, Halt> {
     let began = Instant::now();
     rig.pass(LOOK_INTERVAL)?;
     if rig.plan.sink.command.is_none() {
@@ -36,8 +162,8 @@ pub(super) fn look_at_outputs(rig: &mut Rig<'_>) -> Result<Option<Vec<Entry>>, H
 }
 
 /// Ends the application, and reads all topics from their start, so that what the cluster lost does not count.
-pub(super) fn read_all(rig: &mut Rig<'_>) -> Result<Caught, Halt> {
-    let unfinished = backlog(rig);
+fn read_all(rig: &mut Rig<'_>) -> Result<Caught, Halt> {
+    let unfinished = rig.reading().backlog();
     for (instance, _) in rig.live_instances() {
         rig.discard(instance)?;
     }
@@ -66,13 +192,6 @@ pub(super) fn read_all(rig: &mut Rig<'_>) -> Result<Caught, Halt> {
         rig.rows().map_err(Halt::Blocked)?
     });
 
-    let committed = committed(rig);
-    let is_unsettled = |input: &&Entry| {
-        let place = input.place.as_ref().filter(|_| rig.conducts().iter().any(|it| it.commit().is_some()));
-        place.is_some_and(|place| {
-            committed.get(&(place.topic.clone(), place.partition)) <= Some(&place.offset)
-        })
-    };
-    let unsettled = inputs.iter().filter(is_unsettled).filter_map(|input| input.id.clone()).collect();
+    let unsettled = rig.reading().unsettled(&inputs);
     Ok(Caught { delivered: Delivered { inputs, outputs, unsettled }, unfinished, ..Caught::default() })
 }

@@ -1,18 +1,31 @@
 //! Waits until the application has done all that it is going to do with the input.
+//!
+//! Each kind of application has a `Wait`, a state machine that takes observations and says when and how the wait ends.
+//! `streams` is for readers of topics, share groups included, and `accepted` is for all others. An application without
+//! input goes through `producing` first.
+//!
+//! Architecture invariant: only `driver` touches processes, the cluster or a clock, so every decision can be tested with
+//! a timeline.
 
-pub(crate) mod accepted;
+mod accepted;
 mod commits;
 mod driver;
-pub(crate) mod streams;
+mod observation;
+mod producing;
+mod streams;
+#[cfg(test)]
+mod tests;
 
 use trial_delivery::{Delivered, Harm, Offer};
 use trial_node::Span;
 use trial_sorted::SortedSet;
 
-use self::driver::{look_at_outputs, read_all};
-use crate::conduct::{Conduct, LONG_ABSENCE_MIN};
-use crate::rig::{Mark, Patience, Rig};
+pub(crate) use self::driver::catch_up;
+pub(crate) use self::streams::Goal;
+use crate::rig::{Mark, Patience, Seen};
 
+/// The most outputs per input that count as progress, where the right number is unknown.
+const OUTPUTS_PER_INPUT_MAX: usize = 10;
 /// The silence after which a result that is complete, or already harmed, is taken as final.
 const SHORT: Patience = Patience::of(2, 1, 20);
 /// The silence after which an unknown result is final. Kafka Streams holds outputs back for 30 s.
@@ -57,6 +70,22 @@ pub(crate) enum Stall {
     InLibrdkafka,
 }
 
+/// The things that a wait has found out for later looks and tries.
+struct Learned<'a> {
+    /// See [`Seen::lull`].
+    lull: Span,
+    /// See [`Seen::endless`].
+    endless: &'a SortedSet<String>,
+}
+
+impl Learned<'_> {
+    /// Must follow every look, since the next observation leaves the endless topics out.
+    fn note_in(self, seen: &mut Seen) {
+        seen.lull = self.lull;
+        seen.endless.extend(self.endless.iter().cloned());
+    }
+}
+
 /// A value, and the moment at which it last changed.
 struct Watched<T> {
     value: T,
@@ -78,30 +107,4 @@ impl<T: PartialEq> Watched<T> {
         }
         has_changed
     }
-}
-
-/// Returns the time without progress after which the application is stuck. It grows with its own timeouts and delays.
-fn stuck(rig: &Rig<'_>, backlog: &SortedSet<String>) -> Patience {
-    // A fault may send a record to a tier of retries that no run without faults has used.
-    let may_be_delayed =
-        backlog.iter().any(|topic| rig.baseline.is_none() || !rig.plan.links.contains(topic));
-    let base = if may_be_delayed && rig.plan.timing.max_delay.is_none() {
-        Patience { fair: STUCK.fair, ..IN_A_TOPIC }
-    } else {
-        STUCK
-    };
-    let longest = rig.conducts().iter().map(Conduct::long_absence).max().unwrap_or(LONG_ABSENCE_MIN);
-    base.plus(longest - LONG_ABSENCE_MIN)
-        .plus(usual_lull(rig))
-        .plus(rig.plan.timing.max_delay.unwrap_or_default())
-}
-
-/// Returns the time for which the application may hold a record back. The user's figure gets room for a restart.
-fn delay(rig: &Rig<'_>, default: Patience) -> Patience {
-    rig.plan.timing.max_delay.map_or(default, |given| GIVEN_UP.plus(given))
-}
-
-/// See [`Seen::lull`](crate::rig::Seen::lull).
-fn usual_lull(rig: &Rig<'_>) -> Span {
-    rig.baseline.map_or(Span::ZERO, |baseline| baseline.lull)
 }

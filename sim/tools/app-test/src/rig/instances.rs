@@ -17,7 +17,6 @@ use super::{Oddity, Rig, writes};
 use crate::conduct::LONG_ABSENCE_MIN;
 use crate::obstacle::Halt;
 use crate::plan::Drive;
-use crate::reading::committed;
 
 /// The time that a process gets after SIGTERM: 30 s, as in Kubernetes, where that can be skipped.
 const SHUTDOWN: Patience = Patience::of(30, 10, 3_000);
@@ -139,7 +138,7 @@ impl Rig<'_> {
             ProcessAction::Kill | ProcessAction::Start => {
                 self.reap(instance);
                 if self.seen.committed_at_kill.is_none() {
-                    self.seen.committed_at_kill = Some(committed(self));
+                    self.seen.committed_at_kill = Some(self.reading().committed());
                 }
                 "was killed"
             }

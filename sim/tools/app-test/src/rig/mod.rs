@@ -6,6 +6,7 @@ mod access;
 mod clients;
 mod instances;
 mod launch;
+mod offsets;
 mod pace;
 mod ports;
 mod readiness;
@@ -37,7 +38,7 @@ use trial_world::{Engine, HostState};
 
 pub(crate) use clients::{OwnClients, Reader};
 pub(crate) use launch::shares_state;
-pub(crate) use pace::{Mark, Patience};
+pub(crate) use pace::{Clock, Mark, Patience};
 pub use setup::DEFAULT_CLUSTER;
 pub(crate) use setup::{ClusterSetup, partitions};
 
@@ -306,14 +307,19 @@ impl<'a> Rig<'a> {
         self.seen.follows_clock() == Some(true)
     }
 
+    pub fn clock(&self) -> Clock {
+        Clock { mark: self.mark(), is_fast: self.is_fast() }
+    }
+
     pub fn is_over(&self, patience: Patience, since: Mark) -> bool {
-        let simulated = if self.is_fast() { patience.fast } else { patience.slow };
-        self.now().since(since.at) >= simulated && self.pace.fair - since.fair >= patience.fair
+        self.clock().is_over(patience, since)
     }
 
     /// Returns true if Trial has read all output and all inner sources, and no transaction is open there.
     pub fn is_output_read(&mut self) -> bool {
-        let inner = self.conducts().iter().flat_map(|conduct| reading::inner_sources(self, conduct));
+        let given_up = reading::given_up(&self.seen, self.baseline);
+        let inner =
+            self.conducts().iter().flat_map(|conduct| reading::inner_sources(self.plan, conduct, &given_up));
         self.clients.reader.followed = inner.cloned().collect();
         self.clients.reader.is_at_end(self.cluster.run())
     }

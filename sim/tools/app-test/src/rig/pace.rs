@@ -52,6 +52,21 @@ pub(crate) struct Mark {
     pub fair: Duration,
 }
 
+/// One reading of a try's clock.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Clock {
+    pub mark: Mark,
+    /// True if time can be skipped while the application runs.
+    pub is_fast: bool,
+}
+
+impl Clock {
+    pub fn is_over(self, patience: Patience, since: Mark) -> bool {
+        let simulated = if self.is_fast { patience.fast } else { patience.slow };
+        self.mark.at.since(since.at) >= simulated && self.mark.fair - since.fair >= patience.fair
+    }
+}
+
 /// The length of a wait for the application. Both kinds of time must pass.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Patience {

@@ -15,7 +15,7 @@ pub(crate) struct Reports {
 
 impl Reports {
     /// Takes a line of the process with this number among all starts.
-    pub(super) fn read(&mut self, line: &str, start: usize) {
+    pub fn read(&mut self, line: &str, start: usize) {
         let Some(id) = acknowledged_id(line) else { return };
         self.count += 1;
         self.first.get_or_insert_with(|| id.clone());

@@ -1,0 +1,56 @@
+use trial_delivery::HarmKind::Lost;
+use trial_wire::ApiKey::{EndTxn, Produce};
+
+use super::*;
+use crate::catch_up::Stall::{Crashing, InLibrdkafka, Refusing, Silent};
+use crate::timeline::Fact::{self, *};
+use crate::timeline::{State, aim};
+
+#[track_caller]
+fn check(script: Script, rows: &[(&[Fact], TryOutcome)]) {
+    let it = Try { name: String::new(), seed: 1, script, target: 0, focus: None };
+    for &(facts, outcome) in rows {
+        let mut record = TryRecord::default();
+        conclude(&mut record, &it, &State::new(facts).evidence(&it.script), None);
+        assert_eq!(record.outcome, outcome, "{facts:?}");
+    }
+}
+
+#[test]
+fn harm_outranks_a_stall_and_a_stall_outranks_a_missed_fault() {
+    check(
+        Script::Join(None),
+        &[
+            (&[], TryOutcome::Held),
+            (&[Harmed(Lost, "1"), Stalls(Silent)], TryOutcome::Harmed),
+            (&[Stalls(Refusing), NoStrike], TryOutcome::Stuck),
+            (&[Unreached(1)], TryOutcome::Stuck),
+            (&[Unreached(1), Promises(Promise::AtMostOnce)], TryOutcome::Held),
+            (&[Stalls(Silent), Promises(Promise::AtMostOnce)], TryOutcome::Stuck),
+            (&[NoStrike], TryOutcome::Missed),
+        ],
+    );
+    check(Script::Calm { is_varied: false }, &[(&[NoStrike], TryOutcome::Held)]);
+}
+
+#[test]
+fn a_stall_in_the_client_is_excused_if_a_restart_brought_all_outputs() {
+    check(
+        Script::Error(aim(Produce), "ERROR"),
+        &[
+            (&[Stalls(Silent)], TryOutcome::Held),
+            (&[Stalls(Silent), Unreached(1)], TryOutcome::Stuck),
+            (&[Stalls(Crashing)], TryOutcome::Stuck),
+            (&[Stalls(InLibrdkafka)], TryOutcome::Stuck),
+        ],
+    );
+    check(Script::Error(aim(EndTxn), "ERROR"), &[(&[Stalls(Silent)], TryOutcome::Stuck)]);
+    check(
+        Script::RollingRestart,
+        &[
+            (&[Stalls(InLibrdkafka)], TryOutcome::Held),
+            (&[Stalls(InLibrdkafka), Unreached(1)], TryOutcome::Stuck),
+            (&[Stalls(Silent)], TryOutcome::Stuck),
+        ],
+    );
+}
