@@ -11,6 +11,7 @@ fn the_slowest_reader_must_reach_the_end() {
         (&[Fetched(3), Committed(3)], false, true),
         (&[Fetched(4), Committed(2)], true, false),
         (&[InShareGroup, Fetched(4), Committed(3)], true, false),
+        (&[InShareGroup, Fetched(4), Committed(3), NextApp], true, false),
         (&[InShareGroup, AtEnd], true, true),
         (&[AtEnd, NextApp, Fetched(2), Committed(2)], false, false),
         (&[Fetched(2), Committed(2), NextApp, AtEnd], false, false),
