@@ -73,7 +73,7 @@ impl<'a> Wait<'a> {
     }
 
     /// Returns true once nothing is missing, or nothing more comes.
-    pub fn look(&mut self, mut now: Observation<'_>, requests: &[Offer]) -> bool {
+    pub fn look(&mut self, now: Observation<'_>, requests: &[Offer]) -> bool {
         if let Some(latest) = &now.outputs {
             self.outputs = self.scope.select(latest);
         }
@@ -85,7 +85,7 @@ impl<'a> Wait<'a> {
         let mut offsets = Vec::new();
         let mut backlog = SortedSet::new();
         if self.scope == Scope::All {
-            offsets = self.commits.look(&mut now, done);
+            offsets = self.commits.look(&now, done);
             backlog = now.reading.backlog();
         }
         self.progress.set((offsets, done), now.clock.mark);

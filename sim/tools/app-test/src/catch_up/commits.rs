@@ -22,9 +22,8 @@ impl Commits {
         Commits { last: Vec::new(), finite: Watched::new((0, 0), began), endless: SortedSet::new() }
     }
 
-    /// Returns the offsets of each application, and gives up the endless topics in `now`. `done` measures the outputs,
-    /// and has a limit.
-    pub fn look(&mut self, now: &mut Observation<'_>, done: usize) -> Vec<Offsets> {
+    /// Returns the offsets of each application. `done` measures the outputs, and has a limit.
+    pub fn look(&mut self, now: &Observation<'_>, done: usize) -> Vec<Offsets> {
         let mut all = now.reading.commits.clone();
         for offsets in &mut all {
             offsets.retain(|(topic, _), _| !now.reading.given_up.contains(topic));
@@ -42,7 +41,6 @@ impl Commits {
                     latest.iter().filter(|(partition, offset)| before.get(*partition) != Some(offset));
                 self.endless.extend(moved.map(|((topic, _), _)| topic.clone()));
             }
-            now.reading.given_up.extend(self.endless.iter().cloned());
         }
         self.last.clone_from(&all);
         all

@@ -149,7 +149,7 @@ impl<'a> Wait<'a> {
         if let Some(latest) = now.outputs.take() {
             self.note_outputs(latest, now.clock.mark);
         }
-        self.note_progress(&mut now);
+        self.note_progress(&now);
 
         let backlog = now.reading.backlog();
         let ending = match self.goal {
@@ -171,7 +171,7 @@ impl<'a> Wait<'a> {
         }
     }
 
-    fn note_progress(&mut self, now: &mut Observation<'_>) {
+    fn note_progress(&mut self, now: &Observation<'_>) {
         let Reading { plan, conducts, .. } = now.reading;
 
         // Outputs that never end, such as those of a timer or of a batch that is repeated, are no progress.
