@@ -1,18 +1,13 @@
 //! Refuses a load that cannot fit into memory, and describes a stage whose requests piled up.
 
-use std::ops::ControlFlow;
-
 use trial_client::producer::ProducerConfig;
 use trial_memory::TooLarge;
-use trial_meter::{Excess, Meter};
-use trial_node::{Effect, Input, Message, Span, Time};
+use trial_meter::Excess;
+use trial_node::Span;
 use trial_reports::BenchRun;
-use trial_runner::Member;
 use trial_scenarios::Scenario;
 use trial_scenarios::footprint::{Flow, Footprint, sample_of};
-use trial_wire::RequestKind;
 use trial_workloads::{Keys, Pace, Rate};
-use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
 use crate::answer::{rate_name, throughput};
 use crate::load::Load;

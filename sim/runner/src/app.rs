@@ -1,9 +1,9 @@
 //! The hosts of a user's application. The caller runs its processes, and keeps them in step with their hosts.
 
-use trial_node::{ConnId, Time};
+use trial_node::ConnId;
 use trial_observer::AppOrder;
 use trial_scenarios::{OUTSIDE, app_host};
-use trial_world::{ClusterId, HostId, HostRow, Lifecycle, Platform, Role};
+use trial_world::{ClusterId, HostId, HostRow, Platform, Role};
 
 use crate::run::Run;
 

@@ -7,7 +7,7 @@ use trial_client::consumer::ResetPolicy;
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{Offset, Span, Time, TopicPartition};
 use trial_observer::Member;
-use trial_observer::lag::{Reading, UNBOUNDED};
+use trial_observer::lag::{Reading, UNBOUNDED, positions};
 use trial_run_record::{
     Expectation, ExpectationId, GroupFigures, GroupLag, LagBound, ReservationKind, RunRecord,
     ShareGroupRecord, Subject,
@@ -88,20 +88,7 @@ impl ClusterView<'_> {
             });
         }
 
-        let mut groups: Vec<Reading> = Vec::new();
-        for part in parts {
-            match groups.iter_mut().find(|it| it.progress.group == part.progress.group) {
-                Some(Reading { progress, .. }) => {
-                    progress.topics.extend(part.progress.topics);
-                    progress.positions.extend(part.progress.positions);
-                }
-                None => groups.push(part),
-            }
-        }
-        for Reading { progress, .. } in &mut groups {
-            progress.topics = SortedSet::from_iter(progress.topics.drain(..)).into_iter().collect();
-        }
-        groups
+        Reading::merged(parts)
     }
 
     /// Says why the lag of a workload cannot be measured.
@@ -128,7 +115,7 @@ impl ClusterView<'_> {
 
         for (host, _) in self.hosts().filter(|(_, row)| row.role == Role::Workload(index)) {
             if let Some(Member::Client(client)) = self.run.world.node(host) {
-                progress.positions.extend(client.view().consumers.iter().flat_map(positions));
+                progress.positions.extend(positions(client));
             }
         }
         let name = role.group.map_or_else(|| progress.group.clone(), GroupFigures::name_of);
@@ -253,16 +240,6 @@ impl ClusterView<'_> {
     }
 }
 
-/// Lists the next offset that the application has to process in each partition.
-fn positions(consumer: &ConsumerView) -> Vec<(TopicPartition, Offset)> {
-    let mut positions =
-        SortedMap::from_iter(consumer.partitions.iter().filter_map(|it| Some((it.tp.clone(), it.position?))));
-    for (tp, offset) in consumer.unprocessed.iter().rev() {
-        positions.insert(tp.clone(), *offset);
-    }
-    positions.into_iter().collect()
-}
-
 /// Returns true if records may yet break a bound on their wait. A run does not wait for the last poll to be processed.
 fn is_left_waiting(lag: &GroupLag) -> bool {
     let waits = lag.samples.last().is_some_and(|last| Span(last.wait_ns) > Span::from_secs(1));
@@ -273,8 +250,9 @@ fn expectation(lag: &GroupLag) -> Expectation {
     let GroupLag { name, bound, expected, .. } = lag;
     let peak = lag.peak();
     let (key, relation) = if *expected { ("falls_behind", "exceeds") } else { ("lag_max", "is at most") };
+    let unit = if matches!(bound, LagBound::WaitNs(_)) { "ns" } else { "records" };
     Expectation {
-        id: ExpectationId::key(key).of(name).bounded(bound.limit()),
+        id: ExpectationId::key(key).of(name).of(unit).bounded(bound.limit()),
         what: format!("the lag of {name} {relation} {}", bound.amount(bound.limit())),
         met: lag.breach().is_some() == *expected,
         found: match bound.figure(&peak) {

@@ -368,7 +368,7 @@ fn cut_short(record: &mut RunRecord, reason: OutOfMemory) {
     record.services.0.clear();
 }
 
-/// Returns a record as one line of JSON. It is here because this crate is compiled for speed, unlike that of records.
+/// Returns a record as one line of JSON.
 pub fn json_line(record: &RunRecord) -> String {
     serde_json::to_string(record).expect("a record is plain data")
 }

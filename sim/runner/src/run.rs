@@ -19,7 +19,7 @@ use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
 
 use bytes::Bytes;
-use trial_explain::{Detail, Recorder};
+use trial_explain::Detail;
 use trial_faults::{FaultPlan, Hosts, Moment, ResolvedFault};
 use trial_impact::Traffic;
 use trial_impact::coverage::Reached;
@@ -218,6 +218,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     /// Upcoming injections and heals, in order.
     pub moments: VecDeque<Moment>,
     begun: bool,
+    /// True if any cluster has a supervisor.
+    is_supervised: bool,
     /// See [`RunRecord::beyond_survive_ns`].
     pub(crate) beyond_survive: Option<Time>,
     events_max: Option<u64>,
@@ -469,8 +471,10 @@ impl AnyRun {
                 self.sample_stuck_clients();
                 progress(next);
                 self.scrape_if_due();
-                self.probe_servers();
-                self.restart_due();
+                if self.is_supervised {
+                    self.probe_servers();
+                    self.restart_due();
+                }
                 self.roll_on()?;
                 return self.heal_aimed();
             }

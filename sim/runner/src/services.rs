@@ -1,10 +1,10 @@
 //! Shows a run to the watchers of its services.
 
 use trial_checkers::{Part, Stall};
-use trial_node::{Disk, DiskError, Offset, Pending, Time, TopicPartition};
+use trial_node::{Offset, Pending, Time, TopicPartition};
 use trial_observer::Member;
 use trial_service_api::{
-    CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, WatchedStep, Watcher,
+    CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, Watcher,
 };
 use trial_sorted::SortedMap;
 use trial_workloads::ClientNode;

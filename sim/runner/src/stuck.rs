@@ -1,10 +1,9 @@
 //! Finds the clients that are stuck while no fault holds them up. A loss that comes later does not explain that.
 
-use trial_checkers::{Links, Part, Stall};
-use trial_node::{ClientEvent, Span, Symptom, Time};
+use trial_checkers::{Part, Stall};
+use trial_node::{Span, Symptom, Time};
 use trial_sorted::SortedSet;
 use trial_wire::TopicName;
-use trial_world::HostId;
 
 use crate::run::AnyRun;
 use crate::view::ClusterView;

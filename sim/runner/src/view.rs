@@ -5,6 +5,7 @@ use trial_faults::FaultEntry;
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView};
 use trial_node::{NodeId, Offset, TopicPartition};
 use trial_observer::ClusterWatch;
+use trial_observer::lag::add_log_ends;
 use trial_service_api::LogEnds;
 use trial_sockets::servers::{LogOffsets, Survey};
 use trial_sorted::SortedMap;
@@ -148,20 +149,7 @@ impl<'a> ClusterView<'a> {
             );
         }
         for (_, broker) in self.running() {
-            broker.hosted(&mut |p, replica| {
-                if replica.leader && replica.leader_epoch == p.leader_epoch {
-                    let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
-                    ends.insert(
-                        tp,
-                        LogEnds {
-                            log_start_offset: replica.earliest_offset(),
-                            last_stable_offset: replica.last_stable_offset,
-                            high_watermark: replica.high_watermark,
-                            log_end_offset: replica.log_end_offset,
-                        },
-                    );
-                }
-            });
+            add_log_ends(broker, &mut ends);
         }
         ends
     }

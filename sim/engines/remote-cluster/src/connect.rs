@@ -1,16 +1,10 @@
 //! Connects to a broker: DNS lookup, TCP connect and TLS handshake.
 
-use std::io::{self, ErrorKind, IoSlice};
-use std::ops::Deref;
-use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::io::ErrorKind;
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 use tokio::net::{TcpStream, lookup_host};
-use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
-use tokio_rustls::client::TlsStream;
 use trial_node::Endpoint;
 use trial_sockets::stream::Stream;
 

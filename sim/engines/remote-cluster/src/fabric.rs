@@ -2,17 +2,14 @@
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
-use std::future::pending;
 use std::io::{self, ErrorKind};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use tokio::select;
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::task::{LocalSet, yield_now};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use trial_faults::Fault;
 use trial_node::{Endpoint, Time};
-use trial_sockets::engine::outbound::{Dialer, Dialing, Outbound, Reactor};
+use trial_sockets::engine::outbound::{Dialer, Dialing, Outbound};
 use trial_sockets::stream::Stream;
 
 use crate::channel::Channel;
@@ -22,7 +19,7 @@ use crate::login::relay::hand_over;
 use crate::registry::RemoteRegistry;
 use crate::security::Security;
 use trial_sockets::engine::fabric::{Fabric, ToDriver};
-use trial_sockets::engine::kernel::{Call, Kernel, KernelEvent, Stack};
+use trial_sockets::engine::kernel::{Call, KernelEvent};
 use trial_sockets::engine::links::Link;
 
 /// Connect timeout, including TLS (Kafka's `socket.connection.setup.timeout.ms`).

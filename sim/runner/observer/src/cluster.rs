@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use trial_broker::Broker;
-use trial_checkers::{Checkers, DeclaredLoad, Occasion, Violation};
+use trial_checkers::{Checkers, Occasion, Violation};
 use trial_contracts::{Contracts, Moment};
 use trial_disk::SimDisk;
 use trial_explain::Recorder;

@@ -2,12 +2,15 @@
 
 use std::cmp::Reverse;
 
+use trial_broker::Broker;
 use trial_client::consumer::ResetPolicy;
+use trial_node::view::BrokerView;
 use trial_node::{Offset, Span, Time, TopicPartition};
 use trial_run_record::{GroupLag, LagBound, LagSample};
 use trial_service_api::{GroupProgress, LogEnds};
-use trial_sorted::{Sort, SortedMap};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::TopicName;
+use trial_workloads::{ClientNode, ConsumerView};
 
 /// The bound of a group that is sampled only for a promise.
 pub const UNBOUNDED: LagBound = LagBound::WaitNs(u64::MAX);
@@ -23,6 +26,58 @@ pub struct Reading {
     pub done_ahead: SortedMap<TopicPartition, u64>,
     /// The place at which it starts to read.
     pub reset: Option<ResetPolicy>,
+}
+
+impl Reading {
+    /// Joins the readings that belong to one group.
+    pub fn merged(parts: Vec<Reading>) -> Vec<Reading> {
+        let mut groups: Vec<Reading> = Vec::new();
+        for part in parts {
+            match groups.iter_mut().find(|it| it.progress.group == part.progress.group) {
+                Some(Reading { progress, .. }) => {
+                    progress.topics.extend(part.progress.topics);
+                    progress.positions.extend(part.progress.positions);
+                }
+                None => groups.push(part),
+            }
+        }
+        for Reading { progress, .. } in &mut groups {
+            progress.topics = SortedSet::from_iter(progress.topics.drain(..)).into_iter().collect();
+        }
+        groups
+    }
+}
+
+/// Lists the next offset that the application has to process in each partition.
+pub fn positions(client: &ClientNode) -> Vec<(TopicPartition, Offset)> {
+    client.view().consumers.iter().flat_map(positions_of).collect()
+}
+
+fn positions_of(consumer: &ConsumerView) -> Vec<(TopicPartition, Offset)> {
+    let mut positions =
+        SortedMap::from_iter(consumer.partitions.iter().filter_map(|it| Some((it.tp.clone(), it.position?))));
+    for (tp, offset) in consumer.unprocessed.iter().rev() {
+        positions.insert(tp.clone(), *offset);
+    }
+    positions.into_iter().collect()
+}
+
+/// Adds the ends of the partitions that a broker leads.
+pub fn add_log_ends(broker: &Broker, ends: &mut SortedMap<TopicPartition, LogEnds>) {
+    broker.hosted(&mut |p, replica| {
+        if replica.leader && replica.leader_epoch == p.leader_epoch {
+            let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
+            ends.insert(
+                tp,
+                LogEnds {
+                    log_start_offset: replica.earliest_offset(),
+                    last_stable_offset: replica.last_stable_offset,
+                    high_watermark: replica.high_watermark,
+                    log_end_offset: replica.log_end_offset,
+                },
+            );
+        }
+    });
 }
 
 /// The lag of one cluster's groups.

@@ -130,7 +130,6 @@ impl Observer<Member> for RunObserver {
         ControlFlow::Continue(())
     }
 
-    #[inline]
     fn deliver(&mut self, delivery: Delivery<'_, Member>) {
         let row = &self.hosts[delivery.host];
         self.clusters[row.cluster.0 as usize].deliver(row, &delivery);

@@ -1,12 +1,12 @@
 //! Follows the servers' processes for a supervisor, and schedules their probes and restarts.
 
 use trial_explain::rollout::RestartEvent;
-use trial_node::{HaltReason, Pending, Span, Symptom, Time};
+use trial_node::{HaltReason, Span, Time};
 use trial_run_record::Restarts;
 use trial_scenarios::Supervisor;
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};
-use trial_world::{ClusterId, HostId, HostTable, Lifecycle};
+use trial_world::{HostId, HostTable, Lifecycle};
 
 /// The number of exits in a row that make a crash loop.
 const LOOP_EXITS: u64 = 3;

@@ -83,6 +83,7 @@ impl ClusterView<'_> {
     pub(crate) fn lost_at(&self) -> Option<Time> {
         // A real cluster has no servers here.
         self.servers().next()?;
+        self.run.lasting_faults().next()?;
         self.servers().try_fold(Time::ZERO, |latest, (host, _)| Some(latest.max(self.run.stopped_at(host)?)))
     }
 
@@ -105,9 +106,11 @@ impl ClusterView<'_> {
         }
 
         let cuts = run.cuts(&mut run.active.iter());
+        if cuts.is_empty() {
+            return disabled;
+        }
         let brokers = || self.servers().filter(|(_, server)| server.is_broker);
-        let is_cut_off =
-            |host: &HostId| !cuts.is_empty() && brokers().all(|(broker, _)| cuts.contains(&(*host, broker)));
+        let is_cut_off = |host: &HostId| brokers().all(|(broker, _)| cuts.contains(&(*host, broker)));
         disabled.extend(self.hosts().map(|(host, _)| host).filter(is_cut_off));
         disabled
     }
@@ -115,6 +118,9 @@ impl ClusterView<'_> {
     /// Lists the hosts that faults on whole regions have cut off for good from most of the cluster's voters, while
     /// those can still form a quorum.
     pub(crate) fn stranded(&self) -> Vec<HostId> {
+        if self.run.scenario.cluster.regions.is_empty() {
+            return Vec::new();
+        }
         let cuts = self.run.lasting_cuts(|links| links.between_regions().is_some());
         if cuts.is_empty() {
             return Vec::new();

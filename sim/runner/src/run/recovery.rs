@@ -166,7 +166,7 @@ impl ClusterView<'_> {
         let mut state =
             ClusterState { metadata_due: samples.due(self.metadata_applied()), ..ClusterState::default() };
         // External clients may reassign partitions too.
-        if !self.has_outside_clients() {
+        if !self.has_outside_clients() && !self.watch.scenario.admin.is_empty() {
             state.assignments = trial_scenarios::admin::assignments(&self.watch.scenario);
             for topic in self.watch.scenario.shuffled_topics() {
                 state.assignments.retain(|tp, _| tp.topic.as_str() != topic);
@@ -185,7 +185,7 @@ impl ClusterView<'_> {
             // A fault that never ends excuses a server that stays down, but not one that keeps trying.
             let awaits_restart = self.watch.supervision.as_ref().is_some_and(|it| it.awaits_restart(host));
             let is_stranded = stranded.contains(&host);
-            let is_struck = is_stranded || run.is_struck(host);
+            let is_struck = || is_stranded || run.is_struck(host);
             match (run.world.node(host).filter(|_| !is_stranded), row.role) {
                 (Some(Member::Broker(broker)), _) => state.brokers.push(&**broker as &dyn BrokerView),
                 (Some(Member::Client(client)), _) => {
@@ -197,11 +197,11 @@ impl ClusterView<'_> {
                 }
                 (Some(Member::Service(_)), _) | (None, Role::Outside | Role::App(_)) => {}
                 (None, Role::Server(_)) if !is_stranded && self.has_process(host) => {}
-                (None, Role::Server(server)) if is_struck && !awaits_restart => {
+                (None, Role::Server(server)) if is_struck() && !awaits_restart => {
                     state.struck.push(server.node)
                 }
                 (None, Role::Server(server)) => state.down.push((server.node, run.why_down(host))),
-                (None, _) if is_struck => {}
+                (None, _) if is_struck() => {}
                 (None, _) => state.clients_down.push((row.name.clone(), run.why_down(host))),
             }
         }

@@ -69,6 +69,7 @@ impl<E: Engine<Member>> Run<E> {
         Run {
             scenario: watch.first().scenario.clone(),
             seed,
+            is_supervised: watch.clusters.iter().any(|it| it.supervision.is_some()),
             abilities: E::abilities(),
             world,
             watch,

@@ -1,13 +1,8 @@
 //! Starts servers again that have exited by themselves, as systemd or Kubernetes would, and kills those that fail a probe.
 
-use trial_explain::rollout::RestartEvent;
-use trial_node::{HaltReason, Pending, Span, Symptom, Time};
+use trial_node::{Pending, Symptom, Time};
 use trial_observer::{FailedProbe, Supervision};
-use trial_run_record::Restarts;
-use trial_scenarios::Supervisor;
-use trial_sorted::SortedMap;
-use trial_text::format::{counted, span};
-use trial_world::{ClusterId, HostId, HostTable, Lifecycle};
+use trial_world::{ClusterId, HostId};
 
 use super::AnyRun;
 
@@ -23,6 +18,10 @@ impl AnyRun {
 
     /// The time up to which the engine can run without missing a restart, even that of a server that exits now.
     pub(super) fn restart_horizon(&self) -> Option<Time> {
+        if !self.is_supervised {
+            return None;
+        }
+
         let delays = self.supervisions().flat_map(|it| {
             [Some(it.policy.restart_after), it.policy.startup_probe, it.policy.liveness_probe]
         });

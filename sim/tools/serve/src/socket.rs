@@ -1,23 +1,17 @@
 //! Joins the sockets of Kafka's clients to the cluster thread.
 
-use std::io;
 use std::sync::Arc;
 use std::sync::mpsc;
-use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use bytes::Bytes;
 use tokio::net::TcpStream;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc as tasks, oneshot};
-use tokio::time::timeout;
-use trial_node::{Request, Response};
+use tokio::sync::{Semaphore, oneshot};
+use trial_node::Request;
 use trial_reports::live::Live;
 use trial_runner::OutsideHost;
 use trial_sockets::edge::socket::{self, Queued, SocketEvent, SocketHandle, SocketOwner};
 use trial_sockets::stream::Stream;
-use trial_wire::frame::split;
-use trial_wire::message::MessageError;
-use trial_wire::{ApiKey, RequestKind, ResponseKind};
+use trial_wire::ResponseKind;
 
 use crate::admission::Admission;
 use crate::advertised::Advertised;
@@ -140,7 +134,7 @@ impl SocketOwner for Client {
     fn notify(&self, event: SocketEvent) -> bool {
         let peer = self.peer;
         let event = match event {
-            SocketEvent::Opened { link } => Event::Opened {
+            SocketEvent::Opened { handle: link } => Event::Opened {
                 peer,
                 from: self.options.from,
                 broker: self.broker,

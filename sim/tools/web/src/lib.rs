@@ -11,7 +11,7 @@
 //! as for the command line.
 //!
 //! Each run gets a worker of its own, because only ending a worker stops a run or frees its memory. In this
-//! build, `net`, `runner`, `import` and `shell` leave out their sockets, and `memory` reads the module's
+//! build, `sockets`, `observer`, `runner`, `import` and `sql-repl` leave out their sockets, and `memory-budget` reads the module's
 //! size.
 
 mod form;

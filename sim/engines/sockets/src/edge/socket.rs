@@ -10,8 +10,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc as tasks, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc as tasks};
 use tokio::time::timeout;
 use trial_node::{Request, Response};
 use trial_wire::frame::split;
@@ -58,7 +57,7 @@ pub type Queued = OwnedSemaphorePermit;
 #[allow(missing_docs, reason = "each variant explains its fields")]
 pub enum SocketEvent {
     /// It is ready for responses. This event comes first.
-    Opened { link: SocketHandle },
+    Opened { handle: SocketHandle },
     /// A request arrived in this `frame`. It holds `cost` of the socket's budget, and a place in the queue.
     Request { request: Request, frame: Bytes, cost: u32, queued: Queued },
     /// A response could not be encoded, so the socket was closed.
@@ -131,9 +130,9 @@ pub fn open(
         login: login.clone(),
         before_login: before_login.unwrap_or(REQUEST_MAX),
     };
-    let link = SocketHandle { responses, budget: budget.clone(), login };
+    let handle = SocketHandle { responses, budget: budget.clone(), login };
     // The server may already have stopped.
-    if !owner.notify(SocketEvent::Opened { link }) {
+    if !owner.notify(SocketEvent::Opened { handle }) {
         return;
     }
 

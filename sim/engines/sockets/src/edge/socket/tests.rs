@@ -137,17 +137,17 @@ fn underestimated_request_delays_the_next() {
 fn encode_error_closes_the_connection_and_is_reported() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
     let (events, taken) = mpsc::channel();
-    let respond = |link: &SocketHandle, correlation_id, api_version| {
+    let respond = |handle: &SocketHandle, correlation_id, api_version| {
         let body = Box::new(ResponseKind::Metadata(MetadataResponse::default()));
-        link.respond(Response { correlation_id, api_version, body }, COST_MIN);
+        handle.respond(Response { correlation_id, api_version, body }, COST_MIN);
     };
     runtime.block_on(async {
         let mut client = opened(None, events);
-        let Ok((_, SocketEvent::Opened { link, .. })) = taken.try_recv() else {
+        let Ok((_, SocketEvent::Opened { handle, .. })) = taken.try_recv() else {
             panic!("it is opened first")
         };
-        respond(&link, 1, 12);
-        respond(&link, 2, 99);
+        respond(&handle, 1, 12);
+        respond(&handle, 2, 99);
         let mut received = Vec::new();
         client.read_to_end(&mut received).await.expect("it is closed");
     });
@@ -190,7 +190,7 @@ fn large_requests_are_rejected_before_login() {
         let (events, taken) = mpsc::channel();
         runtime.block_on(async {
             let mut client = opened(Some(500), events);
-            let Ok((_, SocketEvent::Opened { link, .. })) = taken.try_recv() else {
+            let Ok((_, SocketEvent::Opened { handle, .. })) = taken.try_recv() else {
                 panic!("it is opened first")
             };
             for mechanism in mechanisms {
@@ -205,7 +205,7 @@ fn large_requests_are_rejected_before_login() {
             for &error_code in steps {
                 let body = SaslAuthenticateResponse::default().with_error_code(error_code);
                 let body = Box::new(ResponseKind::SaslAuthenticate(body));
-                link.respond(Response { correlation_id: 1, api_version: 2, body }, COST_MIN);
+                handle.respond(Response { correlation_id: 1, api_version: 2, body }, COST_MIN);
             }
             for bytes in [&small, &large] {
                 // The server may close the socket during the second write.
