@@ -53,6 +53,13 @@ pub enum Subject {
     },
     /// A part of a promise whose stage names its own suspects.
     Promise,
+    /// The same, once these settings have let a stage break it.
+    Breach {
+        /// The stage and its damage, in a clause.
+        deed: String,
+        /// The settings, as `name=value`.
+        settings: Vec<String>,
+    },
     /// A harm that the scenario demands, such as a violation.
     Harm,
     /// Something that cannot be traced to single events.

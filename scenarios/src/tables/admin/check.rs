@@ -1,5 +1,7 @@
 //! Checks `[[admin]]`.
 
+use std::cell::LazyCell;
+
 use trial_metadata::config::ConfigScope;
 use trial_metadata::quota::QuotaKey;
 use trial_node::Span;
@@ -40,6 +42,7 @@ impl AdminEntry {
 
     fn unknown_names(&self, scenario: &Scenario) -> Vec<Mistake> {
         let brokers = broker_names(scenario);
+        let known = LazyCell::new(|| scenario.names());
         let topics = self.delete_topics.iter().chain(self.topic_config.keys());
         let partitions = self.reassign.keys().chain(&self.cancel_reassignment);
         let either = self.delete_records.keys().chain(&self.elect_unclean);
@@ -47,7 +50,7 @@ impl AdminEntry {
         let hosts = hosts.chain(self.reassign.values().map(Vec::as_slice));
         topics
             .filter_map(|name| no_such_topic(scenario, name))
-            .chain(partitions.filter_map(|name| unknown_partition(scenario, name)))
+            .chain(partitions.filter_map(|name| unknown_partition(&known, name)))
             .chain(either.filter_map(|name| unknown_topic_or_partition(scenario, name)))
             .chain(hosts.filter_map(|names| wrong_replicas(&brokers, names)))
             .collect()

@@ -16,7 +16,7 @@ use trial_text::{nearest, quantity};
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{Operation, ScheduledCall};
 
-use crate::check::{Basis, Mistake, unknown_topic};
+use crate::check::{Basis, KnownNames, Mistake, unknown_topic};
 use crate::plan::{broker_names, topic_name};
 use crate::text::meant;
 use crate::{Scenario, Topic};
@@ -224,7 +224,7 @@ fn no_such_topic(scenario: &Scenario, name: &str) -> Option<Mistake> {
 
 fn unknown_topic_or_partition(scenario: &Scenario, name: &str) -> Option<Mistake> {
     let no_topic = no_such_topic(scenario, name)?;
-    if parse_partition(name).is_ok() { unknown_partition(scenario, name) } else { Some(no_topic) }
+    if parse_partition(name).is_ok() { unknown_partition(&scenario.names(), name) } else { Some(no_topic) }
 }
 
 fn declared<'a>(scenario: &'a Scenario, name: &str) -> Option<&'a Topic> {
@@ -269,9 +269,9 @@ pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<Mis
     names.is_empty().then(|| ("[]".to_owned(), "a partition needs at least one replica".to_owned()).into())
 }
 
-fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Mistake> {
+fn unknown_partition(known: &KnownNames, name: &str) -> Option<Mistake> {
     match parse_partition(name) {
-        Ok(tp) => scenario.names().unknown_partition(&tp),
+        Ok(tp) => known.unknown_partition(&tp),
         Err(what) => Some((name, what).into()),
     }
 }

@@ -282,9 +282,17 @@ impl PlacedStage {
 
 impl<'a> Breach<'a> {
     fn of(by: &'a PlacedStage, damage: &Damage) -> Breach<'a> {
-        let settings = Vec::from_iter(damage.weaknesses.iter().map(|it| it.setting.as_str())).join(" and ");
+        let settings = Vec::from_iter(damage.weaknesses.iter().map(|it| it.setting.clone()));
         let with = if settings.is_empty() { "" } else { ", with " };
-        Breach { by, what: format!("{}{with}{settings}", damage.what), subject: damage.subject.clone() }
+        let what = format!("{}{with}{}", damage.what, settings.join(" and "));
+
+        let subject = match &damage.subject {
+            Subject::Promise => {
+                Subject::Breach { deed: format!("{} {}", by.stage.name, damage.what), settings }
+            }
+            other => other.clone(),
+        };
+        Breach { by, what, subject }
     }
 }
 

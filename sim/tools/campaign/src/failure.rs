@@ -36,7 +36,7 @@ pub enum RunFailure {
     },
     /// This expectation is not met.
     ///
-    /// Its sentence is only ever compared as a whole.
+    /// Only its sentence is stored.
     Expectation(#[cfg_attr(feature = "schemars", schemars(with = "String"))] NamedExpectation),
     /// The run crashed, at this place or for this reason.
     Crash(#[serde(deserialize_with = "label::read_crash")] String),

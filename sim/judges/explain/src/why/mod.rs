@@ -249,7 +249,11 @@ impl<'a> Facts<'a> {
                 Some(chain) => return chain,
                 None => None,
             },
-            Subject::Promise => self.chain(|it| Some(it.broken_promise(found))),
+            Subject::Promise => self.chain(|_| Some(found.clone())),
+            Subject::Breach { deed, settings } => self.chain(|it| {
+                it.blame_weaknesses(settings);
+                Some(deed.clone())
+            }),
             Subject::Harm | Subject::Other => self.chain(|it| it.account_of_unmet(expectation)),
         };
 

@@ -81,13 +81,12 @@ impl Inquiry<'_> {
         Some(format!("the expectation \"{what}\" was not met"))
     }
 
-    /// Blames the settings that a stage has named in what it `found`.
-    pub(super) fn broken_promise(&mut self, found: &str) -> String {
+    /// Blames the settings that a stage has named.
+    pub(super) fn blame_weaknesses(&mut self, settings: &[String]) {
         let weaknesses = self.facts.record.promise.iter().flat_map(|promise| &promise.weaknesses);
-        for weakness in weaknesses.filter(|it| found.contains(&it.setting)) {
+        for weakness in weaknesses.filter(|it| settings.contains(&it.setting)) {
             self.blame(weakness.setting.clone(), &weakness.effect);
         }
-        found.split(", with ").next().unwrap_or(found).to_owned()
     }
 
     fn tell_account(&mut self, account: &Account) {

@@ -239,7 +239,7 @@ impl Campaign {
         if runs <= aims && self.summary.passed() && self.setup.shard.is_none_or(|shard| shard == Shard::WHOLE)
         {
             let what = format!(
-                "the campaign ended after {}, and the aimed faults alone take {aims}",
+                "the campaign ended after {}, and the aimed faults alone take {aims}; use --seeds {aims} or more",
                 counted(runs, "run")
             );
             self.summary.reservations.push(ReservationKind::FaultSkipped.because(what));

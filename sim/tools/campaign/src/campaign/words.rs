@@ -91,9 +91,7 @@ impl CampaignSummary {
                     counted(*runs, "run")
                 )
             };
-            let outcome = found.as_ref().map_or_else(missed, |found| {
-                format!("caught ({})", found.split(", with ").next().unwrap_or(found))
-            });
+            let outcome = found.as_ref().map_or_else(missed, |found| format!("caught ({found})"));
             totals.push(total("weakened", format!("{name}: {outcome}"), None));
         }
         for Margin { name, runs, found, repeat } in &self.beyond {
