@@ -1,7 +1,7 @@
 //! Refuses a load that cannot fit into memory, and describes a stage whose requests piled up.
 
 use trial_client::producer::ProducerConfig;
-use trial_memory::TooLarge;
+use trial_memory_budget::TooLarge;
 use trial_meter::Excess;
 use trial_node::Span;
 use trial_reports::BenchRun;

@@ -41,7 +41,7 @@ pub enum SessionError {
     Stop(#[from] FaultError),
     /// The memory budget is spent, and the listener does not take that as an interruption.
     #[error(transparent)]
-    OutOfMemory(#[from] trial_memory::OutOfMemory),
+    OutOfMemory(#[from] trial_memory_budget::OutOfMemory),
     /// A client halted.
     #[error("{client}: {why}")]
     Halted {
@@ -490,7 +490,7 @@ impl<E: Engine<Member>> BenchSession<E> {
 
     /// Fails if memory has run out, the cluster has refused a client, or one has halted.
     fn check_clients(&self, progress: &dyn ProgressListener) -> Result<(), SessionError> {
-        if let Some(spent) = trial_memory::spent().filter(|_| !progress.is_interrupted()) {
+        if let Some(spent) = trial_memory_budget::spent().filter(|_| !progress.is_interrupted()) {
             return Err(spent.into());
         }
         if let Some(refusal) = self.meter.pushback.as_ref().and_then(|pushback| pushback.refusal) {

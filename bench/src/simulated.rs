@@ -1,6 +1,6 @@
 //! Starts a simulated cluster for a benchmark.
 
-use trial_memory::{OutOfMemory, TooLarge};
+use trial_memory_budget::{OutOfMemory, TooLarge};
 use trial_node::Span;
 use trial_runner::{Member, cluster};
 use trial_scenarios::machines::Fleet;
@@ -172,7 +172,7 @@ pub fn form(
 
     let mut config = WorldConfig::new(seed);
     config.link.latency = LINK;
-    let unformed = || trial_memory::spent().map_or(SimulatedError::NotFormed, SimulatedError::from);
+    let unformed = || trial_memory_budget::spent().map_or(SimulatedError::NotFormed, SimulatedError::from);
     let world = cluster::formed(&scenario, config)?.ok_or_else(unformed)?;
     let mut session =
         BenchSession::new(world, cluster::bootstrap(&scenario), loads.to_vec(), timing, LoadPart::Whole);

@@ -16,7 +16,7 @@ fn main() -> ExitCode {
         let folder = Path::new(&folder).join(name);
         let mut files = trial_reports::bench_files(&record);
         files.push(("summary.txt".to_owned(), trial_reports::to_text(&record)));
-        if trial_files::OutputFolder::at(&folder).put_all(&files).is_err() {
+        if trial_user_files::OutputFolder::at(&folder).put_all(&files).is_err() {
             return ExitCode::FAILURE;
         }
     }

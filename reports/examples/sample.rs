@@ -20,7 +20,7 @@ fn main() -> ExitCode {
     ];
     for (name, record) in all {
         let folder = Path::new(&folder).join(name);
-        if trial_files::OutputFolder::at(&folder).put_all(&trial_reports::run_files(&record)).is_err() {
+        if trial_user_files::OutputFolder::at(&folder).put_all(&trial_reports::run_files(&record)).is_err() {
             return ExitCode::FAILURE;
         }
     }

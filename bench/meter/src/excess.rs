@@ -27,7 +27,7 @@ pub struct Excess {
 impl Excess {
     /// Takes the bound from the memory budget.
     pub fn new(is_visible: bool) -> Excess {
-        let part = trial_memory::budget().map_or(u64::MAX, |budget| budget.bytes / 4);
+        let part = trial_memory_budget::budget().map_or(u64::MAX, |budget| budget.bytes / 4);
         Excess { bytes: 0, bound: part.clamp(EXCESS_BYTES.0, EXCESS_BYTES.1), is_visible }
     }
 
@@ -77,7 +77,11 @@ impl Observer<Member> for Guarded<'_> {
         self.meter.step(step)?;
 
         let is_over = if self.is_warming_up { self.excess.ends_warm_up() } else { self.excess.ends_stage() };
-        if is_over || trial_memory::is_spent() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        if is_over || trial_memory_budget::is_spent() {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
+        }
     }
 
     fn deliver(&mut self, delivery: Delivery<'_, Member>) {

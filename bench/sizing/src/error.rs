@@ -51,7 +51,7 @@ pub(super) fn require(condition: bool, what: &str, fix: &'static str) -> Result<
 
 #[cfg(test)]
 mod tests {
-    use trial_memory::{BudgetSource, MemoryBudget, OutOfMemory};
+    use trial_memory_budget::{BudgetSource, MemoryBudget, OutOfMemory};
 
     use super::*;
 

@@ -131,7 +131,7 @@ impl<'a> Lab<'a> {
         work: impl Fn(&T) -> Result<R> + Sync,
     ) -> Result<Vec<R>> {
         let results: Vec<_> = items.iter().map(|_| Mutex::new(None)).collect();
-        trial_memory::for_each_index(items.len(), self.supervisor.threads(), &|index| {
+        trial_memory_budget::for_each_index(items.len(), self.supervisor.threads(), &|index| {
             *lock(&results[index]) = Some(work(&items[index]));
         });
         results.iter().filter_map(|result| lock(result).take()).collect()

@@ -180,7 +180,7 @@ impl<E: Engine<Member>> BenchSession<E> {
     /// Stops the stage's producers and lets the consumers catch up.
     pub(super) fn stop_producers(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let stopping = std::mem::take(&mut self.producers);
-        if self.excess.ends_stage() || trial_memory::is_spent() {
+        if self.excess.ends_stage() || trial_memory_budget::is_spent() {
             // A clean stop would send all that is due.
             return self.apply(&Fault::Kill(self.hosts(&stopping)));
         }
@@ -189,7 +189,7 @@ impl<E: Engine<Member>> BenchSession<E> {
         let unread = |session: &mut Self| {
             session.status(stage).iter().any(|load| load.lags.iter().any(|lag| *lag > 0))
         };
-        while unread(self) && self.engine.now() < deadline && !trial_memory::is_spent() {
+        while unread(self) && self.engine.now() < deadline && !trial_memory_budget::is_spent() {
             self.engine.run_until(self.engine.now() + Span::from_millis(50), &mut self.meter)?;
         }
         Ok(())

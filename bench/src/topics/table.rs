@@ -53,8 +53,8 @@ pub fn is_table(path: &Path) -> bool {
 pub fn read(path: &Path) -> Result<TopicList, TableError> {
     let file = path.display().to_string();
     let mut bytes = Vec::new();
-    let read =
-        trial_files::input::open(path).and_then(|open| open.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
+    let read = trial_user_files::input::open(path)
+        .and_then(|open| open.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
     match read {
         Err(error) => Err(TableError::Unreadable(file, error)),
         Ok(_) if ends_in(path, WORKBOOKS) || bytes.starts_with(b"PK\x03\x04") => {

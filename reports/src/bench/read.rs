@@ -38,7 +38,7 @@ pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, BenchReadError> {
             ErrorKind::NotFound => "no such file or folder; pass a report folder".to_owned(),
             _ => error.to_string(),
         };
-        let bytes = trial_files::input::read(path).map_err(|error| wrong(path, failed(error)))?;
+        let bytes = trial_user_files::input::read(path).map_err(|error| wrong(path, failed(error)))?;
         return records(&trial_text::decode_text(&bytes)).map_err(|why| wrong(path, why));
     }
     if let Some(record) = RECORDS.iter().map(|name| path.join(name)).find(|file| file.is_file()) {

@@ -326,7 +326,7 @@ fn open(path: &Path) -> Result<Source, CorpusError> {
     if !fs::metadata(path).map_err(cannot)?.is_file() {
         return Err(wrong(path, "is a device or a pipe; save its data to a regular file first"));
     }
-    Ok(Box::new(BufReader::with_capacity(BUFFER, trial_files::input::open(path).map_err(cannot)?)))
+    Ok(Box::new(BufReader::with_capacity(BUFFER, trial_user_files::input::open(path).map_err(cannot)?)))
 }
 
 fn missing(path: &Path) -> CorpusError {

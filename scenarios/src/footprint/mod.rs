@@ -10,7 +10,7 @@ mod tests;
 use crate::{Scenario, corpus, properties};
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
-use trial_memory::TooLarge;
+use trial_memory_budget::TooLarge;
 use trial_node::Span;
 use trial_sorted::SortedMap;
 use trial_workloads::{Keys, ProduceEntry, Workload};
@@ -136,7 +136,7 @@ impl Footprint {
             (self.logs, smaller_logs),
         ];
         let (_, way_out) = parts.into_iter().max_by(|a, b| a.0.total_cmp(&b.0)).expect("there are parts");
-        trial_memory::admit("this load", self.bytes(), way_out)
+        trial_memory_budget::admit("this load", self.bytes(), way_out)
     }
 
     fn add_records(

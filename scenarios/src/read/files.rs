@@ -68,7 +68,7 @@ pub(super) fn read(path: &Path) -> Result<String, ReadError> {
     }
 
     let bytes =
-        trial_files::input::read(path).map_err(|error| invalid(format!("cannot be read: {error}")))?;
+        trial_user_files::input::read(path).map_err(|error| invalid(format!("cannot be read: {error}")))?;
     Ok(decode_text(&bytes))
 }
 

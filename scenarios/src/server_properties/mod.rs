@@ -112,7 +112,7 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
     if path.metadata().is_ok_and(|file| !file.is_file() || file.len() > 1 << 20) {
         return Err("expected a file of at most 1 MiB; check the path".to_owned());
     }
-    trial_files::input::read(path).map_err(|error| format!("cannot be read: {error}"))
+    trial_user_files::input::read(path).map_err(|error| format!("cannot be read: {error}"))
 }
 
 fn usable(bytes: &[u8], left_out: &mut LeftOut) -> Result<Configs, String> {

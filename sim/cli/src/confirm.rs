@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
 use serde_json::json;
-use trial_files::OutputFolder;
 use trial_node::Span;
 use trial_real_broker_run::{Experiment, Failure, Fitting, RealError};
 use trial_reports::layout::Summary;
@@ -15,6 +14,7 @@ use trial_runner::proof::edited;
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
+use trial_user_files::OutputFolder;
 
 use crate::flags::{PastRunArgs, ProofArgs};
 use crate::input::past_run::PastRun;

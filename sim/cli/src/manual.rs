@@ -6,11 +6,11 @@ use anyhow::Result;
 use clap::{Arg, Command, CommandFactory, Subcommand};
 use clap_complete::Shell;
 use trial_faults::{AIMED_APIS, FaultKind, Point, error_name, possible_errors};
-use trial_files::OutputFolder;
 use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_monitoring::prometheus::Metric;
 use trial_runner::built_in;
 use trial_scenarios::catalog;
+use trial_user_files::OutputFolder;
 
 use crate::args::Arguments;
 use crate::input;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result};
-use trial_memory::OutOfMemory;
+use trial_memory_budget::OutOfMemory;
 use trial_runner::{Finished, RunError};
 
 use crate::out::try_complaint;
@@ -28,7 +28,7 @@ pub fn parse(text: &str) -> Result<u64, String> {
 
 /// Starts the watch. A worker tells its pool by the exit code that it gave up.
 pub fn watch(max_bytes: Option<u64>, is_worker: bool) -> Result<()> {
-    if trial_memory::limits_address_space() {
+    if trial_memory_budget::limits_address_space() {
         restart_frugally();
         exit_if_allocation_fails(if is_worker {
             trial_campaign::OUT_OF_MEMORY
@@ -36,19 +36,19 @@ pub fn watch(max_bytes: Option<u64>, is_worker: bool) -> Result<()> {
             crate::BAD_INPUT.into()
         })?;
     }
-    Ok(trial_memory::watch(max_bytes, if is_worker { give_up_job } else { give_up })?)
+    Ok(trial_memory_budget::watch(max_bytes, if is_worker { give_up_job } else { give_up })?)
 }
 
 /// Fails if the budget has cut the run short, for callers that have no use for part of one.
 pub fn whole(finished: Finished) -> Result<Finished, RunError> {
-    trial_memory::spent()
+    trial_memory_budget::spent()
         .filter(|_| finished.record.stopped.is_some())
         .map_or(Ok(finished), |why| Err(why.into()))
 }
 
 /// Fails if the budget has cut a measurement short. Call it after the partial results are written.
 pub fn lasted() -> Result<()> {
-    trial_memory::spent().map_or(Ok(()), Err).context("the results are partial")
+    trial_memory_budget::spent().map_or(Ok(()), Err).context("the results are partial")
 }
 
 /// Replaces the process by one with the [`FRUGAL`] settings, which the allocators read before `main`.

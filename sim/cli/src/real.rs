@@ -6,7 +6,6 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use trial_campaign::command::absolute;
-use trial_files::OutputFolder;
 use trial_node::{KafkaVersion, Span};
 use trial_real_broker_run::{
     Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software,
@@ -14,6 +13,7 @@ use trial_real_broker_run::{
 use trial_reports::words::shell_word;
 use trial_runner::{Finished, RunOptions};
 use trial_scenarios::Scenario;
+use trial_user_files::OutputFolder;
 
 use crate::input;
 use crate::out::complain;

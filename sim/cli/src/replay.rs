@@ -5,13 +5,13 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use trial_files::OutputFolder;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::Build;
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_serve::ServedRun;
 use trial_serve::session::{ReplayError, Replayed, SessionEnding, SessionFile};
+use trial_user_files::OutputFolder;
 
 use crate::flags::{ProofArgs, ReplayFlags, strict};
 use crate::out::report::{self, HistoryFile};

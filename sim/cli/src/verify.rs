@@ -68,7 +68,8 @@ struct Verified<'a> {
 impl Verified<'_> {
     fn compare(&self, footprint: Footprint) -> Result<bool> {
         // Run in parallel to use all cores, if there is room for three runs that far outgrow their estimate.
-        let is_parallel = trial_memory::parallel_max(footprint.bytes().saturating_mul(4)) >= WAYS.len();
+        let is_parallel =
+            trial_memory_budget::parallel_max(footprint.bytes().saturating_mul(4)) >= WAYS.len();
         let parts = if is_parallel { WAYS.len() } else { 1 };
         let start = |wire| self.start(wire, &["--json"], parts);
         let children = WAYS.map(|way| (way.wire, is_parallel.then(|| start(way.wire))));
@@ -124,7 +125,7 @@ impl Verified<'_> {
     /// Starts the run in a process that gets one of `parts` equal shares of the memory.
     fn start(&self, wire: Wire, more: &[&str], parts: usize) -> Result<Child> {
         let mut command = Command::new(std::env::current_exe().context("cannot locate the trial binary")?);
-        trial_memory::share(&mut command, parts);
+        trial_memory_budget::share(&mut command, parts);
         let arguments = RunSpec { wire, ..self.spec.clone() }.arguments(&Mask::default(), &Path::to_owned);
         command.args(arguments).args(more).stdout(Stdio::piped()).spawn().context("starting a child process")
     }

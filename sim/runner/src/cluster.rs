@@ -34,7 +34,7 @@ pub fn formed(scenario: &Scenario, config: WorldConfig) -> Result<Option<World<M
         operator = Some(host);
     }
 
-    while world.now() < Time::ZERO + scenario.settle() && !trial_memory::is_spent() {
+    while world.now() < Time::ZERO + scenario.settle() && !trial_memory_budget::is_spent() {
         world.run_until(world.now() + STEP, &mut Ignore)?;
         if operator.and_then(|host| world.node(host)?.client()).is_some_and(|operator| operator.is_done()) {
             return Ok(Some(world));

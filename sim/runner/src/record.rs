@@ -2,7 +2,7 @@
 
 use trial_failover::Failovers;
 use trial_faults::FaultPlan;
-use trial_memory::OutOfMemory;
+use trial_memory_budget::OutOfMemory;
 use trial_node::view::BrokerView;
 use trial_node::{DiskError, Offset, Time};
 use trial_observer::{ClusterWatch, Member};

@@ -23,7 +23,7 @@ use trial_explain::Detail;
 use trial_faults::{FaultPlan, Hosts, Moment, ResolvedFault};
 use trial_impact::Traffic;
 use trial_impact::coverage::Reached;
-use trial_memory::{OutOfMemory, TooLarge};
+use trial_memory_budget::{OutOfMemory, TooLarge};
 use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_node::{ClientEvent, ConnId, Span, Time};
@@ -494,7 +494,7 @@ impl AnyRun {
 
     /// Marks the run as stopped if the memory budget is spent.
     fn check_memory(&mut self) -> Result<(), RunError> {
-        self.stopped = trial_memory::spent();
+        self.stopped = trial_memory_budget::spent();
         self.stopped.map_or(Ok(()), |reason| Err(reason.into()))
     }
 }

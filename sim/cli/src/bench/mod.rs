@@ -201,7 +201,7 @@ fn record(
     mut notes: Vec<String>,
 ) -> BenchRecord {
     let state = |wanted: RunState| answer.runs.iter().any(|run| run.state == wanted);
-    notes.splice(..0, trial_memory::spent().map(|reason| format!("{reason}.")));
+    notes.splice(..0, trial_memory_budget::spent().map(|reason| format!("{reason}.")));
     if state(RunState::Interrupted) {
         notes.insert(0, "The benchmark was interrupted, so the results are partial.".to_owned());
     }
@@ -235,7 +235,7 @@ fn record(
 
 /// Writes the report and prints the summary.
 fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<bool> {
-    if record.runs.iter().all(|run| run.measured_ns == 0) && !trial_memory::is_spent() {
+    if record.runs.iter().all(|run| run.measured_ns == 0) && !trial_memory_budget::is_spent() {
         bail!("interrupted before anything was measured");
     }
     let write = |folder: PathBuf| {

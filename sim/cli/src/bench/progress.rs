@@ -69,7 +69,7 @@ impl ProgressListener for TerminalProgress {
     }
 
     fn is_interrupted(&self) -> bool {
-        self.interrupted.load(Ordering::Relaxed) || trial_memory::is_spent()
+        self.interrupted.load(Ordering::Relaxed) || trial_memory_budget::is_spent()
     }
 
     fn cpu_ns(&self) -> Option<u64> {

@@ -34,7 +34,7 @@ impl Served {
 
         let program = std::env::current_exe().context("cannot locate the trial binary")?;
         let mut command = Command::new(program);
-        trial_memory::share(&mut command, 1);
+        trial_memory_budget::share(&mut command, 1);
         let mut process = command
             .args(["serve", "--listen", "127.0.0.1:0", "--report"])
             .args([folder.path(), &file])

@@ -186,7 +186,7 @@ fn find_job(args: &AttachArgs) -> Result<(Kubectl, String)> {
 fn try_junit(results: &ResultArgs, folder: &Path) -> Result<()> {
     if let Some(junit) = &results.junit {
         if junit.starts_with(folder) {
-            trial_files::OutputFolder::at(folder).create()?;
+            trial_user_files::OutputFolder::at(folder).create()?;
         }
         JunitFile::create(junit, "campaign").with_context(|| format!("--junit {}", junit.display()))?;
     }

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, ValueEnum};
 use trial_campaign::command::program;
-use trial_files::fresh::{self, NewFile};
 use trial_reports::words::shell_word;
+use trial_user_files::fresh::{self, NewFile};
 
 use crate::check::Outline;
 use crate::input;

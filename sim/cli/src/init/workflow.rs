@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use trial_files::fresh::NewFile;
+use trial_user_files::fresh::NewFile;
 
 const TEMPLATE: &str = include_str!("templates/workflow.yml");
 

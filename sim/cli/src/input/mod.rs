@@ -282,5 +282,5 @@ pub fn corpus_copy(text: &[u8]) -> Result<tempfile::NamedTempFile> {
 
 /// Keeps every output away from a file, or from the one behind standard input.
 pub fn protect(path: &Path) {
-    trial_files::input::protect(if path == Path::new(STDIN) { Path::new("/dev/stdin") } else { path });
+    trial_user_files::input::protect(if path == Path::new(STDIN) { Path::new("/dev/stdin") } else { path });
 }

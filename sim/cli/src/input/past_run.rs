@@ -8,13 +8,13 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
 use trial_explain::{Archive, Recording};
-use trial_files::OutputFolder;
 use trial_reports::RunRecord;
 use trial_runner::spec::{Changes, ScenarioSource};
 use trial_runner::{Detail, RunSpec};
 use trial_scenarios::{Scenario, Variant};
 use trial_serve::session::SessionFile;
 use trial_sorted::Sort;
+use trial_user_files::OutputFolder;
 
 use super::recipe::{self, Recipe};
 use crate::flags::PastRunArgs;

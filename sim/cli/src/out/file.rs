@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use anyhow::{Context, Result, bail};
-use trial_files::named::{self, Fill};
+use trial_user_files::named::{self, Fill};
 
 /// A file that is no input, and that can be written.
 #[derive(Clone, Copy)]

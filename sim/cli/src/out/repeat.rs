@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use trial_campaign::command::{absolute, repeat_command};
-use trial_files::{OutputError, OutputFolder};
 use trial_runner::RunSpec;
 use trial_runner::spec::ScenarioSource;
 use trial_scenarios::secret::Mask;
+use trial_user_files::{OutputError, OutputFolder};
 
 use crate::input;
 

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail};
-use trial_files::OutputFolder;
 use trial_reports::{PAGE_FILE, RUN_FILES, RunRecord};
 use trial_runner::{Finished, RunSpec};
 use trial_scenarios::Scenario;
+use trial_user_files::OutputFolder;
 
 use super::say;
 use crate::input::recipe;

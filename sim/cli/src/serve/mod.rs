@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, Result, ensure};
-use trial_files::OutputFolder;
 use trial_monitoring::prometheus::Monitoring;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
@@ -22,6 +21,7 @@ use trial_serve::session::{
 };
 use trial_serve::{ServedCluster, ServedRun, Server, ServerStats, file_relay};
 use trial_sorted::SortedMap;
+use trial_user_files::OutputFolder;
 
 pub use self::args::ServeArgs;
 use self::ports::Ports;

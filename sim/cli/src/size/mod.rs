@@ -54,14 +54,15 @@ pub fn size(flags: &Size) -> Result<bool> {
 
     let cores = || std::thread::available_parallelism().map_or(1, NonZero::get);
     let progress = TerminalProgress::new(flags.json, false)?;
-    let threads = flags.jobs.map_or_else(cores, usize::from).min(trial_memory::parallel_max(RUN_BYTES));
+    let threads =
+        flags.jobs.map_or_else(cores, usize::from).min(trial_memory_budget::parallel_max(RUN_BYTES));
     let terminal = Terminal { progress, threads };
     let existing = read_cluster(&flags.running, &terminal)?;
     let question = question::question(flags, &catalog, pins, planning, existing)?;
     let record = answer(&question, &terminal);
     terminal.progress.done();
 
-    let spent = trial_memory::spent();
+    let spent = trial_memory_budget::spent();
     let mut record = record.map_err(|error| match spent {
         Some(reason) => anyhow!(reason).context("no cluster was run to its end"),
         None => anyhow!(error),

@@ -83,7 +83,7 @@ pub fn run(args: &SqlTestArgs, seed: Option<u64>) -> Result<bool> {
         for test in &file.tests {
             let began = Instant::now();
             let outcome = trial_sql_test::run(test, &plan);
-            if let Some(reason) = trial_memory::spent() {
+            if let Some(reason) = trial_memory_budget::spent() {
                 return Err(reason.into());
             }
 

@@ -122,7 +122,7 @@ fn protect_files_in(words: &[String], folder: Option<&Path>) {
         let file = folder.unwrap_or(Path::new("")).join(part);
         // The command may also mention the JUnit file.
         if !trial_campaign::is_expendable(&file) {
-            trial_files::input::protect(&file);
+            trial_user_files::input::protect(&file);
         }
     }
 }

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::{Context, Error, Result};
 use trial_campaign::JunitFile;
-use trial_files::OutputFolder;
 use trial_reports::PAGE_FILE;
 use trial_reports::app::{RECORD_FILE, TestRecord};
 use trial_scenarios::write::tables;
+use trial_user_files::OutputFolder;
 
 use super::TestArgs;
 use crate::input;

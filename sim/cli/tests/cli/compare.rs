@@ -24,7 +24,9 @@ fn reports(test: &str) -> PathBuf {
         let runs = vec![records::run("", &[("orders", shape, &[])])];
         let record = BenchRecord { runs, best: Some(0), ..records::interrupted() };
         let report = folder.join(name);
-        trial_files::OutputFolder::at(&report).put_all(&bench_files(&record)).expect("the write succeeds");
+        trial_user_files::OutputFolder::at(&report)
+            .put_all(&bench_files(&record))
+            .expect("the write succeeds");
     }
     folder
 }

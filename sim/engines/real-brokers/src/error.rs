@@ -16,7 +16,7 @@ pub enum BrokersError {
     #[error("cannot use the brokers' files or sockets: {0}; check the free space in TMPDIR, and `ulimit -n`")]
     Io(io::Error),
     #[error(transparent)]
-    Output(#[from] trial_files::OutputError),
+    Output(#[from] trial_user_files::OutputError),
     #[error("{}: {what}", file.display())]
     BrokerFile { file: PathBuf, what: String },
     #[error("the brokers cannot load Trial's library from {}; set TMPDIR to a folder that is not mounted noexec", .0.display())]

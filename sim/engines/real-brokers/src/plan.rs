@@ -2,10 +2,10 @@
 
 use trial_disk::DiskFault;
 use trial_faults::{Commands, Fault, Leadership};
-use trial_files::OutputFolder;
 use trial_node::{NodeId, Span};
 use trial_process::{CAN_PRELOAD, Keeper};
 use trial_sorted::SortedMap;
+use trial_user_files::OutputFolder;
 use trial_world::ServerRole;
 
 use crate::{Kafka, OtherBroker};

@@ -6,9 +6,9 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use trial_files::OutputFolder;
 use trial_node::{HaltReason, Time};
 use trial_process::{Exit, Keeper, Launch, Process, run_to_end};
+use trial_user_files::OutputFolder;
 
 use crate::disk::Disk;
 use crate::error::{BrokersError, Result, last_lines};

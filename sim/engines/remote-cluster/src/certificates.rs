@@ -194,7 +194,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
     if metadata.len() > FILE_MAX {
         return Err(format!("{}: the file is larger than {} MiB", path.display(), FILE_MAX >> 20));
     }
-    trial_files::input::read(path).map_err(|error| unreadable(path, &error))
+    trial_user_files::input::read(path).map_err(|error| unreadable(path, &error))
 }
 
 fn unreadable(path: &Path, error: &std::io::Error) -> String {

@@ -301,7 +301,7 @@ impl ClusterWatch {
                 self.checkers.client_event(step.at, event);
                 self.stuck.client_event(step.host, event);
                 if let Some(history) = &mut self.history {
-                    trial_memory::push(history, (step.at, event.clone()));
+                    trial_memory_budget::push(history, (step.at, event.clone()));
                 }
             }
             (Effect::Trace(event), _) => {

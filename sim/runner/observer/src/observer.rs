@@ -124,7 +124,7 @@ impl Observer<Member> for RunObserver {
             self.cued = Some(facts.host);
             return ControlFlow::Break(());
         }
-        if trial_memory::is_spent() && self.stops_at_budget {
+        if trial_memory_budget::is_spent() && self.stops_at_budget {
             return ControlFlow::Break(());
         }
         ControlFlow::Continue(())

@@ -1,11 +1,11 @@
-//! Holds a run to its scenario's promise. `trial_delivery` is the judge; this module gathers its evidence.
+//! Holds a run to its scenario's promise. `trial_promises` is the judge; this module gathers its evidence.
 
 mod kafka_bugs;
 mod stages;
 mod survive;
 
-use trial_delivery::{Flow, Judgement};
 use trial_node::Property;
+use trial_promises::{Flow, Judgement};
 use trial_run_record::promise::{HarmKind, PromiseRecord};
 use trial_run_record::{ReservationKind, RunRecord, ViolationRecord};
 use trial_scenarios::Scenario;

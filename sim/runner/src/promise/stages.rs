@@ -2,9 +2,9 @@
 
 use trial_checkers::Received;
 use trial_client::producer::ProducerConfig;
-use trial_delivery::PlacedStage;
 use trial_node::Promise;
 use trial_node::config::{Value, properties};
+use trial_promises::PlacedStage;
 use trial_run_record::promise::{HarmKind, Stage, Weakness};
 use trial_run_record::{GroupFigures, OutageKind, RunRecord, ShareGroupRecord, Subject};
 use trial_scenarios::plan::ClientNumbers;

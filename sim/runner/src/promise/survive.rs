@@ -2,9 +2,9 @@
 
 use std::convert::Infallible;
 
-use trial_delivery::Disturbances;
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Links, ResolvedFault};
 use trial_node::{Rng, Span};
+use trial_promises::Disturbances;
 use trial_run_record::promise::Survive;
 use trial_scenarios::Scenario;
 use trial_sorted::SortedSet;

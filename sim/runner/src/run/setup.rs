@@ -180,7 +180,7 @@ fn add_hosts(
     let plans = with_values(options.corpus.as_ref(), |values| hosts::of(scenario, values))?;
     let profiles = crate::profiles::of(scenario, &plans);
     for (plan, profile) in plans.into_iter().zip(profiles) {
-        trial_memory::spent().map_or(Ok(()), Err)?;
+        trial_memory_budget::spent().map_or(Ok(()), Err)?;
         if engine.find(&plan.name).is_some() {
             let what = format!(
                 "two hosts are called {}; give each cluster and service a name of its own",

@@ -6,8 +6,8 @@ mod tests;
 use std::path::Path;
 use std::time::Instant;
 
-use trial_delivery::{Promise, judge_order};
 use trial_node::Span;
+use trial_promises::{Promise, judge_order};
 use trial_reports::app::{TryEvent, TryOutcome, TryRecord};
 use trial_reports::{Reservation, ReservationKind, RunRecord};
 use trial_sorted::{Sort, SortedSet};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use trial_delivery::{Comparison, Entry, Expected, Offer, Spread, Unlearnable};
 use trial_node::Span;
+use trial_promises::{Comparison, Entry, Expected, Offer, Spread, Unlearnable};
 use trial_sorted::SortedSet;
 
 use crate::TestPlan;

@@ -1,7 +1,7 @@
 //! Draws the conclusions that take two tries: one that failed, and a like one that held.
 
-use trial_delivery::HarmKind;
 use trial_process::WriteKind;
+use trial_promises::HarmKind;
 use trial_reports::app::{TryOutcome, TryRecord};
 use trial_wire::ApiKey;
 

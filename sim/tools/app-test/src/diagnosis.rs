@@ -3,8 +3,8 @@
 #[cfg(test)]
 mod tests;
 
-use trial_delivery::{Comparison, Harm, HarmKind, Promise};
 use trial_process::WriteKind;
+use trial_promises::{Comparison, Harm, HarmKind, Promise};
 use trial_wire::ApiKey;
 
 use crate::TestPlan;

@@ -1,6 +1,6 @@
 //! Picks what the report shows of a failed try.
 
-use trial_delivery::{Entry, Harm, shown};
+use trial_promises::{Entry, Harm, shown};
 use trial_reports::app::{HarmRecord, RequestRecord, ShownRecord, TryRecord};
 
 /// The number of examples in words for each kind of harm.

@@ -5,8 +5,8 @@ use std::ops::Range;
 use bytes::Bytes;
 use serde_json::Value as Json;
 use trial_client::producer::partition_for_key;
-use trial_delivery::{Comparison, IdSource};
 use trial_node::Rng;
+use trial_promises::{Comparison, IdSource};
 use trial_scenarios::Scenario;
 use trial_workloads::{ProduceEntry, UserSchema, Workload};
 

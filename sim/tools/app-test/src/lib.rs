@@ -3,7 +3,7 @@
 //! A [`Subject`] describes the application, and makes the [`TestPlan`].
 //! [`test`] runs it without faults, to learn its requests and its results (`baseline`). From those it chooses the
 //! tries (`tries`), and makes each on a `rig` of its own: a `script` feeds the input and does the harm, `catch_up`
-//! waits for the results, `trial_delivery` judges them, and `diagnosis` looks for the mistake.
+//! waits for the results, `trial_promises` judges them, and `diagnosis` looks for the mistake.
 //!
 //! Architecture invariant: a slow machine makes a test slower, never red. Harm is read from committed records, and
 //! a deadline counts only the real time in which the application could have worked.
@@ -59,8 +59,8 @@ pub use rig::DEFAULT_CLUSTER;
 pub use secrets::{Secrets, is_plain_header};
 pub use subject::values::wrong_values;
 pub use subject::{ReadText, Subject};
-pub use trial_delivery::{Comparison, IdSource, Promise};
 pub use trial_process::{Keeper, keep};
+pub use trial_promises::{Comparison, IdSource, Promise};
 use trial_reports::app::{PlannedTry, TestRecord, TryRecord};
 
 /// The default of [`TestPlan::speed`].

@@ -5,13 +5,13 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use trial_delivery::{Comparison, IdSource, Promise};
-use trial_files::OutputFolder;
 use trial_node::Span;
 use trial_process::Keeper;
+use trial_promises::{Comparison, IdSource, Promise};
 use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
 use trial_scenarios::ports::PortPlan;
+use trial_user_files::OutputFolder;
 use trial_workloads::UserSchema;
 
 use crate::HttpTarget;

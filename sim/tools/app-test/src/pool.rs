@@ -36,7 +36,7 @@ pub(crate) fn run<T: Send>(
     };
 
     std::thread::scope(|scope| {
-        scope.spawn(move || trial_memory::for_each_index(count, threads, &work));
+        scope.spawn(move || trial_memory_budget::for_each_index(count, threads, &work));
 
         loop {
             match news.recv_timeout(HEARTBEAT) {

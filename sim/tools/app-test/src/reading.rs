@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use trial_delivery::{Entry, Place};
+use trial_promises::{Entry, Place};
 use trial_sorted::SortedSet;
 
 use crate::TestPlan;

@@ -6,9 +6,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use trial_delivery::{Entry, Harm, HarmKind, Offer, Place, Spread};
 use trial_node::{Span, Time};
 use trial_process::{Exit, WriteKind};
+use trial_promises::{Entry, Harm, HarmKind, Offer, Place, Spread};
 use trial_runner::spec::Build;
 use trial_scenarios::ports::PortPlan;
 use trial_sorted::SortedSet;

@@ -1,6 +1,6 @@
 //! Sums the tries up in a verdict that claims only what they have shown.
 
-use trial_delivery::{Comparison, Expected, Promise};
+use trial_promises::{Comparison, Expected, Promise};
 use trial_reports::app::{SCHEMA, TestRecord, TestVerdict, TryOutcome, TryRecord};
 use trial_reports::{Reservation, ReservationKind};
 use trial_sorted::SortedSet;

@@ -1,8 +1,8 @@
 //! Puts faults and harm into words.
 
-use trial_delivery::{Comparison, Harm, HarmKind};
 use trial_node::Span;
 use trial_process::{WriteAim, WriteKind};
+use trial_promises::{Comparison, Harm, HarmKind};
 use trial_scenarios::app_host;
 use trial_text::format::counted;
 use trial_wire::ApiKey;

@@ -29,7 +29,7 @@ pub enum CampaignError {
     Busy(PathBuf),
     /// A result cannot be written.
     #[error(transparent)]
-    Output(#[from] trial_files::OutputError),
+    Output(#[from] trial_user_files::OutputError),
     /// The folder holds a campaign that differs in the named way.
     #[error("{0} holds a campaign with {1}; start over with --fresh, or choose another folder with --report")]
     OtherCampaign(PathBuf, &'static str),

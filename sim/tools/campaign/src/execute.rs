@@ -147,7 +147,7 @@ fn run(
     };
 
     // Part of a run is of no use to a pool, which repeats it with more memory.
-    match trial_memory::spent().filter(|_| finished.record.stopped.is_some()) {
+    match trial_memory_budget::spent().filter(|_| finished.record.stopped.is_some()) {
         Some(reason) => Err(RunError::from(reason).into()),
         None => Ok((finished, topics)),
     }

@@ -12,10 +12,10 @@ pub(crate) fn to_json(value: &impl Serialize) -> String {
     serde_json::to_string_pretty(value).expect("it is plain data") + "\n"
 }
 
-/// Replaces a file that its folder has [reserved](trial_files::OutputFolder::reserve).
+/// Replaces a file that its folder has [reserved](trial_user_files::OutputFolder::reserve).
 pub(crate) fn put_json(path: &Path, value: &impl Serialize) -> Result<(), CampaignError> {
     let text = to_json(value);
-    trial_files::named::replace(path, &mut |out| out.write_all(text.as_bytes())).map_err(at(path))
+    trial_user_files::named::replace(path, &mut |out| out.write_all(text.as_bytes())).map_err(at(path))
 }
 
 /// Reads a JSON file, if it exists and is intact.

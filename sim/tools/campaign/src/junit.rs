@@ -5,8 +5,8 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use trial_files::named::{self, is_stream, replace};
 use trial_reports::{Junit, JunitCase};
+use trial_user_files::named::{self, is_stream, replace};
 
 /// A JUnit file with up to this many cases is rewritten after each one.
 const FEW_CASES: u64 = 500;

@@ -69,7 +69,7 @@ impl Pool {
     pub(crate) fn new(mut command: Command, size: NonZeroUsize, hang_after: Duration) -> Pool {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let (sender, events) = mpsc::channel();
-        let size = size.get().min(trial_memory::parallel_max(WORKER_BYTES_MIN));
+        let size = size.get().min(trial_memory_budget::parallel_max(WORKER_BYTES_MIN));
         Pool {
             deadline: None,
             command,
@@ -171,7 +171,7 @@ impl Pool {
     /// Returns a command for the program that the workers run, without their arguments.
     pub(crate) fn program(&self) -> Command {
         let mut command = Command::new(self.command.get_program());
-        trial_memory::share(&mut command, 1);
+        trial_memory_budget::share(&mut command, 1);
         command
     }
 
@@ -190,7 +190,7 @@ impl Pool {
     }
 
     fn start_worker(&mut self) -> io::Result<()> {
-        trial_memory::share(&mut self.command, self.size);
+        trial_memory_budget::share(&mut self.command, self.size);
         let mut worker = Worker { process: self.command.spawn()?, silence: None, is_fresh: true };
         tracing::debug!("process {} started: trial worker", worker.process.id());
         let output = BufReader::new(worker.process.stdout.take().expect("it is piped"));
@@ -315,10 +315,12 @@ impl Worker {
         let Event::Gone = event else { return event };
         let status = self.process.kill().and_then(|()| self.process.wait());
 
-        match trial_memory::budget().filter(|_| status.is_ok_and(|it| it.code() == Some(OUT_OF_MEMORY))) {
-            Some(budget) => {
-                Event::Answered(Err(Breakdown::OutOfMemory(trial_memory::OutOfMemory(budget).to_string())))
-            }
+        match trial_memory_budget::budget()
+            .filter(|_| status.is_ok_and(|it| it.code() == Some(OUT_OF_MEMORY)))
+        {
+            Some(budget) => Event::Answered(Err(Breakdown::OutOfMemory(
+                trial_memory_budget::OutOfMemory(budget).to_string(),
+            ))),
             None => event,
         }
     }

@@ -399,7 +399,7 @@ impl Sources {
 
         if let Scanned::Evidence(pasted) = &scanned {
             // Not before: the folder may also hold the result of an earlier import.
-            trial_files::input::protect(path);
+            trial_user_files::input::protect(path);
             let servers = pasted.iter().filter(|config| properties::is_of_server(config));
             self.pasted.extend(servers.map(|config| properties::node(shown(path), config.clone())));
         }
@@ -621,7 +621,7 @@ pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
 pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, ImportError> {
     let source: Box<dyn Read> = match path == "-" {
         true => Box::new(std::io::stdin()),
-        false => Box::new(trial_files::input::open(path).map_err(|error| unreadable(path, error))?),
+        false => Box::new(trial_user_files::input::open(path).map_err(|error| unreadable(path, error))?),
     };
     let mut source = source.take(FILE_MIB_MAX << 20);
     let mut bytes = Vec::new();

@@ -65,7 +65,7 @@ pub fn start_for_application(
 pub(crate) fn admit(scenario: &Scenario) -> Result<(), RealError> {
     let servers = scenario.cluster.servers();
     let subject = format!("a real cluster of {}", trial_text::format::counted(servers.into(), "server"));
-    Ok(trial_memory::admit(&subject, u64::from(servers) * Kafka::MEMORY, "use fewer nodes")?)
+    Ok(trial_memory_budget::admit(&subject, u64::from(servers) * Kafka::MEMORY, "use fewer nodes")?)
 }
 
 /// Starts the cluster, and changes the scenario to what a run on it needs.

@@ -37,7 +37,7 @@ pub enum RealError {
     Unfit(Vec<String>),
     /// The brokers would not fit into memory.
     #[error(transparent)]
-    TooLarge(#[from] trial_memory::TooLarge),
+    TooLarge(#[from] trial_memory_budget::TooLarge),
     /// They did not start.
     #[error(transparent)]
     Brokers(#[from] trial_real_brokers::BrokersError),

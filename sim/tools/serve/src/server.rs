@@ -358,7 +358,7 @@ impl Server {
         let mut countdown = Countdown::new(self.lifetime);
         let began = Instant::now();
 
-        while !trial_memory::is_spent() {
+        while !trial_memory_budget::is_spent() {
             cluster.run_until(clock.target(cluster.now(), cluster.next_event()))?;
             self.deliver(cluster);
 

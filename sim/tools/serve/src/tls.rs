@@ -226,7 +226,8 @@ fn refusal(error: &io::Error) -> String {
 }
 
 fn read(path: &Path) -> Result<String, TlsError> {
-    let bytes = trial_files::input::read(path).map_err(|error| unreadable(path, pem::Error::Io(error)))?;
+    let bytes =
+        trial_user_files::input::read(path).map_err(|error| unreadable(path, pem::Error::Io(error)))?;
     // The PEM parser silently skips a section whose header does not start its line.
     let text = trial_text::decode_text(&bytes).replace("-----BEGIN", "\n-----BEGIN");
     Ok(text.lines().flat_map(|line| [line.trim(), "\n"]).collect())

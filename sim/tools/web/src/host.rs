@@ -26,12 +26,12 @@ extern "C" {
 #[wasm_bindgen]
 pub fn start() {
     std::panic::set_hook(Box::new(|about| panicked(&about.to_string())));
-    trial_memory::limit_page(MEMORY_BYTES_MAX);
+    trial_memory_budget::limit_page(MEMORY_BYTES_MAX);
 }
 
 /// Reports a run's progress in simulated seconds, and keeps it within the memory budget.
 pub(crate) fn reached(now: Time, planned: Time) {
-    trial_memory::poll();
+    trial_memory_budget::poll();
     progress(now.0 as f64 / 1e9, planned.0 as f64 / 1e9);
 }
 

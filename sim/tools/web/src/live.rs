@@ -68,7 +68,7 @@ impl LiveCluster {
     /// # Errors
     /// If the run cannot continue.
     pub fn advance(&mut self, ms: u32) -> Result<(), Refusal> {
-        trial_memory::poll();
+        trial_memory_budget::poll();
         Ok(self.session.wait(Span::from_millis(ms.into()))?)
     }
 

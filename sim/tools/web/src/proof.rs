@@ -32,7 +32,7 @@ impl InTurn {
         let spec = RunSpec { seed: *seed, ..edited(&self.template, edit) };
         let mut prepared = PreparedRun::new(&spec, Preloaded::default(), Capture::default()).ok()?;
         prepared.options.events_max = Some(self.events_max);
-        Some(prepared.run(&mut |_, _| trial_memory::poll()).ok()?.record)
+        Some(prepared.run(&mut |_, _| trial_memory_budget::poll()).ok()?.record)
     }
 }
 

@@ -126,7 +126,7 @@ pub(crate) fn admit(scenario: &Scenario) -> Result<(), Refusal> {
 
 /// Fails if the memory budget has cut a run short.
 pub(crate) fn check_memory() -> Result<(), Refusal> {
-    trial_memory::spent().map_or(Ok(()), |reason| Err(Refusal::too_large(reason.to_string())))
+    trial_memory_budget::spent().map_or(Ok(()), |reason| Err(Refusal::too_large(reason.to_string())))
 }
 
 fn run(spec: &RunSpec, detail: Detail) -> Result<RunRecord, Refusal> {

@@ -173,7 +173,7 @@ impl Recorder {
     #[inline]
     fn push(&mut self, at: Time, host: HostIndex, fact: Fact) {
         self.now = self.now.max(at);
-        trial_memory::push(&mut self.recording.events, Event { at: self.now, host, fact });
+        trial_memory_budget::push(&mut self.recording.events, Event { at: self.now, host, fact });
     }
 
     fn node(&self, node: NodeId) -> HostIndex {

@@ -180,7 +180,7 @@ impl Inspector {
 
 #[cfg(test)]
 impl Access {
-    pub fn to(rig: &trial_service_test_rig::Rig) -> Access {
+    pub fn to(rig: &trial_unit_test_rig::Rig) -> Access {
         Access {
             bootstrap: rig.bootstrap(),
             login: SortedMap::new(),

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use trial_client::properties::Properties;
 use trial_node::Node;
-use trial_service_test_rig::{BROKER, Rig, json_of, request};
+use trial_unit_test_rig::{BROKER, Rig, json_of, request};
 use trial_wire::http::{HttpRequest, HttpResponse, StatusCode};
 
 use super::*;

@@ -2,8 +2,8 @@
 
 use serde_json::{Value as Json, json};
 use trial_node::{ConnId, Span};
-use trial_service_test_rig::{BROKER, Rig, json_of, request};
 use trial_sql_executor::{Access, COMMAND_TOPIC};
+use trial_unit_test_rig::{BROKER, Rig, json_of, request};
 use trial_wire::http::{HttpRequest, header};
 
 use crate::PORT;

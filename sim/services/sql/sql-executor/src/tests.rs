@@ -6,8 +6,8 @@ use std::task::Poll;
 use trial_client::admin::CallError;
 use trial_kit::wait::{Calls, KafkaError};
 use trial_node::{Endpoint, Input, Io, Node, Now, OpenError, Span, Time};
-use trial_service_test_rig::{BROKER, Rig};
 use trial_sql_compiler::{Catalog, SchemaRequest, Statement};
+use trial_unit_test_rig::{BROKER, Rig};
 
 use crate::*;
 

@@ -1,4 +1,4 @@
-use trial_delivery::HarmKind::Lost;
+use trial_promises::HarmKind::Lost;
 use trial_wire::ApiKey::{EndTxn, Produce};
 
 use super::*;

@@ -1,6 +1,6 @@
 //! Decides when an application that reads no stream is done, and holds it to what it has accepted.
 
-use trial_delivery::{Entry, Harm, HarmKind, Offer, Spread};
+use trial_promises::{Entry, Harm, HarmKind, Offer, Spread};
 use trial_sorted::SortedSet;
 
 use super::commits::Commits;

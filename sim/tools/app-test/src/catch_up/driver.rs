@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use trial_delivery::{Delivered, Entry};
 use trial_node::Span;
+use trial_promises::{Delivered, Entry};
 
 use super::accepted::{self, Scope};
 use super::observation::Observation;

@@ -16,8 +16,8 @@ mod streams;
 #[cfg(test)]
 mod tests;
 
-use trial_delivery::{Delivered, Harm, Offer};
 use trial_node::Span;
+use trial_promises::{Delivered, Harm, Offer};
 use trial_sorted::SortedSet;
 
 pub(crate) use self::driver::catch_up;

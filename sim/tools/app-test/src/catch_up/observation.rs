@@ -1,7 +1,7 @@
 //! The facts from which a wait decides, and the limits that follow from them.
 
-use trial_delivery::Entry;
 use trial_node::Span;
+use trial_promises::Entry;
 use trial_sorted::SortedSet;
 
 use super::{GIVEN_UP, IN_A_TOPIC, STUCK};

@@ -3,8 +3,8 @@
 //! An output that is missing may only be late. It counts as lost once the application has moved past its input
 //! and fallen silent; short of that, the application is stuck.
 
-use trial_delivery::{Comparison, Delivered, Entry, Expected, Harm, HarmKind, Promise};
 use trial_process::WriteKind;
+use trial_promises::{Comparison, Delivered, Entry, Expected, Harm, HarmKind, Promise};
 use trial_sorted::SortedSet;
 
 use super::commits::Commits;

@@ -1,6 +1,6 @@
-use trial_delivery::HarmKind::{Changed, Invented, Lost, Partial, Twice};
 use trial_node::Span;
 use trial_process::WriteKind::{Database, File, Http};
+use trial_promises::HarmKind::{Changed, Invented, Lost, Partial, Twice};
 use trial_wire::ApiKey::{EndTxn, Produce, TxnOffsetCommit};
 
 use super::*;

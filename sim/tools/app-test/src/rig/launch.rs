@@ -5,8 +5,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::time::Duration;
 
-use trial_delivery::Entry;
 use trial_process::{Exit, Launch, run_to_end};
+use trial_promises::Entry;
 use trial_reports::app::OutputLine;
 
 use super::access::Access;

@@ -24,9 +24,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tempfile::TempDir;
-use trial_delivery::Entry;
 use trial_node::{Span, Time};
 use trial_process::{Exit, SharedClock};
+use trial_promises::Entry;
 use trial_reports::RunRecord;
 use trial_reports::app::{OutputLine, RequestRecord, TryEvent};
 use trial_runner::{OutsideHost, Run};

@@ -1,6 +1,6 @@
 //! Collects the ids that an application without input prints.
 
-use trial_delivery::{Entry, Offer};
+use trial_promises::{Entry, Offer};
 use trial_sorted::{SortedMap, SortedSet};
 
 /// The reports of one try.
@@ -58,7 +58,7 @@ fn acknowledged_id(line: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use trial_delivery::{Entry, Place};
+    use trial_promises::{Entry, Place};
 
     #[test]
     fn a_repeated_report_owes_a_record_only_if_the_application_writes_its_ids_anew() {

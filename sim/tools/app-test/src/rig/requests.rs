@@ -6,8 +6,8 @@ use std::collections::VecDeque;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use trial_delivery::{Entry, Offer, shown};
 use trial_process::{Exit, run_to_end};
+use trial_promises::{Entry, Offer, shown};
 
 use super::launch::COMMAND_TIME_MAX;
 use super::{Mark, Patience, Rig};

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::task::{Poll, ready};
 
 use bytes::Bytes;
-use trial_delivery::{Entry, IdSource, Place};
+use trial_promises::{Entry, IdSource, Place};
 use trial_registry_client::{Answer, RegistryClient, RegistryError, subject_of};
 use trial_schema_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
 use trial_sorted::SortedMap;

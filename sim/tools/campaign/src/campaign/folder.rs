@@ -5,8 +5,8 @@
 
 use std::path::{Path, PathBuf};
 
-use trial_files::{OutputError, OutputFolder, named};
 use trial_runner::spec::Build;
+use trial_user_files::{OutputError, OutputFolder, named};
 
 use super::journal::{JOURNAL, Journal, Reader};
 use super::{CampaignSetup, EXAMPLE, JUNIT, PAGE, SETUP, SHRUNK, SUMMARY};

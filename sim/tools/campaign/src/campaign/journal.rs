@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use trial_failover::Cost;
-use trial_files::OutputFolder;
 use trial_impact::coverage::Reached;
 use trial_reports::{JunitCase, Reservation};
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
+use trial_user_files::OutputFolder;
 
 use super::alerts::RunAlerts;
 use super::evidence::RunEvidence;
@@ -141,7 +141,7 @@ impl Journal {
 
         let write =
             &mut |out: &mut dyn Write| lines.values().try_for_each(|line| out.write_all(line.as_bytes()));
-        trial_files::named::replace(&self.path, write).map_err(at(&self.path))
+        trial_user_files::named::replace(&self.path, write).map_err(at(&self.path))
     }
 
     pub(super) fn append(&mut self, entry: &Entry) -> Result<(), CampaignError> {

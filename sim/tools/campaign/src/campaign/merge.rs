@@ -68,7 +68,7 @@ impl Campaign {
             // Shards that pods have sent are removed after the merge.
             if !part.folder.starts_with(folder.join(super::parcel::SHARDS)) {
                 for name in [SETUP, SUMMARY, super::journal::JOURNAL] {
-                    trial_files::input::protect(&part.folder.join(name));
+                    trial_user_files::input::protect(&part.folder.join(name));
                 }
             }
         }

@@ -54,13 +54,13 @@ pub use rehearsal::{Rehearsal, WorstCase};
 pub use results::ResultTotals;
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
 pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup, ProvedRun};
-use trial_files::OutputFolder;
 use trial_reports::ReservationKind;
 use trial_reports::promise::Survive;
 use trial_runner::spec::Build;
 use trial_runner::{ReadScenario, RunSpec};
 use trial_scenarios::Scenario;
 use trial_text::format::counted;
+use trial_user_files::OutputFolder;
 pub use words::Total;
 
 use self::folder::{CampaignFolder, claim, refuse_newer};

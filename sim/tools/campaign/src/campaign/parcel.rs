@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use trial_files::OutputFolder;
 use trial_reports::{Reservation, ReservationKind};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
+use trial_user_files::OutputFolder;
 
 use super::journal::{Entry, Journal, Reader};
 use super::merge::Progress;
@@ -214,7 +214,7 @@ impl Inbox {
     fn open(&mut self, shard: Shard, folder: &Path, setup: &CampaignSetup) -> Result<(), CampaignError> {
         let is_from_logs =
             get_json::<Origin>(&folder.join(ORIGIN)).is_some_and(|origin| origin.job.is_empty());
-        let is_input = self.sources.iter().any(|source| trial_files::named::is_same(source, folder));
+        let is_input = self.sources.iter().any(|source| trial_user_files::named::is_same(source, folder));
         if (is_input || !is_from_logs) && has_runs(folder) {
             return match get_json::<CampaignSetup>(&folder.join(SETUP)) {
                 Some(earlier) if earlier.build == setup.build && earlier.cannot_continue(setup).is_none() => {

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use trial_files::OutputFolder;
 use trial_reports::{Explanation, RunRecord};
 use trial_runner::RunSpec;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_scenarios::secret::Mask;
+use trial_user_files::OutputFolder;
 
 use super::{Case, CaseSize, SCENARIO, SESSION, Shrunk};
 use crate::command::{absolute, repeat_command, run_command};

@@ -46,7 +46,7 @@ impl SessionFile {
     /// # Errors
     /// [`SessionOpenError`].
     pub fn open(path: &Path) -> Result<SessionFile, SessionOpenError> {
-        let file = trial_files::input::open(path)
+        let file = trial_user_files::input::open(path)
             .map_err(|error| SessionOpenError::Unreadable(path.into(), error))?;
         let entries = SessionReader::open(BufReader::new(file))
             .map_err(|error| SessionOpenError::Format(path.into(), error))?;

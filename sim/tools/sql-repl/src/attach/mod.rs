@@ -13,5 +13,5 @@ pub use real::connect;
 pub use simulated::{Simulated, simulate, simulate_judged};
 
 fn check_memory() -> Result<(), PromptError> {
-    trial_memory::spent().map_or(Ok(()), |reason| Err(PromptError::OutOfMemory(reason.into())))
+    trial_memory_budget::spent().map_or(Ok(()), |reason| Err(PromptError::OutOfMemory(reason.into())))
 }

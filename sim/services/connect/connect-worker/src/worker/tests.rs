@@ -3,7 +3,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 use trial_connect_api::{Cluster, Environment, Plugins, Properties, Settings};
 use trial_node::Span;
-use trial_service_test_rig::{Rig, request};
+use trial_unit_test_rig::{Rig, request};
 
 use super::*;
 use crate::task::TaskSettings;
@@ -91,7 +91,7 @@ fn a_worker_says_which_topic_it_cannot_create_and_starts_once_that_exists() {
     assert_eq!(refusal, Some("creating connect-status failed with INVALID_REPLICATION_FACTOR"));
 
     rig.create_topic("connect-status", 1, &[]);
-    assert_eq!(get(&mut rig, "/")["kafka_cluster_id"], trial_service_test_rig::BROKER);
+    assert_eq!(get(&mut rig, "/")["kafka_cluster_id"], trial_unit_test_rig::BROKER);
     assert_eq!(rig.partition_count("connect-offsets"), 2);
 }
 

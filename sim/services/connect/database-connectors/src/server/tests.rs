@@ -1,7 +1,7 @@
 //! The database as its connectors see it, through crashes and failing statements.
 
 use serde_json::{Value, json};
-use trial_service_test_rig::{Rig, request};
+use trial_unit_test_rig::{Rig, request};
 
 use super::*;
 use crate::protocol::{Action, Attach, Order, Origin, PORT, Refusal, Snapshot, Statement};

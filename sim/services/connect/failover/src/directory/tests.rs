@@ -1,7 +1,7 @@
 //! A planned move from A to B, in which the test plays the clients and the mirror.
 
 use serde_json::{from_value, json};
-use trial_service_test_rig::{BROKER as SOURCE, Rig};
+use trial_unit_test_rig::{BROKER as SOURCE, Rig};
 
 use super::*;
 use crate::plan::{MovedGroup, Plan, Route, Stay, Step, Topology};

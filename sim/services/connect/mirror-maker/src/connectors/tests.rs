@@ -3,7 +3,7 @@
 use trial_client::admin::{AdminCall, AlterConfig, ConfigTarget};
 use trial_connect_api::{Cluster, Environment, Machine};
 use trial_node::{Input, Node, Offset, OpenError, Span, TopicPartition};
-use trial_service_test_rig::{BROKER as SOURCE, Rig};
+use trial_unit_test_rig::{BROKER as SOURCE, Rig};
 
 use super::*;
 use crate::OffsetSync;

@@ -1,7 +1,7 @@
 //! A proxy whose broker, clients or own process fail.
 
 use serde_json::{Value, json};
-use trial_service_test_rig::{BROKER, Rig, json_of};
+use trial_unit_test_rig::{BROKER, Rig, json_of};
 use trial_wire::http::{HeaderValue, header};
 
 use super::*;
@@ -28,7 +28,7 @@ fn proxy(broker_configs: &[(&str, &str)]) -> Rig {
 
 /// Builds a request of version 2 for JSON records.
 fn request(line: &str, body: Value) -> HttpRequest {
-    let mut request = trial_service_test_rig::request(line, body);
+    let mut request = trial_unit_test_rig::request(line, body);
     request
         .headers
         .insert(header::CONTENT_TYPE, HeaderValue::from_static("application/vnd.kafka.json.v2+json"));
@@ -171,10 +171,10 @@ fn a_json_record_keeps_the_order_of_its_members() {
     for (request, body) in [
         (write("orders", 0), format!(r#"{{"records": [{{"value": {value}}}]}}"#)),
         (
-            trial_service_test_rig::request(&format!("{v3}:batch"), json!({})),
+            trial_unit_test_rig::request(&format!("{v3}:batch"), json!({})),
             format!(r#"{{"entries": [{entry}]}}"#),
         ),
-        (trial_service_test_rig::request(&v3, json!({})), entry),
+        (trial_unit_test_rig::request(&v3, json!({})), entry),
     ] {
         rig.http(PROXY, HttpRequest { body: body.into(), ..request });
     }

@@ -1,5 +1,5 @@
 use serde_json::{Value, json};
-use trial_service_test_rig::{BROKER, Rig, json_of, request};
+use trial_unit_test_rig::{BROKER, Rig, json_of, request};
 
 use super::*;
 use crate::PORT;

@@ -1,7 +1,7 @@
-use trial_delivery::HarmKind::{self, Lost, Partial, Twice};
-use trial_delivery::Promise::AtMostOnce;
-use trial_delivery::Spread;
 use trial_node::Span;
+use trial_promises::HarmKind::{self, Lost, Partial, Twice};
+use trial_promises::Promise::AtMostOnce;
+use trial_promises::Spread;
 use trial_wire::ApiKey;
 
 use super::{kinds, observe};

@@ -4,7 +4,7 @@ mod accepted;
 mod producing;
 mod streams;
 
-use trial_delivery::HarmKind;
+use trial_promises::HarmKind;
 
 use super::Caught;
 use super::observation::Observation;

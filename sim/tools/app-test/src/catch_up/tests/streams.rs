@@ -1,9 +1,9 @@
-use trial_delivery::Comparison::{self, Table};
-use trial_delivery::HarmKind::{self, Changed, Lost, Twice};
-use trial_delivery::Promise::{AtLeastOnce, AtMostOnce};
-use trial_delivery::{Delivered, Expected};
 use trial_node::Span;
 use trial_process::WriteKind::{Database, File};
+use trial_promises::Comparison::{self, Table};
+use trial_promises::HarmKind::{self, Changed, Lost, Twice};
+use trial_promises::Promise::{AtLeastOnce, AtMostOnce};
+use trial_promises::{Delivered, Expected};
 
 use super::{kinds, observe};
 use crate::catch_up::Stall::{Crashing, InLibrdkafka, Silent};

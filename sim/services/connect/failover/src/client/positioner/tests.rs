@@ -1,6 +1,6 @@
 use trial_kit::response;
 use trial_node::Node;
-use trial_service_test_rig::Rig;
+use trial_unit_test_rig::Rig;
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use trial_wire::messages::{GroupId, JoinGroupRequest, SyncGroupRequest};
 
