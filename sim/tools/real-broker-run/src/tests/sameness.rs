@@ -3,6 +3,7 @@
 use trial_node::CauseKind::PowerLoss;
 use trial_node::Property::TransactionMarker;
 use trial_node::Symptom::{ConsumerBehind, GroupRebalancing, LogDirOffline, UnderReplicated};
+use trial_run_record::PipelineRecord;
 
 use super::*;
 use crate::Failure;
@@ -73,6 +74,10 @@ fn the_inner_state_of_real_brokers_is_not_visible() {
 #[test]
 fn runs_are_alike_by_the_kinds_of_harm_and_not_by_their_amounts() {
     let losing = |lost_records, violations: &[_]| RunRecord { lost_records, ..violating(violations) };
+    let piping = |lost, duplicated| RunRecord {
+        pipelines: vec![PipelineRecord { lost, duplicated, ..PipelineRecord::default() }],
+        ..violating(&[])
+    };
     let mut simulated = [
         violating(&[]),
         violating(&[allowed(PowerLoss, violation(TransactionMarker, None))]),
@@ -93,6 +98,9 @@ fn runs_are_alike_by_the_kinds_of_harm_and_not_by_their_amounts() {
         ("without the loss", violating(&[twice("a")]), 0),
         ("another verdict", losing(54, &[allowed(PowerLoss, lost("a"))]), 0),
         ("with duplicates", RunRecord { duplicated_records: 1, ..violating(&[]) }, 0),
+        ("a pipeline with duplicates", piping(0, 1), 0),
+        ("a pipeline with a loss", piping(1, 0), 0),
+        ("a sound pipeline", piping(0, 0), 2),
         ("stuck", losing(54, &[lost("a"), stuck(ConsumerBehind, "a")]), 0),
         ("the same bound", expecting(unmet("outage_max")), 1),
         ("a further bound", run(&[], &[unmet("outage_max"), unmet("lag_max")]), 0),
