@@ -28,6 +28,15 @@ fn measured(output: &Output) -> BenchRecord {
 }
 
 #[test]
+fn a_result_names_the_build_that_the_version_names() {
+    let record = measured(&trial(&["bench", "--rate", "100/s", "--duration", "1s", "--json"]));
+    let build = record.build.expect("it names a build");
+
+    assert!(["debug", "quick", "release", "dist", "pgo"].contains(&build.as_str()), "{build}");
+    assert!(text(&trial(&["--version"]).stdout).ends_with(&format!(") {build} build\n")));
+}
+
+#[test]
 fn a_simulated_cluster_gives_the_same_figures_each_time() {
     let folder = folder("bench-simulated");
     let arguments = [&SMALL[..], &["--rate", "1000/s", "--json"]].concat();
