@@ -32,5 +32,5 @@ jobs:
         run: /bin/bash scripts/trial run leader-crash
       - run: brew install bash coreutils
       - run: scripts/check/hashes --seed-2
-      - run: cargo test --locked --no-fail-fast -p trial-memory -p trial-process
+      - run: cargo test --locked --no-fail-fast -p trial-memory-budget -p trial-process
       - run: "cargo test --locked -p trial --test cli -- memory:: data_dir::"

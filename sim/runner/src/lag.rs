@@ -13,8 +13,8 @@ use trial_run_record::{
     ShareGroupRecord, Subject,
 };
 use trial_service_api::GroupProgress;
-use trial_sorted::{SortedMap, SortedSet};
-use trial_workloads::{ConsumerView, Lifetime, Workload};
+use trial_sorted::SortedMap;
+use trial_workloads::{Lifetime, Workload};
 use trial_world::Role;
 
 use crate::run::AnyRun;
