@@ -4,7 +4,7 @@ use std::process::Output;
 
 use trial_reports::{BenchRecord, RunState, TargetKind};
 
-use crate::harness::{bench, folder, text};
+use crate::harness::{bench, folder, text, trial};
 
 /// A load small enough for a debug build to measure in seconds.
 const SMALL: [&str; 12] = [
