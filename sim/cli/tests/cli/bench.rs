@@ -4,7 +4,7 @@ use std::process::Output;
 
 use trial_reports::{BenchRecord, RunState, TargetKind};
 
-use crate::harness::{bench, folder, text, trial};
+use crate::harness::{bench, folder, text, trial_in};
 
 /// A load small enough for a debug build to measure in seconds.
 const SMALL: [&str; 12] = [
@@ -29,11 +29,13 @@ fn measured(output: &Output) -> BenchRecord {
 
 #[test]
 fn a_result_names_the_build_that_the_version_names() {
-    let record = measured(&trial(&["bench", "--rate", "100/s", "--duration", "1s", "--json"]));
+    let folder = folder("bench-build");
+    let version = trial_in(&folder).arg("--version").output().unwrap();
+    let record = measured(&bench(&folder, &[&SMALL[..], &["--rate", "1000/s", "--json"]].concat()));
     let build = record.build.expect("it names a build");
 
     assert!(["debug", "quick", "release", "dist", "pgo"].contains(&build.as_str()), "{build}");
-    assert!(text(&trial(&["--version"]).stdout).ends_with(&format!(") {build} build\n")));
+    assert!(text(&version.stdout).ends_with(&format!(") {build} build\n")));
 }
 
 #[test]
