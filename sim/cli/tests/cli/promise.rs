@@ -216,6 +216,6 @@ fn a_second_stage_that_forgets_its_isolation_level_is_red() {
         group = "booker"
     "#;
     let design = Design::new("two-stages", &[first, second]);
-    design.expect(&format!("{CAMPAIGN} 5"), 1, &["isolation.level=read_uncommitted"]);
+    design.expect(&format!("{CAMPAIGN} 5"), 1, &["has output in ledger"]);
     design.expect(&format!("{CAMPAIGN} 5 --set isolation.level=read_committed"), 0, &[]);
 }
