@@ -1,0 +1,72 @@
+//! State machines that follow a connection's protocol. They do no I/O.
+//!
+//! A follower lets one exchange through at a time: a pipelined request stays in its buffer until the one before is
+//! answered. Servers work in that order anyway. So the state of the transaction is known at each request, and all
+//! that the server sends after a commit is the answer to that commit.
+
+mod http;
+mod mysql;
+mod postgres;
+mod sql;
+
+use bytes::BytesMut;
+
+use crate::Protocol;
+use crate::trouble::Cause;
+
+/// The first byte of a TLS handshake, and of a TLS alert.
+const TLS_HANDSHAKE: &[u8] = &[0x16];
+const TLS_ALERT: &[u8] = &[0x15];
+
+/// Call `request` and `response` with each side's unread bytes until they return `None`.
+pub(crate) trait Follower {
+    /// Takes the application's next request, if it is whole and has its turn.
+    fn request(&mut self, input: &mut BytesMut) -> Result<Option<Request>, Cause>;
+
+    /// Takes the next piece of the server's answer. An error leaves the piece in `input`.
+    fn response(&mut self, input: &mut BytesMut) -> Result<Option<BytesMut>, Cause>;
+
+    /// Tells if the server owes an answer.
+    fn is_waiting(&self) -> bool;
+
+    fn stage(&self) -> Stage;
+}
+
+pub(crate) enum Request {
+    Plain(BytesMut),
+    Commit(BytesMut),
+    /// The proxy answers with these bytes.
+    Answered(&'static [u8]),
+}
+
+impl Request {
+    fn new(bytes: BytesMut, is_commit: bool) -> Request {
+        if is_commit { Request::Commit(bytes) } else { Request::Plain(bytes) }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) enum Stage {
+    #[default]
+    Opening,
+    /// The application has just learned that there is no TLS.
+    DeniedTls,
+    LoggingIn,
+    Working,
+}
+
+pub(crate) fn follower(protocol: Protocol) -> Box<dyn Follower> {
+    match protocol {
+        Protocol::Postgres => Box::<postgres::Postgres>::default(),
+        Protocol::MySql => Box::<mysql::MySql>::default(),
+        Protocol::Http => Box::<http::Http>::default(),
+    }
+}
+
+fn array<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
+    bytes.get(at..)?.first_chunk().copied()
+}
+
+fn find(bytes: &[u8], part: &[u8]) -> Option<usize> {
+    bytes.windows(part.len()).position(|window| window == part)
+}

@@ -1,0 +1,35 @@
+//! A fault proxy between an application and its PostgreSQL, MySQL, MariaDB or HTTP/1.1 service.
+//!
+//! A [`Proxy`] forwards to an [`Address`], counts commits, and springs a [`Trap`] at one of them. It never logs in itself.
+//! A *commit* is the exchange that makes a write durable: the COMMIT of a transaction that wrote, or a writing
+//! statement in autocommit. Every HTTP request is a commit.
+//!
+//! # Libraries
+//!
+//! `httparse` reads HTTP; the framing of `trial-wire` has no chunks. `postgres-protocol` and `mysql_common` serve clients:
+//! they bring the cryptography of logins, and leave the order of messages, which is the work here, to their caller.
+//! `sqlparser` is slow to build, and we need only verbs, also of statements that it cannot parse. `url` splits a raw
+//! password at `/` or `#`, and changes the user's spelling.
+//!
+//! # Limits
+//!
+//! - A write is known by its verb. An UPDATE of no rows counts. A SELECT of a function that writes does not.
+//! - Changes of the schema are not writes, so `CREATE TABLE IF NOT EXISTS` at a start does not shift the count.
+//! - Several commits in one query text, or before one Sync, count as one.
+//! - HTTP headers pass unchanged, so `Host` names the proxy.
+//! - There is no TLS and no HTTP/2.
+
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real sockets work in real time")]
+
+mod address;
+mod follow;
+mod link;
+mod proxy;
+mod side;
+mod state;
+mod trouble;
+
+pub use address::{Address, AddressError, Protocol};
+pub use proxy::Proxy;
+pub use state::{Action, Trap};
+pub use trouble::Trouble;
