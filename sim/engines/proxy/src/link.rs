@@ -24,7 +24,7 @@ const RECHECK: Timespec = Timespec { tv_sec: 0, tv_nsec: 200_000_000 };
 pub(crate) fn serve(id: u32, application: &TcpStream, address: &Address, shared: &Shared) {
     let server = match address.connect() {
         Ok(server) => server,
-        Err(cause) => return shared.lock().cause = Some(cause),
+        Err(cause) => return shared.lock().note_cause(cause),
     };
     let (Ok(application), Ok(server)) = (Side::new(application), Side::new(&server)) else { return };
 
@@ -82,11 +82,14 @@ impl Link<'_> {
         }
         match self.mode {
             Mode::Holding(_) if self.application.has_ended => return false,
-            Mode::Holding(trap) | Mode::Collecting(trap) if is_released && is_drained => self.resume(trap),
+            Mode::Holding(trap) | Mode::Collecting(trap) if is_released && is_drained => {
+                state.traffic += 1;
+                self.resume(trap);
+            }
             _ => {}
         }
         if let Err(cause) = self.forward(&mut state) {
-            state.cause = Some(cause);
+            state.note_cause(cause);
             // The server's own error belongs in the application's log.
             self.application.output.unsplit(self.server.input.split());
             self.mode = Mode::Closing;
@@ -178,13 +181,12 @@ impl Link<'_> {
         if let Some(connection) = state.open.get_mut(&self.id) {
             connection.activity = activity;
         }
-        state.traffic += u64::from(!self.application.output.is_empty() || !self.server.output.is_empty());
-        state.has_worked |= self.follower.stage() == Stage::Working;
+        state.note_stage(self.follower.stage());
 
         if matches!(activity, Activity::Waiting) && !self.has_heard_server {
             let silence = self.unanswered_since.get_or_insert_with(Instant::now).elapsed();
             if self.server.has_ended || (self.protocol != Protocol::Http && silence > SILENCE) {
-                state.cause = Some(Cause::ForeignServer);
+                state.note_cause(Cause::ForeignServer);
             }
         }
     }

@@ -13,6 +13,8 @@ use crate::state::Shared;
 use crate::trouble::Cause;
 use crate::{Address, Trap, Trouble, link};
 
+const FALLBACK_TIME: Duration = Duration::from_secs(2);
+
 /// A proxy for one instance of an application. Dropping it closes its connections and ends its threads.
 pub struct Proxy {
     address: Address,
@@ -101,15 +103,23 @@ impl Proxy {
 
     /// The latest problem of the setup.
     ///
-    /// A client that misses TLS just hangs up, as does one that is killed or only probes the port. So once any
-    /// connection has worked, only an unreachable server is reported.
+    /// Once any connection has worked, only an unreachable server is reported.
+    ///
+    /// A client that insists on TLS just hangs up. So does pgx, which then comes back without TLS. To tell them apart,
+    /// this call blocks for at most two seconds after the first such hang-up.
     pub fn trouble(&self) -> Option<Trouble> {
-        let state = self.shared.lock();
-        let cause = state
-            .cause
-            .as_ref()
-            .filter(|cause| !state.has_worked || matches!(cause, Cause::Unreachable(_)))?;
-        Some(Trouble::new(&self.address, cause.clone()))
+        loop {
+            let state = self.shared.lock();
+            if let Some(cause) = &state.cause {
+                return Some(Trouble::new(&self.address, cause.clone()));
+            }
+            if state.missed_tls_at.filter(|_| !state.accepts_plain)?.elapsed() > FALLBACK_TIME {
+                return Some(Trouble::new(&self.address, Cause::ApplicationDemandsTls));
+            }
+
+            drop(state);
+            thread::sleep(Duration::from_millis(1));
+        }
     }
 }
 

@@ -2,9 +2,11 @@
 
 use std::net::{Shutdown, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
 use trial_sorted::SortedMap;
 
+use crate::follow::Stage;
 use crate::trouble::Cause;
 
 /// A fault that is aimed at one commit.
@@ -54,7 +56,11 @@ pub(crate) struct State {
     pub has_struck: bool,
     pub cause: Option<Cause>,
     /// A login has succeeded, or an HTTP answer has come.
-    pub has_worked: bool,
+    has_worked: bool,
+    /// The first time that the application seemed to insist on TLS.
+    pub missed_tls_at: Option<Instant>,
+    /// The application has begun a login without TLS.
+    pub accepts_plain: bool,
 }
 
 pub(crate) struct Connection {
@@ -96,6 +102,22 @@ impl State {
         }
         self.trapped = Some(id);
         self.trap.take()
+    }
+
+    pub fn note_cause(&mut self, cause: Cause) {
+        if cause == Cause::ApplicationDemandsTls {
+            self.missed_tls_at.get_or_insert_with(Instant::now);
+        } else if !self.has_worked || matches!(cause, Cause::Unreachable(_)) {
+            self.cause = Some(cause);
+        }
+    }
+
+    pub fn note_stage(&mut self, stage: Stage) {
+        self.accepts_plain |= matches!(stage, Stage::LoggingIn | Stage::Working);
+        if stage == Stage::Working {
+            self.has_worked = true;
+            self.cause.take_if(|cause| !matches!(cause, Cause::Unreachable(_)));
+        }
     }
 
     pub fn go_down(&mut self) {

@@ -8,6 +8,8 @@ mod http;
 mod mysql;
 mod postgres;
 mod sql;
+#[cfg(test)]
+mod tests;
 
 use bytes::BytesMut;
 

@@ -73,7 +73,10 @@ impl Follower for Postgres {
 
     fn response(&mut self, input: &mut BytesMut) -> Result<Option<BytesMut>, Cause> {
         let is_working = self.stage == Stage::Working;
-        if !is_working && input.first().is_some_and(|kind| !b"RENv".contains(kind)) {
+        // The first five bytes of a MySQL greeting can pass for a header, so the sixth is checked too.
+        let fits_login =
+            |start: [u8; 6]| matches!(start, [b'R' | b'v', .., 0] | [b'E' | b'N', .., b'A'..=b'Z']);
+        if !is_working && !array(input, 0).is_none_or(fits_login) {
             return Err(Cause::ForeignServer);
         }
         let limit = if is_working { MESSAGE_BYTES_MAX } else { LOGIN_BYTES_MAX };

@@ -1,0 +1,178 @@
+//! Each test plays both the application and the server.
+
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::time::Duration;
+
+use trial_proxy::{Action, Address, Proxy, Trap};
+
+const REQUEST: &[u8] = b"POST / HTTP/1.1\r\n\r\n";
+const ANSWER: &[u8] = b"HTTP/1.1 204 Done\r\n\r\n";
+const SSL_REQUEST: &[u8] = b"\0\0\0\x08\x04\xd2\x16\x2f";
+
+#[test]
+fn a_hold_before_keeps_the_nth_commit_until_the_release() {
+    let (proxy, listener) = open("http");
+    let [application, server] = connect(&proxy, &listener);
+    proxy.arm(Trap { nth: 2, is_after: false, action: Action::Hold });
+
+    send(&application, &REQUEST.repeat(2));
+    expect(&server, REQUEST);
+    assert!(proxy.is_waiting() && !proxy.has_struck());
+    pass(&server, &application, ANSWER);
+    until(|| proxy.has_struck());
+    assert!(!proxy.is_waiting());
+
+    let traffic = proxy.traffic();
+    proxy.release();
+    assert!(proxy.is_waiting());
+    expect(&server, REQUEST);
+    pass(&server, &application, ANSWER);
+    assert!(proxy.traffic() > traffic && !proxy.is_waiting());
+    assert_eq!(proxy.commits(), 2);
+}
+
+#[test]
+fn the_held_commit_of_a_dead_application_never_arrives() {
+    let (proxy, listener) = open("http");
+    for releases in [false, true] {
+        let [application, server] = connect(&proxy, &listener);
+        proxy.arm(Trap { nth: 1, is_after: false, action: Action::Hold });
+        send(&application, REQUEST);
+        until(|| proxy.has_struck());
+
+        drop(application);
+        if releases {
+            proxy.release();
+        }
+        assert_eq!(rest(&server), "");
+    }
+}
+
+#[test]
+fn a_hold_after_keeps_an_answer_that_ends_with_the_connection() {
+    let (proxy, listener) = open("http");
+    let [application, server] = connect(&proxy, &listener);
+    proxy.arm(Trap { nth: 1, is_after: true, action: Action::Hold });
+
+    pass(&application, &server, REQUEST);
+    assert!(!proxy.has_struck());
+    send(&server, b"HTTP/1.0 200 OK\r\n\r\nbody");
+    drop(server);
+    until(|| proxy.has_struck());
+
+    proxy.release();
+    assert_eq!(rest(&application), "HTTP/1.0 200 OK\r\n\r\nbody");
+}
+
+#[test]
+fn a_cut_or_failure_closes_both_sides() {
+    let (proxy, listener) = open("http");
+    for (action, status) in [(Action::Cut, None), (Action::Fail, Some("503"))] {
+        for is_after in [false, true] {
+            let [application, server] = connect(&proxy, &listener);
+            proxy.arm(Trap { nth: 1, is_after, action });
+            send(&application, REQUEST);
+            if is_after {
+                expect(&server, REQUEST);
+                send(&server, ANSWER);
+            }
+
+            assert_eq!(rest(&application).split(' ').nth(1), status);
+            assert_eq!(rest(&server), "");
+            assert!(proxy.has_struck() && proxy.trouble().is_none());
+        }
+    }
+}
+
+#[test]
+fn an_outage_cuts_and_refuses_but_keeps_the_port() {
+    let (proxy, listener) = open("http");
+    let [application, server] = connect(&proxy, &listener);
+    proxy.set_down(true);
+    assert_eq!([&application, &server, &dial(&proxy)].map(rest), ["", "", ""]);
+
+    proxy.set_down(false);
+    let [application, server] = connect(&proxy, &listener);
+    pass(&application, &server, REQUEST);
+    assert_eq!((proxy.connections(), proxy.refused()), (3, 2));
+
+    drop(proxy);
+    assert_eq!([&application, &server].map(rest), ["", ""]);
+}
+
+#[test]
+fn a_client_insists_on_tls_unless_it_comes_back_without() {
+    let (proxy, listener) = open("postgres");
+    let [application, server] = connect(&proxy, &listener);
+    send(&application, SSL_REQUEST);
+    expect(&application, b"N");
+    drop(application);
+    assert_eq!(rest(&server), "");
+    assert!(proxy.trouble().unwrap().to_string().starts_with("the application insists on TLS"));
+
+    let [application, server] = connect(&proxy, &listener);
+    pass(&application, &server, b"\0\0\0\x09\0\x03\0\0\0");
+    assert!(proxy.trouble().is_none());
+}
+
+#[test]
+fn an_unreachable_server_is_named() {
+    // The port of a client has no listener, and no other test can take it.
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let address: Address = format!("mysql://{}", client.local_addr().unwrap()).parse().unwrap();
+
+    let proxy = Proxy::open(&address).unwrap();
+    assert_eq!(rest(&dial(&proxy)), "");
+    for trouble in [proxy.trouble(), address.reach().err()] {
+        assert!(trouble.unwrap().to_string().starts_with("cannot reach 127.0.0.1:"));
+    }
+}
+
+fn open(scheme: &str) -> (Proxy, TcpListener) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("{scheme}://{}", listener.local_addr().unwrap()).parse().unwrap();
+    (Proxy::open(&address).unwrap(), listener)
+}
+
+fn dial(proxy: &Proxy) -> TcpStream {
+    TcpStream::connect(("127.0.0.1", proxy.port())).unwrap()
+}
+
+fn connect(proxy: &Proxy, listener: &TcpListener) -> [TcpStream; 2] {
+    let sockets = [dial(proxy), listener.accept().unwrap().0];
+    for socket in &sockets {
+        socket.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+    }
+    sockets
+}
+
+fn send(mut socket: &TcpStream, bytes: &[u8]) {
+    socket.write_all(bytes).unwrap();
+}
+
+fn expect(mut socket: &TcpStream, bytes: &[u8]) {
+    let mut received = vec![0; bytes.len()];
+    socket.read_exact(&mut received).unwrap();
+    assert_eq!(received, bytes);
+}
+
+fn pass(from: &TcpStream, to: &TcpStream, bytes: &[u8]) {
+    send(from, bytes);
+    expect(to, bytes);
+}
+
+fn rest(socket: &TcpStream) -> String {
+    std::io::read_to_string(socket).unwrap()
+}
+
+fn until(condition: impl Fn() -> bool) {
+    for _ in 0..30_000 {
+        if condition() {
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    panic!("the condition never held");
+}

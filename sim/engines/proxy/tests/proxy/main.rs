@@ -1,0 +1,6 @@
+//! Tests of the public interface. They need no database.
+
+#![allow(clippy::disallowed_methods, reason = "real sockets work in real time")]
+
+mod address;
+mod faults;
