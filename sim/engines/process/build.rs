@@ -9,14 +9,28 @@ use std::process::Command;
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=preload");
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or("OUT_DIR is not set")?);
+    let is = |key: &str, value: &str| env::var_os(key).is_some_and(|found| found == value);
+
+    let mut clock =
+        vec!["preload/clock.c", "preload/libc.c", "preload/calls.c", "preload/audit.c", "preload/lookup.c"];
+    if is("CARGO_CFG_TARGET_OS", "linux") && is("CARGO_CFG_TARGET_ARCH", "x86_64") {
+        clock.extend(["preload/go/notice.c", "preload/go/program.c"]);
+        // Go expects its vector registers to survive a system call.
+        run(compiler()?
+            .args(["preload/go/runtime.c", "preload/go/start.c", "preload/go/program.c", "preload/clock.c"])
+            .args(["-mgeneral-regs-only", "-Wl,-z,defs,-Bsymbolic,-T,preload/go/image.ld", "-o"])
+            .arg(out.join("go.so")))?;
+    } else {
+        fs::write(out.join("go.so"), [])?;
+    }
+
     let libraries: [(&str, &[&str]); 4] = [
-        ("clock.so", &["preload/clock.c", "preload/calls.c", "preload/audit.c", "preload/lookup.c"]),
+        ("clock.so", &clock),
         ("writes.so", &["preload/writes.c"]),
         ("ports.so", &["preload/ports.c"]),
         ("server.so", &["preload/server.c"]),
     ];
 
-    let is = |key: &str, value: &str| env::var_os(key).is_some_and(|found| found == value);
     let is_known_cpu = is("CARGO_CFG_TARGET_ARCH", "x86_64") || is("CARGO_CFG_TARGET_ARCH", "aarch64");
     if !is("CARGO_CFG_TARGET_OS", "linux") || !is_known_cpu {
         return Ok(libraries.iter().try_for_each(|(name, _)| fs::write(out.join(name), []))?);

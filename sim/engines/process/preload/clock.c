@@ -1,9 +1,6 @@
-/* Reads the time that Trial has skipped, and tells Trial which threads wait until when. */
+/* Reads the time that Trial has skipped, and tells Trial which threads wait until when. It calls nothing in libc,
+ * because `go/` uses it too. */
 #include "clock.h"
-
-#define LOAD(place) __atomic_load_n(&(place), __ATOMIC_ACQUIRE)
-#define STORE(place, value) __atomic_store_n(&(place), value, __ATOMIC_RELEASE)
-#define SWAP(place, old, new) __sync_bool_compare_and_swap(&(place), old, new)
 
 /* These two and the layouts must match src/clock. */
 #define SPEED_MAX 200
@@ -14,7 +11,7 @@ typedef struct { uint8_t version; int64_t skipped[2]; } Page;
 
 /* `wake_by` is the end of the slice on the real monotonic clock, or 0 in a free slot. */
 typedef struct Slot { int64_t wake_by, deadline, thread; } Slot;
-typedef struct { Slot slots[SLOT_COUNT]; bool has_real_wait; } Table;
+typedef struct { Slot slots[SLOT_COUNT]; bool has_real_wait, is_ptrace_denied; } Table;
 
 /* Slices are short while Trial skips, and long otherwise, to save CPU. */
 #define SLICE_MIN_SKIPPING (500 * MICROSECOND)
@@ -24,12 +21,8 @@ typedef struct { Slot slots[SLOT_COUNT]; bool has_real_wait; } Table;
 /* A thread that is killed in a wait never frees its slot. */
 #define ABANDONED_AFTER (5 * SECOND)
 
-extern void *dlvsym(void *, const char *, const char *) __attribute__((weak));
-extern char *getenv(const char *);
-
 static const Page *page;
 static Table *table;
-static void *functions[REAL_COUNT];
 
 long raw_syscall(long number, long a, long b, long c, long d, long e, long f) {
 #if defined(__x86_64__)
@@ -44,25 +37,9 @@ long raw_syscall(long number, long a, long b, long c, long d, long e, long f) {
 #endif
 }
 
-#define AS_NAME(name) #name,
-const char *const real_names[REAL_COUNT] = {REAL_FUNCTIONS(AS_NAME)};
-
-void *real_function(int index) {
-  void *function = LOAD(functions[index]);
-  if (function) return function;
-
-  /* Before glibc 2.36, dlsym finds the conditions of 2002, which have another layout. */
-  bool has_old_version = index >= REAL_pthread_cond_signal && index <= REAL_pthread_cond_timedwait;
-  if (has_old_version && dlvsym) function = dlvsym(RTLD_NEXT, real_names[index], "GLIBC_2.3.2");
-  if (!function) function = dlsym(RTLD_NEXT, real_names[index]);
-
-  STORE(functions[index], function);
-  return function;
-}
-
 static void *map_file(const char *variable, long size, bool is_writable) {
   enum { AT_FDCWD = -100, O_RDWR = 2, O_CLOEXEC = 02000000, PROT_READ = 1, PROT_WRITE = 2, MAP_SHARED = 1 };
-  const char *path = getenv(variable);
+  const char *path = read_variable(variable);
   if (!path) return NULL;
 
   long file = raw_syscall(SYS_openat, AT_FDCWD, (long)path, O_CLOEXEC | (is_writable ? O_RDWR : 0), 0, 0, 0);
@@ -81,30 +58,15 @@ static void map_files(void) {
 
 static bool is_loaded;
 
-__attribute__((constructor)) static void load(void) {
-  int error = errno;
+bool load_clock(void) {
   map_files();
   STORE(is_loaded, true);
-
-  /* A signal handler must not be the first to look a function up. */
-  for (int index = 0; index < REAL_COUNT; index++) real_function(index);
-  dlerror();
-  errno = error;
+  return page && table;
 }
 
 bool is_shifted(int clock) {
   enum { PROCESS_CPU = 2, THREAD_CPU = 3, TAI = 11 };
   return clock >= 0 && clock <= TAI && clock != PROCESS_CPU && clock != THREAD_CPU;
-}
-
-int read_real_clock(int clock, Timespec *time) {
-  int (*function)(int, Timespec *) = LOAD(functions[REAL_clock_gettime]);
-  if (function) return function(clock, time);
-
-  /* No lookup here: dlsym may allocate, and allocators read the clock. */
-  long result = raw_syscall(SYS_clock_gettime, clock, (long)time, 0, 0, 0, 0);
-  if (result < 0) errno = -result;
-  return result < 0 ? -1 : 0;
 }
 
 int64_t skipped(void) {
@@ -203,4 +165,8 @@ void end_wait(Wait *wait) {
 
 void report_real_wait(void) {
   if (table) STORE(table->has_real_wait, true);
+}
+
+void report_ptrace_denied(void) {
+  if (table) STORE(table->is_ptrace_denied, true);
 }

@@ -8,6 +8,10 @@
 
 #define EXPORT __attribute__((visibility("default")))
 
+#define LOAD(place) __atomic_load_n(&(place), __ATOMIC_ACQUIRE)
+#define STORE(place, value) __atomic_store_n(&(place), value, __ATOMIC_RELEASE)
+#define SWAP(place, old, new) __sync_bool_compare_and_swap(&(place), old, new)
+
 #define MICROSECOND 1000L
 #define MILLISECOND 1000000L
 #define SECOND 1000000000L
@@ -39,6 +43,10 @@ void *real_function(int index);
 
 /* Returns the negated error number on failure. */
 long raw_syscall(long number, long a, long b, long c, long d, long e, long f);
+
+const char *read_variable(const char *name);
+/* Maps Trial's files. False if one is missing. */
+bool load_clock(void);
 
 /* False for clocks that measure CPU time. */
 bool is_shifted(int clock);
@@ -74,6 +82,9 @@ void report_real_wait(void);
 void audit_start(const Wait *wait);
 void audit_timeout(const Wait *wait);
 void audit_kernel_timer(int64_t nanos);
+
+/* Tells Trial why a Go program stays on the real clock. */
+void report_ptrace_denied(void);
 
 /* Declares a wait that ends with its scope. */
 #define WAIT __attribute__((cleanup(end_wait))) Wait

@@ -50,10 +50,15 @@ pub enum StartError {
 }
 
 impl Launch {
+    /// The value that the command will see.
+    pub(crate) fn variable(&self, wanted: &str) -> Option<OsString> {
+        let own = self.env.iter().rfind(|(name, _)| name == wanted).map(|(_, value)| value.clone());
+        own.or_else(|| std::env::var_os(wanted))
+    }
+
     /// Adds a library to `LD_PRELOAD`. The user's come first, because sanitizers insist on that.
     pub(crate) fn preload(&mut self, library: &Path) {
-        let own = self.env.iter().rfind(|(name, _)| name == "LD_PRELOAD").map(|(_, value)| value.clone());
-        let mut preload = own.or_else(|| std::env::var_os("LD_PRELOAD")).unwrap_or_default();
+        let mut preload = self.variable("LD_PRELOAD").unwrap_or_default();
         if !preload.is_empty() {
             preload.push(":");
         }

@@ -24,6 +24,7 @@ pub struct Process {
     tree: Tree,
     activity: Activity,
     waits: Option<Waits>,
+    why_real_clock: Option<&'static str>,
     output: Arc<Output>,
     /// `None` once the command has ended.
     reader: Option<JoinHandle<()>>,
@@ -52,6 +53,7 @@ impl Process {
             kept,
             activity: Activity::default(),
             waits,
+            why_real_clock: clock::UNSUPPORTED,
             output,
             reader: Some(reader.map_err(StartError::Keeper)?),
             is_paused: false,
@@ -113,8 +115,19 @@ impl Process {
     ///
     /// These are the processes with a TCP socket or, if there are none, those without children.
     pub fn follows_clock(&mut self) -> bool {
-        self.exit().is_none()
-            && self.waits.as_ref().is_some_and(|waits| clock::is_followed(&mut self.tree, waits))
+        let has_ended = self.exit().is_some();
+        let Some(waits) = &self.waits else { return false };
+
+        self.why_real_clock =
+            if has_ended { Some(clock::ENDED) } else { clock::why_real_clock(&mut self.tree, waits) };
+        self.why_real_clock.is_none()
+    }
+
+    /// The reason why [`Process::follows_clock`] last returned false, as a lower-case clause.
+    ///
+    /// A command that was given no [`SharedClock`] has a reason only if this system has no such clock.
+    pub fn why_real_clock(&self) -> Option<&'static str> {
+        self.why_real_clock
     }
 
     /// Tells whether a thread was seen to wait for a time on the real clock, although it has the [`SharedClock`].

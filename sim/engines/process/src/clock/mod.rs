@@ -2,6 +2,8 @@
 
 mod file;
 mod followers;
+mod go;
+mod sections;
 mod waits;
 
 use std::io;
@@ -13,10 +15,15 @@ use std::time::Duration;
 
 use crate::Launch;
 pub(crate) use file::SharedFile;
-pub(crate) use followers::is_followed;
+pub(crate) use followers::{ENDED, why_real_clock};
+use go::GoImage;
 pub(crate) use waits::{Phase, Waits};
 
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/clock.so"));
+
+/// The reason why no command can follow a clock here, if there is one.
+pub(crate) const UNSUPPORTED: Option<&str> =
+    if LIBRARY.is_empty() { Some("the fast clock needs Linux on x86-64 or ARM64") } else { None };
 
 /// The layout of `Page` in `preload/clock.c`: a version byte, then two cells.
 const PAGE_BYTES: usize = 24;
@@ -32,10 +39,15 @@ const SKIPPED_NANOS_MAX: i64 = 20 * 365 * 86_400 * 1_000_000_000;
 /// and futexes called through `syscall()`. [`Process::has_left_clock`](crate::Process::has_left_clock) tells of waits that
 /// keep to the real clock nevertheless.
 ///
+/// Go does not use libc for any of this. `preload/go/go.h` tells how its runtime gets the same clock and slices.
+///
 /// # Limits
 ///
-/// - Go programs, static binaries and commands that clear their environment keep the real clock.
-///   So does every command if the folder is mounted `noexec`.
+/// - Programs that link libc statically and commands that clear their environment keep the real clock.
+///   So does every program with libc if the folder is mounted `noexec`.
+/// - Go programs need x86-64 and Go 1.20 or later. A static one also needs `ptrace`, and keeps the real clock if a Go
+///   program other than `go run`, or a static one, starts it. Timeouts in direct system calls, such as `unix.Poll`,
+///   keep their real length.
 /// - The kernel's timers keep their real length: `timerfd`, `alarm`, `setitimer`, `timer_create`, `io_uring` and
 ///   socket timeouts. Absolute deadlines for `timer_settime`, `mq_timedreceive` and `pthread_timedjoin_np` are late by
 ///   all that was skipped. File times are real.
@@ -46,6 +58,7 @@ const SKIPPED_NANOS_MAX: i64 = 20 * 365 * 86_400 * 1_000_000_000;
 pub struct SharedClock {
     folder: PathBuf,
     library: SharedFile,
+    go: Option<GoImage>,
     page: SharedFile,
     version: u8,
     skipped_nanos: Arc<AtomicI64>,
@@ -67,7 +80,14 @@ impl SharedClock {
         std::fs::create_dir_all(&folder)?;
         let library = SharedFile::create(&folder, "so", LIBRARY)?;
         let page = SharedFile::create(&folder, "page", &[0; PAGE_BYTES])?;
-        Ok(Some(SharedClock { folder, library, page, version: 0, skipped_nanos: Arc::default() }))
+        Ok(Some(SharedClock {
+            folder,
+            library,
+            go: GoImage::create(),
+            page,
+            version: 0,
+            skipped_nanos: Arc::default(),
+        }))
     }
 
     /// Moves the clocks of all its processes forward, also of those that are paused or start later.
@@ -96,6 +116,9 @@ impl SharedClock {
         launch.preload(&self.library.loadable_path());
         launch.env.push(("TRIAL_CLOCK".into(), self.page.path().into()));
         launch.env.push(("TRIAL_CLOCK_WAITS".into(), waits.path().into()));
+        if let Some(go) = &self.go {
+            go.attach(launch);
+        }
         Ok(waits)
     }
 }

@@ -13,7 +13,7 @@ use super::file::SharedFile;
 /// The layout of `Slot` in `preload/clock.c`: `wake_by`, `deadline` and `thread`.
 const SLOT_BYTES: usize = 24;
 const SLOT_COUNT: usize = 256;
-/// The place of `has_real_wait` in `Table`.
+/// The place of `has_real_wait` in `Table`. `is_ptrace_denied` follows it.
 const FLAG_OFFSET: usize = SLOT_COUNT * SLOT_BYTES;
 
 /// A timer may fire this much before or after the end of a slice.
@@ -52,8 +52,17 @@ impl Waits {
 
     /// Returns true once `preload/audit.c` has found a wait that skips do not shorten.
     pub(crate) fn has_real_wait(&self) -> bool {
+        self.is_set(FLAG_OFFSET)
+    }
+
+    /// Returns true once `preload/go/start.c` has failed to trace a program.
+    pub(super) fn is_ptrace_denied(&self) -> bool {
+        self.is_set(FLAG_OFFSET + 1)
+    }
+
+    fn is_set(&self, offset: usize) -> bool {
         let mut flag = [0];
-        self.table.file().read_exact_at(&mut flag, FLAG_OFFSET as u64).is_ok() && flag != [0]
+        self.table.file().read_exact_at(&mut flag, offset as u64).is_ok() && flag != [0]
     }
 
     /// Lists the waiting threads by id. A slot that changes meanwhile may be misread for this one call.

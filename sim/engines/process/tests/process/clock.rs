@@ -7,13 +7,13 @@ use trial_process::SharedClock;
 use super::*;
 
 /// The folder's name has characters that `LD_PRELOAD` cannot express.
-fn clock() -> (TempDir, SharedClock) {
+pub fn clock() -> (TempDir, SharedClock) {
     let folder = tempfile::Builder::new().prefix("a b:").tempdir().unwrap();
     let clock = SharedClock::create(folder.path()).unwrap().unwrap();
     (folder, clock)
 }
 
-fn compile(source: &str, flags: &[&str], program: &Path) {
+pub fn compile(source: &str, flags: &[&str], program: &Path) {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs").join(source);
     assert!(Command::new("cc").arg(source).args(flags).arg("-o").arg(program).status().unwrap().success());
 }

@@ -4,6 +4,8 @@
 
 #[cfg(target_os = "linux")]
 mod clock;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod go;
 mod output;
 #[cfg(target_os = "linux")]
 mod server;
