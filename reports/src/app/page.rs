@@ -102,6 +102,7 @@ impl TestRecord {
             Column::figures("inputs"),
             Column::figures("outputs"),
             Column::words("harm"),
+            Column::figures("longest stall"),
             Column::figures("real time"),
         ]);
         for tried in tries {
@@ -113,6 +114,7 @@ impl TestRecord {
                 count(tried.inputs).into(),
                 count(tried.outputs).into(),
                 harms.join(", ").into(),
+                tried.stall().into(),
                 span(tried.wall_ns).into(),
             ]);
         }

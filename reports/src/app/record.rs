@@ -41,12 +41,29 @@ pub struct TestRecord {
     pub checked: Vec<String>,
     /// The limits of the verdict, as sentences.
     pub not_checked: Vec<String>,
+    /// The longest stall of all tries.
+    pub longest_stall_ns: u64,
+    /// The work of `--for`; absent if there was no search.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub search: Option<SearchRecord>,
     /// The tries, in the order of their list.
     pub tries: Vec<TryRecord>,
     /// The path of `report.html`; null if none was written.
     pub report: Option<PathBuf>,
     /// The real time of all tries.
     pub wall_ns: u64,
+}
+
+/// The search with combined faults. Of its tries, only a failed one and the one with the longest stall are listed.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct SearchRecord {
+    /// The number of tries that it finished.
+    pub tries: u64,
+    /// The number of rounds of faults in those.
+    pub rounds: u64,
+    /// The flags for each try that stalled or broke off once, but not when it was repeated.
+    pub unconfirmed: Vec<String>,
 }
 
 /// The verdict on an application.
@@ -97,6 +114,8 @@ pub struct TryRecord {
     pub fault_ns: Option<u64>,
     /// The time for which the fault kept a process down or frozen.
     pub downtime_ns: Option<u64>,
+    /// The longest time for which the application left work waiting while nothing hindered it.
+    pub longest_stall_ns: u64,
     /// The course of the try.
     pub events: Vec<TryEvent>,
     /// The requests around the fault, if the try failed.

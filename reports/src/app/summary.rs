@@ -39,6 +39,7 @@ impl TestRecord {
             rows.extend(self.checked.iter().map(|sentence| ("checked", sentence.clone())));
             rows.extend(self.not_checked.iter().map(|sentence| ("not checked", sentence.clone())));
         }
+        rows.extend(self.longest_stall().map(|words| ("stall", words)));
         rows.extend(self.other_failures(length).into_iter().map(|line| ("also", line)));
 
         rows.extend(self.report.as_ref().map(|page| ("report", page.display().to_string())));

@@ -24,6 +24,15 @@ impl TestRecord {
             .then(|| format!("pass, with reservations: {}", sentences.join("; ")))
     }
 
+    /// Gives the longest stall and its try.
+    pub(super) fn longest_stall(&self) -> Option<String> {
+        let tried = self.tries.iter().max_by_key(|it| it.longest_stall_ns)?;
+        Some(match tried.longest_stall_ns {
+            0 => "none of more than a second".to_owned(),
+            _ => format!("at most {}, in {}", tried.stall(), tried.name),
+        })
+    }
+
     /// Lists the tries: the leading one, the other failed ones, then the rest.
     pub(super) fn worst_first(&self) -> Vec<&TryRecord> {
         let mut numbered: Vec<_> = self.tries.iter().enumerate().collect();
@@ -89,6 +98,11 @@ impl TryRecord {
     /// Its result in one line.
     pub(super) fn finding(&self) -> &str {
         self.why.as_deref().and_then(|why| why.lines().next()).unwrap_or(self.outcome.word())
+    }
+
+    /// Its longest stall, which is known to about a second.
+    pub(super) fn stall(&self) -> String {
+        format!("{} s", count(self.longest_stall_ns.div_ceil(1_000_000_000)))
     }
 
     /// Counts its records: `120 inputs, 127 outputs`.

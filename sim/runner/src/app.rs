@@ -1,5 +1,6 @@
 //! The hosts of a user's application. The caller runs its processes, and keeps them in step with their hosts.
 
+use trial_faults::{Fault, Links, ResolvedFault};
 use trial_node::ConnId;
 use trial_observer::AppOrder;
 use trial_scenarios::{OUTSIDE, app_host};
@@ -86,8 +87,53 @@ impl Run {
         Ok(())
     }
 
+    /// Returns true if an active fault may keep even a right application from its work.
+    pub fn hinders_applications(&self) -> bool {
+        self.active.iter().any(|active| self.hinders(&active.fault))
+    }
+
+    /// Lists the ids of the triggers that still wait, and those of the hindering faults that have no end, with their words.
+    pub fn faults_in_the_way(&self) -> Vec<(u64, Option<String>)> {
+        let waiting =
+            self.aimed.iter().filter(|(_, aimed)| aimed.is_waiting).map(|(id, _)| (*id as u64, None));
+        let endless = self.active.iter().filter(|it| self.plan.entries[it.moment.entry].lasts.is_none());
+        let hindering = endless.filter(|it| self.hinders(&it.fault));
+        waiting.chain(hindering.map(|it| (it.moment.entry as u64, Some(it.fault.in_words())))).collect()
+    }
+
+    /// An application must cope with slowness, and with the loss of servers that the cluster can spare.
+    fn hinders(&self, fault: &ResolvedFault) -> bool {
+        let cluster = self.first_cluster();
+        let servers = Vec::from_iter(cluster.servers().map(|(host, _)| &self.watch.hosts[host].name));
+        let is_gone = |name: &&String| self.active.iter().any(|it| taken_out(&it.fault).contains(name));
+
+        match (fault, taken_out(fault)) {
+            (
+                Fault::LinkDelay { .. }
+                | Fault::LinkBandwidth { .. }
+                | Fault::SlowDisk { .. }
+                | Fault::ClockSkew { .. },
+                _,
+            ) => false,
+            (_, hosts) if hosts.is_empty() || hosts.iter().any(|host| !servers.contains(&host)) => true,
+            _ => !cluster.can_spare(&Vec::from_iter(servers.into_iter().filter(is_gone).cloned())),
+        }
+    }
+
     fn host_of_instance(&self, instance: u32) -> Result<HostId, String> {
         let host = self.outside_host(OutsideHost::App(instance));
         host.ok_or_else(|| format!("there is no host {}", app_host(instance)))
+    }
+}
+
+/// Returns the hosts that a fault makes unreachable for all others.
+fn taken_out(fault: &ResolvedFault) -> &[String] {
+    match fault {
+        Fault::Kill(on)
+        | Fault::PowerOff(on)
+        | Fault::Restart(on)
+        | Fault::Pause(on)
+        | Fault::Partition(Links::Around(on)) => on.names(),
+        _ => &[],
     }
 }

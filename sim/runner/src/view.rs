@@ -56,6 +56,11 @@ impl Run {
         self.first_cluster().committed_offsets()
     }
 
+    /// Visits every partition, the internal ones too.
+    pub fn each_partition(&self, each: &mut dyn FnMut(PartitionView<'_>)) {
+        self.first_cluster().partitions(each);
+    }
+
     /// Returns true if every partition has a leader, and all its replicas are in sync.
     pub fn is_fully_replicated(&self) -> bool {
         let cluster = self.first_cluster();
@@ -121,6 +126,26 @@ impl<'a> ClusterView<'a> {
             (None, Some(newest)) => newest.partitions(each),
             (None, None) => {}
         }
+    }
+
+    /// Returns true if it has a quorum, and takes writes to every partition, without these hosts.
+    pub fn can_spare(&self, hosts: &[String]) -> bool {
+        let (gone, left): (Vec<_>, Vec<_>) =
+            self.servers().partition(|(host, _)| hosts.contains(&self.run.watch.hosts[*host].name));
+        let voters = |servers: &[(HostId, ServerRole)]| servers.iter().filter(|(_, it)| it.is_voter).count();
+        let mut can_spare = voters(&left) > voters(&gone);
+
+        let is_left = |node: &&NodeId| left.iter().any(|(_, it)| it.node == **node);
+        self.partitions(&mut |it| {
+            let min_isr = match self.newest() {
+                Some(broker) => broker.config(Some(it.topic), "min.insync.replicas"),
+                None => trial_observer::min_isr(&self.watch.scenario, it.topic),
+            };
+            let needed = min_isr.and_then(|min| min.trim().parse().ok()).unwrap_or(1).min(it.replicas.len());
+            can_spare &=
+                it.replicas.iter().filter(is_left).count() >= needed && it.isr.iter().any(|it| is_left(&it));
+        });
+        can_spare
     }
 
     /// The leader of the quorum, simulated or real.

@@ -57,6 +57,8 @@ impl AppEntry {
             ("max_delay", self.max_delay),
             ("min_downtime", self.min_downtime),
             ("max_downtime", self.max_downtime),
+            ("max_stall", self.max_stall),
+            ("for", self.search_for),
         ];
         for (key, time) in times {
             if time.is_some_and(|time| !(Span::from_secs(1)..=TIME_MAX).contains(&time)) {
@@ -79,6 +81,8 @@ impl AppEntry {
             ("id_header", &self.id_header),
             ("result", &self.result),
             ("reset", &self.reset),
+            ("cleanup", &self.cleanup),
+            ("database", &self.database),
         ];
         for (key, text) in texts {
             if text.as_ref().is_some_and(|text| text.trim().is_empty()) {
@@ -87,6 +91,19 @@ impl AppEntry {
         }
         for name in self.env.keys().filter(|name| name.is_empty() || name.contains(['=', '\0'])) {
             add("env", format!("{name:?} is not the name of a variable"));
+        }
+
+        // A URL in the place of the name may have a password.
+        if self
+            .proxy
+            .keys()
+            .any(|name| name.is_empty() || !name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_'))
+        {
+            add(
+                "proxy",
+                "needs the name of a variable before each URL, as in PAYMENTS_URL=http://localhost:8080"
+                    .to_owned(),
+            );
         }
         wrong
     }

@@ -49,14 +49,15 @@ fn absorb(whole: &mut AppEntry, other: AppEntry) -> Vec<&'static str> {
     macro_rules! agree {
         ($($key:ident)*) => {$(
             if other.$key.is_some() && whole.$key.is_some() && whole.$key != other.$key {
-                conflicts.push(stringify!($key));
+                conflicts.push(stringify!($key).trim_start_matches("search_"));
             } else if other.$key.is_some() {
                 whole.$key = other.$key;
             }
         )*};
     }
     agree!(http send input records schema message key_schema in_id id id_header partitions promise compare result reset);
-    agree!(start_timeout max_delay min_downtime max_downtime jobs speed report junit);
+    agree!(start_timeout max_delay min_downtime max_downtime max_stall search_for jobs speed report junit);
+    agree!(cleanup database);
 
     whole.id_key |= other.id_key;
     whole.ordered |= other.ordered;
@@ -68,6 +69,12 @@ fn absorb(whole: &mut AppEntry, other: AppEntry) -> Vec<&'static str> {
     whole.other_topics.extend(other.other_topics);
     whole.only.extend(other.only);
     whole.skip.extend(other.skip);
+
+    for (name, url) in other.proxy {
+        if *whole.proxy.entry(name).or_insert(url.clone()) != url {
+            conflicts.push("proxy");
+        }
+    }
 
     // Several may read one topic, and one of them says what is in it.
     for (key, known, more) in

@@ -88,6 +88,13 @@ pub struct AppEntry {
     pub result: Option<String>,
     /// A shell command that runs before each try.
     pub reset: Option<String>,
+    /// A shell command that runs after each try, such as one that drops the try's database.
+    pub cleanup: Option<String>,
+    /// The URL of its PostgreSQL, MySQL or MariaDB database. Trial puts a proxy before it, and lets it fail.
+    pub database: Option<String>,
+    /// The URLs of HTTP services and further databases that should fail, each under the variable that gets its proxy's URL.
+    #[serde(default)]
+    pub proxy: SortedMap<String, String>,
     /// More environment variables.
     #[serde(default)]
     pub env: SortedMap<String, String>,
@@ -104,6 +111,12 @@ pub struct AppEntry {
     /// its transactions.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub max_downtime: Option<Span>,
+    /// The longest time for which it may leave work waiting while nothing hinders it. By default, only getting stuck fails.
+    #[serde(default, with = "quantity::OptionalSpanText")]
+    pub max_stall: Option<Span>,
+    /// The real time that the test should take. What the default tries leave of it goes to a search with combined faults.
+    #[serde(rename = "for", default, with = "quantity::OptionalSpanText")]
+    pub search_for: Option<Span>,
     /// The only tries to make.
     #[serde(default)]
     pub only: Vec<String>,

@@ -19,13 +19,14 @@ impl TestArgs {
         }
         lists!(command only skip);
         options!(instances reset partitions promise compare speed report junit);
-        options!(start_timeout max_delay min_downtime max_downtime);
+        options!(start_timeout max_delay min_downtime max_downtime max_stall search_for cleanup database);
         app.jobs = self.jobs.map(NonZeroUsize::get).or(app.jobs);
         app.ordered |= self.ordered;
         app.resend |= self.resend;
         app.fail_fast |= self.fail_fast;
         app.strict |= self.options.strict;
 
+        app.proxy.extend(self.proxy.iter().cloned());
         app.other_topics.extend(self.other_topics.iter().cloned());
         let has_other_route = self.send.is_some() || !self.streams.is_empty();
         app.headers.retain(|name, _| {

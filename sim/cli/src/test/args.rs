@@ -22,6 +22,7 @@ pub const SEED: u64 = 1;
 Examples:
   trial test --in in --out out -- python pipeline.py     report in trial-report/pipeline.py-test
   trial test --in in --out out --promise at-least-once -- java -jar app.jar
+  trial test --in in --out out --for 10m -- ./relay      also search with combined faults
   trial test --in in --result ./ids.sh --reset ./empty.sh -- ./sink {bootstrap}
   trial test --in in --out out --schema order.avsc -- python pipeline.py
   trial test --in orders --table users --input users=users.tsv --out out -- ./join
@@ -90,7 +91,7 @@ pub struct TestArgs {
     /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array. With several inputs, name the topic.
     #[arg(long, value_name = "[TOPIC=]FILE")]
     pub input: Vec<String>,
-    /// The number of inputs to generate. [default: 120]
+    /// The number of inputs to generate. [default: 120; with --for, 1,200 from topic to topic]
     #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..=trial_app_test::RECORDS_MAX as u64))]
     pub records: Option<usize>,
     /// Write the input's values in this Avro, Protobuf or JSON Schema. Generated inputs are random values of it.
@@ -130,6 +131,16 @@ pub struct TestArgs {
     /// A shell command to run before each try, such as one that empties a database.
     #[arg(long, value_name = "COMMAND")]
     pub reset: Option<String>,
+    /// A shell command to run after each try, such as one that drops the database named {try}.
+    #[arg(long, value_name = "COMMAND")]
+    pub cleanup: Option<String>,
+    /// Put a proxy before this PostgreSQL, MySQL or MariaDB database, and let it fail. The application finds the proxy in
+    /// DATABASE_URL, SPRING_DATASOURCE_URL and {database}. {try} in the URL is a name that each try has for itself.
+    #[arg(long, value_name = "URL")]
+    pub database: Option<String>,
+    /// Like --database, for an HTTP service or a further database. The variable NAME gets the proxy's URL. Can be repeated.
+    #[arg(long, value_name = "NAME=URL", value_parser = named_url)]
+    pub proxy: Vec<(String, String)>,
     /// Set an environment variable for the application. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = variable)]
     pub env: Vec<(String, String)>,
@@ -146,6 +157,12 @@ pub struct TestArgs {
     /// transactions have timed out]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub max_downtime: Option<Span>,
+    /// Fail if the application leaves work waiting for longer than this while nothing hinders it.
+    #[arg(long, value_name = "TIME", value_parser = parse_span)]
+    pub max_stall: Option<Span>,
+    /// If the default tries hold, search with combined faults until the test has taken this long, and shrink the first failure.
+    #[arg(long = "for", value_name = "TIME", value_parser = parse_span, conflicts_with = "list")]
+    pub search_for: Option<Span>,
     /// Run the application once without faults, and list the tries instead of making them.
     #[arg(long, conflicts_with_all = ["junit", "report"])]
     pub list: bool,
@@ -248,6 +265,12 @@ fn header(text: &str) -> Result<(String, String), Infallible> {
     let (name, value) =
         text.split_once([':', '=']).filter(|(name, _)| !name.trim().contains(' ')).unwrap_or(("", text));
     Ok((name.trim().to_owned(), value.trim().to_owned()))
+}
+
+/// Like a header, a URL without a name is refused later.
+fn named_url(text: &str) -> Result<(String, String), Infallible> {
+    let (name, url) = text.split_once('=').unwrap_or(("", text));
+    Ok((name.trim().to_owned(), url.to_owned()))
 }
 
 fn try_name(text: &str) -> Result<String, &'static str> {

@@ -113,7 +113,13 @@ pub fn lacks_separator(words: &[OsString]) -> bool {
 /// Reads what to test. No earlier JUnit file may outlive a failure of that.
 fn prepare(args: &mut TestArgs) -> Result<Subject> {
     args.real.brokers.adopt_version(&mut args.options.0.changes.kafka)?;
-    plan::subject(args).inspect_err(|error| results::spoil_written(args, error))
+    let mut subject = plan::subject(args).inspect_err(|error| results::spoil_written(args, error))?;
+
+    // As a flag, the number is also in the commands that repeat a try.
+    args.records = subject.enlarge_for_search().or(args.records);
+    // A command that repeats one try should not search because its file says so.
+    subject.app.search_for.take_if(|_| !args.only.is_empty() && args.search_for.is_none());
+    Ok(subject)
 }
 
 /// Keeps outputs away from the files that only the application reads, such as its script.
@@ -192,6 +198,14 @@ fn with_progress<T>(
             status.announce(&secrets.text(&tried.headline()));
         }
         Progress::Tried(_) => {}
+        Progress::Searching { tries, left } => status.show(format!(
+            "{name}: searching; {} further tries, {} s left",
+            count(tries),
+            left.as_secs()
+        )),
+        Progress::Shrinking { steps } => {
+            status.show(format!("{name}: shrinking a failure, now of {steps} steps"))
+        }
         Progress::Counts { total: None, .. } => status.show(format!("{name}: running without faults")),
         Progress::Counts { done, total: Some(total) } => {
             status.show(format!(

@@ -188,6 +188,7 @@ fn selection(args: &TestArgs, Subject { app, scenario, .. }: &Subject) -> Result
         only: app.only.clone(),
         skip: app.skip.clone(),
         fails_fast: app.fail_fast,
+        search_for: app.search_for,
         seed: seeds.first,
         seeds: more + 1,
     })

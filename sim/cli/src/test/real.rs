@@ -26,7 +26,7 @@ pub fn repeat(
     let software = launcher.software.name();
 
     let mut simulated = None;
-    if plan.selection.only.is_empty() {
+    if plan.selection.only.is_empty() || plan.selection.search_for.is_some() {
         let record = sweep(&plan)?;
         let first_strike =
             record.tries.iter().find(|it| it.fault_ns.is_some() && it.outcome == TryOutcome::Held);
@@ -46,6 +46,8 @@ pub fn repeat(
         plan.selection.seeds = 1;
         simulated = Some(record);
     }
+
+    plan.selection.search_for = None;
 
     // A recording could not be replayed without these brokers.
     let plan =

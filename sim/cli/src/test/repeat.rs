@@ -91,12 +91,16 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
 
     words.value("result", args.result.as_deref().map(|script| mask.text(script)));
     words.value("reset", args.reset.as_deref().map(|script| mask.text(script)));
+    words.value("cleanup", args.cleanup.as_deref().map(|script| mask.text(script)));
+    words.value("database", args.database.as_deref().map(|url| mask.text(url)));
+    words.value("proxy", args.proxy.iter().map(|(name, url)| format!("{name}={}", mask.text(url))));
     words.value("env", args.env.iter().map(|(name, value)| format!("{name}={}", mask.config(name, value))));
 
     words.value("start-timeout", args.start_timeout.map(format_span));
     words.value("max-delay", args.max_delay.map(format_span));
     words.value("min-downtime", args.min_downtime.map(format_span));
     words.value("max-downtime", args.max_downtime.map(format_span));
+    words.value("max-stall", args.max_stall.map(format_span));
     words.value("skip", &args.skip);
     words.value("jobs", args.jobs);
     words.value("speed", args.speed);
@@ -176,8 +180,9 @@ mod tests {
         let flags = "compose.yml --in a --in d --table t --topic r --http /a --header Accept:x --send s \
             --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --registry-version 7.9.0 \
             --rest --ksql --connect --profile p --cluster c --input a=f --records 5 --schema v --message M --key-schema k \
-            --id=-x --in-id i --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b \
-            --start-timeout 9s --max-delay 8s --min-downtime 2s --max-downtime 3s --skip k \
+            --id=-x --in-id i --id-key --id-header h --compare ids --ordered --resend --result r --reset s \
+            --cleanup c --database d --proxy A=u --env A=b \
+            --start-timeout 9s --max-delay 8s --min-downtime 2s --max-downtime 3s --max-stall 4s --skip k \
             --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1 --strict";
         let line = format!("trial test {flags} --only kill-after:EndTxn");
         assert_eq!(repeated(&line.replace(' ', "|"), Caller::Test, 1), line);

@@ -21,5 +21,6 @@ pub use member::{Member, MemberConfig};
 pub use observer::RunObserver;
 pub use producer_ids::ProducerIdSamples;
 pub use real::RealWatch;
+pub use real::settings::min_isr;
 pub use stuck::StuckClients;
 pub use supervision::{FailedProbe, Supervision};

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use trial_node::Span;
+use trial_process::WriteKind;
 use trial_promises::{Promise, judge_order};
 use trial_reports::app::{TryEvent, TryOutcome, TryRecord};
 use trial_reports::{Reservation, ReservationKind, RunRecord};
@@ -19,6 +20,7 @@ use crate::conduct::Conduct;
 use crate::diagnosis::{Evidence, excuse_for_stall, mistake};
 use crate::feed::{Feed, WAVES};
 use crate::input::Prepared;
+use crate::mistake::Mistake;
 use crate::obstacle::{Halt, Obstacle};
 use crate::plan::Drive;
 use crate::reading::unfed;
@@ -26,7 +28,7 @@ use crate::rig::{ClusterSetup, Oversight, Rig, Seen};
 use crate::script::{Player, Strike};
 use crate::share_group::ShareGroup;
 use crate::tries::{Script, Try, WriteRates};
-use crate::{TestPlan, evidence, words};
+use crate::{Outside, TestPlan, client_bugs, evidence, words};
 
 /// A varied run has another date, hour and minute, so that no time in an output passes for a result.
 const VARIED_CLOCK: Span = Span::from_secs(26 * 3600 + 7 * 60);
@@ -55,6 +57,10 @@ pub(crate) struct Findings {
     pub conducts: Vec<Conduct>,
     /// By application. Only the first run has them.
     pub writes: Vec<WriteRates>,
+    /// The kinds of service that each application reaches through a proxy.
+    pub proxied: Vec<Vec<WriteKind>>,
+    /// The flags of the services to which a connection goes around the proxy.
+    pub bypassed: Vec<String>,
     pub share_groups: Vec<ShareGroup>,
     pub strike: Option<Strike>,
     /// The faults that found nothing to strike, in words.
@@ -89,7 +95,7 @@ pub(crate) fn attempt(
     };
     let mut rig = Rig::new(shared.plan, setup, session, shared.oversight).map_err(Halt::Blocked)?;
 
-    let findings = match find(&mut rig, shared.input, it) {
+    let findings = match rig.with_fixtures(|rig| find(rig, shared.input, it)) {
         Ok(findings) => findings,
         Err(Halt::Blocked(mut obstacle)) if obstacle.output.is_empty() => {
             // All instances would get the same hint.
@@ -118,7 +124,8 @@ pub(crate) fn attempt(
         harms: evidence::harms(&caught.harms),
         downtime_ns: it.script.downtime().map(|downtime| downtime.0),
         fault_ns: findings.strike.as_ref().map(|strike| strike.at.0),
-        reservations: reservations(&cluster, &it.script),
+        longest_stall_ns: seen.longest_stall.0,
+        reservations: reservations(&cluster, &it.script, &seen),
         events,
         output: seen.output.clone(),
         session: session.map(Path::to_owned),
@@ -177,6 +184,10 @@ fn find(rig: &mut Rig<'_>, input: &[Prepared], it: &Try) -> Result<Findings, Hal
         Some(Goal { expected: it.expected.as_ref()?, inputs: &it.inputs, commits: it.commits(plan) })
     });
     let mut caught = catch_up(rig, goal)?;
+    if baseline.is_none() {
+        rig.check_proxies_used()?;
+    }
+
     if plan.ordered {
         caught.harms.extend(judge_order(&caught.delivered));
     }
@@ -197,6 +208,8 @@ fn find(rig: &mut Rig<'_>, input: &[Prepared], it: &Try) -> Result<Findings, Hal
         caught,
         conducts: rig.conducts().to_vec(),
         writes: rates.collect(),
+        proxied: (0..plan.apps.len()).map(|app| rig.proxied(app)).collect(),
+        bypassed: rig.bypassed().map(Outside::flag).collect(),
         share_groups: rig.conducts().iter().filter_map(|conduct| ShareGroup::of(rig, conduct)).collect(),
         strike,
         idle_faults: idle_faults.collect(),
@@ -209,7 +222,8 @@ fn find(rig: &mut Rig<'_>, input: &[Prepared], it: &Try) -> Result<Findings, Hal
 
 /// Fills in the outcome and its reason. `broken` is a property that the cluster itself broke.
 fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: Option<String>) {
-    let Evidence { plan, script, findings, .. } = *evidence;
+    let Evidence { plan, script, findings, seen, .. } = *evidence;
+    let broken_bound = plan.timing.max_stall.filter(|bound| seen.longest_stall > *bound);
     let moment = words::moment(plan, it, findings.strike.as_ref());
     let is_stuck = findings.caught.stall.is_some()
         || (findings.caught.unreached > 0 && plan.promise != Promise::AtMostOnce);
@@ -218,10 +232,19 @@ fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: O
         (TryOutcome::Harmed, Some(format!("{}, {moment}.", words::harm(plan, &findings.caught.harms))))
     } else if is_stuck {
         let stall = words::stall(findings, &moment);
-        match excuse_for_stall(evidence) {
+        match excuse_for_stall(evidence).filter(|_| broken_bound.is_none()) {
             Some(excuse) => (TryOutcome::Held, Some(format!("{stall} {excuse}"))),
             None => (TryOutcome::Stuck, Some(stall)),
         }
+    } else if let Some(bound) = broken_bound {
+        let stall = seen.longest_stall.as_millis().div_ceil(1000);
+        (
+            TryOutcome::Stuck,
+            Some(format!(
+                "The application stalled for {stall} s {moment}. --max-stall allows {}.",
+                words::seconds(bound)
+            )),
+        )
     } else if findings.strike.is_none() && !matches!(script, Script::Calm { .. }) {
         let why = if evidence.seen.lacks_spare {
             "One more instance did not come up beside the others; each needs ports and files of its own."
@@ -231,6 +254,13 @@ fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: O
         (TryOutcome::Missed, Some(why.to_owned()))
     } else if *script == Script::AsWritten && !findings.idle_faults.is_empty() {
         (TryOutcome::Held, Some(format!("Not every fault struck: {}.", listed(&findings.idle_faults, 3))))
+    } else if let (Script::Chain(_), Some(fault)) = (script, seen.healed.first()) {
+        (TryOutcome::Held, Some(format!("{}.", words::healed(fault))))
+    } else if seen.rounds_left > 0 {
+        (
+            TryOutcome::Held,
+            Some("The application was slow to catch up, so the later faults were left out.".to_owned()),
+        )
     } else {
         (TryOutcome::Held, None)
     };
@@ -242,13 +272,16 @@ fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: O
         _ => {
             if let Some(found) = mistake(evidence) {
                 found.note_in(record);
+            } else if let Some(advice) = client_bugs::advice(evidence).filter(|_| record.outcome.is_failure())
+            {
+                (record.mistake, record.fix) = (Some(Mistake::ClientBug.name()), Some(advice));
             }
         }
     }
 }
 
 /// Picks the cluster's reservations that bear on the application. The scenario's own checks decide no try.
-fn reservations(cluster: &RunRecord, script: &Script) -> Vec<Reservation> {
+fn reservations(cluster: &RunRecord, script: &Script, seen: &Seen) -> Vec<Reservation> {
     let relevant = cluster.reservations.iter().filter(|it| match it.kind {
         ReservationKind::FaultSkipped | ReservationKind::FaultMissed => *script == Script::AsWritten,
         ReservationKind::SettingIgnored | ReservationKind::KnownDifference => true,
@@ -257,5 +290,9 @@ fn reservations(cluster: &RunRecord, script: &Script) -> Vec<Reservation> {
         | ReservationKind::BoundDropped
         | ReservationKind::LossAllowed => false,
     });
-    relevant.cloned().collect()
+    let healed = seen.healed.iter().filter(|_| *script == Script::AsWritten);
+    let healed = healed.map(|fault| {
+        ReservationKind::FaultSkipped.because(format!("{}; give it a `for`", words::healed(fault)))
+    });
+    relevant.cloned().chain(healed).collect()
 }

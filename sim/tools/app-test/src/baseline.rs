@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use trial_node::Span;
+use trial_process::WriteKind;
 use trial_promises::{Comparison, Entry, Expected, Offer, Spread, Unlearnable};
 use trial_sorted::SortedSet;
 
@@ -25,6 +26,10 @@ pub(crate) struct Baseline {
     pub conducts: Vec<Conduct>,
     /// By application.
     pub writes: Vec<WriteRates>,
+    /// See [`Findings::proxied`].
+    pub proxied: Vec<Vec<WriteKind>>,
+    /// See [`Findings::bypassed`].
+    pub bypassed: Vec<String>,
     pub share_groups: Vec<ShareGroup>,
     /// See [`Seen::start_took`](crate::rig::Seen::start_took).
     pub start_took: Duration,
@@ -42,6 +47,7 @@ pub(crate) struct Baseline {
     pub has_wide_rows: bool,
     /// True if its clock cannot skip.
     pub is_slow: bool,
+    pub why_real_clock: Option<&'static str>,
     /// True if it talks to a database or another service.
     pub has_other_peers: bool,
     /// True if it has no input, and either ends by itself or keeps producing.
@@ -106,6 +112,9 @@ impl Baseline {
             conducts: findings.conducts.clone(),
             share_groups: findings.share_groups.clone(),
             writes: findings.writes.clone(),
+            proxied: findings.proxied.clone(),
+            bypassed: findings.bypassed.clone(),
+            why_real_clock: seen.why_real_clock,
             is_slow: seen.follows_clock() != Some(true),
             has_other_peers: seen.has_other_peers,
             start_took: seen.start_took,

@@ -1,12 +1,16 @@
 //! Collects what an application's requests show about it. That chooses the tries and the waits, and explains
 //! harm and stalls. It never decides whether records were harmed.
 
+use bytes::Buf;
 use trial_node::Span;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::request_api;
-use trial_wire::messages::{FetchRequest, OffsetFetchRequest, ProduceRequest, ShareFetchResponse};
+use trial_wire::messages::{
+    FetchRequest, ListOffsetsRequest, OffsetFetchRequest, ProduceRequest, ShareFetchResponse,
+};
 use trial_wire::{ApiKey, Batch, RequestKind, ResponseKind, TopicName, Uuid};
 
+use crate::client_bugs::Library;
 use crate::{Input, Sink, TestPlan};
 
 /// A topic and the index of a partition.
@@ -34,6 +38,16 @@ pub(crate) struct Write {
 pub(crate) struct Conduct {
     /// In the order of their first use.
     pub writes: Vec<Write>,
+    /// All kinds of request, likewise.
+    pub apis: Vec<ApiKey>,
+    /// Its client library, if Trial knows bugs of that one.
+    pub library: Option<Library>,
+    /// The topics for which it has joined a group.
+    pub subscribed: SortedSet<String>,
+    /// True if it has asked for the start of its input, and never for another place.
+    pub starts_at_earliest: Option<bool>,
+    /// The most bytes of records in one Produce, and in one response to a Fetch.
+    pub largest_batches: [usize; 2],
     /// The request with which it joins a group, if it does.
     pub join: Option<ApiKey>,
     /// The group in which it last committed.
@@ -154,6 +168,10 @@ impl Conduct {
 
     pub fn request(&mut self, request: &RequestKind, version: i16) {
         let api = request_api(request);
+        if !self.apis.contains(&api) {
+            self.apis.push(api);
+        }
+
         if matches!(
             api,
             ApiKey::AddOffsetsToTxn | ApiKey::TxnOffsetCommit | ApiKey::EndTxn | ApiKey::InitProducerId
@@ -167,6 +185,7 @@ impl Conduct {
                 self.produce(produce);
             }
             RequestKind::Fetch(fetch) => self.fetch(fetch),
+            RequestKind::ListOffsets(request) => self.listed_offsets(request),
             RequestKind::ApiVersions(hello) => {
                 self.is_java |= &*hello.client_software_name == "apache-kafka-java";
                 // Its bindings give their own name, and mention it in their version.
@@ -180,10 +199,16 @@ impl Conduct {
             RequestKind::FindCoordinator(lookup) => self.has_consumer |= lookup.key_type == 0,
             RequestKind::JoinGroup(join) => {
                 self.join = Some(api);
+                self.subscribed.extend(
+                    join.protocols.first().and_then(|it| subscription(&it.metadata)).unwrap_or_default(),
+                );
                 self.session = self.session.max(timeout(join.session_timeout_ms));
             }
-            RequestKind::StreamsGroupHeartbeat(_) | RequestKind::ConsumerGroupHeartbeat(_) => {
-                self.join = Some(api)
+            RequestKind::StreamsGroupHeartbeat(_) => self.join = Some(api),
+            RequestKind::ConsumerGroupHeartbeat(heartbeat) => {
+                self.join = Some(api);
+                self.subscribed
+                    .extend(heartbeat.subscribed_topic_names.iter().flatten().map(|name| name.to_string()));
             }
             RequestKind::ShareGroupHeartbeat(heartbeat) => {
                 self.join = Some(api);
@@ -228,6 +253,10 @@ impl Conduct {
                 false
             }
             ResponseKind::Fetch(fetch) => {
+                let all =
+                    fetch.responses.iter().flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref());
+                self.largest_batches[1] = self.largest_batches[1].max(all.map(|it| it.len()).sum());
+
                 let before = self.deliveries;
                 for topic in &fetch.responses {
                     let name = self.name(&topic.topic, topic.topic_id).to_owned();
@@ -282,6 +311,15 @@ impl Conduct {
         !names.is_empty()
     }
 
+    fn listed_offsets(&mut self, request: &ListOffsetsRequest) {
+        const EARLIEST: i64 = -2;
+        let fed =
+            request.topics.iter().filter(|topic| self.fed.iter().any(|name| name == topic.name.as_str()));
+        for partition in fed.flat_map(|topic| &topic.partitions) {
+            *self.starts_at_earliest.get_or_insert(true) &= partition.timestamp == EARLIEST;
+        }
+    }
+
     fn asked_for_offsets(&mut self, request: &OffsetFetchRequest) {
         let single = request.topics.iter().flatten().map(|it| (&request.group_id, &it.name, Uuid::default()));
         let batched = request.groups.iter().flat_map(|group| {
@@ -296,6 +334,10 @@ impl Conduct {
     }
 
     fn produce(&mut self, produce: &ProduceRequest) {
+        let all =
+            produce.topic_data.iter().flat_map(|it| &it.partition_data).filter_map(|it| it.records.as_ref());
+        self.largest_batches[0] = self.largest_batches[0].max(all.map(|it| it.len()).sum());
+
         self.has_weak_acks |= produce.acks != -1;
         for topic in &produce.topic_data {
             let batches = topic.partition_data.iter().filter_map(|partition| partition.records.as_ref());
@@ -344,4 +386,15 @@ impl Conduct {
 /// A broker refuses more than its own limits, which an operator may raise to some hours.
 fn timeout(ms: i32) -> Option<Span> {
     u64::try_from(ms).ok().filter(|ms| *ms <= 4 * 3_600_000).map(Span::from_millis)
+}
+
+/// Reads the topics in a consumer's metadata. In all versions, they follow the version's number.
+fn subscription(mut metadata: &[u8]) -> Option<Vec<String>> {
+    metadata.try_get_i16().ok()?;
+    let count = metadata.try_get_i32().ok()?;
+    let topic = |_| {
+        let length = metadata.try_get_u16().ok()?;
+        Some(String::from_utf8_lossy(metadata.split_off(..usize::from(length))?).into_owned())
+    };
+    (0..count).map(topic).collect()
 }

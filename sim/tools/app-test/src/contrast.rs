@@ -57,6 +57,16 @@ pub(crate) fn refine(plan: &TestPlan, baseline: &Baseline, made: &mut [(&Try, Tr
             Mistake::TwoTransactions.note_in(record);
         }
     }
+
+    // A lost answer between the two transactions shows the same mistake as a kill there.
+    let [vague, exact] = [Mistake::WriteNotIdempotent, Mistake::TwoTransactions].map(|it| Some(it.name()));
+    let split =
+        Vec::from_iter(made.iter().filter(|(_, record)| record.mistake == exact).map(|(it, _)| it.target));
+    for (_, record) in
+        made.iter_mut().filter(|(it, record)| split.contains(&it.target) && record.mistake == vague)
+    {
+        Mistake::TwoTransactions.note_in(record);
+    }
 }
 
 /// Returns true if `other` is the same kill with the short downtime.

@@ -11,6 +11,7 @@ use crate::TestPlan;
 use crate::attempt::Findings;
 use crate::baseline::Baseline;
 use crate::catch_up::Stall;
+use crate::chain::{Chain, Verb};
 use crate::conduct::Conduct;
 use crate::mistake::Mistake;
 use crate::plan::Drive;
@@ -44,6 +45,7 @@ pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
         Script::Resend => (gravest != HarmKind::Lost).then_some(Mistake::NoDeduplication),
         // Several faults struck, so the requests of the whole try do not tell which mistake mattered.
         Script::AsWritten => None,
+        Script::Chain(chain) => of_failed_service(evidence, chain, gravest),
         _ if matches!(gravest, HarmKind::Lost | HarmKind::Partial) => of_loss(evidence, gravest),
         _ if gravest == HarmKind::Twice || evidence.plan.comparison == Comparison::Table => {
             of_repeat(evidence)
@@ -66,11 +68,31 @@ pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> 
         (Script::Error(aim, _), Stall::Silent) if aim.api == ApiKey::Produce => Some(
             "Kafka's clients may treat that error as fatal, so this is not counted. Let the process exit then.",
         ),
-        (Script::Broker(..) | Script::RollingRestart | Script::AsWritten, Stall::InLibrdkafka) => Some(
+        (_, Stall::InLibrdkafka) if script.may_remove_broker() => Some(
             "Its requests match a bug of librdkafka (confluentinc/librdkafka#5511), so this is not counted: \
              send_offsets_to_transaction hangs once the group's coordinator has left the cluster. In production it \
              needs a liveness check.",
         ),
+        _ => None,
+    }
+}
+
+fn of_failed_service(evidence: &Evidence<'_>, chain: &Chain, kind: HarmKind) -> Option<Mistake> {
+    let step = chain.only_step()?;
+    let is_lost = kind == HarmKind::Lost;
+    match step.verb {
+        Verb::DatabaseLose | Verb::HttpLose if kind == HarmKind::Twice => of_repeat(evidence),
+        // After a later commit has failed, an earlier one may have marked the input as done.
+        Verb::DatabaseDrop | Verb::DatabaseDown | Verb::HttpError | Verb::HttpDown
+            if is_lost && step.nth == 1 =>
+        {
+            let has_no_output = evidence.harms_of(kind).all(|harm| harm.outputs.is_empty());
+            match evidence.conduct.sources.is_empty() {
+                true => (has_no_output && evidence.plan.apps[evidence.target].takes_requests)
+                    .then_some(Mistake::EarlyAnswer),
+                false => Some(Mistake::SwallowedError),
+            }
+        }
         _ => None,
     }
 }

@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use trial_client::errors;
 use trial_client::producer::ProducerTransactionState as State;
 use trial_node::Span;
-use trial_sorted::Sort;
+use trial_sorted::{Sort, SortedSet};
 
 use crate::TestPlan;
-use crate::input::Prepared;
+use crate::input::{self, KEYS, Prepared};
 use crate::obstacle::Halt;
 use crate::plan::Drive;
 use crate::rig::{Patience, Rig};
@@ -66,6 +66,35 @@ impl Feed {
         self.waves = left.chunks(left.len().div_ceil(TRICKLES_MAX).max(1)).map(<[_]>::to_vec).collect();
     }
 
+    /// Ends the next wave after this many records, at the latest.
+    pub fn cut_wave(&mut self, size: usize) -> &mut Feed {
+        if let Some(wave) = self.waves.front_mut().filter(|wave| wave.len() > size) {
+            let rest = wave.split_off(size);
+            self.waves.insert(1, rest);
+        }
+        self
+    }
+
+    /// Makes the first wave of a single input as small as later ones of a chain, as long as it reaches the same partitions.
+    pub fn shorten_first_wave(&mut self) {
+        let mut partitions = SortedSet::new();
+        let needed =
+            (1..).zip(self.peek()).filter(|(_, it)| partitions.insert(it.partition)).map(|it| it.0).last();
+        if self.waves.iter().all(|wave| wave[0].input == self.waves[0][0].input) {
+            self.cut_wave(needed.unwrap_or(0).max(KEYS));
+        }
+    }
+
+    /// Takes the next wave out, for the caller to send.
+    pub fn take(&mut self) -> Vec<Prepared> {
+        let wave = self.waves.pop_front();
+        wave.inspect(|wave| self.last.clone_from(wave)).unwrap_or_default()
+    }
+
+    pub fn records_left(&self) -> usize {
+        self.waves.iter().map(Vec::len).sum()
+    }
+
     pub fn waves_left(&self) -> usize {
         self.waves.len()
     }
@@ -77,12 +106,9 @@ impl Feed {
 
     /// Hands the next wave, if any, to Trial's clients.
     pub fn send(&mut self, rig: &mut Rig<'_>) {
-        if let Some(wave) = self.waves.pop_front() {
-            match rig.plan.drive() {
-                Drive::Requests => rig.requests.queue(&wave),
-                Drive::Streams | Drive::Itself => rig.clients.feeder.send(wave.clone()),
-            }
-            self.last = wave;
+        match rig.plan.drive() {
+            Drive::Requests => rig.requests.queue(&self.take()),
+            Drive::Streams | Drive::Itself => rig.clients.feeder.send(self.take()),
         }
     }
 
@@ -103,8 +129,18 @@ impl Feed {
 
     /// Sends the next wave in a transaction, whose markers shift all later offsets.
     pub fn wave_in_transaction(&mut self, rig: &mut Rig<'_>) -> Result<(), Halt> {
-        let Some(wave) = self.waves.pop_front() else { return Ok(()) };
-        transact(rig, wave, true)
+        if self.waves.is_empty() { Ok(()) } else { transact(rig, self.take(), true) }
+    }
+
+    /// Writes records like those of the next wave in a transaction, and aborts it.
+    pub fn abort_copies(&self, rig: &mut Rig<'_>) -> Result<(), Halt> {
+        let stream = &rig.plan.inputs[self.peek()[0].input];
+        let encoders = input::Encoders::of(stream);
+        transact(
+            rig,
+            self.peek().iter().map(|it| input::to_abort(it, &stream.id, &encoders)).collect(),
+            false,
+        )
     }
 
     /// Sends all that is left, and waits until the cluster has it.
@@ -128,7 +164,7 @@ impl Feed {
     }
 }
 
-/// Writes records to the input in Trial's only transaction of the try.
+/// Writes records to the input in a transaction.
 pub(crate) fn transact(rig: &mut Rig<'_>, records: Vec<Prepared>, commits: bool) -> Result<(), Halt> {
     let reach = |rig: &mut Rig<'_>, state| {
         let is_there = |rig: &mut Rig<'_>| {
@@ -140,10 +176,15 @@ pub(crate) fn transact(rig: &mut Rig<'_>, records: Vec<Prepared>, commits: bool)
                 "the cluster did not take a transaction; check transaction.state.log.* in the scenario",
             )
         };
-        rig.wait(Patience::of(60, 10, 0), is_there)?.then_some(()).ok_or_else(failed)
+        rig.wait(Patience::of(180, 90, 0), is_there)?.then_some(()).ok_or_else(failed)
     };
 
-    rig.clients.transactor.producer.init_transactions();
+    // Earlier input must not be overtaken.
+    rig.wait(CLUSTER_PATIENCE, |rig| rig.is_fed())?;
+    rig.clients.transactor.last_offsets.clear();
+    if rig.clients.transactor.producer.transaction_state() != Some(State::Ready) {
+        rig.clients.transactor.producer.init_transactions();
+    }
     reach(rig, State::Ready)?;
     rig.clients.transactor.producer.begin_transaction();
     rig.clients.transactor.send(records);

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::IgnoredAny;
-use trial_scenarios::secret::HIDDEN;
+
 use ureq::Agent;
 use ureq::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Uri, header};
+
+use crate::secrets::with_variables;
 
 /// The real time after which a request is given up. The try has long gone on without it.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(600);
@@ -96,23 +98,9 @@ impl HttpTarget {
     }
 }
 
-/// Fills in the variables of a value such as `Bearer ${TOKEN}`, which keeps a credential out of a settings file.
 fn header((name, written): (&String, &String)) -> Result<(HeaderName, HeaderValue), String> {
     let name: HeaderName = name.trim().parse().map_err(|_| "--header needs a name, a colon and a value")?;
-    if written.contains(HIDDEN) {
-        return Err(format!("--header {name} needs its real value in place of {HIDDEN}"));
-    }
-
-    let (mut value, mut rest) = (String::new(), written.as_str());
-    while let Some((before, end)) = rest.split_once("${")
-        && let Some((variable, after)) = end.split_once('}')
-    {
-        let content = std::env::var_os(variable)
-            .ok_or_else(|| format!("{variable} is not set, and --header needs it"))?;
-        value.extend([before, &content.to_string_lossy()]);
-        rest = after;
-    }
-    let value = (value + rest)
+    let value = with_variables(written, &format!("--header {name}"))?
         .trim()
         .parse()
         .map_err(|_| format!("--header {name} has a character that HTTP does not allow"))?;

@@ -3,7 +3,8 @@
 //! A [`Subject`] describes the application, and makes the [`TestPlan`].
 //! [`test`] runs it without faults, to learn its requests and its results (`baseline`). From those it chooses the
 //! tries (`tries`), and makes each on a `rig` of its own: a `script` feeds the input and does the harm, `catch_up`
-//! waits for the results, `trial_promises` judges them, and `diagnosis` looks for the mistake.
+//! waits for the results, `trial_promises` judges them, and `diagnosis` looks for the mistake. A try with several faults
+//! is a `chain`; the search of `--for` makes up more of those.
 //!
 //! Architecture invariant: a slow machine makes a test slower, never red. Harm is read from committed records, and
 //! a deadline counts only the real time in which the application could have worked.
@@ -13,7 +14,7 @@
 //! through a fixed port.
 //!
 //! An application that waits for another service looks idle. So if it has a TCP connection to anything but
-//! the cluster, or its tries share a database, its clock runs at most 10 times as fast. If its waits do not
+//! the cluster and the proxies, or its tries share a database without a proxy, its clock runs at most 10 times as fast. If its waits do not
 //! follow the skips, the test starts again on the real clock.
 //!
 //! A test may have several *apps*, each with its instances. A try is aimed at one of them, its *target*. A *stream* is
@@ -24,6 +25,8 @@
 mod attempt;
 mod baseline;
 mod catch_up;
+mod chain;
+mod client_bugs;
 mod conduct;
 mod contrast;
 mod diagnosis;
@@ -34,6 +37,7 @@ mod http;
 mod input;
 mod mistake;
 mod obstacle;
+mod outside;
 mod plan;
 mod pool;
 mod reading;
@@ -54,6 +58,7 @@ use std::sync::atomic::AtomicBool;
 
 pub use http::HttpTarget;
 pub use obstacle::Obstacle;
+pub use outside::Outside;
 pub use plan::{App, Input, InputRecord, InputSource, Route, Selection, Sink, TestPlan, Timing};
 pub use rig::DEFAULT_CLUSTER;
 pub use secrets::{Secrets, is_plain_header};
@@ -85,6 +90,18 @@ pub enum Progress<'a> {
         done: usize,
         /// The number of all tries.
         total: Option<usize>,
+    },
+    /// A try of the search has ended.
+    Searching {
+        /// The number of its tries so far.
+        tries: u64,
+        /// The time that it has left.
+        left: std::time::Duration,
+    },
+    /// A failed chain of faults is being shortened.
+    Shrinking {
+        /// Its length so far.
+        steps: usize,
     },
 }
 

@@ -147,6 +147,14 @@ pub(crate) enum Mistake {
          done in the result's own transaction, or afterwards."
     )]
     DoneBeforeWritten,
+    #[error(
+        "It moves past an input although its write or call has failed. Retry until that succeeds, or let the process exit before \
+         it commits the offset. Check your framework's error handler too, which may give up after a few attempts."
+    )]
+    SwallowedError,
+    /// [`client_bugs`](crate::client_bugs) has the words.
+    #[error("Upgrade its client library.")]
+    ClientBug,
 }
 
 impl Mistake {

@@ -14,7 +14,7 @@ use trial_scenarios::ports::PortPlan;
 use trial_user_files::OutputFolder;
 use trial_workloads::UserSchema;
 
-use crate::HttpTarget;
+use crate::{HttpTarget, Outside};
 
 /// Everything that `trial test` was asked.
 #[derive(Clone, Debug)]
@@ -27,6 +27,10 @@ pub struct TestPlan {
     pub folder: Option<PathBuf>,
     /// A shell command that runs before each try.
     pub reset: Option<String>,
+    /// One that runs after each try.
+    pub cleanup: Option<String>,
+    /// The databases and services that get a proxy.
+    pub outside: Vec<Outside>,
     /// The tables, and then either the streams or one input of requests. An application that only produces has neither.
     pub inputs: Vec<Input>,
     /// The topics that lead from one application to another.
@@ -117,6 +121,11 @@ impl TestPlan {
         (self.apps.len() > 1).then_some(&self.apps[app].name)
     }
 
+    /// Returns the value of `--database`. It is the first of [`TestPlan::outside`].
+    pub(crate) fn database(&self) -> Option<&Outside> {
+        self.outside.first().filter(|it| it.variable.is_none())
+    }
+
     /// Returns true if `--result` needs an application under test to answer it.
     pub(crate) fn asks_application(&self) -> bool {
         let mut ports = Vec::from_iter(
@@ -141,9 +150,9 @@ impl TestPlan {
     }
 }
 
-/// Returns true if a command names a folder or a port that each try has for itself.
+/// Returns true if a command names a folder, a port or a name that each try has for itself.
 pub(crate) fn is_of_one_try(command: &str) -> bool {
-    ["{port", "{dir}", "TRIAL_DIR"].iter().any(|own| command.contains(own))
+    ["{port", "{dir}", "TRIAL_DIR", "{try}", "TRIAL_TRY"].iter().any(|own| command.contains(own))
 }
 
 /// A user's application.
@@ -233,6 +242,8 @@ pub struct Timing {
     pub min_downtime: Span,
     /// The longest downtime or pause.
     pub max_downtime: Option<Span>,
+    /// The longest stall that passes.
+    pub max_stall: Option<Span>,
 }
 
 impl Timing {
@@ -277,4 +288,6 @@ pub struct Selection {
     pub seeds: u64,
     /// Ends the test at the first failure if true.
     pub fails_fast: bool,
+    /// The real time from the start of the test until which to search.
+    pub search_for: Option<Span>,
 }

@@ -74,6 +74,20 @@ impl Reading<'_> {
         topics
     }
 
+    /// Lists the partitions of the streams, each with the position of its slowest reader and the one that is needed.
+    pub fn queues(&self, may_leave_one: bool) -> Vec<(Partition, i64, i64)> {
+        let position = |partition: &Partition| {
+            let readers = self.conducts.iter().zip(&self.commits).filter(|(it, _)| it.fetches(&partition.0));
+            let done =
+                readers.map(|(it, committed)| if it.commit().is_some() { committed } else { &it.positions });
+            done.map(|offsets| offsets.get(partition).copied().unwrap_or(0)).min().unwrap_or(0)
+        };
+        self.last_fed
+            .iter()
+            .map(|(it, last)| (it.clone(), position(it), last + i64::from(!may_leave_one)))
+            .collect()
+    }
+
     /// Lists the ids of the inputs that are not committed. If no application commits in Kafka, there are none.
     pub fn unsettled(&self, inputs: &[Entry]) -> SortedSet<String> {
         if self.conducts.iter().all(|conduct| conduct.commit().is_none()) {

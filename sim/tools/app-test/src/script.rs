@@ -8,12 +8,12 @@ use trial_serve::FaultId;
 use trial_wire::ApiKey;
 
 use crate::conduct::Conduct;
-use crate::feed::{self, CLUSTER_PATIENCE, Feed};
+use crate::feed::{CLUSTER_PATIENCE, Feed};
 use crate::obstacle::Halt;
 use crate::plan::Drive;
 use crate::rig::{Patience, Rig};
 use crate::tries::{Aim, BrokerFault, Moment, Script};
-use crate::{input, start, words};
+use crate::{chain, start, words};
 
 /// The time for an application to commit or flush. Kafka Streams does so every 30 s.
 const COMMIT: Patience = Patience::of(35, 6, 100);
@@ -54,11 +54,13 @@ pub(crate) struct Player<'r, 'a> {
 }
 
 impl Player<'_, '_> {
-    /// Returns after the fault has healed and all input is written. Returns `None` if no fault struck.
+    /// Returns once all input is written, and no fault is left that hinders the application.
+    /// Returns `None` if no fault struck.
     pub fn play(&mut self, script: &Script) -> Result<Option<Strike>, Halt> {
         let strike = match script {
             Script::Calm { is_varied } => self.calm(*is_varied).map(|()| None),
             Script::AsWritten => self.as_written(),
+            Script::Chain(steps) => chain::play(self, steps),
             Script::Kill(moment, downtime) => self.absence(moment, "kill", *downtime),
             Script::KillWhileProcessing(percents, downtime) => {
                 self.kill_while_processing(percents, *downtime)
@@ -120,7 +122,7 @@ impl Player<'_, '_> {
         while self.rig.now() < self.rig.run().planned() {
             self.rig.tick()?;
         }
-        self.rig.heal_all()?;
+        self.rig.heal_unbearable()?;
         let first =
             self.rig.run().spans.iter().find(|span| !span.had_no_effect).map(|span| Time(span.from_ns));
         let first_step = self.rig.run().scenario.admin.first().map(|step| Time::ZERO + step.get_ref().at);
@@ -129,7 +131,7 @@ impl Player<'_, '_> {
 
     /// Starts the application and lets it work through one wave of each input, so that it has offsets to go back to. The next
     /// wave is then one of the focus.
-    fn warm_up(&mut self) -> Result<(), Halt> {
+    pub fn warm_up(&mut self) -> Result<(), Halt> {
         start::start_all(self.rig, false)?;
         let topic = self.focus.or(self.usual.sources.first());
         let input = topic.and_then(|topic| self.rig.plan.input_in(topic));
@@ -187,7 +189,7 @@ impl Player<'_, '_> {
         self.rig.release_writes().map(|()| strike)
     }
 
-    fn arm(&mut self, aim: &Aim, mut fault: Json) -> Result<FaultId, Halt> {
+    pub fn arm(&mut self, aim: &Aim, mut fault: Json) -> Result<FaultId, Halt> {
         fault["when"] = aim.to_json();
         if self.rig.plan.apps.len() > 1 {
             fault["when"]["client"] = app_host(self.first_instance()).into();
@@ -265,12 +267,12 @@ impl Player<'_, '_> {
         self.wait_for_return(strike.instance).map(|()| strike)
     }
 
-    fn first_instance(&self) -> u32 {
+    pub fn first_instance(&self) -> u32 {
         self.rig.plan.instances_of(self.rig.target).start
     }
 
     /// The `INSTANCE` of one more member of the target's group.
-    fn next_number(&self) -> u32 {
+    pub fn next_number(&self) -> u32 {
         self.rig.plan.apps[self.rig.target].instances
     }
 
@@ -386,14 +388,9 @@ impl Player<'_, '_> {
     fn aborted_input(&mut self) -> Result<Option<Strike>, Halt> {
         self.warm_up()?;
         let at = self.rig.now();
-        let stream = &self.rig.plan.inputs[self.feed.peek()[0].input];
-        let encoders = input::Encoders::of(stream);
-        let records =
-            Vec::from_iter(self.feed.peek().iter().map(|it| input::to_abort(it, &stream.id, &encoders)));
-
-        self.rig
-            .event(format!("{} inputs were written in a transaction that is then aborted", records.len()));
-        feed::transact(self.rig, records, false)?;
+        let count = self.feed.peek().len();
+        self.rig.event(format!("{count} inputs were written in a transaction that is then aborted"));
+        self.feed.abort_copies(self.rig)?;
         Ok(Some(Strike { at, ..self.struck(0) }))
     }
 

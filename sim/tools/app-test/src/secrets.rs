@@ -23,6 +23,24 @@ pub fn is_plain_header(name: &str) -> bool {
         .contains(&&*name.trim().to_ascii_lowercase())
 }
 
+/// Fills in the variables of a value such as `Bearer ${TOKEN}`, which keeps a credential out of a settings file.
+pub(crate) fn with_variables(written: &str, flag: &str) -> Result<String, String> {
+    if written.contains(HIDDEN) {
+        return Err(format!("{flag} needs its real value in place of {HIDDEN}"));
+    }
+
+    let (mut value, mut rest) = (String::new(), written);
+    while let Some((before, end)) = rest.split_once("${")
+        && let Some((variable, after)) = end.split_once('}')
+    {
+        let content = std::env::var_os(variable)
+            .ok_or_else(|| format!("{variable} is not set, and {flag} needs it"))?;
+        value.extend([before, &content.to_string_lossy()]);
+        rest = after;
+    }
+    Ok(value + rest)
+}
+
 /// Hides all that looks like a secret, and the secrets that the application was given wherever they turn up.
 pub struct Secrets {
     mask: Mask,
@@ -42,7 +60,11 @@ impl Secrets {
         // The shell's folders only look like passwords.
         let inherited = std::env::vars_os().filter(|(name, _)| name != "PWD" && name != "OLDPWD");
         words.extend(inherited.map(|(name, value)| format!("{}={}", name.display(), value.display())));
-        words.extend(plan.reset.iter().chain(&plan.sink.command).cloned());
+        words.extend(plan.reset.iter().chain(&plan.cleanup).chain(&plan.sink.command).cloned());
+        for outside in &plan.outside {
+            words.push(outside.url.clone());
+            words.extend(outside.password.iter().map(|password| format!("password={password}")));
+        }
         match plan.inputs.last().map(|input| &input.route) {
             Some(Route::Command(script)) => words.push(script.clone()),
             Some(Route::Http(target)) => {

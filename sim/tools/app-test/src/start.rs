@@ -19,6 +19,18 @@ const TABLES_FLUSHED: Patience = Patience::of(35, 35, 50);
 
 /// Starts all instances, and waits until they are ready for input. If `is_renumbered`, the members of a group count from 1.
 pub(crate) fn start_all(rig: &mut Rig<'_>, is_renumbered: bool) -> Result<(), Halt> {
+    let (plan, began) = (rig.plan, rig.mark());
+    start_instances(rig, is_renumbered)?;
+    for (index, app) in plan.apps.iter().enumerate() {
+        app.reads.iter().try_for_each(|topic| wait_for_reading(rig, index, topic))?;
+    }
+    wait_for_tables(rig)?;
+    rig.seen.start_took = rig.mark().fair - began.fair;
+    Ok(())
+}
+
+/// Starts all instances, and waits only until they are up.
+pub(crate) fn start_instances(rig: &mut Rig<'_>, is_renumbered: bool) -> Result<(), Halt> {
     if rig.rows().is_ok_and(|rows| !rows.is_empty()) {
         return Err(Halt::because(
             "the command of --result prints rows before the application has run; empty the database with --reset \
@@ -26,7 +38,7 @@ pub(crate) fn start_all(rig: &mut Rig<'_>, is_renumbered: bool) -> Result<(), Ha
         ));
     }
 
-    let (plan, began) = (rig.plan, rig.mark());
+    let plan = rig.plan;
     // The others may call a mock at once.
     for are_mocks in [true, false] {
         let apps = (0..plan.apps.len()).filter(|app| plan.apps[*app].is_mock == are_mocks);
@@ -41,11 +53,6 @@ pub(crate) fn start_all(rig: &mut Rig<'_>, is_renumbered: bool) -> Result<(), Ha
             .try_for_each(|instance| wait_until_ready(rig, instance))?;
     }
 
-    for (index, app) in plan.apps.iter().enumerate() {
-        app.reads.iter().try_for_each(|topic| wait_for_reading(rig, index, topic))?;
-    }
-    wait_for_tables(rig)?;
-    rig.seen.start_took = rig.mark().fair - began.fair;
     Ok(())
 }
 

@@ -1,7 +1,8 @@
 //! Sums the tries up in a verdict that claims only what they have shown.
 
+use trial_process::WriteKind;
 use trial_promises::{Comparison, Expected, Promise};
-use trial_reports::app::{SCHEMA, TestRecord, TestVerdict, TryOutcome, TryRecord};
+use trial_reports::app::{SCHEMA, SearchRecord, TestRecord, TestVerdict, TryOutcome, TryRecord};
 use trial_reports::{Reservation, ReservationKind};
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
@@ -27,6 +28,9 @@ pub(crate) struct Coverage<'a> {
     pub blocked: Option<String>,
     /// False if the user stopped it.
     pub is_whole: bool,
+    /// True for each kind of write whose service failed in some try.
+    pub has_failed: [bool; 3],
+    pub search: Option<SearchRecord>,
 }
 
 /// `coverage` is `None` if the sweep was stopped during the runs without faults.
@@ -37,10 +41,11 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
     let missed = Vec::from_iter(tries.iter().filter(|it| it.outcome == TryOutcome::Missed));
     let is_stopped = coverage.as_ref().is_none_or(|coverage| !coverage.is_whole);
 
-    let failed = tries.iter().enumerate().filter(|(_, it)| it.outcome.is_failure());
-    let leading = failed
-        .min_by_key(|(_, it)| (it.outcome != TryOutcome::Harmed, it.fault_ns.is_some(), it.fix.is_none()));
-    if let Some((index, it)) = leading {
+    record.longest_stall_ns = tries.iter().map(|it| it.longest_stall_ns).max().unwrap_or(0);
+    record.search = coverage.as_ref().and_then(|coverage| coverage.search.clone());
+
+    if let Some(index) = leading(&tries) {
+        let it = &tries[index];
         record.verdict = TestVerdict::Fail;
         record.leading = Some(index);
         record.why.clone_from(&it.why);
@@ -67,9 +72,20 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
     if let Some(coverage) = coverage {
         record.reservations = reservations(plan, coverage.baseline, &tries);
         record.checked = checked(plan, coverage.baseline, &tries);
-        record.not_checked = [limits(plan, coverage.baseline), gaps(&coverage, &tries)].concat();
+        record.not_checked =
+            [limits(plan, coverage.baseline), never_failed(plan, &coverage), gaps(&coverage, &tries)]
+                .concat();
+        note_search(&mut record);
     }
     TestRecord { tries, ..record }
+}
+
+/// Returns the index of the most telling failed try.
+pub(crate) fn leading(tries: &[TryRecord]) -> Option<usize> {
+    let rank = |it: &TryRecord| (it.outcome != TryOutcome::Harmed, it.fault_ns.is_some(), it.fix.is_none());
+    (0..tries.len())
+        .filter(|index| tries[*index].outcome.is_failure())
+        .min_by_key(|index| rank(&tries[*index]))
 }
 
 pub(crate) fn describe(oddity: Oddity) -> &'static str {
@@ -80,10 +96,51 @@ pub(crate) fn describe(oddity: Oddity) -> &'static str {
         Oddity::StartsSlowly => {
             "the application is slow to start, or has the wrong address; Trial keeps waiting until --start-timeout"
         }
+        Oddity::CleanupFails => "the command of --cleanup failed, so something of a try may be left",
         Oddity::Floods => {
             "the application floods its output, which slows the test; Trial keeps only the last lines"
         }
     }
+}
+
+fn note_search(record: &mut TestRecord) {
+    let Some(SearchRecord { tries, rounds, unconfirmed }) = &record.search else { return };
+    if *tries == 0 {
+        record.reservations.push(
+            ReservationKind::FaultSkipped
+                .because("the default tries left no time for a search; raise --for".to_owned()),
+        );
+    } else {
+        record
+            .checked
+            .push(format!("the same in a search, with {} of combined faults", counted(*rounds, "round")));
+    }
+    record.not_checked.extend(
+        unconfirmed.iter().take(3).map(|flags| format!("a try that stalled or broke off only once: {flags}")),
+    );
+}
+
+/// Names the kinds of service that the application uses, and whose errors it never had to handle.
+fn never_failed(plan: &TestPlan, coverage: &Coverage<'_>) -> Vec<String> {
+    let Baseline { writes, proxied, has_other_peers, .. } = coverage.baseline;
+    let is_proxied = |kind| proxied.iter().any(|kinds| kinds.contains(&kind));
+    let is_seen =
+        |kind| is_proxied(kind) || plan.apps.iter().zip(writes).any(|(app, it)| !app.is_mock && it.has(kind));
+    // Without a proxy, Trial sees no write of a Go program.
+    let has_unknown_peer = *has_other_peers && !is_seen(WriteKind::Http) && !is_seen(WriteKind::File);
+
+    let kinds = [
+        (WriteKind::Database, "its database, which never failed", " (--database, for PostgreSQL and MySQL)"),
+        (WriteKind::Http, "the HTTP service that it calls, which never failed", " (--proxy)"),
+    ];
+    let is_spared = |kind| {
+        !coverage.has_failed[kind as usize]
+            && (is_seen(kind) || (kind == WriteKind::Database && has_unknown_peer))
+    };
+    let spared = kinds.into_iter().filter(|(kind, ..)| is_spared(*kind));
+    spared
+        .map(|(kind, what, flag)| format!("errors of {what}{}", if is_proxied(kind) { "" } else { flag }))
+        .collect()
 }
 
 fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<String> {
@@ -167,6 +224,13 @@ fn reservations(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Ve
             quoted(dead_ends)
         )));
     }
+    for flag in &baseline.bypassed {
+        all.push(
+            ReservationKind::FaultMissed
+                .because(format!("some connections go around the proxy of {flag}, so they never failed")),
+        );
+    }
+
     if !baseline.unfinished.is_empty() {
         all.push(ReservationKind::NotJudged.because(format!(
             "the application never committed the last records of {}; if it only delays them, raise --max-delay",
@@ -268,7 +332,7 @@ fn limits_of_faults(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
     }));
     if (0..plan.apps.len()).any(|app| baseline.misses_writes(plan, app)) {
         limits.push(
-            "the gaps between its writes outside Kafka: Trial cannot see those, as in a Go program"
+            "the gaps between its writes outside Kafka: Trial cannot see those, as in a Go program without --database"
                 .to_owned(),
         );
     }

@@ -65,6 +65,7 @@ fn fault(script: &Script, who: &str, place: Option<&str>) -> String {
             "the transaction's coordinator was killed".to_owned()
         }
         Script::RollingRestart => "the brokers were restarted one by one".to_owned(),
+        Script::Chain(chain) => chain.words(who),
         Script::AsWritten => "the scenario's own faults struck".to_owned(),
     }
 }
@@ -107,6 +108,14 @@ pub(crate) fn at_write(aim: WriteAim, place: Option<&str>) -> String {
     };
     let place = place.map(|place| format!(" ({place})")).unwrap_or_default();
     format!("just {} write {} of a batch to {to}{place}", side(aim.is_after), aim.nth)
+}
+
+pub(crate) fn service(kind: WriteKind) -> &'static str {
+    if kind == WriteKind::Http { "the HTTP service" } else { "the database" }
+}
+
+pub(crate) fn healed(fault: &str) -> String {
+    format!("Trial healed \"{fault}\", because no application could be sure to finish under it")
 }
 
 fn at(aim: &Aim) -> String {

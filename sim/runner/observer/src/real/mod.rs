@@ -1,6 +1,6 @@
 //! Tells the judges what surveys, responses and segment files show of real servers.
 
-mod settings;
+pub(crate) mod settings;
 
 use trial_checkers::{Retention, StoredReplica};
 use trial_node::{

@@ -23,7 +23,7 @@ pub(super) fn retention(scenario: &Scenario, topic: &str) -> Retention {
 }
 
 /// The `min.insync.replicas` that the topic starts with.
-pub(super) fn min_isr(scenario: &Scenario, topic: &str) -> Option<String> {
+pub fn min_isr(scenario: &Scenario, topic: &str) -> Option<String> {
     values(scenario, topic, "min.insync.replicas", "min.insync.replicas").into_iter().next()
 }
 

@@ -167,6 +167,7 @@ fn read_all(rig: &mut Rig<'_>) -> Result<Caught, Halt> {
     for (instance, _) in rig.live_instances() {
         rig.discard(instance)?;
     }
+    rig.heal_all()?;
     rig.clients.reader =
         Reader::new(rig.run(), rig.plan, rig.plan.sink.topics.iter().chain(rig.plan.streams()));
 

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
+use trial_client::admin::{Admin, AdminCall, AdminConfig};
 use trial_client::consumer::{Consumer, ConsumerConfig};
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Now, Request};
@@ -22,6 +23,9 @@ use crate::TestPlan;
 use crate::conduct::Offsets;
 use crate::encoding::stamp;
 use crate::input::Prepared;
+
+pub(super) const FEEDER_ID: &str = "trial-input";
+pub(super) const READER_ID: &str = "trial-reader";
 
 /// Writes records to the streams and the tables.
 pub(crate) struct Feeder {
@@ -61,6 +65,8 @@ pub(crate) struct OwnClients {
     /// A second feeder, which uses transactions.
     pub transactor: Feeder,
     pub reader: Reader,
+    /// Made for the first call, which most tries never make.
+    pub admin: Option<Admin>,
     /// See [`RegistryConfig::any_then_each`]. Empty if the cluster has no registry.
     pub registries: Vec<RegistryClient>,
     host: HostCore,
@@ -84,7 +90,7 @@ impl Feeder {
             [("linger.ms", "0"), ("delivery.timeout.ms", "86400000"), ("request.timeout.ms", "5000")];
         let config = ProducerConfig::from_properties(&properties(&[&patient, more].concat()));
         let producer =
-            config.and_then(|config| Producer::new(config, StrBytes::from("trial-input"), bootstrap(run)));
+            config.and_then(|config| Producer::new(config, StrBytes::from(FEEDER_ID), bootstrap(run)));
         Feeder {
             producer: producer.expect("the config is valid"),
             topics: plan.inputs.iter().filter_map(|input| input.topic().cloned()).collect(),
@@ -159,7 +165,7 @@ impl Reader {
             ("request.timeout.ms", "5000"),
         ]));
         let consumer =
-            config.and_then(|config| Consumer::new(config, StrBytes::from("trial-reader"), bootstrap(run)));
+            config.and_then(|config| Consumer::new(config, StrBytes::from(READER_ID), bootstrap(run)));
         Reader {
             consumer: consumer.expect("the config is valid"),
             kept: topics.map(|topic| (topic.clone(), id_in(topic))).collect(),
@@ -241,12 +247,24 @@ impl OwnClients {
         let configs = ports.into_iter().flat_map(RegistryConfig::any_then_each);
         OwnClients {
             feeder: Feeder::new(run, plan, &[]),
-            transactor: Feeder::new(run, plan, &[("transactional.id", "trial-input")]),
+            transactor: Feeder::new(run, plan, &[("transactional.id", FEEDER_ID)]),
             reader: Reader::new(run, plan, plan.sink.topics.iter()),
+            admin: None,
             registries: configs.map(RegistryClient::new).collect(),
             host: HostCore::new(0, "trial".to_owned(), Vec::new(), wall_start_ms),
             conns: SortedMap::new(),
         }
+    }
+
+    /// Begins a call, whose answer comes to [`OwnClients::admin`].
+    pub(super) fn call(&mut self, tap: &Tap, call: AdminCall) {
+        let new = || {
+            let patient = properties(&[("default.api.timeout.ms", "600000"), ("request.timeout.ms", "5000")]);
+            let admin = AdminConfig::from_properties(&patient)
+                .and_then(|config| Admin::new(config, StrBytes::from("trial-admin"), bootstrap(tap.run())));
+            admin.expect("the config is valid")
+        };
+        self.admin.get_or_insert_with(new).call(self.host.clock.now(tap.now()), call);
     }
 
     /// Handles what has arrived, and sends what is due. Returns true if there was anything to send.
@@ -264,10 +282,13 @@ impl OwnClients {
                 producer.handle(now, input, io);
             } else if self.reader.consumer.owns(conn) {
                 self.reader.consumer.handle(now, input, io);
+            } else if let Some(admin) = self.admin.as_mut().filter(|admin| admin.owns(conn)) {
+                admin.handle(now, input, io);
             } else if let Some(registry) = self.registries.iter_mut().find(|registry| registry.owns(conn)) {
                 registry.offer(now, input, io);
             }
         }
+        self.admin.iter_mut().for_each(|admin| admin.poll(now, io));
         self.feeder.step(now, io);
         self.transactor.step(now, io);
         self.reader.step(now, &mut self.registries, io);

@@ -12,7 +12,9 @@ use trial_scenarios::app_host;
 use trial_serve::ControlCommand;
 
 use super::access::Access;
+use super::launch::Surroundings;
 use super::pace::{Activity, Mark, Patience, Skipping};
+use super::proxies::ServiceProxy;
 use super::{Oddity, Rig, writes};
 use crate::conduct::LONG_ABSENCE_MIN;
 use crate::obstacle::Halt;
@@ -36,6 +38,7 @@ pub(super) struct Instance {
     /// The value of `INSTANCE`.
     pub number: u32,
     pub access: Access,
+    pub proxies: Vec<ServiceProxy>,
     /// The port on which it may listen.
     pub port: u16,
     pub tmp: PathBuf,
@@ -184,7 +187,9 @@ impl Rig<'_> {
             if self.baseline.is_none() && running.peers_read.elapsed() >= READ_INTERVAL {
                 running.peers_read = Instant::now();
                 let is_foreign = |port: &u16| !self.ports.contains(port) && !self.app_ports.contains(port);
-                self.seen.has_other_peers |= running.process.new_peer_ports().iter().any(is_foreign);
+                let peers = running.process.new_peer_ports();
+                self.seen.has_other_peers |= peers.iter().any(is_foreign);
+                self.seen.peer_ports.extend(peers);
             }
             let terminated = running.terminated.filter(|_| !running.is_paused);
             self.keep_lines(instance, lines);
@@ -234,7 +239,8 @@ impl Rig<'_> {
         if slot.running.is_some() {
             return Ok(());
         }
-        let mut launch = self.surroundings(instance).instance(slot.number, &slot.tmp);
+        let mut launch =
+            Surroundings { is_proxied: true, ..self.surroundings(instance) }.instance(slot.number, &slot.tmp);
         let writes = match self.watches_writes {
             true => {
                 WriteWatch::attach(&mut launch, self.scratch.path(), &self.ports).map_err(writes::unusable)?
@@ -308,6 +314,10 @@ impl Rig<'_> {
             for line in lines.iter().filter(|line| line.is_whole) {
                 self.seen.reports.read(&line.text, self.instances[instance as usize].start);
             }
+        }
+
+        if let Some(reaction) = self.cluster.reactions.last_mut() {
+            lines.iter().take(LINES_KEPT).for_each(|line| reaction.line(&line.text));
         }
 
         let at_ns = self.now().0;

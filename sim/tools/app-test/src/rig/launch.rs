@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use trial_process::{Exit, Launch, run_to_end};
 use trial_promises::Entry;
+use trial_proxy::Address;
 use trial_reports::app::OutputLine;
 
 use super::access::Access;
+use super::proxies::ServiceProxy;
 use crate::obstacle::Obstacle;
 use crate::plan::is_of_one_try;
 use crate::{App, TestPlan};
@@ -28,6 +30,11 @@ pub(super) struct Surroundings<'a> {
     /// The folder that is the application's to use.
     pub dir: &'a Path,
     pub access: &'a Access,
+    pub proxies: &'a [ServiceProxy],
+    /// A name that no other try has, and that SQL takes without quotes.
+    pub name: &'a str,
+    /// True for the application. Trial's commands reach the databases directly, so that no fault hits them.
+    pub is_proxied: bool,
 }
 
 impl Surroundings<'_> {
@@ -61,6 +68,10 @@ impl Surroundings<'_> {
 
     pub fn reset(&self) -> Result<(), Obstacle> {
         self.plan.reset.as_ref().map_or(Ok(()), |command| self.shell("--reset", command).map(drop))
+    }
+
+    pub fn clean_up(&self) -> Result<(), Obstacle> {
+        self.plan.cleanup.as_ref().map_or(Ok(()), |command| self.shell("--cleanup", command).map(drop))
     }
 
     /// Lists the rows that `--result` prints, if there is such a command.
@@ -102,11 +113,24 @@ impl Surroundings<'_> {
 
     fn fill(&self, text: &str) -> String {
         let registry = self.access.services.iter().find(|(service, _)| service.name == "registry");
-        let text = text.replace("{bootstrap}", &self.access.bootstrap);
+        let mut text = text.replace("{bootstrap}", &self.access.bootstrap);
+        if let Some(address) = self.plan.database().and(self.addresses().next()) {
+            for part in ["host", "port", "name", "user", "password"] {
+                text = text.replace(&format!("{{database:{part}}}"), &address.part(part).unwrap_or_default());
+            }
+            text = text.replace("{database}", &address.url());
+        }
+
         self.fill_places(&text.replace("{registry}", registry.map_or("{registry}", |(_, urls)| urls)))
     }
 
-    fn fill_places(&self, text: &str) -> String {
+    fn addresses(&self) -> impl Iterator<Item = Address> {
+        self.proxies
+            .iter()
+            .map(|it| if self.is_proxied { it.address.through(it.proxy.port()) } else { it.address.clone() })
+    }
+
+    pub fn fill_places(&self, text: &str) -> String {
         let mut text = text.to_owned();
         // A test that needs no ports may have a script with a variable of that name.
         if self.app.listens || self.app.takes_requests || self.plan.apps.len() > 1 {
@@ -115,7 +139,7 @@ impl Surroundings<'_> {
                 text = text.replace(&format!("{{port:{}}}", app.name), &port.to_string());
             }
         }
-        text.replace("{dir}", &self.dir.to_string_lossy())
+        text.replace("{try}", self.name).replace("{dir}", &self.dir.to_string_lossy())
     }
 
     fn shell(&self, flag: &str, command: &str) -> Result<String, Obstacle> {
@@ -134,6 +158,12 @@ impl Surroundings<'_> {
         let names = ["KAFKA_BOOTSTRAP_SERVERS", "SPRING_KAFKA_BOOTSTRAP_SERVERS"];
         let mut env = Vec::from(names.map(|name| (name.into(), (&self.access.bootstrap).into())));
         env.push(("TRIAL_DIR".into(), self.dir.into()));
+        env.push(("TRIAL_TRY".into(), self.name.into()));
+        for (outside, address) in self.plan.outside.iter().zip(self.addresses()) {
+            env.extend(
+                outside.variables(&address).into_iter().map(|(name, value)| (name.into(), value.into())),
+            );
+        }
         for (service, urls) in &self.access.services {
             env.push((service.port.variable.into(), urls.into()));
         }
@@ -143,5 +173,8 @@ impl Surroundings<'_> {
 
 /// Returns true if the plan's commands show that two tries would use the same database.
 pub(crate) fn shares_state(plan: &TestPlan) -> bool {
-    plan.sink.command.iter().chain(&plan.reset).any(|command| !is_of_one_try(command))
+    match plan.database() {
+        Some(database) => !is_of_one_try(&database.url),
+        None => plan.sink.command.iter().chain(&plan.reset).any(|command| !is_of_one_try(command)),
+    }
 }

@@ -7,17 +7,22 @@ mod clients;
 mod instances;
 mod launch;
 mod offsets;
+mod operator;
 mod pace;
 mod ports;
+mod proxies;
+mod reaction;
 mod readiness;
 mod reports;
 mod requests;
 mod schemas;
 mod setup;
+mod stalls;
 mod tap;
 mod traffic;
 mod writes;
 
+use std::hash::{BuildHasher, RandomState};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,7 +30,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tempfile::TempDir;
 use trial_node::{Span, Time};
-use trial_process::{Exit, SharedClock};
+use trial_process::{Exit, SharedClock, WriteKind};
 use trial_promises::Entry;
 use trial_reports::RunRecord;
 use trial_reports::app::{OutputLine, RequestRecord, TryEvent};
@@ -39,6 +44,7 @@ use trial_world::{Engine, HostState};
 pub(crate) use clients::{OwnClients, Reader};
 pub(crate) use launch::shares_state;
 pub(crate) use pace::{Clock, Mark, Patience};
+pub(crate) use reaction::Reaction;
 pub use setup::DEFAULT_CLUSTER;
 pub(crate) use setup::{ClusterSetup, partitions};
 
@@ -48,6 +54,7 @@ use self::launch::Surroundings;
 use self::pace::{Activity, Pace, Skipping, TICK};
 use self::reports::Reports;
 use self::requests::Requests;
+use self::stalls::Stalls;
 use self::tap::Tap;
 use crate::baseline::Baseline;
 use crate::conduct::{Conduct, Offsets};
@@ -67,6 +74,7 @@ pub(crate) enum Oddity {
     IgnoresSigterm,
     Floods,
     StartsSlowly,
+    CleanupFails,
 }
 
 /// The flags that end all tries of a sweep.
@@ -124,6 +132,20 @@ pub(crate) struct Seen {
     pub lacks_spare: bool,
     /// True if a process was seen with a TCP connection to anything but the cluster.
     pub has_other_peers: bool,
+    /// The ports of all connections. Only the first run has them.
+    pub peer_ports: SortedSet<u16>,
+    /// True for each kind of write whose service a proxy made fail.
+    pub has_failed: [bool; 3],
+    /// See [`stalls`].
+    pub longest_stall: Span,
+    /// The faults without an end that Trial had to heal, in words.
+    pub healed: Vec<String>,
+    /// One for each round of a chain that was played.
+    pub reactions: Vec<Reaction>,
+    /// The number of those that were not.
+    pub rounds_left: usize,
+    /// The reason why a process does not follow the skipped clock.
+    pub why_real_clock: Option<&'static str>,
     /// The number of looks at which an instance was computing.
     pub busy_looks: u64,
     pub oddities: SortedSet<Oddity>,
@@ -158,7 +180,13 @@ pub(crate) struct Rig<'a> {
     /// Watches the writes of new processes, which costs a system call for each.
     pub watches_writes: bool,
     oversight: Oversight<'a>,
-    /// The cluster's ports.
+    stalls: Stalls,
+    is_throttled: bool,
+    /// The kinds of service that refuse connections.
+    down: Vec<WriteKind>,
+    /// The value of `{try}`.
+    name: String,
+    /// The ports of the cluster and of the proxies.
     ports: Vec<u16>,
     /// Those of the instances. Trial sees a process there at work, so a call needs no slower clock.
     app_ports: Vec<u16>,
@@ -174,7 +202,7 @@ pub(crate) struct Rig<'a> {
 }
 
 impl<'a> Rig<'a> {
-    /// Starts a cluster and runs `--reset`. The recording goes to `session`, or is thrown away.
+    /// Starts a cluster and the proxies. The recording goes to `session`, or is thrown away.
     pub fn new(
         plan: &'a TestPlan,
         setup: ClusterSetup<'a>,
@@ -215,6 +243,7 @@ impl<'a> Rig<'a> {
             instances.push(Instance {
                 number,
                 access,
+                proxies: Vec::new(),
                 port: ports::choose(plan, &plan.apps[cluster.apps[number as usize]])?,
                 tmp,
                 is_wanted: false,
@@ -235,7 +264,8 @@ impl<'a> Rig<'a> {
             requests: Requests::default(),
             table_ends,
             seen: Seen {
-                has_other_peers: shares_state(plan) || setup.baseline.is_some_and(|it| it.has_other_peers),
+                has_other_peers: (shares_state(plan) && plan.outside.is_empty())
+                    || setup.baseline.is_some_and(|it| it.has_other_peers),
                 writes: vec![[0; 3]; plan.apps.len()],
                 ..Seen::default()
             },
@@ -244,6 +274,10 @@ impl<'a> Rig<'a> {
             watches_writes: setup.baseline.is_none(),
             oversight,
             ports,
+            stalls: Stalls::default(),
+            is_throttled: false,
+            down: Vec::new(),
+            name: format!("trial_{:012x}", RandomState::new().hash_one(scratch.path()) >> 16),
             pace: Pace::new(shared, plan.speed, cluster.now()),
             cluster,
             real,
@@ -253,8 +287,31 @@ impl<'a> Rig<'a> {
             scratch,
         };
         rig.pace.shift_application(setup.clock_shift);
-        rig.surroundings(0).reset()?;
+        rig.open_proxies()?;
         Ok(rig)
+    }
+
+    /// Runs `--reset`, then `work`, and then `--cleanup`, however the first two end.
+    pub fn with_fixtures<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, Halt>) -> Result<T, Halt> {
+        let result = self.surroundings(0).reset().map_err(Halt::Blocked).and_then(|()| work(self));
+        if self.plan.cleanup.is_none() {
+            return result;
+        }
+
+        // A database cannot be dropped while it has connections.
+        for instance in &mut self.instances {
+            instance.running.iter_mut().for_each(|running| running.process.kill());
+            instance.proxies.iter().for_each(|it| it.proxy.set_down(true));
+        }
+        if let Err(obstacle) = self.surroundings(0).clean_up() {
+            (self.oversight.notice)(Oddity::CleanupFails, &obstacle.output);
+        }
+        result
+    }
+
+    /// Begins to note what the application does in the next round of a chain.
+    pub fn begin_reaction(&mut self) {
+        self.cluster.reactions.push(Reaction::default());
     }
 
     pub fn run(&self) -> &Run {
@@ -381,8 +438,9 @@ impl<'a> Rig<'a> {
 
         let is_absent = self.look()?;
         self.step_requests();
+        self.measure_stalls();
         // A scenario's faults have fixed times, so its clock waits for the first request, however late that is.
-        if self.seen.follows_clock().is_none() && self.plan.real.is_none() {
+        if self.seen.starts > 0 && self.seen.follows_clock().is_none() && self.plan.real.is_none() {
             self.pace.hold_at(self.now());
         }
         self.advance(self.pace.now())?;
@@ -410,6 +468,7 @@ impl<'a> Rig<'a> {
         self.command(&ControlCommand::CancelManualFaults)?;
 
         self.seen.requests = self.cluster.traffic.requests;
+        self.seen.reactions = self.cluster.reactions;
         let (served, journal) = self.cluster.cluster.end();
         let record = served.run.finish(&mut |_| ()).map_err(Halt::because)?.record;
         // Real brokers give no trace hash.
@@ -430,6 +489,7 @@ impl<'a> Rig<'a> {
         }
 
         self.supervise()?;
+        let of_proxies = self.look_at_proxies()?;
         let (activity, skipping) = self.activity();
         self.seen.busy_looks += u64::from(matches!(activity, Activity::Busy(_)));
         if self.plan.real.is_some() && activity == Activity::Absent {
@@ -437,7 +497,7 @@ impl<'a> Rig<'a> {
             self.pace.look(Activity::Idle, Skipping::None);
             return Ok(false);
         }
-        self.pace.look(activity, skipping);
+        self.pace.look(activity, skipping.min(of_proxies));
         Ok(activity == Activity::Absent)
     }
 
@@ -520,6 +580,9 @@ impl<'a> Rig<'a> {
                 .collect(),
             dir: &self.dir,
             access: &self.instances[instance as usize].access,
+            proxies: &self.instances[instance as usize].proxies,
+            name: &self.name,
+            is_proxied: false,
         }
     }
 }

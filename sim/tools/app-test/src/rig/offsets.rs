@@ -4,6 +4,7 @@ use trial_node::TopicPartition;
 
 use super::{Rig, partitions};
 use crate::conduct::{Conduct, Offsets};
+use crate::input::Prepared;
 use crate::reading::{self, Reading};
 
 impl Rig<'_> {
@@ -22,6 +23,15 @@ impl Rig<'_> {
     /// Answers [`Reading::has_fetched_all`] without the cost of looking up commits, for waits that ask at every tick.
     pub fn has_fetched_all(&self) -> bool {
         self.is_fed() && reading::has_fetched(self.conducts(), &self.clients.feeder.last_offsets)
+    }
+
+    /// Returns true if the partitions of a wave are committed to their ends.
+    pub fn has_committed(&self, wave: &[Prepared]) -> bool {
+        let queues = self.reading().queues(self.baseline.is_some_and(|it| it.commits_one_short));
+        let mut behind = queues.iter().filter(|(_, position, end)| position < end);
+        behind.all(|((topic, partition), ..)| {
+            wave.iter().all(|it| it.partition != *partition || self.plan.input_in(topic) != Some(it.input))
+        })
     }
 
     /// A share group has an offset from the moment at which it starts in a partition.

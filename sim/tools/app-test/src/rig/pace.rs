@@ -108,6 +108,8 @@ pub(super) struct Pace {
     not_spinning: Instant,
     next_skip: Span,
     pub fair: Duration,
+    /// The simulated time in which a running application has waited or spun. A slow machine adds nothing to it.
+    pub waited: Span,
 }
 
 impl Pace {
@@ -122,6 +124,7 @@ impl Pace {
             not_spinning: now,
             next_skip: SKIP_MIN,
             fair: Duration::ZERO,
+            waited: Span::ZERO,
         }
     }
 
@@ -160,8 +163,9 @@ impl Pace {
             self.not_spinning = self.looked;
         }
 
+        let (base, fair) = (self.base, self.fair);
         match activity {
-            Activity::Absent => self.skip(SKIP_UNWATCHED),
+            Activity::Absent => return self.skip(SKIP_UNWATCHED),
             Activity::Idle => {
                 // Trial itself may have waited for a core, and cannot tell what the application did meanwhile.
                 self.fair += passed.min(TICK * 25);
@@ -178,6 +182,7 @@ impl Pace {
                 }
             }
         }
+        self.waited = self.waited + self.base.since(base) + span(self.fair - fair);
     }
 
     fn skip(&mut self, by: Span) {

@@ -73,6 +73,9 @@ impl Rig<'_> {
         if running.follows_clock.is_none() {
             let follows = self.pace.shared.is_some() && running.process.follows_clock();
             running.follows_clock = Some(follows);
+            if !follows {
+                self.seen.why_real_clock = running.process.why_real_clock();
+            }
             self.seen.come_up.insert(instance, follows);
         }
     }

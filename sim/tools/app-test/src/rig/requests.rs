@@ -63,6 +63,10 @@ impl Requests {
         self.unsent.is_empty() && self.rest.is_none()
     }
 
+    pub(super) fn is_pausing(&self) -> bool {
+        self.rest.is_some() && self.open.is_empty()
+    }
+
     /// Excuses the failures so far, which a fault may have caused.
     pub fn forget_failures(&mut self) {
         self.failures = 0;

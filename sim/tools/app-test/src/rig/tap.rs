@@ -11,7 +11,9 @@ use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::{MessageError, request_api};
 use trial_workloads::conn_of;
 
+use super::Reaction;
 use super::traffic::Traffic;
+use crate::client_bugs::Library;
 use crate::conduct::Conduct;
 use crate::{TestPlan, words};
 
@@ -34,6 +36,8 @@ pub(super) struct Tap {
     /// The application of each instance.
     pub apps: Vec<usize>,
     pub traffic: Traffic,
+    /// One for each round of a chain so far.
+    pub reactions: Vec<Reaction>,
     /// The inputs for Trial's own clients.
     pub own_arrivals: Vec<Input>,
     /// The instances that have sent a request since this was last emptied.
@@ -53,6 +57,7 @@ impl Tap {
             conducts: vec![Conduct::new(plan); plan.apps.len()],
             apps,
             traffic: Traffic::new(hosts),
+            reactions: Vec::new(),
             own_arrivals: Vec::new(),
             senders: Vec::new(),
             has_worked: false,
@@ -73,6 +78,10 @@ impl ServedCluster for Tap {
             self.has_worked |= !IDLE_APIS.contains(&request_api(&request.body));
             let conduct = &mut self.conducts[self.apps[instance as usize]];
             conduct.request(&request.body, request.api_version);
+            conduct.library = conduct.library.or_else(|| Library::of(&request));
+            if let Some(reaction) = self.reactions.last_mut() {
+                reaction.request(request_api(&request.body));
+            }
             self.traffic.request(self.cluster.now(), instance, conn, &request, conduct);
         }
         self.cluster.request(conn, request, frame)
@@ -100,6 +109,9 @@ impl ServedCluster for Tap {
                 {
                     let conduct = &mut self.conducts[self.apps[instance as usize]];
                     self.traffic.response(self.cluster.now(), instance, *conn, response, conduct);
+                    if let Some(reaction) = self.reactions.last_mut() {
+                        reaction.response(&response.body);
+                    }
                     conduct.response(&response.body)
                 }
                 other => matches!(other, Input::HttpResponse { .. }),

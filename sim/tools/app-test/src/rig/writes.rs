@@ -1,6 +1,7 @@
 //! Counts the application's writes to databases, files and HTTP services, and holds it at one of them.
 
-use trial_process::{WriteAim, WriteWatch};
+use trial_process::{WriteAim, WriteKind, WriteWatch};
+use trial_proxy::{Action, Trap};
 
 use super::Rig;
 use crate::obstacle::Halt;
@@ -9,7 +10,14 @@ impl Rig<'_> {
     /// Notes the writes of the running processes in [`Seen::writes`](super::Seen::writes).
     pub fn count_writes(&mut self) {
         for app in 0..self.plan.apps.len() {
-            let all = Vec::from_iter(self.watches(app).map(|(_, watch)| watch.counts()));
+            let mut all = Vec::from_iter(self.watches(app).map(|(_, watch)| watch.counts()));
+            for (_, service) in self.proxies(app) {
+                all.push(
+                    WriteKind::ALL
+                        .map(|kind| if kind == service.kind() { service.proxy.commits() } else { 0 }),
+                );
+            }
+
             for (kind, count) in self.seen.writes[app].iter_mut().enumerate() {
                 // The counts of a process end with it.
                 *count = all.iter().map(|counts| counts[kind]).sum::<u32>().max(*count);
@@ -19,15 +27,24 @@ impl Rig<'_> {
 
     /// Lets each instance of the target stand still when it reaches a write.
     pub fn hold_at_write(&self, aim: WriteAim) -> Result<(), Halt> {
+        for (_, service) in self.proxies(self.target).filter(|(_, service)| service.kind() == aim.kind) {
+            service.proxy.arm(Trap { nth: aim.nth, is_after: aim.is_after, action: Action::Hold });
+        }
         self.watches(self.target).try_for_each(|(_, watch)| watch.hold_at(aim)).map_err(unusable)
     }
 
     /// Returns an instance that has reached it, and the file or port.
     pub fn held_at_write(&self) -> Option<(u32, String)> {
-        self.watches(self.target).find_map(|(instance, watch)| Some((instance, watch.held_at()?)))
+        let proxied = self.proxies(self.target).find(|(_, service)| service.proxy.has_struck());
+        let proxied =
+            proxied.map(|(instance, service)| (instance, format!("port {}", service.address.port())));
+        proxied.or_else(|| {
+            self.watches(self.target).find_map(|(instance, watch)| Some((instance, watch.held_at()?)))
+        })
     }
 
     pub fn release_writes(&self) -> Result<(), Halt> {
+        self.proxies(self.target).for_each(|(_, service)| service.proxy.release());
         self.watches(self.target).try_for_each(|(_, watch)| watch.release()).map_err(unusable)
     }
 

@@ -14,12 +14,15 @@ use trial_scenarios::ports::PortPlan;
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{AppEntry, Scenario};
 
-use crate::{App, IdSource, Keeper, Obstacle, Selection, Sink, TestPlan, Timing};
+use crate::{App, IdSource, Keeper, Obstacle, Outside, Selection, Sink, TestPlan, Timing};
 
 /// The default of [`Timing::start_timeout`], which has room for a migration or a slow config server.
 const START_TIMEOUT: Span = Span::from_secs(120);
 /// The default of [`Timing::min_downtime`]: about the time in which a supervisor restarts a container.
 const SHORT_DOWNTIME: Span = Span::from_secs(5);
+
+/// The default number of inputs for a search, whose tries have several rounds and steady input.
+const SEARCH_RECORDS: usize = 1_200;
 
 /// Returns the text of a file, which may be a pipe, or the reason why it cannot be read.
 pub type ReadText<'a> = &'a dyn Fn(&Path) -> Result<String, String>;
@@ -44,6 +47,15 @@ impl Subject {
     /// Returns the name by which a person would call it.
     pub fn name(&self) -> String {
         Vec::from_iter(self.apps().into_iter().filter(|app| !app.is_mock).map(|app| app.name)).join("+")
+    }
+
+    /// Raises the number of inputs for a search and returns it, unless the user has chosen them or each costs a call.
+    pub fn enlarge_for_search(&mut self) -> Option<usize> {
+        let app = &mut self.app;
+        let mut streams = app.streams.iter().map(|it| app.completed(it));
+        let is_open = streams.all(|it| it.input.is_none() && it.records.is_none()) && !app.streams.is_empty();
+        (app.search_for.is_some() && is_open && app.result.is_none())
+            .then(|| *app.records.insert(SEARCH_RECORDS))
     }
 
     /// Checks that the settings fit together.
@@ -94,12 +106,15 @@ impl Subject {
             max_delay: app.max_delay,
             min_downtime: app.min_downtime.unwrap_or(short),
             max_downtime: app.max_downtime,
+            max_stall: app.max_stall,
         };
 
         Ok(TestPlan {
             apps: self.apps(),
             folder: self.folder.clone(),
             reset: app.reset.clone(),
+            cleanup: app.cleanup.clone(),
+            outside: Outside::all_of(app)?,
             inputs: inputs::read(app, self.scenario.as_ref(), read, note)?,
             links: app.links.clone(),
             topics: app.topics().cloned().collect(),
@@ -134,8 +149,11 @@ impl Subject {
             let takes_requests = whole.takes_requests() && Some(index) == serving;
             let name =
                 own.name.clone().unwrap_or_else(|| name::of(&Mask::default().words(&own.command), &folder));
-            let is_called =
-                whole.members().flat_map(texts).any(|text| text.contains(&format!("{{port:{name}}}")));
+            let is_called = whole
+                .members()
+                .chain([whole])
+                .flat_map(texts)
+                .any(|text| text.contains(&format!("{{port:{name}}}")));
             let is_asked =
                 Some(index) == serving && whole.result.as_ref().is_some_and(|it| it.contains(":{port}"));
             let topics = whole.streams.iter().map(|it| &it.topic).chain(&whole.links);
@@ -189,7 +207,7 @@ impl Subject {
 
 /// Lists the texts in which Trial fills in names such as `{port}`.
 fn texts(app: &AppEntry) -> impl Iterator<Item = &String> {
-    app.command.iter().chain(app.env.values()).chain(&app.send).chain(&app.result)
+    app.command.iter().chain(app.env.values()).chain(app.proxy.values()).chain(&app.send).chain(&app.result)
 }
 
 fn sink(app: &AppEntry) -> Sink {

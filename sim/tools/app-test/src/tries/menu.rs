@@ -100,9 +100,7 @@ impl<'a> Menu<'a> {
     }
 
     fn aimed(&self, script: Script, focus: Option<&String>) -> Try {
-        let it = script.with_seed(self.plan.selection.seed);
-        let prefix = self.plan.name_among_others(self.app).map(|name| format!("{name}/")).unwrap_or_default();
-        Try { name: prefix + &it.name, target: self.app, focus: focus.cloned(), ..it }
+        Try { focus: focus.cloned(), ..script.aimed_at(self.plan, self.app) }
     }
 
     fn before(&self, api: ApiKey) -> Option<Aim> {

@@ -12,6 +12,7 @@ use trial_wire::ApiKey;
 use self::menu::Menu;
 pub(crate) use self::writes::WriteRates;
 use crate::baseline::Baseline;
+use crate::chain::{self, Chain, Repertoire};
 use crate::conduct::{Conduct, Write};
 use crate::obstacle::Obstacle;
 use crate::{Selection, TestPlan};
@@ -57,6 +58,7 @@ pub(crate) enum Script {
     Resend,
     Broker(Aim, BrokerFault),
     RollingRestart,
+    Chain(Chain),
     /// The scenario's own faults.
     AsWritten,
 }
@@ -170,12 +172,26 @@ impl Script {
                 "broker-kill:transaction-coordinator".to_owned()
             }
             Script::RollingRestart => "broker-rolling-restart".to_owned(),
+            Script::Chain(chain) => chain.to_string(),
             Script::AsWritten => "scenario".to_owned(),
         }
     }
 
     pub fn with_seed(self, seed: u64) -> Try {
         Try { name: self.name(), seed, script: self, target: 0, focus: None }
+    }
+
+    pub fn aimed_at(self, plan: &TestPlan, app: usize) -> Try {
+        let it = self.with_seed(plan.selection.seed);
+        let prefix = plan.name_among_others(app).map(|name| format!("{name}/")).unwrap_or_default();
+        Try { name: prefix + &it.name, target: app, ..it }
+    }
+
+    pub fn may_remove_broker(&self) -> bool {
+        match self {
+            Script::Chain(chain) => chain.steps().any(|step| step.role.is_some()),
+            other => matches!(other, Script::Broker(..) | Script::RollingRestart | Script::AsWritten),
+        }
     }
 
     /// Returns the write to a database, a file or a service at which it strikes.
@@ -214,7 +230,12 @@ impl Script {
 /// Lists every try that suits the application.
 pub(crate) fn all(plan: &TestPlan, baseline: &Baseline) -> Vec<Try> {
     let apps = (0..plan.apps.len()).filter(|app| !plan.apps[*app].is_mock);
-    let aimed = apps.flat_map(|app| Menu::new(plan, baseline, app).tries());
+    let aimed = apps.clone().flat_map(|app| Menu::new(plan, baseline, app).tries());
+    let chains = apps.flat_map(|app| {
+        let chains = Repertoire { plan, baseline, app }.defaults();
+        chains.into_iter().map(move |chain| Script::Chain(chain).aimed_at(plan, app))
+    });
+
     let Selection { seed, seeds, .. } = plan.selection;
 
     let has_own = plan.scenario.as_ref().is_some_and(|scenario| {
@@ -222,13 +243,35 @@ pub(crate) fn all(plan: &TestPlan, baseline: &Baseline) -> Vec<Try> {
     });
     let own =
         (0..seeds).filter(|_| has_own).map(|index| Script::AsWritten.with_seed(seed.wrapping_add(index)));
-    own.chain(aimed).chain([Script::RollingRestart.with_seed(seed)]).collect()
+    own.chain(aimed).chain([Script::RollingRestart.with_seed(seed)]).chain(chains).collect()
 }
 
-/// Keeps the tries that the user selected.
+/// Reads the chains that `--only` spells out.
+pub(crate) fn spelled_out(plan: &TestPlan) -> Result<Vec<Try>, Obstacle> {
+    let read = |(name, steps): (&str, &str)| {
+        let refuse = |what: String| Obstacle::new(format!("--only {}{steps}: {what}", chain::PREFIX));
+        let app = plan.apps.iter().position(|app| !app.is_mock && (name.is_empty() || name == app.name));
+        let app = app.ok_or_else(|| refuse(format!("no application is called {name:?}")))?;
+        Ok(Script::Chain(steps.parse().map_err(refuse)?).aimed_at(plan, app))
+    };
+    plan.selection.only.iter().filter_map(|word| split_chain(word)).map(read).collect()
+}
+
+/// Returns the name of the application, which may be empty, and the steps.
+fn split_chain(word: &str) -> Option<(&str, &str)> {
+    let (app, name) = word.trim().split_once('/').unwrap_or(("", word.trim()));
+    let (start, steps) = name.split_at_checked(chain::PREFIX.len())?;
+    start.eq_ignore_ascii_case(chain::PREFIX).then_some((app, steps))
+}
+
+/// Keeps the tries that the user selected, and adds those that they spelled out.
 pub(crate) fn select(mut tries: Vec<Try>, plan: &TestPlan) -> Result<Vec<Try>, Obstacle> {
     let selection = &plan.selection;
-    let is_known = |word: &str| selects(word, "no-faults") || tries.iter().any(|it| selects(word, &it.name));
+    let is_known = |word: &str| {
+        selects(word, "no-faults")
+            || split_chain(word).is_some()
+            || tries.iter().any(|it| selects(word, &it.name))
+    };
     if let Some(unknown) = selection.only.iter().find(|word| !is_known(word)) {
         let names = Vec::from_iter(SortedSet::from_iter(tries.iter().map(|it| it.name.as_str())));
         let bound = if plan.timing.max_downtime.is_some() { " with this --max-downtime" } else { "" };
@@ -241,11 +284,12 @@ pub(crate) fn select(mut tries: Vec<Try>, plan: &TestPlan) -> Result<Vec<Try>, O
     let is_among = |words: &[String], name: &str| words.iter().any(|word| selects(word, name));
     tries.retain(|it| selection.only.is_empty() || is_among(&selection.only, &it.name));
     tries.retain(|it| !is_among(&selection.skip, &it.name));
+    tries.extend(spelled_out(plan)?);
     Ok(tries)
 }
 
 /// A name may begin with that of its application, as in `billing/kill-after:EndTxn`. A word may leave out either part.
-fn selects(word: &str, name: &str) -> bool {
+pub(crate) fn selects(word: &str, name: &str) -> bool {
     let [word, name] = [word, name].map(|text| text.trim().to_ascii_lowercase().replace('_', "-"));
     let (app, fault) = name.rsplit_once('/').unwrap_or(("", &name));
     let start = word.strip_prefix(app).and_then(|rest| rest.strip_prefix('/')).unwrap_or(&word);

@@ -37,6 +37,10 @@ impl WriteRates {
         self.per_wave[kind as usize] > 0
     }
 
+    pub fn per_record(&self, kind: WriteKind) -> u32 {
+        self.per_record[kind as usize]
+    }
+
     pub fn is_empty(&self) -> bool {
         self.kinds().next().is_none()
     }

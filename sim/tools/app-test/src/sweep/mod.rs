@@ -1,21 +1,26 @@
 //! Makes the runs without faults, and then all tries.
 
+mod deeper;
+
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
 
 use trial_process::WriteKind;
 use trial_reports::app::{PlannedTry, TestRecord, TryOutcome, TryRecord};
 use trial_sorted::{SortedMap, SortedSet};
+use trial_text::format::listed;
 
 use crate::attempt::{Attempt, Shared, attempt, blank_record};
 use crate::baseline::Baseline;
+use crate::conduct::Conduct;
 use crate::input::{self, Prepared};
 use crate::obstacle::{Halt, LastLines, Obstacle};
 use crate::pool::{self, News};
 use crate::rig::{self, Brakes, Oddity};
 use crate::tries::{self, Script, Try};
 use crate::verdict::{self, Coverage};
-use crate::{Progress, TestPlan, contrast, words};
+use crate::{Progress, TestPlan, chain, contrast, words};
 
 /// The tries at once for each core. A try often waits for a few milliseconds.
 const JOBS_PER_CORE: usize = 2;
@@ -35,6 +40,15 @@ struct Sweep<'a> {
     oddities: SortedSet<Oddity>,
     /// The reason why the first unfinished try broke off.
     blocked: Option<String>,
+    /// See [`Coverage::has_failed`].
+    has_failed: [bool; 3],
+    /// The topics that an application subscribes to before it has created them by writing.
+    late_topics: Vec<String>,
+    began: Instant,
+    /// The end of the search or the shrinking that is under way.
+    deadline: Option<Instant>,
+    /// The try of the search that held after a longer stall than any other.
+    slowest: Option<TryRecord>,
 }
 
 pub(crate) fn run(
@@ -42,11 +56,23 @@ pub(crate) fn run(
     stop: &AtomicBool,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Result<TestRecord, Obstacle> {
-    let on_real_clock = TestPlan { speed: 1, ..plan.clone() };
     let [has_left_clock, has_failed] = &[false; 2].map(AtomicBool::new);
+    let with_topics;
     let mut sweep = Sweep::new(plan, Brakes { stop, has_left_clock, has_failed }, progress)?;
+    let mut judged = sweep.judge(Vec::new());
 
-    let judged = sweep.judge(Vec::new());
+    // A consumer finds such a topic only after minutes or a restart, so a run without faults would lack its outputs.
+    if !sweep.late_topics.is_empty() {
+        let names = listed(&Vec::from_iter(sweep.late_topics.iter().map(|it| format!("`{it}`"))), 8);
+        (sweep.progress)(Progress::Note(&format!(
+            "the application also reads {names}, so Trial creates that first, as with --topic"
+        )));
+        with_topics = TestPlan { topics: [&plan.topics[..], &sweep.late_topics].concat(), ..plan.clone() };
+        sweep.plan = &with_topics;
+        judged = sweep.judge(Vec::new());
+    }
+
+    let on_real_clock = TestPlan { speed: 1, ..sweep.plan.clone() };
     if !has_left_clock.swap(false, Ordering::Relaxed) {
         return judged;
     }
@@ -84,6 +110,18 @@ pub(crate) fn list(
     Ok(selected.into_iter().map(|it| PlannedTry { about: words::about(plan, &it), name: it.name }).collect())
 }
 
+/// Lists the subscribed topics that were missing at the start, if that has kept records from their reader. Later tiers of retries
+/// are among them, although nothing has reached those.
+fn late_topics(plan: &TestPlan, conducts: &[Conduct]) -> Vec<String> {
+    let unread = conducts.iter().flat_map(|it| it.subscribed.iter().filter(|topic| !it.fetches(topic)));
+    let unread = Vec::from_iter(unread.filter(|topic| !plan.topics.contains(topic)).cloned());
+    if conducts.iter().flat_map(Conduct::written).any(|topic| unread.contains(topic)) {
+        unread
+    } else {
+        Vec::new()
+    }
+}
+
 fn jobs(plan: &TestPlan, baseline: &Baseline) -> usize {
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     let per_core = if baseline.is_slow { SLOW_JOBS_PER_CORE } else { JOBS_PER_CORE };
@@ -96,6 +134,7 @@ impl<'a> Sweep<'a> {
         brakes: Brakes<'a>,
         progress: &'a mut dyn FnMut(Progress<'_>),
     ) -> Result<Sweep<'a>, Obstacle> {
+        tries::spelled_out(plan)?;
         Ok(Sweep {
             plan,
             input: input::prepare(plan, rig::wall_clock_ms())?,
@@ -105,6 +144,11 @@ impl<'a> Sweep<'a> {
             numbered: 0,
             total: None,
             blocked: None,
+            has_failed: [false; 3],
+            late_topics: Vec::new(),
+            began: Instant::now(),
+            deadline: None,
+            slowest: None,
             oddities: SortedSet::new(),
         })
     }
@@ -123,14 +167,19 @@ impl<'a> Sweep<'a> {
         let all = tries::all(plan, &baseline);
         let selected = tries::select(all.clone(), plan)?;
         self.total = Some(self.records.len() + selected.len());
-        self.try_all(&selected, &baseline, if may_overlap { jobs(plan, &baseline) } else { 1 });
+        let jobs = if may_overlap { jobs(plan, &baseline) } else { 1 };
+        self.try_all(&selected, &baseline, jobs);
+        let is_whole = !self.brakes.are_on() || self.total == Some(self.records.len());
+        let search = self.go_deeper(&selected, &baseline, jobs);
 
         let coverage = Coverage {
             baseline: &baseline,
-            left_out: all.len() - selected.len(),
+            left_out: all.iter().filter(|it| selected.iter().all(|chosen| chosen.name != it.name)).count(),
+            has_failed: self.has_failed,
             oddities: &self.oddities,
             blocked: self.blocked.take(),
-            is_whole: !self.brakes.are_on() || self.total == Some(self.records.len()),
+            is_whole: is_whole && !(search.is_some() && self.brakes.stop.load(Ordering::Relaxed)),
+            search,
         };
         Ok(verdict::of(plan, std::mem::take(&mut self.records), Some(coverage)))
     }
@@ -140,12 +189,20 @@ impl<'a> Sweep<'a> {
         let seed = self.plan.selection.seed;
         let [plain, varied] = [false, true].map(|is_varied| Script::Calm { is_varied }.with_seed(seed));
         let first = self.alone(&plain, None)?;
+        if self.late_topics.is_empty() {
+            self.late_topics = late_topics(self.plan, &first.findings.conducts);
+            if !self.late_topics.is_empty() {
+                return Err(Halt::Stopped);
+            }
+        }
+
         let baseline = Baseline::of_first(self.plan, &first).map_err(Halt::Blocked)?;
         self.keep(first.record.clone());
         if baseline.is_slow && self.plan.speed > 1 {
-            (self.progress)(Progress::Note(
-                "the application's clock cannot be sped up, so some tries take a minute or two",
-            ));
+            let reason = baseline.why_real_clock.map(|why| format!(": {why}")).unwrap_or_default();
+            (self.progress)(Progress::Note(&format!(
+                "the application's clock cannot be sped up, so some tries take a minute or two{reason}"
+            )));
         }
 
         // Two at once show whether they get in each other's way, through a port or a file.
@@ -207,16 +264,7 @@ impl<'a> Sweep<'a> {
             let record = match result {
                 Ok(attempt) => attempt.record,
                 Err(Halt::Stopped) => continue,
-                Err(Halt::Blocked(Obstacle { what, output })) => {
-                    let why = format!("The try {} could not be finished: {what}.", tries[index].name);
-                    self.blocked.get_or_insert(why.clone());
-                    TryRecord {
-                        outcome: TryOutcome::Missed,
-                        why: Some(why),
-                        output,
-                        ..blank_record(self.plan, &tries[index])
-                    }
-                }
+                Err(Halt::Blocked(obstacle)) => self.unfinished(&tries[index], obstacle),
             };
             self.keep(record.clone());
             made.insert(index, record);
@@ -238,6 +286,12 @@ impl<'a> Sweep<'a> {
         self.records.extend(made.into_iter().map(|(_, record)| record));
     }
 
+    fn unfinished(&mut self, it: &Try, Obstacle { what, output }: Obstacle) -> TryRecord {
+        let why = format!("The try {} could not be finished: {what}.", it.name);
+        self.blocked.get_or_insert(why.clone());
+        TryRecord { outcome: TryOutcome::Missed, why: Some(why), output, ..blank_record(self.plan, it) }
+    }
+
     /// After an early end, makes the short kill that tells whether a long one failed only for its length.
     fn make_twin(&mut self, tries: &[Try], baseline: &Baseline, made: &mut SortedMap<usize, TryRecord>) {
         if !self.brakes.has_failed.swap(false, Ordering::Relaxed) {
@@ -256,14 +310,14 @@ impl<'a> Sweep<'a> {
         self.brakes.has_failed.store(true, Ordering::Relaxed);
     }
 
-    /// Makes tries, and hands each result to `take` with its index.
+    /// Makes tries, and hands each result to `take` with its index. Returns the names of their recordings.
     fn make(
         &mut self,
         tries: &[Try],
         baseline: Option<&Baseline>,
         jobs: usize,
         mut take: impl FnMut(&mut Self, usize, Result<Attempt, Halt>),
-    ) {
+    ) -> Vec<String> {
         let sessions = Vec::from_iter(tries.iter().map(|it| self.session_name(it)));
         let plan = self.plan;
         let input = self.input.clone();
@@ -275,10 +329,17 @@ impl<'a> Sweep<'a> {
 
         pool::run(tries.len(), jobs, self.brakes, &job, &mut |news| {
             match news {
-                News::Done(index, result) => take(self, index, result),
+                News::Done(index, result) => {
+                    if let Ok(Attempt { seen, .. }) = &result {
+                        self.has_failed =
+                            std::array::from_fn(|kind| self.has_failed[kind] || seen.has_failed[kind]);
+                    }
+                    take(self, index, result);
+                }
                 // Before the first run has ended, an obstacle may soon say the same.
                 News::Oddity(oddity, lines)
-                    if (baseline.is_some() || oddity == Oddity::StartsSlowly)
+                    if (baseline.is_some()
+                        || matches!(oddity, Oddity::StartsSlowly | Oddity::CleanupFails))
                         && self.oddities.insert(oddity) =>
                 {
                     (self.progress)(Progress::Note(&format!(
@@ -289,13 +350,22 @@ impl<'a> Sweep<'a> {
                 }
                 News::Oddity(..) | News::Heartbeat => {}
             }
-            (self.progress)(Progress::Counts { done: self.records.len(), total: self.total });
+            match self.deadline {
+                Some(deadline) if Instant::now() >= deadline => {
+                    self.brakes.has_failed.store(true, Ordering::Relaxed)
+                }
+                Some(_) => {}
+                None => (self.progress)(Progress::Counts { done: self.records.len(), total: self.total }),
+            }
         });
+        sessions
     }
 
     fn session_name(&mut self, it: &Try) -> String {
         self.numbered += 1;
-        format!("tries/{:02}-{}.trial", self.numbered, it.name.replace([':', '/'], "-"))
+        // The steps of a chain can be too many for the name of a file.
+        let name = if it.name.contains(chain::PREFIX) { "chain" } else { &it.name };
+        format!("tries/{:02}-{}.trial", self.numbered, name.replace([':', '/'], "-"))
     }
 
     fn keep(&mut self, record: TryRecord) {

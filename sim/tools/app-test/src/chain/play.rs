@@ -1,0 +1,327 @@
+//! Carries out a chain.
+
+use serde_json::{Value as Json, json};
+use trial_client::errors;
+use trial_node::{Span, Time};
+use trial_proxy::{Action, Trap};
+use trial_scenarios::app_host;
+use trial_serve::FaultId;
+use trial_text::quantity::format_span;
+
+use super::repertoire::proxied_kind;
+use super::{Chain, Repertoire, Step, Verb, backlog};
+use crate::input::KEYS;
+use crate::obstacle::Halt;
+use crate::plan::Drive;
+use crate::rig::{Patience, Rig};
+use crate::script::{Player, Strike, has_nothing_to_show};
+use crate::start;
+use crate::tries::Aim;
+
+/// The time after the last fault in which the application must catch up, or else the faults that still wait are called off.
+const REACTION: Patience = Patience::of(80, 50, 300);
+
+/// The time in which an idle member sends a heartbeat.
+const HEARTBEAT: Patience = Patience::of(4, 4, 0);
+
+/// The times for the two waves that show whether it works again. Clients give up on a JoinGroup after five minutes.
+const PROBES: [Patience; 2] = [Patience::of(40, 15, 300), Patience::of(300, 50, 1_000)];
+
+/// The shortest time between two records of steady input.
+const STEADY_GAP_MIN: Span = Span::from_millis(15);
+
+/// A chain under way.
+struct Performance<'p, 'r, 'a> {
+    player: &'p mut Player<'r, 'a>,
+    repertoire: Repertoire<'a>,
+    /// True if the application commits each wave. One that waits for a full batch does not.
+    commits: bool,
+    first_strike: Option<Time>,
+    /// The faults of this round that wait for a request, and their lengths.
+    armed: Vec<(FaultId, Span)>,
+    /// The faults that end with this round.
+    standing: Vec<FaultId>,
+    /// The steps that the cluster does not end by itself.
+    to_undo: Vec<(Time, Verb)>,
+    /// The end of the last fault that has struck.
+    busy_until: Time,
+    /// The times of the steady input that is still to come, the latest first.
+    steady: Vec<Time>,
+    /// The number of records that this round may use.
+    share: usize,
+    /// The number of the application's reports when the last wave was due.
+    reports: usize,
+}
+
+/// Plays the rounds until one leaves the application stalled. The wait that ends every try then judges it.
+pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<Strike>, Halt> {
+    let baseline = player.rig.baseline.expect("faults follow the runs without faults");
+    let repertoire = Repertoire { plan: player.rig.plan, baseline, app: player.rig.target };
+    if let Some(step) = chain.steps().find(|step| !repertoire.suits(step)) {
+        return Err(Halt::because(format!("the step {step} does not suit this application; leave it out")));
+    }
+
+    if !chain.has(Verb::Cold) {
+        player.feed.shorten_first_wave();
+        player.warm_up()?;
+    }
+
+    let mut it = Performance {
+        commits: baseline.commits(repertoire.plan) && player.rig.reading().has_committed_all(),
+        player,
+        repertoire,
+        first_strike: None,
+        armed: Vec::new(),
+        standing: Vec::new(),
+        to_undo: Vec::new(),
+        busy_until: Time::ZERO,
+        steady: Vec::new(),
+        share: 0,
+        reports: 0,
+    };
+    for (index, round) in chain.rounds.iter().enumerate() {
+        let left = chain.rounds.len() - index;
+        it.share = it.player.feed.records_left() * 4 / (4 * left + 1);
+        it.round(round)?;
+        if left > 1 && !it.works_again()? {
+            it.player.rig.seen.rounds_left = left - 1;
+            break;
+        }
+    }
+
+    Ok(it.first_strike.map(|at| Strike { at, instance: it.player.first_instance(), place: None }))
+}
+
+impl Performance<'_, '_, '_> {
+    fn round(&mut self, steps: &[Step]) -> Result<(), Halt> {
+        self.player.rig.begin_reaction();
+        self.player.rig.requests.forget_failures();
+        steps.iter().try_for_each(|step| self.step(step))?;
+        self.wave();
+        if self.player.rig.seen.starts == 0 {
+            start::start_instances(self.player.rig, false)?;
+        }
+
+        // A fault may bring about the request for which another one waits.
+        loop {
+            let waiting = self.armed.len();
+            while self.player.rig.now() < self.busy_until {
+                self.tick()?;
+            }
+            self.wait(REACTION, &|it| it.armed.len() < waiting || it.has_caught_up())?;
+            self.wait(HEARTBEAT, &|it| it.armed.len() < waiting || waiting == 0)?;
+            if self.armed.len() == waiting {
+                break;
+            }
+        }
+
+        self.end_round()
+    }
+
+    fn end_round(&mut self) -> Result<(), Halt> {
+        let rig = &mut *self.player.rig;
+        self.armed.clear();
+        self.standing.drain(..).try_for_each(|fault| rig.heal(fault))?;
+        rig.release_writes()?;
+        rig.heal_unbearable()?;
+        rig.stop(&[rig.plan.instances()])
+    }
+
+    /// New input also makes up for a commit that failed.
+    fn works_again(&mut self) -> Result<bool, Halt> {
+        for patience in PROBES {
+            self.wave();
+            if self.wait(patience, &Self::has_caught_up)? {
+                return Ok(true);
+            }
+
+            // It may wait for a full batch, unless it has ever committed a small one.
+            let rig = &*self.player.rig;
+            if self.commits && rig.has_fetched_all() && rig.conducts().iter().all(|it| it.commit().is_none())
+            {
+                self.commits = false;
+            }
+        }
+        Ok(false)
+    }
+
+    fn step(&mut self, step: &Step) -> Result<(), Halt> {
+        let (size, number) = (self.wave_size(), self.player.next_number());
+        let Player { rig, feed, usual, .. } = &mut *self.player;
+        let (began, time) = (rig.now(), step.time.unwrap_or_default());
+
+        match step.verb {
+            Verb::Cold => return Ok(()),
+            Verb::Wait => return self.wait(Patience::exactly(time), &|_| false).map(drop),
+            Verb::Steady => return self.start_steady(time),
+            Verb::Input => {
+                self.wave();
+                return Ok(());
+            }
+            Verb::CommittedInput => feed.cut_wave(size).wave_in_transaction(rig)?,
+            Verb::AbortedInput => feed.cut_wave(size).abort_copies(rig)?,
+            Verb::Gaps if backlog::write_with_gaps(rig, feed)? => {}
+            Verb::Join if rig.seen.starts > 0 && start::start_spare(rig, number)? => {
+                // The others hear of it at their next heartbeat.
+                self.busy_until = self.busy_until.max(rig.now() + HEARTBEAT.fast.times(2));
+            }
+            Verb::BrokerMove if rig.move_leaders()? => {}
+            Verb::Throttle if rig.throttle(usual)? => self.undo_later(step),
+            Verb::Gaps | Verb::Join | Verb::BrokerMove | Verb::Throttle => return Ok(()),
+            _ if proxied_kind(step.verb).is_some() => {
+                self.fail_service(step);
+                return Ok(());
+            }
+            _ => return self.inject(step),
+        }
+
+        self.first_strike.get_or_insert(began);
+        let rig = &mut *self.player.rig;
+        rig.event(step.words(&rig.who(rig.plan.instances_of(rig.target).start)));
+        Ok(())
+    }
+
+    fn start_steady(&mut self, time: Span) -> Result<(), Halt> {
+        let now = self.player.rig.now();
+        let count = (self.share.saturating_sub(self.wave_size()) as u64).min(time.0 / STEADY_GAP_MIN.0);
+        self.steady = (0..count).rev().map(|index| now + Span(time.0 / count * index)).collect();
+        self.busy_until = self.busy_until.max(now + time);
+
+        // The next step should find records on their way.
+        self.wait(Patience::exactly(Span::from_millis(400)), &|_| false).map(drop)
+    }
+
+    /// Such a step counts as struck only once a proxy has hit something.
+    fn fail_service(&mut self, step: &Step) {
+        let Some(kind) = proxied_kind(step.verb) else { return };
+        let rig = &mut *self.player.rig;
+        if matches!(step.verb, Verb::DatabaseDown | Verb::HttpDown) {
+            rig.set_down(kind, true);
+            self.undo_later(step);
+        } else {
+            let is_after = matches!(step.verb, Verb::DatabaseLose | Verb::HttpLose);
+            rig.set_trap(
+                kind,
+                Trap { nth: step.nth, is_after, action: if is_after { Action::Cut } else { Action::Fail } },
+            );
+        }
+    }
+
+    fn undo_later(&mut self, step: &Step) {
+        let end = self.player.rig.now() + step.time.unwrap_or_default();
+        self.to_undo.push((end, step.verb));
+        self.busy_until = self.busy_until.max(end);
+    }
+
+    /// Carries out the steps that are faults of the simulator.
+    fn inject(&mut self, step: &Step) -> Result<(), Halt> {
+        let lasts = step.time.filter(|_| !matches!(step.verb, Verb::SlowLink | Verb::BrokerGone));
+        let mut fault = self.fault(step);
+        if let Some(lasts) = lasts {
+            fault["for"] = format_span(lasts).into();
+        }
+
+        if let Some(api) = step.api {
+            let aim = Aim { is_after: step.is_after, api, topic: None, nth: step.nth.into(), next: None };
+            self.armed.push((self.player.arm(&aim, fault)?, lasts.unwrap_or_default()));
+            return Ok(());
+        }
+
+        let rig = &mut *self.player.rig;
+        let id = match rig.inject(&fault) {
+            // No broker may have the role just now.
+            Err(Halt::Blocked(_)) if step.role.is_some() => return Ok(()),
+            injected => injected?,
+        };
+        self.standing.extend((step.verb == Verb::SlowLink).then_some(id));
+        self.first_strike.get_or_insert(rig.now());
+        self.busy_until = self.busy_until.max(rig.now() + lasts.unwrap_or_default());
+        rig.wait_for_shutdowns()
+    }
+
+    fn fault(&self, step: &Step) -> Json {
+        let host = app_host(self.player.first_instance());
+        let process = if step.api.is_some() { "sender" } else { &host };
+        let victim = step.role.and_then(|role| self.repertoire.target(role)).unwrap_or(process.into());
+        let time = step.time.map(format_span);
+
+        match step.verb {
+            Verb::Kill | Verb::BrokerKill | Verb::BrokerGone => json!({ "kill": victim }),
+            Verb::Restart | Verb::BrokerRestart => json!({ "restart": victim }),
+            Verb::Pause | Verb::BrokerPause => json!({ "pause": victim }),
+            Verb::BrokerCut => json!({ "partition": { "between": [victim, host] } }),
+            Verb::SlowLink => {
+                json!({ "link_delay": { "on": { "around": host }, "add": time, "jitter": time } })
+            }
+            Verb::Late => json!({ "delay_response": time }),
+            Verb::LoseRequest => json!({ "drop_request": true }),
+            Verb::LoseResponse => json!({ "drop_response": true }),
+            Verb::Close => json!({ "close_connection": true }),
+            Verb::Error => json!({ "answer_error": step.error.map(errors::name) }),
+            other => unreachable!("the simulator has no fault {other:?}"),
+        }
+    }
+
+    fn wave_size(&self) -> usize {
+        (self.share / 3).clamp(1, KEYS)
+    }
+
+    fn wave(&mut self) {
+        let size = self.wave_size();
+        self.player.feed.cut_wave(size).send(self.player.rig);
+        self.reports = self.player.rig.seen.reports.count;
+    }
+
+    fn has_caught_up(&self) -> bool {
+        let rig: &Rig<'_> = self.player.rig;
+        match rig.plan.drive() {
+            Drive::Itself => {
+                let may_idle = !self.repertoire.baseline.never_idles && rig.seen.reports.count > 0;
+                has_nothing_to_show(rig) || may_idle || rig.seen.reports.count > self.reports
+            }
+            Drive::Requests => rig.is_fed(),
+            Drive::Streams => {
+                rig.has_fetched_all() && (!self.commits || rig.has_committed(&self.player.feed.last))
+            }
+        }
+    }
+
+    fn wait(&mut self, patience: Patience, is_done: &dyn Fn(&Self) -> bool) -> Result<bool, Halt> {
+        let since = self.player.rig.mark();
+        loop {
+            self.tick()?;
+            if is_done(self) || self.player.rig.is_over(patience, since) {
+                return Ok(is_done(self));
+            }
+        }
+    }
+
+    /// Lets a little time pass, and does what has become due.
+    fn tick(&mut self) -> Result<(), Halt> {
+        let Player { rig, feed, .. } = &mut *self.player;
+        rig.tick()?;
+        let now = rig.now();
+
+        while self.steady.pop_if(|at| *at <= now).is_some() {
+            feed.cut_wave(1).send(rig);
+        }
+
+        for (_, verb) in self.to_undo.extract_if(.., |(at, _)| *at <= now) {
+            match proxied_kind(verb) {
+                Some(kind) => rig.set_down(kind, false),
+                None => rig.end_throttle()?,
+            }
+        }
+
+        if rig.note_failed_services() {
+            self.first_strike.get_or_insert(now);
+        }
+        self.armed.retain(|(FaultId(id), lasts)| {
+            let Some(at) = rig.run().fired(*id) else { return true };
+            self.first_strike.get_or_insert(at);
+            self.busy_until = self.busy_until.max(at + *lasts);
+            false
+        });
+        Ok(())
+    }
+}

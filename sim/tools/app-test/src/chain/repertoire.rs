@@ -1,0 +1,301 @@
+//! Knows which steps are fair to an application, and makes the chains of the default sweep.
+
+use serde_json::{Value as Json, json};
+use trial_faults::{AIMED_APIS, Point, possible_errors};
+use trial_node::Span;
+use trial_process::WriteKind;
+use trial_wire::{ApiKey, ErrorCode};
+
+use super::{Chain, Role, Step, Verb};
+use crate::baseline::Baseline;
+use crate::conduct::{Conduct, LONG_ABSENCE_MIN};
+use crate::plan::Drive;
+use crate::tries::{OUTAGE_MAX_SLOW, selects};
+use crate::{Promise, TestPlan};
+
+/// The errors that a cluster gives while it recovers, the most common first. None blames the request or the user.
+const PASSING: [ErrorCode; 20] = {
+    use ErrorCode::*;
+    [
+        NotCoordinator,
+        NotLeaderOrFollower,
+        LeaderNotAvailable,
+        CoordinatorNotAvailable,
+        CoordinatorLoadInProgress,
+        RebalanceInProgress,
+        UnknownMemberId,
+        IllegalGeneration,
+        FencedMemberEpoch,
+        UnstableOffsetCommit,
+        ConcurrentTransactions,
+        RequestTimedOut,
+        NotEnoughReplicas,
+        NotEnoughReplicasAfterAppend,
+        KafkaStorageError,
+        UnknownTopicOrPartition,
+        FencedLeaderEpoch,
+        UnknownLeaderEpoch,
+        OffsetNotAvailable,
+        FetchSessionIdNotFound,
+    ]
+};
+
+/// The most commits of one record that get a try each.
+const COMMITS_MAX: u32 = 4;
+
+/// The steps for one application.
+#[derive(Clone, Copy)]
+pub(crate) struct Repertoire<'a> {
+    pub plan: &'a TestPlan,
+    pub baseline: &'a Baseline,
+    pub app: usize,
+}
+
+impl<'a> Repertoire<'a> {
+    pub fn conduct(&self) -> &'a Conduct {
+        &self.baseline.conducts[self.app]
+    }
+
+    /// Writes a role as the target of a fault, if the application has such a broker.
+    pub fn target(&self, role: Role) -> Option<Json> {
+        let conduct = self.conduct();
+        let leader = |topic: &String| json!({ "leader_of": format!("{topic}-0") });
+        match role {
+            Role::Leader => conduct.written().next().or(conduct.sources.first()).map(leader),
+            Role::InputLeader => conduct.sources.first().map(leader),
+            Role::GroupCoordinator => Some(json!({ "group_coordinator_of": conduct.group.as_ref()? })),
+            Role::TransactionCoordinator => {
+                Some(json!({ "transaction_coordinator_of": conduct.transactional_id.as_ref()? }))
+            }
+            Role::All => Some("all_brokers".into()),
+        }
+    }
+
+    /// Returns true if the step can be carried out on this application.
+    pub fn suits(&self, step: &Step) -> bool {
+        let Repertoire { plan, baseline, app } = *self;
+        let conduct = self.conduct();
+        let reads_stream = conduct.sources.iter().any(|topic| plan.is_stream(topic));
+
+        match step.verb {
+            // One that starts at the end of its input rightly skips what came before.
+            Verb::Cold => {
+                let is_plain = plan.apps.len() == 1 && plan.inputs.len() == 1;
+                plan.drive() == Drive::Itself || (is_plain && conduct.starts_at_earliest == Some(true))
+            }
+            Verb::Gaps => reads_stream && self.suits(&Verb::Cold.step()) && super::backlog::may_compact(plan),
+            Verb::AbortedInput | Verb::CommittedInput => reads_stream,
+            Verb::Join => conduct.join.is_some() && !plan.has_fixed_address(),
+            _ if let Some(kind) = proxied_kind(step.verb) => baseline.proxied[app].contains(&kind),
+            _ => step.role.is_none_or(|role| self.target(role).is_some()),
+        }
+    }
+
+    /// Fits a step of Trial's own choice to the user's limits. Returns `None` if it has no place in this test.
+    pub fn fitted(&self, mut step: Step) -> Option<Step> {
+        let skips = |name: &str| self.plan.selection.skip.iter().any(|word| selects(word, name));
+        let sees_aborted = |it: &Conduct| it.reads_uncommitted || it.is_in_share_group();
+        let is_unwanted = match step.verb {
+            // The try `aborted-input` shows that mistake with its fix.
+            Verb::AbortedInput => self.baseline.conducts.iter().any(sees_aborted),
+            Verb::Join => skips("zombie"),
+            _ => false,
+        };
+
+        if self.baseline.is_slow {
+            step.time = step.time.map(|time| time.min(OUTAGE_MAX_SLOW));
+        }
+        if step.verb.hits_process() {
+            step.time = step.time.map(|time| self.plan.timing.bounded(time));
+        }
+
+        let names = [step, Step { api: None, ..step }].map(|it| it.to_string());
+        (self.suits(&step) && !is_unwanted && !names.iter().any(|name| skips(name))).then_some(step)
+    }
+
+    /// Lists the errors that a broker could give to this application's request, and that it must ride out.
+    pub fn errors(&self, point: Point, api: ApiKey) -> Vec<Step> {
+        let conduct = self.conduct();
+        let is_transactional = conduct.transactional_id.is_some();
+        let mut errors = PASSING.to_vec();
+
+        // A broker that has forgotten a producer cannot recognise its retries.
+        if !conduct.has_writes_without_idempotence
+            && (is_transactional || self.plan.promise == Promise::AtLeastOnce)
+        {
+            errors.extend([ErrorCode::UnknownProducerId, ErrorCode::OutOfOrderSequenceNumber]);
+        }
+
+        let possible = possible_errors(point, api);
+        errors.retain(|error| {
+            let has_cause = match (api, error) {
+                (ApiKey::InitProducerId, _) if !is_transactional => {
+                    *error == ErrorCode::CoordinatorLoadInProgress
+                }
+                (ApiKey::Produce | ApiKey::TxnOffsetCommit, ErrorCode::ConcurrentTransactions)
+                | (ApiKey::OffsetFetch, ErrorCode::UnknownMemberId)
+                | (ApiKey::SyncGroup, ErrorCode::CoordinatorLoadInProgress) => false,
+                (_, ErrorCode::UnstableOffsetCommit) => conduct.sends(ApiKey::TxnOffsetCommit),
+                (ApiKey::TxnOffsetCommit, ErrorCode::IllegalGeneration | ErrorCode::UnknownMemberId) => {
+                    !conduct.has_unfenced_offsets
+                }
+                (_, ErrorCode::RebalanceInProgress | ErrorCode::IllegalGeneration) => {
+                    conduct.join == Some(ApiKey::JoinGroup)
+                }
+                (_, ErrorCode::UnknownMemberId) => conduct.join.is_some(),
+                _ => true,
+            };
+            has_cause && possible.contains(error)
+        });
+
+        let step = |error| Step { is_after: point == Point::After, ..Step::refusal(api, error) };
+        errors.into_iter().map(step).collect()
+    }
+
+    /// A member that is back early only waits for the end of its old session, which costs more than skipping that time.
+    pub fn restart(&self) -> Step {
+        Verb::Restart.step().during(if self.conduct().join.is_some() { LONG_ABSENCE_MIN } else { Span::ZERO })
+    }
+
+    /// Lists the chains of the default sweep.
+    pub fn defaults(&self) -> Vec<Chain> {
+        let mut chains = self.proxy_faults();
+        if !self.conduct().apis.is_empty() {
+            chains.extend([self.answers(), self.conditions(), self.brokers_gone()].concat());
+        }
+        chains
+    }
+
+    /// Disturbs every kind of request at once: at the first start, after a restart, and after a change of leaders.
+    fn answers(&self) -> Vec<Chain> {
+        let chain = |title, about, fault: &dyn Fn(ApiKey) -> Option<Step>| {
+            let apis = self.conduct().apis.iter().filter(|api| AIMED_APIS.contains(api));
+            let faults = Vec::from_iter(apis.filter_map(|api| fault(*api)));
+            let cold = self.fitted(Verb::Cold.step()).map(|cold| [&[cold], &faults[..]].concat());
+            let restart = [&[self.restart()], &faults[..]].concat();
+            let moved = [&faults[..], &[Verb::BrokerMove.step()]].concat();
+            self.titled(title, about, vec![cold.unwrap_or_default(), restart, moved])
+        };
+
+        vec![
+            chain("late-answers", "each kind of request was answered late during a recovery", &|api| {
+                Some(Verb::Late.lasting(3).after(api))
+            }),
+            chain("lost-answers", "each kind of request lost its answer during a recovery", &|api| {
+                Some(Verb::Close.step().after(api))
+            }),
+            chain("failed-answers", "each kind of request got a passing error during a recovery", &|api| {
+                self.errors(Point::Before, api).first().copied()
+            }),
+        ]
+    }
+
+    /// Makes the tries in which the cluster is slow, or its state is not that of a new one.
+    fn conditions(&self) -> Vec<Chain> {
+        let is_alone = self.plan.drive() == Drive::Itself;
+        // One without input may be done at once, so all must be in place when it starts.
+        let round =
+            |steps: &[Step]| Vec::from_iter(is_alone.then(|| Verb::Cold.step()).iter().chain(steps).copied());
+        let (leader, wait) = (Verb::BrokerRestart.lasting(2).on(Role::InputLeader), Verb::Wait.lasting(3));
+        let slow = Verb::SlowLink.step().during(Span::from_millis(30));
+        let steady = [slow, Verb::Steady.lasting(9), leader, wait, Verb::BrokerMove.step(), wait, leader];
+
+        let mut chains = vec![
+            self.titled(
+                "throttle",
+                "the brokers throttled reads and writes",
+                vec![round(&[Verb::Throttle.lasting(20)])],
+            ),
+            self.titled(
+                "slow-link",
+                "leaders changed while input came steadily over a slow link",
+                vec![round(&steady)],
+            ),
+        ];
+
+        if self.conduct().sends(ApiKey::Produce) && !is_alone {
+            // In its first 30 s, librdkafka takes an unknown topic for one that is being created.
+            let steps = vec![
+                Verb::Wait.lasting(35),
+                Step::refusal(ApiKey::Produce, ErrorCode::NotLeaderOrFollower),
+                Step::refusal(ApiKey::Metadata, ErrorCode::UnknownTopicOrPartition),
+            ];
+            if steps.iter().all(|step| self.fitted(*step).is_some()) {
+                chains.push(self.titled(
+                    "topic-unknown",
+                    "a broker did not know a topic for a moment",
+                    vec![steps],
+                ));
+            }
+        }
+
+        if self.suits(&Verb::CommittedInput.step()) {
+            let history = [Verb::AbortedInput, Verb::CommittedInput, Verb::BrokerMove, Verb::AbortedInput]
+                .map(Verb::step);
+            let cold = self.fitted(Verb::Gaps.step()).map(|gaps| vec![Verb::Cold.step(), gaps]);
+            let rounds = vec![cold.unwrap_or_default(), [&[self.restart()], &history[..]].concat()];
+            chains.push(self.titled(
+                "backlog",
+                "a backlog with transactions, gaps and old leader epochs built up",
+                rounds,
+            ));
+        }
+        chains
+    }
+
+    fn brokers_gone(&self) -> Vec<Chain> {
+        let has_others = self.plan.scenario.as_ref().is_none_or(|scenario| scenario.cluster.nodes > 1);
+        let gone = [Role::Leader, Role::GroupCoordinator, Role::TransactionCoordinator]
+            .map(|it| Verb::BrokerGone.step().on(it));
+        let chain = |step: Step| {
+            let round = match self.plan.drive() {
+                Drive::Itself => vec![Verb::Cold.step(), step.after(ApiKey::Produce)],
+                Drive::Streams | Drive::Requests => vec![step],
+            };
+            Chain { title: Some(step.to_string()), ..Chain::new(vec![round]) }
+        };
+        gone.into_iter().filter(|step| has_others && self.suits(step)).map(chain).collect()
+    }
+
+    /// Lists the failures of the databases and services behind the proxies.
+    pub fn proxy_steps(&self) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for verb in [Verb::DatabaseDrop, Verb::DatabaseLose, Verb::HttpError, Verb::HttpLose] {
+            let commits =
+                proxied_kind(verb).map_or(0, |kind| self.baseline.writes[self.app].per_record(kind));
+            steps.extend((1..=commits.min(COMMITS_MAX)).map(|nth| Step { nth, ..verb.step() }));
+        }
+
+        // Spring gives a record up after ten attempts, each of which waits 30 s for a connection.
+        let outage = if self.conduct().is_java { 330 } else { 70 };
+        steps.extend([Verb::DatabaseDown, Verb::HttpDown].map(|verb| verb.lasting(outage)));
+        steps.into_iter().filter_map(|step| self.fitted(step)).collect()
+    }
+
+    fn proxy_faults(&self) -> Vec<Chain> {
+        let cold = (self.plan.drive() == Drive::Itself).then(|| Verb::Cold.step());
+        let chain = |step: Step| {
+            let round = cold.filter(|_| step.time.is_none()).into_iter().chain([step]).collect();
+            Chain { title: Some(step.verb.name().to_owned()), ..Chain::new(vec![round]) }
+        };
+        self.proxy_steps().into_iter().map(chain).collect()
+    }
+
+    fn titled(&self, title: &str, about: &'static str, rounds: Vec<Vec<Step>>) -> Chain {
+        let fitted = |round: Vec<Step>| round.into_iter().filter_map(|step| self.fitted(step)).collect();
+        Chain {
+            title: Some(title.to_owned()),
+            about: Some(about),
+            ..Chain::new(rounds.into_iter().map(fitted).collect())
+        }
+    }
+}
+
+/// Returns the kind of service that a step makes fail.
+pub(super) fn proxied_kind(verb: Verb) -> Option<WriteKind> {
+    match verb {
+        Verb::DatabaseDown | Verb::DatabaseDrop | Verb::DatabaseLose => Some(WriteKind::Database),
+        Verb::HttpDown | Verb::HttpError | Verb::HttpLose => Some(WriteKind::Http),
+        _ => None,
+    }
+}

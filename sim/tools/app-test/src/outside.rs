@@ -1,0 +1,79 @@
+//! The databases and HTTP services before which Trial puts a proxy.
+
+use std::fmt::Display;
+
+use trial_process::WriteKind;
+use trial_proxy::{Address, Protocol};
+use trial_scenarios::AppEntry;
+
+use crate::obstacle::Obstacle;
+use crate::secrets::with_variables;
+
+/// The value of `--database`, or one of `--proxy`.
+#[derive(Clone, Debug)]
+pub struct Outside {
+    /// The variable that gets the proxy's URL. `--database` has the usual ones.
+    pub(crate) variable: Option<String>,
+    /// `{try}` and `{port:NAME}` are still in it.
+    pub(crate) url: String,
+    pub(crate) password: Option<String>,
+}
+
+impl Outside {
+    pub(crate) fn all_of(app: &AppEntry) -> Result<Vec<Outside>, Obstacle> {
+        let named = app.proxy.iter().map(|(variable, url)| (Some(variable), url));
+        app.database.iter().map(|url| (None, url)).chain(named).map(Outside::read).collect()
+    }
+
+    fn read((variable, written): (Option<&String>, &String)) -> Result<Outside, Obstacle> {
+        let mut outside = Outside { variable: variable.cloned(), url: String::new(), password: None };
+        outside.url = with_variables(written.trim(), &outside.flag()).map_err(Obstacle::new)?;
+
+        // Any name and port will do to check the form.
+        let mut sample = outside.url.replace("{try}", "a");
+        if let Some((before, rest)) = sample.split_once("{port:")
+            && let Some((_, after)) = rest.split_once('}')
+        {
+            sample = format!("{before}1{after}");
+        }
+
+        let address = outside.address(&sample)?;
+        if variable.is_none() && address.protocol() == Protocol::Http {
+            return Err(
+                outside.obstacle("it takes PostgreSQL, MySQL or MariaDB; for HTTP, use --proxy NAME=URL")
+            );
+        }
+        Ok(Outside { password: address.password(), ..outside })
+    }
+
+    pub(crate) fn address(&self, filled: &str) -> Result<Address, Obstacle> {
+        filled.parse().map_err(|error| self.obstacle(error))
+    }
+
+    /// Lists the variables that lead a command to this address.
+    pub(crate) fn variables(&self, address: &Address) -> Vec<(String, String)> {
+        self.variable.as_ref().map_or_else(|| address.variables(), |name| vec![(name.clone(), address.url())])
+    }
+
+    pub(crate) fn flag(&self) -> String {
+        self.variable.as_ref().map_or("--database".to_owned(), |name| format!("--proxy {name}"))
+    }
+
+    pub(crate) fn obstacle(&self, what: impl Display) -> Obstacle {
+        Obstacle::new(format!("{}: {what}", self.flag()))
+    }
+
+    pub(crate) fn unused(&self) -> Obstacle {
+        let sources =
+            "DATABASE_URL or SPRING_DATASOURCE_URL, or from {database} in its arguments or in --env";
+        self.obstacle(format!(
+            "the application never connected to Trial's proxy, so it goes around it or does not use this service; it must \
+             take the address from {}",
+            self.variable.as_deref().unwrap_or(sources)
+        ))
+    }
+}
+
+pub(crate) fn kind_of(address: &Address) -> WriteKind {
+    if address.protocol() == Protocol::Http { WriteKind::Http } else { WriteKind::Database }
+}

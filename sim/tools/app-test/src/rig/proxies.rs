@@ -1,0 +1,166 @@
+//! Puts a proxy between each instance and each of its databases and HTTP services, and lets those fail.
+
+use std::time::{Duration, Instant};
+
+use trial_process::WriteKind;
+use trial_proxy::{Address, Proxy, Trap};
+
+use super::Rig;
+use super::pace::Skipping;
+use crate::obstacle::{Halt, Obstacle};
+use crate::outside::{Outside, kind_of};
+
+/// A service that takes longer is taken to wait for a lock, which only the passing of time may free.
+const ANSWER_TIME: Duration = Duration::from_millis(500);
+
+/// The proxy of one instance for one entry of [`TestPlan::outside`](crate::TestPlan::outside).
+pub(super) struct ServiceProxy {
+    pub address: Address,
+    pub proxy: Proxy,
+    /// The proxy's count of traffic, and the time at which it last changed.
+    traffic: (u64, Instant),
+    /// The connections that it had refused at the last look.
+    refused: u32,
+    /// True while a trap that makes a commit fail has not been seen to strike.
+    is_trapped: bool,
+}
+
+impl ServiceProxy {
+    pub fn kind(&self) -> WriteKind {
+        kind_of(&self.address)
+    }
+}
+
+impl Rig<'_> {
+    pub(super) fn open_proxies(&mut self) -> Result<(), Obstacle> {
+        for outside in &self.plan.outside {
+            let address = outside.address(&self.surroundings(0).fill_places(&outside.url))?;
+            // A mock has yet to start.
+            if self.baseline.is_none() && !self.app_ports.contains(&address.port()) {
+                address.reach().map_err(|trouble| outside.obstacle(trouble))?;
+            }
+
+            for instance in &mut self.instances {
+                let proxy = Proxy::open(&address)
+                    .map_err(|error| outside.obstacle(format!("cannot open a port: {error}")))?;
+                self.ports.push(proxy.port());
+                let traffic = (0, Instant::now());
+                instance.proxies.push(ServiceProxy {
+                    address: address.clone(),
+                    proxy,
+                    traffic,
+                    refused: 0,
+                    is_trapped: false,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the skips that the proxies allow. An application that waits for a real service looks idle, but is not.
+    pub(super) fn look_at_proxies(&mut self) -> Result<Skipping, Halt> {
+        let mut skipping = Skipping::Full;
+        for (service, outside) in
+            self.instances.iter_mut().flat_map(|it| it.proxies.iter_mut().zip(&self.plan.outside))
+        {
+            // Another application of the test may be down on purpose.
+            if let Some(trouble) =
+                service.proxy.trouble().filter(|_| !self.app_ports.contains(&service.address.port()))
+            {
+                return Err(Halt::Blocked(outside.obstacle(trouble)));
+            }
+
+            if service.traffic.0 != service.proxy.traffic() {
+                service.traffic = (service.proxy.traffic(), Instant::now());
+                self.pace.worked();
+            }
+            if service.proxy.is_waiting() {
+                skipping = skipping.min(if service.traffic.1.elapsed() < ANSWER_TIME {
+                    Skipping::None
+                } else {
+                    Skipping::Slow
+                });
+            }
+        }
+        Ok(skipping)
+    }
+
+    /// Lists the services with a connection that goes around their proxies.
+    pub fn bypassed(&self) -> impl Iterator<Item = &Outside> {
+        let all = self.plan.outside.iter().zip(&self.instances[0].proxies);
+        all.filter(|(_, service)| self.seen.peer_ports.contains(&service.address.port()))
+            .map(|(outside, _)| outside)
+    }
+
+    /// Fails if nothing went through the proxies of a service, since its faults would then hit nothing.
+    pub fn check_proxies_used(&self) -> Result<(), Halt> {
+        let is_used =
+            |index: usize| self.instances.iter().any(|it| it.proxies[index].proxy.connections() > 0);
+        match self.plan.outside.iter().enumerate().find(|(index, _)| !is_used(*index)) {
+            Some((_, outside)) => Err(Halt::Blocked(outside.unused())),
+            None => Ok(()),
+        }
+    }
+
+    /// Lists the kinds of service that an application has reached through a proxy.
+    pub fn proxied(&self, app: usize) -> Vec<WriteKind> {
+        self.proxies(app)
+            .filter(|(_, service)| service.proxy.connections() > 0)
+            .map(|(_, service)| service.kind())
+            .collect()
+    }
+
+    /// Lets the services of a kind refuse all instances, or serve them again.
+    pub fn set_down(&mut self, kind: WriteKind, is_down: bool) {
+        let proxies = self.instances.iter().flat_map(|instance| &instance.proxies);
+        proxies.filter(|service| service.kind() == kind).for_each(|service| service.proxy.set_down(is_down));
+
+        self.down.retain(|it| *it != kind);
+        self.down.extend(is_down.then_some(kind));
+        self.event(format!(
+            "{} {}",
+            crate::words::service(kind),
+            if is_down { "went down" } else { "came back" }
+        ));
+    }
+
+    /// Lets a coming commit of each of the target's instances fail.
+    pub fn set_trap(&mut self, kind: WriteKind, trap: Trap) {
+        for instance in self.plan.instances_of(self.target) {
+            for service in
+                self.instances[instance as usize].proxies.iter_mut().filter(|service| service.kind() == kind)
+            {
+                service.proxy.arm(trap);
+                service.is_trapped = true;
+            }
+        }
+    }
+
+    /// Returns true if a proxy has made something fail since the last call.
+    pub fn note_failed_services(&mut self) -> bool {
+        let mut failed = Vec::new();
+        for service in self.instances.iter_mut().flat_map(|instance| &mut instance.proxies) {
+            let has_struck = service.is_trapped && service.proxy.has_struck();
+            service.is_trapped &= !has_struck;
+            if has_struck
+                || std::mem::replace(&mut service.refused, service.proxy.refused()) != service.refused
+            {
+                failed.push((service.kind(), has_struck));
+            }
+        }
+
+        for &(kind, has_struck) in &failed {
+            self.seen.has_failed[kind as usize] = true;
+            if has_struck {
+                self.event(format!("a write to {} failed", crate::words::service(kind)));
+            }
+        }
+        !failed.is_empty()
+    }
+
+    pub(super) fn proxies(&self, app: usize) -> impl Iterator<Item = (u32, &ServiceProxy)> {
+        let of_instance =
+            |index: u32| self.instances[index as usize].proxies.iter().map(move |service| (index, service));
+        self.plan.instances_of(app).flat_map(of_instance)
+    }
+}
