@@ -39,6 +39,8 @@ pub(crate) struct Shared<'a> {
     pub plan: &'a TestPlan,
     pub input: &'a [Prepared],
     pub oversight: Oversight<'a>,
+    /// See [`Halt::Stalled`].
+    pub stall_limit: Option<Span>,
 }
 
 /// A try that has run to its end.
@@ -91,6 +93,9 @@ pub(crate) fn attempt(
         clock_shift: if is_varied { VARIED_CLOCK } else { Span::ZERO },
         baseline,
         input: shared.input,
+// Every client reads gzip without a further package.
+compression: if matches!(it.script, Script::Chain(_)) { "gzip" } else { "none" },
+        stall_limit: shared.stall_limit,
         target: it.target,
     };
     let mut rig = Rig::new(shared.plan, setup, session, shared.oversight).map_err(Halt::Blocked)?;
@@ -256,7 +261,9 @@ fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: O
         (TryOutcome::Held, Some(format!("Not every fault struck: {}.", listed(&findings.idle_faults, 3))))
     } else if let (Script::Chain(_), Some(fault)) = (script, seen.healed.first()) {
         (TryOutcome::Held, Some(format!("{}.", words::healed(fault))))
-    } else if seen.rounds_left > 0 {
+    } else if let Script::Chain(chain) = script
+        && seen.reactions.len() < chain.rounds.len()
+    {
         (
             TryOutcome::Held,
             Some("The application was slow to catch up, so the later faults were left out.".to_owned()),

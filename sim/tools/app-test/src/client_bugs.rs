@@ -2,7 +2,7 @@
 
 use trial_node::Request;
 use trial_promises::HarmKind;
-use trial_wire::{ApiKey, RequestKind};
+use trial_wire::{ApiKey, ErrorCode, RequestKind};
 
 use crate::chain::{Step, Verb};
 use crate::diagnosis::Evidence;
@@ -68,7 +68,33 @@ const BUGS: &[ClientBug] = &[
     },
 ];
 
+/// A stall that no release mends, and that a restart ends. Trial's own chains leave out the steps that cause it, since they would
+/// fail every application of that library, and hide whatever else the chain might show.
+struct OpenBug {
+    library: &'static str,
+    causes: fn(&Step) -> bool,
+    what: &'static str,
+}
+
+const OPEN_BUGS: &[OpenBug] = &[OpenBug {
+    library: "librdkafka",
+    causes: |step| {
+        step.api == Some(ApiKey::OffsetFetch)
+            && matches!(step.error, Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable))
+    },
+    what: "a coordinator that refuses OffsetFetch: librdkafka then stalls until a restart (confluentinc/librdkafka#5586)",
+}];
+
 impl Library {
+    pub fn is_known_to_stall_at(self, step: &Step) -> bool {
+        OPEN_BUGS.iter().any(|bug| bug.library == self.name && (bug.causes)(step))
+    }
+
+    /// Describes the faults that are left out for that reason.
+    pub fn spared(self) -> impl Iterator<Item = &'static str> {
+        OPEN_BUGS.iter().filter(move |bug| bug.library == self.name).map(|bug| bug.what)
+    }
+
     /// Reads the name and the release from ApiVersions, or from a default client id such as `aiokafka-0.12.0`.
     pub fn of(request: &Request) -> Option<Library> {
         let RequestKind::ApiVersions(hello) = &*request.body else { return None };

@@ -3,6 +3,7 @@
 
 use bytes::Buf;
 use trial_node::Span;
+use trial_sockets::pushback::for_each_error;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::request_api;
 use trial_wire::messages::{
@@ -83,6 +84,8 @@ pub(crate) struct Conduct {
     is_librdkafka: bool,
     /// True between its AddOffsetsToTxn and the next request about that transaction.
     owes_offsets: bool,
+    /// True if its latest OffsetFetch has failed.
+    pub lacks_offsets: bool,
     /// The streams and the links.
     fed: Vec<String>,
     tables: Vec<String>,
@@ -160,10 +163,10 @@ impl Conduct {
         (longest + Span::from_secs(15)).max(LONG_ABSENCE_MIN)
     }
 
-    /// Returns true if librdkafka has announced offsets and not sent them. If that lasts, it is waiting for a
-    /// coordinator that has left the cluster (confluentinc/librdkafka#5511).
+    /// Returns true if librdkafka has announced offsets and not sent them, or has failed to fetch them. If that lasts, it has
+    /// met one of its open bugs (confluentinc/librdkafka#5511 and #5586).
     pub fn is_librdkafka_waiting(&self) -> bool {
-        self.is_librdkafka && self.owes_offsets
+        self.is_librdkafka && (self.owes_offsets || self.lacks_offsets)
     }
 
     pub fn request(&mut self, request: &RequestKind, version: i16) {
@@ -270,6 +273,10 @@ impl Conduct {
                 self.deliveries > before
             }
             ResponseKind::ShareFetch(fetch) => self.share_fetched(fetch),
+            ResponseKind::OffsetFetch(_) => {
+                for_each_error(response, &mut |code| self.lacks_offsets = code != 0);
+                false
+            }
             _ => false,
         }
     }

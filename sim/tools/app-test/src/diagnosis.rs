@@ -68,6 +68,10 @@ pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> 
         (Script::Error(aim, _), Stall::Silent) if aim.api == ApiKey::Produce => Some(
             "Kafka's clients may treat that error as fatal, so this is not counted. Let the process exit then.",
         ),
+        (_, Stall::InLibrdkafka) if findings.conducts.iter().any(|it| it.lacks_offsets) => Some(
+            "Its requests match a bug of librdkafka (confluentinc/librdkafka#5586), so this is not counted: it never \
+             asks again for offsets that a coordinator has refused. In production it needs a liveness check.",
+        ),
         (_, Stall::InLibrdkafka) if script.may_remove_broker() => Some(
             "Its requests match a bug of librdkafka (confluentinc/librdkafka#5511), so this is not counted: \
              send_offsets_to_transaction hangs once the group's coordinator has left the cluster. In production it \

@@ -33,6 +33,8 @@ impl Obstacle {
 pub(crate) enum Halt {
     /// The user asked to stop, or the sweep starts again on the real clock.
     Stopped,
+    /// The application has stalled for as long as the sweep cares to wait.
+    Stalled,
     /// The try cannot go on.
     Blocked(Obstacle),
 }

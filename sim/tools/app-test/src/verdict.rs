@@ -9,6 +9,7 @@ use trial_text::format::{counted, listed};
 
 use crate::TestPlan;
 use crate::baseline::Baseline;
+use crate::client_bugs::Library;
 use crate::conduct::Conduct;
 use crate::plan::Drive;
 use crate::rig::Oddity;
@@ -340,6 +341,9 @@ fn limits_of_faults(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
         limits
             .push("the gaps between the later writes for one record, of which it makes very many".to_owned());
     }
+    let libraries = baseline.conducts.iter().filter(|it| !it.groups.is_empty()).filter_map(|it| it.library);
+    limits.extend(SortedSet::from_iter(libraries.flat_map(Library::spared)).into_iter().map(str::to_owned));
+
     if plan.has_fixed_address() {
         limits.push("a second instance, since the requests go to a fixed address".to_owned());
     }

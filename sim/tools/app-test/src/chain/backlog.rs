@@ -27,9 +27,9 @@ pub(super) fn may_compact(plan: &TestPlan) -> bool {
     })
 }
 
-/// Leaves gaps before, within and at the end of a batch, and an empty batch. Returns false if it is too late for that, or the
-/// input has no keys.
-pub(super) fn write_with_gaps(rig: &mut Rig<'_>, feed: &mut Feed) -> Result<bool, Halt> {
+/// Leaves gaps before, within and at the end of a batch, empty batches, and a marker without its records. Returns
+/// false if it is too late for that, or the input has no keys.
+pub(super) fn write_with_gaps(rig: &mut Rig<'_>, feed: &mut Feed, may_abort: bool) -> Result<bool, Halt> {
     let mut keys = SortedSet::new();
     let count =
         feed.peek().iter().take_while(|it| it.record.key.clone().is_some_and(|key| keys.insert(key))).count();
@@ -56,7 +56,7 @@ pub(super) fn write_with_gaps(rig: &mut Rig<'_>, feed: &mut Feed) -> Result<bool
         rig.clients.feeder.send(batch);
         rig.wait(CLUSTER_PATIENCE, |rig| rig.is_fed())?;
     }
-    feed::transact(rig, late, true)?;
+    for commits in [false, true, false].into_iter().filter(|commits| *commits || may_abort) { feed::transact(rig, late.clone(), commits)?; }
     rig.clients.feeder.written = wave.len();
 
     // The second pass is for the followers, which may lead later.

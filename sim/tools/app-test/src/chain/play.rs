@@ -37,8 +37,8 @@ struct Performance<'p, 'r, 'a> {
     /// True if the application commits each wave. One that waits for a full batch does not.
     commits: bool,
     first_strike: Option<Time>,
-    /// The faults of this round that wait for a request, and their lengths.
-    armed: Vec<(FaultId, Span)>,
+    /// The faults of this round that wait for a request.
+    armed: Vec<(FaultId, Step)>,
     /// The faults that end with this round.
     standing: Vec<FaultId>,
     /// The steps that the cluster does not end by itself.
@@ -84,7 +84,6 @@ pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<
         it.share = it.player.feed.records_left() * 4 / (4 * left + 1);
         it.round(round)?;
         if left > 1 && !it.works_again()? {
-            it.player.rig.seen.rounds_left = left - 1;
             break;
         }
     }
@@ -115,6 +114,8 @@ impl Performance<'_, '_, '_> {
             }
         }
 
+        let has_struck = |step: &&Step| self.armed.iter().all(|(_, waiting)| waiting != *step);
+        self.player.rig.seen.played.push(steps.iter().filter(has_struck).copied().collect());
         self.end_round()
     }
 
@@ -147,7 +148,8 @@ impl Performance<'_, '_, '_> {
 
     fn step(&mut self, step: &Step) -> Result<(), Halt> {
         let (size, number) = (self.wave_size(), self.player.next_number());
-        let Player { rig, feed, usual, .. } = &mut *self.player;
+        let may_abort = self.repertoire.fitted(Verb::AbortedInput.step()).is_some();
+let Player { rig, feed, usual, .. } = &mut *self.player;
         let (began, time) = (rig.now(), step.time.unwrap_or_default());
 
         match step.verb {
@@ -160,7 +162,7 @@ impl Performance<'_, '_, '_> {
             }
             Verb::CommittedInput => feed.cut_wave(size).wave_in_transaction(rig)?,
             Verb::AbortedInput => feed.cut_wave(size).abort_copies(rig)?,
-            Verb::Gaps if backlog::write_with_gaps(rig, feed)? => {}
+            Verb::Gaps if backlog::write_with_gaps(rig, feed, may_abort)? => {}
             Verb::Join if rig.seen.starts > 0 && start::start_spare(rig, number)? => {
                 // The others hear of it at their next heartbeat.
                 self.busy_until = self.busy_until.max(rig.now() + HEARTBEAT.fast.times(2));
@@ -223,7 +225,7 @@ impl Performance<'_, '_, '_> {
 
         if let Some(api) = step.api {
             let aim = Aim { is_after: step.is_after, api, topic: None, nth: step.nth.into(), next: None };
-            self.armed.push((self.player.arm(&aim, fault)?, lasts.unwrap_or_default()));
+            self.armed.push((self.player.arm(&aim, fault)?, *step));
             return Ok(());
         }
 
@@ -316,10 +318,10 @@ impl Performance<'_, '_, '_> {
         if rig.note_failed_services() {
             self.first_strike.get_or_insert(now);
         }
-        self.armed.retain(|(FaultId(id), lasts)| {
+        self.armed.retain(|(FaultId(id), step)| {
             let Some(at) = rig.run().fired(*id) else { return true };
             self.first_strike.get_or_insert(at);
-            self.busy_until = self.busy_until.max(at + *lasts);
+            self.busy_until = self.busy_until.max(at + step.time.unwrap_or_default());
             false
         });
         Ok(())

@@ -99,7 +99,7 @@ impl<'a> Repertoire<'a> {
             // The try `aborted-input` shows that mistake with its fix.
             Verb::AbortedInput => self.baseline.conducts.iter().any(sees_aborted),
             Verb::Join => skips("zombie"),
-            _ => false,
+            _ => self.conduct().library.is_some_and(|library| library.is_known_to_stall_at(&step)),
         };
 
         if self.baseline.is_slow {
@@ -149,7 +149,7 @@ impl<'a> Repertoire<'a> {
         });
 
         let step = |error| Step { is_after: point == Point::After, ..Step::refusal(api, error) };
-        errors.into_iter().map(step).collect()
+        errors.into_iter().filter_map(|error| self.fitted(step(error))).collect()
     }
 
     /// A member that is back early only waits for the end of its old session, which costs more than skipping that time.
@@ -213,21 +213,15 @@ impl<'a> Repertoire<'a> {
             ),
         ];
 
-        if self.conduct().sends(ApiKey::Produce) && !is_alone {
-            // In its first 30 s, librdkafka takes an unknown topic for one that is being created.
-            let steps = vec![
-                Verb::Wait.lasting(35),
-                Step::refusal(ApiKey::Produce, ErrorCode::NotLeaderOrFollower),
-                Step::refusal(ApiKey::Metadata, ErrorCode::UnknownTopicOrPartition),
-            ];
-            if steps.iter().all(|step| self.fitted(*step).is_some()) {
-                chains.push(self.titled(
-                    "topic-unknown",
-                    "a broker did not know a topic for a moment",
-                    vec![steps],
-                ));
-            }
-        }
+        let unknown = Step::refusal(ApiKey::Metadata, ErrorCode::UnknownTopicOrPartition);
+let apis = [ApiKey::Produce, ApiKey::Fetch].into_iter().filter(|api| self.conduct().apis.contains(api));
+let causes = apis.filter_map(|api| self.fitted(Step::refusal(api, ErrorCode::NotLeaderOrFollower)));
+let mut rounds = Vec::from_iter(causes.map(|cause| vec![cause, unknown]));
+if let Some(first) = rounds.first_mut().filter(|_| !is_alone) {
+// In its first 30 s, librdkafka takes an unknown topic for one that is being created.
+first.insert(0, Verb::Wait.lasting(35));
+chains.push(self.titled("topic-unknown", "a broker did not know a topic for a moment", rounds));
+}
 
         if self.suits(&Verb::CommittedInput.step()) {
             let history = [Verb::AbortedInput, Verb::CommittedInput, Verb::BrokerMove, Verb::AbortedInput]

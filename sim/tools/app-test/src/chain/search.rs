@@ -33,6 +33,8 @@ pub(crate) struct Search<'a> {
     /// The rounds that made it do something new, each with the requests that it sent then.
     fruitful: Vec<(Vec<Step>, Vec<ApiKey>)>,
     signs: SortedSet<u64>,
+    /// Steps of the failures so far. Without them, the search can find others.
+    avoided: Vec<Step>,
 }
 
 impl<'a> Search<'a> {
@@ -45,6 +47,7 @@ impl<'a> Search<'a> {
             apis: repertoire.conduct().apis.clone(),
             fruitful: Vec::new(),
             signs: SortedSet::new(),
+            avoided: Vec::new(),
         }
     }
 
@@ -67,14 +70,23 @@ impl<'a> Search<'a> {
             rounds.push(self.any_request_fault().into_iter().chain([gone]).collect());
         }
 
+        let kind = |step: &Step| (step.verb, step.api, step.error);
+        rounds
+            .iter_mut()
+            .for_each(|round| round.retain(|step| self.avoided.iter().all(|it| kind(it) != kind(step))));
         let fitted =
             |round: Vec<Step>| round.into_iter().filter_map(|step| self.repertoire.fitted(step)).collect();
         Chain::new(rounds.into_iter().map(fitted).collect())
     }
 
+    /// Keeps later chains from failing as this shrunk one did. It gives up the rarest kind of step in it.
+    pub fn avoid(&mut self, failed: &Chain) {
+        self.avoided.extend(failed.steps().max_by_key(|step| (step.api.is_some(), order(step))));
+    }
+
     /// Takes the reaction to each round that was played.
-    pub fn learn(&mut self, chain: &Chain, reactions: &[Reaction]) {
-        for (round, reaction) in chain.rounds.iter().zip(reactions) {
+    pub fn learn(&mut self, played: &[Vec<Step>], reactions: &[Reaction]) {
+        for (round, reaction) in played.iter().zip(reactions) {
             let known = self.signs.len();
             self.signs.extend(reaction.signs.iter().copied());
             let fits_anywhere = round.iter().all(|step| !matches!(step.verb, Verb::Cold | Verb::BrokerGone));
@@ -226,7 +238,7 @@ fn is_routine(repertoire: &Repertoire<'_>, api: ApiKey) -> bool {
 /// A process goes down before the faults of its next start are armed, and those are armed before anything else provokes them.
 fn order(step: &Step) -> u8 {
     match step.verb {
-        Verb::Wait => 0,
+        Verb::Cold | Verb::Wait => 0,
         Verb::SlowLink | Verb::Throttle => 1,
         Verb::Steady => 2,
         _ if step.api.is_some() => 4,

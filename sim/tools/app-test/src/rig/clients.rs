@@ -242,12 +242,12 @@ impl Reader {
 }
 
 impl OwnClients {
-    pub fn new(run: &Run, plan: &TestPlan, wall_start_ms: i64) -> OwnClients {
+    pub fn new(run: &Run, plan: &TestPlan, wall_start_ms: i64, compression: &str) -> OwnClients {
         let ports = Some(run.scenario.registry_ports()).filter(|ports| !ports.is_empty());
         let configs = ports.into_iter().flat_map(RegistryConfig::any_then_each);
         OwnClients {
             feeder: Feeder::new(run, plan, &[]),
-            transactor: Feeder::new(run, plan, &[("transactional.id", FEEDER_ID)]),
+            transactor: Feeder::new(run, plan, &[("transactional.id", FEEDER_ID), ("compression.type", compression)]),
             reader: Reader::new(run, plan, plan.sink.topics.iter()),
             admin: None,
             registries: configs.map(RegistryClient::new).collect(),

@@ -57,6 +57,7 @@ use self::requests::Requests;
 use self::stalls::Stalls;
 use self::tap::Tap;
 use crate::baseline::Baseline;
+use crate::chain::Step;
 use crate::conduct::{Conduct, Offsets};
 use crate::obstacle::{Halt, Obstacle};
 use crate::{App, TestPlan, reading, words};
@@ -142,8 +143,8 @@ pub(crate) struct Seen {
     pub healed: Vec<String>,
     /// One for each round of a chain that was played.
     pub reactions: Vec<Reaction>,
-    /// The number of those that were not.
-    pub rounds_left: usize,
+    /// The same rounds, without the steps whose request never came.
+    pub played: Vec<Vec<Step>>,
     /// The reason why a process does not follow the skipped clock.
     pub why_real_clock: Option<&'static str>,
     /// The number of looks at which an instance was computing.
@@ -181,6 +182,7 @@ pub(crate) struct Rig<'a> {
     pub watches_writes: bool,
     oversight: Oversight<'a>,
     stalls: Stalls,
+    stall_limit: Option<Span>,
     is_throttled: bool,
     /// The kinds of service that refuse connections.
     down: Vec<WriteKind>,
@@ -225,7 +227,7 @@ impl<'a> Rig<'a> {
             wall_clock_ms() + setup.clock_shift.as_millis().cast_signed(),
         )?;
         let mut cluster = Tap::new(recorded, plan, setup.target);
-        let mut clients = OwnClients::new(cluster.run(), plan, wall_start_ms);
+        let mut clients = OwnClients::new(cluster.run(), plan, wall_start_ms, setup.compression);
         setup::register_schemas(plan, &mut clients, &mut cluster)?;
         let table_ends = setup::load_tables(plan, setup.input, &mut clients, &mut cluster)?;
 
@@ -275,6 +277,7 @@ impl<'a> Rig<'a> {
             oversight,
             ports,
             stalls: Stalls::default(),
+            stall_limit: setup.stall_limit,
             is_throttled: false,
             down: Vec::new(),
             name: format!("trial_{:012x}", RandomState::new().hash_one(scratch.path()) >> 16),
@@ -439,6 +442,10 @@ impl<'a> Rig<'a> {
         let is_absent = self.look()?;
         self.step_requests();
         self.measure_stalls();
+        if self.stall_limit.is_some_and(|limit| self.seen.longest_stall > limit) {
+            return Err(Halt::Stalled);
+        }
+
         // A scenario's faults have fixed times, so its clock waits for the first request, however late that is.
         if self.seen.starts > 0 && self.seen.follows_clock().is_none() && self.plan.real.is_none() {
             self.pace.hold_at(self.now());

@@ -3,12 +3,15 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use trial_node::Span;
 use trial_reports::app::{SearchRecord, TryOutcome, TryRecord};
+use trial_sorted::SortedMap;
 
 use super::Sweep;
 use crate::attempt::Attempt;
 use crate::baseline::Baseline;
 use crate::chain::{Chain, Repertoire, Search};
+use crate::mistake::Mistake;
 use crate::obstacle::Halt;
 use crate::tries::{Script, Try};
 use crate::{Progress, verdict};
@@ -17,136 +20,178 @@ use crate::{Progress, verdict};
 const DRAWN_PER_JOB: usize = 6;
 
 /// The real time after which shrinking settles for what it has.
-const SHRINK_TIME_MAX: Duration = Duration::from_secs(120);
+const SHRINK_TIME_MAX: Duration = Duration::from_secs(60);
 
-/// The runs in which a stall must show again. The tries beside it may have been to blame.
-const RERUNS: usize = 2;
+/// While shrinking, a stall of this length is taken to last. It is past the usual timeouts of requests and sessions.
+const STALL_ENOUGH: Span = Span::from_secs(100);
+
+/// The number of failures after which the search has given the user enough to do.
+const FAILURES_MAX: usize = 8;
 
 impl Sweep<'_> {
-    /// Searches if all tries have held. If only default chains have failed, it finds out which of their steps matter.
+    /// Finds out which steps of a failed default chain matter. Then it searches, unless a mistake would fail every chain.
     pub(super) fn go_deeper(
         &mut self,
         made: &[Try],
         baseline: &Baseline,
         jobs: usize,
     ) -> Option<SearchRecord> {
-        let Some(failed) = verdict::leading(&self.records).map(|index| self.records[index].clone()) else {
-            let time = Duration::from_nanos(self.plan.selection.search_for?.0);
-            return Some(self.search(baseline, jobs, self.began + time));
-        };
-
-        let it = made.iter().find(|it| it.name == failed.name && self.plan.real.is_none())?;
-        if matches!(&it.script, Script::Chain(chain) if chain.about.is_some()) {
-            self.shrink(it, &failed, baseline, jobs);
+        let mut shrunk = None;
+        if let Some(index) = verdict::leading(&self.records).filter(|_| self.plan.real.is_none())
+            && let Some(it) = made.iter().find(|it| it.name == self.records[index].name)
+            && let Script::Chain(chain @ Chain { about: Some(_), .. }) = &it.script
+            && let Some((chain, record)) =
+                self.shrink(it, chain.clone(), &self.records[index].clone(), baseline, jobs)
+        {
+            self.records.insert(index, record);
+            shrunk = Some(chain);
         }
-        None
+
+        let deadline = self.began + Duration::from_nanos(self.plan.selection.search_for?.0);
+        let has_mistake =
+            self.records.iter().flat_map(|it| &it.mistake).any(|name| *name != Mistake::ClientBug.name());
+        (!has_mistake && !self.brakes.are_on())
+            .then(|| self.search(baseline, jobs, deadline, shrunk.as_ref()))
     }
 
-    /// Returns at the first failure, or at the deadline. Only a failed try is kept, since there may be thousands.
-    fn search(&mut self, baseline: &Baseline, jobs: usize, deadline: Instant) -> SearchRecord {
+    /// There may be thousands of tries, so it keeps only the failed ones, and that with the longest stall.
+    fn search(
+        &mut self,
+        baseline: &Baseline,
+        jobs: usize,
+        deadline: Instant,
+        known: Option<&Chain>,
+    ) -> SearchRecord {
         let plan = self.plan;
-        let apps = Vec::from_iter((0..plan.apps.len()).filter(|app| !plan.apps[*app].is_mock));
-        let mut searches =
-            Vec::from_iter(apps.iter().map(|&app| Search::new(Repertoire { plan, baseline, app })));
-        let mut summary = SearchRecord::default();
-        let mut turns = (0..apps.len()).cycle().zip(0..);
+        let apps = (0..plan.apps.len()).filter(|app| !plan.apps[*app].is_mock);
+        let mut searches = SortedMap::from_iter(
+            apps.clone().map(|app| (app, Search::new(Repertoire { plan, baseline, app }))),
+        );
+        known.into_iter().for_each(|chain| searches.values_mut().for_each(|search| search.avoid(chain)));
 
-        while Instant::now() < deadline && !self.brakes.are_on() && self.blocked.is_none() {
-            let drawn = turns.by_ref().take(jobs * DRAWN_PER_JOB);
-            let drawn = Vec::from_iter(drawn.map(|(turn, number)| (turn, searches[turn].draw(), number)));
-            let tries = Vec::from_iter(drawn.iter().map(|(turn, chain, number)| Try {
-                seed: plan.selection.seed.wrapping_add(*number),
-                ..Script::Chain(chain.clone()).aimed_at(plan, apps[*turn])
-            }));
+        let mut summary = SearchRecord::default();
+        let mut slowest = TryRecord::default();
+        let mut turns = apps.cycle().zip(0..);
+        let records_max = self.records.len() + FAILURES_MAX;
+
+        while Instant::now() < deadline
+            && !self.brakes.are_on()
+            && self.blocked.is_none()
+            && self.records.len() < records_max
+        {
+            let tries =
+                Vec::from_iter(turns.by_ref().take(jobs * DRAWN_PER_JOB).filter_map(|(app, number)| {
+                    let it = Script::Chain(searches.get_mut(&app)?.draw()).aimed_at(plan, app);
+                    Some(Try { seed: it.seed.wrapping_add(number), ..it })
+                }));
 
             let found = self.first_that(&tries, baseline, jobs, deadline, &mut |sweep, index, result| {
                 let Ok(Attempt { record, seen, .. }) = result else { return true };
-                searches[drawn[index].0].learn(&drawn[index].1, &seen.reactions);
+                searches
+                    .entry(tries[index].target)
+                    .and_modify(|search| search.learn(&seen.played, &seen.reactions));
+                if record.outcome == TryOutcome::Held && record.longest_stall_ns >= slowest.longest_stall_ns {
+                    slowest = TryRecord { session: None, ..record.clone() };
+                }
+
                 summary.tries += 1;
-                summary.rounds += seen.reactions.len() as u64;
+                summary.rounds += seen.played.len() as u64;
                 let left = deadline.saturating_duration_since(Instant::now());
                 (sweep.progress)(Progress::Searching { tries: summary.tries, left });
-                sweep.note_search_try(record);
                 record.outcome.is_failure()
             });
 
-            let Some((index, result)) = found else { continue };
-            if let Some(failed) = self.confirmed(&tries[index], result, baseline, &mut summary) {
-                self.keep(failed.record.clone());
-                self.shrink(&tries[index], &failed.record, baseline, jobs);
-                break;
+            let Some((it, result)) = found.map(|(index, result)| (&tries[index], result)) else { continue };
+            match self.follow_up(it, result, baseline, jobs) {
+                Some((chain, record)) => {
+                    searches.entry(it.target).and_modify(|search| search.avoid(&chain));
+                    self.keep(record);
+                }
+                None => summary.unconfirmed.push(format!("--only {} --seed {}", it.name, it.seed)),
             }
         }
 
-        self.records.extend(self.slowest.take());
+        self.records.extend((slowest.outcome == TryOutcome::Held).then_some(slowest));
         summary
     }
 
-    /// Remembers the try that held after the longest stall, so that the user can repeat it.
-    fn note_search_try(&mut self, record: &TryRecord) {
-        let longest = self.records.iter().chain(&self.slowest).map(|it| it.longest_stall_ns).max();
-        if record.outcome == TryOutcome::Held && Some(record.longest_stall_ns) > longest {
-            self.slowest = Some(TryRecord { session: None, ..record.clone() });
-        }
-    }
-
-    /// Harmed records are a fact. Any other trouble counts only if it shows again when the try runs alone.
-    fn confirmed(
+    /// Returns the failure to report. Harmed records are a fact. Any other trouble counts only if it shows again in a try that
+    /// runs alone, since the tries beside it may have been to blame.
+    fn follow_up(
         &mut self,
         it: &Try,
-        mut result: Result<Attempt, Halt>,
+        result: Result<Attempt, Halt>,
         baseline: &Baseline,
-        summary: &mut SearchRecord,
-    ) -> Option<Attempt> {
-        if result.as_ref().is_ok_and(|attempt| attempt.record.outcome == TryOutcome::Harmed) {
-            return result.ok();
+        jobs: usize,
+    ) -> Option<(Chain, TryRecord)> {
+        if let Ok(Attempt { record, seen, .. }) = result {
+            let played = Chain::new(seen.played);
+            let shrunk = self.shrink(it, played.clone(), &record, baseline, jobs);
+            if shrunk.is_some() || record.outcome == TryOutcome::Harmed {
+                return shrunk.or(Some((played, record)));
+            }
         }
 
-        for _ in 0..RERUNS {
-            result = self.alone(it, Some(baseline));
-            if result.as_ref().is_ok_and(|attempt| attempt.record.outcome.is_failure()) {
-                return result.ok();
+        match self.alone(it, Some(baseline)) {
+            Ok(Attempt { record, seen, .. }) => {
+                record.outcome.is_failure().then(|| (Chain::new(seen.played), record))
             }
+            Err(Halt::Blocked(obstacle)) => Some((Chain::new(Vec::new()), self.unfinished(it, obstacle))),
+            Err(Halt::Stopped | Halt::Stalled) => None,
         }
-        match result {
-            Err(Halt::Blocked(obstacle)) => {
-                let record = self.unfinished(it, obstacle);
-                self.keep(record);
-            }
-            _ => summary.unconfirmed.push(format!("--only {} --seed {}", it.name, it.seed)),
-        }
-        None
     }
 
-    /// Looks for the shortest part of a chain that fails in the same way, and puts it before the chain in the records.
-    fn shrink(&mut self, it: &Try, failed: &TryRecord, baseline: &Baseline, jobs: usize) {
-        let Script::Chain(mut chain) = it.script.clone() else { return };
+    /// Looks for the shortest part of a chain that fails in the same way.
+    fn shrink(
+        &mut self,
+        it: &Try,
+        whole: Chain,
+        failed: &TryRecord,
+        baseline: &Baseline,
+        jobs: usize,
+    ) -> Option<(Chain, TryRecord)> {
+        let plan = self.plan;
+        let like =
+            |chain: &Chain| Try { seed: it.seed, ..Script::Chain(chain.clone()).aimed_at(plan, it.target) };
         let symptom = |record: &TryRecord| (record.outcome, record.harms.first().map(|harm| harm.kind));
-        let deadline = Instant::now() + SHRINK_TIME_MAX;
-        let mut held: Vec<Chain> = Vec::new();
-        let mut shortest = None;
+        let fails = |result: &Result<Attempt, Halt>| match result {
+            Ok(attempt) => symptom(&attempt.record) == symptom(failed),
+            Err(halt) => matches!(halt, Halt::Stalled),
+        };
 
+        let deadline = Instant::now() + SHRINK_TIME_MAX;
+        let mut held = Vec::new();
+        let mut path: Vec<(Chain, Option<TryRecord>)> = Vec::new();
+        self.stall_limit = (failed.outcome == TryOutcome::Stuck)
+            .then(|| plan.timing.max_stall.unwrap_or(STALL_ENOUGH + baseline.lull));
         loop {
+            let chain = path.last().map_or(&whole, |(chain, _)| chain);
             (self.progress)(Progress::Shrinking { steps: chain.steps().count() });
             let mut smaller = chain.smaller();
-            smaller.retain(|it| !held.contains(it));
-            let like = |chain: &Chain| Try {
-                seed: it.seed,
-                ..Script::Chain(chain.clone()).aimed_at(self.plan, it.target)
-            };
+            smaller.retain(|chain| !held.contains(chain));
+
             let tries = Vec::from_iter(smaller.iter().map(like));
-
             let found = self.first_that(&tries, baseline, jobs, deadline, &mut |_, index, result| {
-                let fails = result.as_ref().is_ok_and(|attempt| symptom(&attempt.record) == symptom(failed));
-                held.extend((!fails).then(|| smaller[index].clone()));
-                fails
+                held.extend((!fails(result)).then(|| smaller[index].clone()));
+                fails(result)
             });
-            let Some((index, Ok(attempt))) = found else { break };
-            (chain, shortest) = (smaller.swap_remove(index), Some(attempt.record));
+            let Some((index, result)) = found else { break };
+            let harmed = result
+                .ok()
+                .map(|attempt| attempt.record)
+                .filter(|record| record.outcome == TryOutcome::Harmed);
+            path.push((smaller.swap_remove(index), harmed));
         }
+        self.stall_limit = None;
 
-        let place = self.records.iter().position(|record| record == failed).unwrap_or(self.records.len());
-        self.records.splice(place..place, shortest);
+        // A stall must hold up in a whole try that runs alone.
+        path.into_iter().rev().take(2).find_map(|(chain, harmed)| {
+            let deadline = Instant::now() + SHRINK_TIME_MAX * 10;
+            let mut again =
+                || self.first_that(&[like(&chain)], baseline, 1, deadline, &mut |_, _, result| fails(result));
+            let record = harmed.or_else(|| Some(again()?.1.ok()?.record))?;
+            Some((chain, record))
+        })
     }
 
     /// Makes tries until one `is_wanted` or the deadline has passed. The recordings of all others are removed.

@@ -6,6 +6,7 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
+use trial_node::Span;
 use trial_process::WriteKind;
 use trial_reports::app::{PlannedTry, TestRecord, TryOutcome, TryRecord};
 use trial_sorted::{SortedMap, SortedSet};
@@ -47,8 +48,8 @@ struct Sweep<'a> {
     began: Instant,
     /// The end of the search or the shrinking that is under way.
     deadline: Option<Instant>,
-    /// The try of the search that held after a longer stall than any other.
-    slowest: Option<TryRecord>,
+    /// See [`Halt::Stalled`].
+    stall_limit: Option<Span>,
 }
 
 pub(crate) fn run(
@@ -103,7 +104,7 @@ pub(crate) fn list(
         Err(Halt::Stopped) if stop.load(Ordering::Relaxed) => {
             return Err(Obstacle::new("stopped before the tries were known"));
         }
-        Err(Halt::Stopped) => return list(&TestPlan { speed: 1, ..plan.clone() }, stop, progress),
+        Err(_) => return list(&TestPlan { speed: 1, ..plan.clone() }, stop, progress),
     };
 
     let selected = tries::select(tries::all(plan, &baseline), plan)?;
@@ -148,7 +149,7 @@ impl<'a> Sweep<'a> {
             late_topics: Vec::new(),
             began: Instant::now(),
             deadline: None,
-            slowest: None,
+            stall_limit: None,
             oddities: SortedSet::new(),
         })
     }
@@ -161,7 +162,9 @@ impl<'a> Sweep<'a> {
         let (baseline, may_overlap) = match learned {
             Ok(learned) => learned,
             Err(Halt::Blocked(obstacle)) => return Err(obstacle),
-            Err(Halt::Stopped) => return Ok(verdict::of(plan, std::mem::take(&mut self.records), None)),
+            Err(Halt::Stopped | Halt::Stalled) => {
+                return Ok(verdict::of(plan, std::mem::take(&mut self.records), None));
+            }
         };
 
         let all = tries::all(plan, &baseline);
@@ -263,7 +266,7 @@ impl<'a> Sweep<'a> {
             }
             let record = match result {
                 Ok(attempt) => attempt.record,
-                Err(Halt::Stopped) => continue,
+                Err(Halt::Stopped | Halt::Stalled) => continue,
                 Err(Halt::Blocked(obstacle)) => self.unfinished(&tries[index], obstacle),
             };
             self.keep(record.clone());
@@ -319,12 +322,17 @@ impl<'a> Sweep<'a> {
         mut take: impl FnMut(&mut Self, usize, Result<Attempt, Halt>),
     ) -> Vec<String> {
         let sessions = Vec::from_iter(tries.iter().map(|it| self.session_name(it)));
-        let plan = self.plan;
+        let Sweep { plan, stall_limit, .. } = *self;
         let input = self.input.clone();
         let job = |index: usize, oversight: rig::Oversight<'_>| {
             let session = plan.sessions.as_ref().map(|report| report.reserve(&sessions[index]));
             let session = session.transpose().map_err(Halt::because)?;
-            attempt(Shared { plan, input: &input, oversight }, &tries[index], baseline, session.as_deref())
+            attempt(
+                Shared { plan, input: &input, oversight, stall_limit },
+                &tries[index],
+                baseline,
+                session.as_deref(),
+            )
         };
 
         pool::run(tries.len(), jobs, self.brakes, &job, &mut |news| {
