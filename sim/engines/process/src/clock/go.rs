@@ -31,7 +31,7 @@ impl GoImage {
         is_executable(&image.path()).then_some(image)
     }
 
-    /// Starts the command through the image if it is a Go program. The preloaded library does so for its children.
+    /// Starts a static Go program, or `go` itself, through the image. The preloaded library does so for children.
     pub(super) fn attach(&self, launch: &mut Launch) {
         launch.env.push(("TRIAL_CLOCK_GO".into(), self.path().into()));
 
@@ -84,7 +84,9 @@ fn go_program(launch: &Launch) -> Option<PathBuf> {
 
     let program = candidates.into_iter().find(|path| is_executable(&folder.join(path)))?;
     let file = folder.join(&program);
-    (is_x86_64(&file) && Sections::of(&file).is_go()).then_some(program)
+    let sections = Sections::of(&file);
+    let needs_image = sections.is_go() && (sections.is_static() || program.ends_with("go"));
+    (needs_image && is_x86_64(&file)).then_some(program)
 }
 
 fn is_executable(path: &Path) -> bool {
