@@ -54,7 +54,7 @@ pub struct TestRecord {
     pub wall_ns: u64,
 }
 
-/// The search with combined faults. Of its tries, only a failed one and the one with the longest stall are listed.
+/// The search with combined faults. Of its tries, only the failed ones and the one with the longest stall are listed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SearchRecord {

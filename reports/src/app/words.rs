@@ -29,6 +29,10 @@ impl TestRecord {
         let tried = self.tries.iter().max_by_key(|it| it.longest_stall_ns)?;
         Some(match tried.longest_stall_ns {
             0 => "none of more than a second".to_owned(),
+            // The name of a long chain of faults would fill several lines.
+            _ if tried.name.len() > 80 => {
+                format!("at most {}, in a chain of faults; the report has its command", tried.stall())
+            }
             _ => format!("at most {}, in {}", tried.stall(), tried.name),
         })
     }

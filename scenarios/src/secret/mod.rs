@@ -84,6 +84,19 @@ impl Mask {
         self.hide(text, find::secrets(text))
     }
 
+    /// Masks a text that is one URL. Its password may have any character, and the user of an HTTP service may be a token.
+    pub fn address(&self, url: &str) -> String {
+        let mut secrets = find::secrets(url);
+        if let (Some(scheme), Some(end)) = (url.find("://"), url.rfind('@'))
+            && let Some(login) = url.get(scheme + 3..end)
+        {
+            let is_http = url[..scheme].to_ascii_lowercase().contains("http");
+            let kept = if is_http { Some(0) } else { login.find(':').map(|colon| colon + 1) };
+            secrets.extend(kept.map(|kept| scheme + 3 + kept..end));
+        }
+        self.hide(url, secrets)
+    }
+
     /// Masks the words of a command, in which a secret may follow its flag or hold spaces.
     pub fn words(&self, words: &[String]) -> Vec<String> {
         let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));

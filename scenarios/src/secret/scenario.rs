@@ -126,13 +126,15 @@ fn mask_entries(scenario: &Scenario, file: &mut Table, mask: &Mask) {
 fn mask_entry(entry: &mut Table, mask: &Mask) {
     for (key, value) in entry {
         match key.as_str() {
-            "env" | "proxy" => mask_configs(value, mask),
+            "env" => mask_configs(value, mask),
+            "database" => rewrite(value, |url| mask.address(url)),
+            "proxy" => children(value).for_each(|(_, url)| rewrite(url, |url| mask.address(url))),
             "users" | "header" => {
                 for (_, password) in children(value) {
                     rewrite(password, |text| mask.config("password", text));
                 }
             }
-            "exec" | "heal" | "command" | "result" | "reset" | "cleanup" | "database" | "send" | "http" => {
+            "exec" | "heal" | "command" | "result" | "reset" | "cleanup" | "send" | "http" => {
                 mask_command(value, mask)
             }
             _ => {}

@@ -71,7 +71,7 @@ fn flags_count_before_faults_are_checked_and_outlast_an_edit() {
 fn its_secrets_are_masked() {
     let text = "[[app]]\ncommand = ['a', '--token', 's3', '--db', 'pg://me:s3@db']\nreset = 'PGPASSWORD=s3 psql'\n\
         http = '/a?token=s3'\nheader = { X-Shop = 's3' }\n\
-        database = 'postgres://me:s3@db/a'\nproxy.B = 'jdbc:mysql://db/b?password=s3'\ncleanup = 'PGPASSWORD=s3 dropdb'\n\
+        database = 'postgres://me:s3/@s3@db/a'\nproxy.A = 'http://s3@a'\nproxy.B = 'jdbc:mysql://db/b?password=s3'\ncleanup = 'PGPASSWORD=s3 dropdb'\n\
         env = { API_KEY = 's3 s3', MODE = 'test' }";
     let masked = Scenario::to_serve("a.toml", text).unwrap().masked_text(&Mask::default());
     assert!(!masked.contains("s3") && masked.contains("MODE = \"test\""), "{masked}");

@@ -160,7 +160,8 @@ pub struct TestArgs {
     /// Fail if the application leaves work waiting for longer than this while nothing hinders it.
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub max_stall: Option<Span>,
-    /// If the default tries hold, search with combined faults until the test has taken this long, and shrink the first failure.
+    /// After the default tries, search with combined faults until the test has taken this long. Shrinking a late
+    /// failure can take a minute or two more.
     #[arg(long = "for", value_name = "TIME", value_parser = parse_span, conflicts_with = "list")]
     pub search_for: Option<Span>,
     /// Run the application once without faults, and list the tries instead of making them.

@@ -92,8 +92,8 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("result", args.result.as_deref().map(|script| mask.text(script)));
     words.value("reset", args.reset.as_deref().map(|script| mask.text(script)));
     words.value("cleanup", args.cleanup.as_deref().map(|script| mask.text(script)));
-    words.value("database", args.database.as_deref().map(|url| mask.text(url)));
-    words.value("proxy", args.proxy.iter().map(|(name, url)| format!("{name}={}", mask.text(url))));
+    words.value("database", args.database.as_deref().map(|url| mask.address(url)));
+    words.value("proxy", args.proxy.iter().map(|(name, url)| format!("{name}={}", mask.address(url))));
     words.value("env", args.env.iter().map(|(name, value)| format!("{name}={}", mask.config(name, value))));
 
     words.value("start-timeout", args.start_timeout.map(format_span));

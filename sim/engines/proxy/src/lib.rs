@@ -16,7 +16,6 @@
 //! - A write is known by its verb. An UPDATE of no rows counts. A SELECT of a function that writes does not.
 //! - Changes of the schema are not writes, so `CREATE TABLE IF NOT EXISTS` at a start does not shift the count.
 //! - Several commits in one query text, or before one Sync, count as one.
-//! - HTTP headers pass unchanged, so `Host` names the proxy.
 //! - There is no TLS and no HTTP/2.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real sockets work in real time")]

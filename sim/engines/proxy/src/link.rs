@@ -31,6 +31,7 @@ pub(crate) fn serve(id: u32, application: &TcpStream, address: &Address, shared:
     let mut link = Link {
         id,
         protocol: address.protocol(),
+        endpoint: address.endpoint(),
         follower: follow::follower(address.protocol()),
         application,
         server,
@@ -45,6 +46,7 @@ pub(crate) fn serve(id: u32, application: &TcpStream, address: &Address, shared:
 struct Link<'a> {
     id: u32,
     protocol: Protocol,
+    endpoint: String,
     follower: Box<dyn Follower>,
     application: Side<'a>,
     server: Side<'a>,
@@ -140,6 +142,8 @@ impl Link<'_> {
     }
 
     fn commit(&mut self, bytes: BytesMut, state: &mut State) {
+        let bytes =
+            if self.protocol == Protocol::Http { follow::readdressed(bytes, &self.endpoint) } else { bytes };
         match state.count_commit(self.id) {
             None => self.server.output.unsplit(bytes),
             Some(trap) if trap.is_after => {

@@ -16,6 +16,7 @@ use trial_text::format::listed;
 
 use crate::baseline::Baseline;
 use crate::catch_up::{Caught, Goal, catch_up};
+use crate::chain::Chain;
 use crate::conduct::Conduct;
 use crate::diagnosis::{Evidence, excuse_for_stall, mistake};
 use crate::feed::{Feed, WAVES};
@@ -93,8 +94,8 @@ pub(crate) fn attempt(
         clock_shift: if is_varied { VARIED_CLOCK } else { Span::ZERO },
         baseline,
         input: shared.input,
-// Every client reads gzip without a further package.
-compression: if matches!(it.script, Script::Chain(_)) { "gzip" } else { "none" },
+        // Every client reads gzip without a further package.
+        compression: if matches!(it.script, Script::Chain(_)) { "gzip" } else { "none" },
         stall_limit: shared.stall_limit,
         target: it.target,
     };
@@ -301,5 +302,14 @@ fn reservations(cluster: &RunRecord, script: &Script, seen: &Seen) -> Vec<Reserv
     let healed = healed.map(|fault| {
         ReservationKind::FaultSkipped.because(format!("{}; give it a `for`", words::healed(fault)))
     });
-    relevant.cloned().chain(healed).collect()
+    let mut all = Vec::from_iter(relevant.cloned().chain(healed));
+
+    // A default chain aims at every kind of request, but whoever spells one out counts on each step.
+    if let Script::Chain(chain @ Chain { title: None, .. }) = script {
+        let missed = chain.steps().filter(|step| seen.played.iter().all(|round| !round.contains(step)));
+        all.extend(
+            missed.map(|step| ReservationKind::FaultMissed.because(format!("the step {step} never struck"))),
+        );
+    }
+    all
 }

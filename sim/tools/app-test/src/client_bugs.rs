@@ -10,6 +10,9 @@ use crate::tries::Script;
 
 type Release = [u32; 3];
 
+/// Before 1.47.0, sarama gives `dev` or the application's version for its own.
+const UNTOLD: Release = [0; 3];
+
 /// A client library, as it calls itself on the wire.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Library {
@@ -44,6 +47,44 @@ const BUGS: &[ClientBug] = &[
         what: "reuses sequence numbers after a topic seemed to be gone, so that the broker drops new records as retries",
     },
     ClientBug {
+        library: "librdkafka",
+        releases: [[1, 2, 0], [1, 5, 3]],
+        harms: &[HarmKind::Invented],
+        fits: |it| !it.conduct.reads_uncommitted && has_step(it, |step| step.verb == Verb::AbortedInput),
+        what: "delivers aborted records if they are compressed",
+    },
+    ClientBug {
+        library: "librdkafka",
+        releases: [[2, 1, 0], [2, 8, 0]],
+        harms: &[],
+        fits: |it| has_step(it, |step| step.verb == Verb::Error && step.api == Some(ApiKey::Metadata)),
+        what: "stops fetching a partition that has dropped out of the metadata and come back",
+    },
+    ClientBug {
+        library: "kafka-python",
+        releases: [[3, 0, 0], [3, 0, 9]],
+        harms: &[],
+        fits: |it| {
+            matches!(it.script, Script::Join(_) | Script::Error(..))
+                || has_step(it, |step| step.verb == Verb::Join || step.api == Some(ApiKey::Heartbeat))
+        },
+        what: "stops fetching the partitions that it keeps in a rebalance, if it has a listener",
+    },
+    ClientBug {
+        library: "aiokafka",
+        releases: [[0, 5, 0], [0, 8, 0]],
+        harms: &[],
+        fits: |it| has_step(it, |step| step.verb == Verb::Gaps),
+        what: "fails at the marker of an aborted transaction that has no records",
+    },
+    ClientBug {
+        library: "franz-go",
+        releases: [[1, 21, 0], [1, 21, 4]],
+        harms: &[HarmKind::Lost],
+        fits: |it| it.conduct.aborts > 0 && it.conduct.apis.contains(&ApiKey::OffsetForLeaderEpoch),
+        what: "undoes the rewind after an abort while it validates its position with a new leader",
+    },
+    ClientBug {
         library: "kafka-python",
         releases: [[2, 2, 0], [2, 2, 9]],
         harms: &[HarmKind::Lost, HarmKind::Twice],
@@ -61,9 +102,9 @@ const BUGS: &[ClientBug] = &[
     },
     ClientBug {
         library: "sarama",
-        releases: [[1, 31, 0], [1, 62, 0]],
+        releases: [UNTOLD, [1, 60, 1]],
         harms: &[HarmKind::OutOfOrder],
-        fits: |_| true,
+        fits: disturbs_writes,
         what: "can change the order of records when it retries",
     },
 ];
@@ -78,12 +119,23 @@ struct OpenBug {
 
 const OPEN_BUGS: &[OpenBug] = &[OpenBug {
     library: "librdkafka",
-    causes: |step| {
-        step.api == Some(ApiKey::OffsetFetch)
-            && matches!(step.error, Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable))
-    },
+    causes: |step| step.api == Some(ApiKey::OffsetFetch) && is_refusal(step.error),
     what: "a coordinator that refuses OffsetFetch: librdkafka then stalls until a restart (confluentinc/librdkafka#5586)",
 }];
+
+/// The open bugs of librdkafka that its requests give away. Faults of brokers cause them by chance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Hang {
+    /// confluentinc/librdkafka#5511.
+    SendingOffsets,
+    /// confluentinc/librdkafka#5586.
+    FetchingOffsets,
+}
+
+/// Returns true for the errors after which librdkafka does not repeat an OffsetFetch.
+pub(crate) fn is_refusal(error: Option<ErrorCode>) -> bool {
+    matches!(error, Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable))
+}
 
 impl Library {
     pub fn is_known_to_stall_at(self, step: &Step) -> bool {
@@ -100,7 +152,7 @@ impl Library {
         let RequestKind::ApiVersions(hello) = &*request.body else { return None };
         let software =
             format!("{}-{}", hello.client_software_name.as_str(), hello.client_software_version.as_str());
-        Library::named(&software).or_else(|| Library::named(&request.client_id))
+        Library::named(&software.replace("kgo", "franz-go")).or_else(|| Library::named(&request.client_id))
     }
 
     fn named(text: &str) -> Option<Library> {
@@ -109,7 +161,11 @@ impl Library {
             let rest =
                 if name == "librdkafka" { text.rsplit_once("rdkafka")?.1 } else { text.strip_prefix(name)? };
             let mut numbers = rest.trim_start_matches(['-', 'v']).split(['.', '-']).map(|it| it.parse().ok());
-            Some([numbers.next()??, numbers.next()??, numbers.next()??])
+            let mut release = || Some([numbers.next()??, numbers.next()??, numbers.next()??]);
+            match name {
+                "sarama" => Some(release().filter(|it| *it >= [1, 47, 0]).unwrap_or(UNTOLD)),
+                _ => release(),
+            }
         };
         BUGS.iter().find_map(|bug| Some(Library { name: bug.library, release: release_of(bug.library)? }))
     }
@@ -128,12 +184,28 @@ pub(crate) fn advice(evidence: &Evidence<'_>) -> Option<String> {
 
     let [used, mended] =
         [release, bug.releases[1]].map(|[major, minor, patch]| format!("{major}.{minor}.{patch}"));
+    let used = if release == UNTOLD { "before 1.47.0" } else { &used };
     Some(format!(
         "This fits a bug of {name} {used}, which {}. Upgrade to {name} {mended} or later.",
         bug.what
     ))
 }
 
+/// A long chain has nearly every step, so only a short one is evidence.
 fn has_step(evidence: &Evidence<'_>, is_it: fn(&Step) -> bool) -> bool {
-    matches!(evidence.script, Script::Chain(chain) if chain.steps().any(is_it))
+    let mut played = evidence.seen.played.iter().flatten();
+    played.clone().count() <= 6 && played.any(is_it)
+}
+
+fn disturbs_writes(evidence: &Evidence<'_>) -> bool {
+    matches!(
+        evidence.script,
+        Script::Broker(..)
+            | Script::RollingRestart
+            | Script::RefuseWrites(..)
+            | Script::KillWhileRefused(..)
+            | Script::CloseAfter(_)
+    ) || has_step(evidence, |step| {
+        step.api == Some(ApiKey::Produce) || step.role.is_some() || step.verb == Verb::BrokerMove
+    })
 }

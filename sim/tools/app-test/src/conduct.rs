@@ -9,9 +9,9 @@ use trial_wire::message::request_api;
 use trial_wire::messages::{
     FetchRequest, ListOffsetsRequest, OffsetFetchRequest, ProduceRequest, ShareFetchResponse,
 };
-use trial_wire::{ApiKey, Batch, RequestKind, ResponseKind, TopicName, Uuid};
+use trial_wire::{ApiKey, Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
-use crate::client_bugs::Library;
+use crate::client_bugs::{self, Hang, Library};
 use crate::{Input, Sink, TestPlan};
 
 /// A topic and the index of a partition.
@@ -84,8 +84,8 @@ pub(crate) struct Conduct {
     is_librdkafka: bool,
     /// True between its AddOffsetsToTxn and the next request about that transaction.
     owes_offsets: bool,
-    /// True if its latest OffsetFetch has failed.
-    pub lacks_offsets: bool,
+    /// True if a coordinator has refused its latest OffsetFetch.
+    lacks_offsets: bool,
     /// The streams and the links.
     fed: Vec<String>,
     tables: Vec<String>,
@@ -163,10 +163,13 @@ impl Conduct {
         (longest + Span::from_secs(15)).max(LONG_ABSENCE_MIN)
     }
 
-    /// Returns true if librdkafka has announced offsets and not sent them, or has failed to fetch them. If that lasts, it has
-    /// met one of its open bugs (confluentinc/librdkafka#5511 and #5586).
-    pub fn is_librdkafka_waiting(&self) -> bool {
-        self.is_librdkafka && (self.owes_offsets || self.lacks_offsets)
+    /// Returns the open bug of librdkafka that it has met, if it stays as it is.
+    pub fn hang(&self) -> Option<Hang> {
+        let hang = self
+            .lacks_offsets
+            .then_some(Hang::FetchingOffsets)
+            .or(self.owes_offsets.then_some(Hang::SendingOffsets));
+        hang.filter(|_| self.is_librdkafka)
     }
 
     pub fn request(&mut self, request: &RequestKind, version: i16) {
@@ -274,7 +277,9 @@ impl Conduct {
             }
             ResponseKind::ShareFetch(fetch) => self.share_fetched(fetch),
             ResponseKind::OffsetFetch(_) => {
-                for_each_error(response, &mut |code| self.lacks_offsets = code != 0);
+                for_each_error(response, &mut |code| {
+                    self.lacks_offsets = client_bugs::is_refusal(ErrorCode::try_from_code(code))
+                });
                 false
             }
             _ => false,

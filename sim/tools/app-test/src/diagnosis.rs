@@ -12,6 +12,7 @@ use crate::attempt::Findings;
 use crate::baseline::Baseline;
 use crate::catch_up::Stall;
 use crate::chain::{Chain, Verb};
+use crate::client_bugs::Hang;
 use crate::conduct::Conduct;
 use crate::mistake::Mistake;
 use crate::plan::Drive;
@@ -68,11 +69,11 @@ pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> 
         (Script::Error(aim, _), Stall::Silent) if aim.api == ApiKey::Produce => Some(
             "Kafka's clients may treat that error as fatal, so this is not counted. Let the process exit then.",
         ),
-        (_, Stall::InLibrdkafka) if findings.conducts.iter().any(|it| it.lacks_offsets) => Some(
+        (_, Stall::InLibrdkafka(Hang::FetchingOffsets)) => Some(
             "Its requests match a bug of librdkafka (confluentinc/librdkafka#5586), so this is not counted: it never \
              asks again for offsets that a coordinator has refused. In production it needs a liveness check.",
         ),
-        (_, Stall::InLibrdkafka) if script.may_remove_broker() => Some(
+        (_, Stall::InLibrdkafka(Hang::SendingOffsets)) if script.may_remove_broker() => Some(
             "Its requests match a bug of librdkafka (confluentinc/librdkafka#5511), so this is not counted: \
              send_offsets_to_transaction hangs once the group's coordinator has left the cluster. In production it \
              needs a liveness check.",
@@ -94,7 +95,8 @@ fn of_failed_service(evidence: &Evidence<'_>, chain: &Chain, kind: HarmKind) -> 
             match evidence.conduct.sources.is_empty() {
                 true => (has_no_output && evidence.plan.apps[evidence.target].takes_requests)
                     .then_some(Mistake::EarlyAnswer),
-                false => Some(Mistake::SwallowedError),
+                // One that exits has swallowed nothing. It may have committed too early, which the kills show.
+                false => (!evidence.has_restarted()).then_some(Mistake::SwallowedError),
             }
         }
         _ => None,

@@ -16,7 +16,8 @@ pub struct Outside {
     pub(crate) variable: Option<String>,
     /// `{try}` and `{port:NAME}` are still in it.
     pub(crate) url: String,
-    pub(crate) password: Option<String>,
+    /// The password, and the user of an HTTP service, which may be a token.
+    pub(crate) secrets: Vec<String>,
 }
 
 impl Outside {
@@ -26,7 +27,7 @@ impl Outside {
     }
 
     fn read((variable, written): (Option<&String>, &String)) -> Result<Outside, Obstacle> {
-        let mut outside = Outside { variable: variable.cloned(), url: String::new(), password: None };
+        let mut outside = Outside { variable: variable.cloned(), url: String::new(), secrets: Vec::new() };
         outside.url = with_variables(written.trim(), &outside.flag()).map_err(Obstacle::new)?;
 
         // Any name and port will do to check the form.
@@ -43,7 +44,9 @@ impl Outside {
                 outside.obstacle("it takes PostgreSQL, MySQL or MariaDB; for HTTP, use --proxy NAME=URL")
             );
         }
-        Ok(Outside { password: address.password(), ..outside })
+
+        let token = address.part("user").filter(|_| address.protocol() == Protocol::Http);
+        Ok(Outside { secrets: address.password().into_iter().chain(token).collect(), ..outside })
     }
 
     pub(crate) fn address(&self, filled: &str) -> Result<Address, Obstacle> {

@@ -16,7 +16,7 @@ use crate::tries::{Aim, BrokerFault, Moment, Script};
 use crate::{chain, start, words};
 
 /// The time for an application to commit or flush. Kafka Streams does so every 30 s.
-const COMMIT: Patience = Patience::of(35, 6, 100);
+pub(crate) const COMMIT: Patience = Patience::of(35, 6, 100);
 /// The time in which it is taken to process a wave.
 const BATCH: Patience = Patience::of(3, 2, 100);
 /// The time for it to come back after a fault.

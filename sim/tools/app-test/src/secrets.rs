@@ -63,7 +63,7 @@ impl Secrets {
         words.extend(plan.reset.iter().chain(&plan.cleanup).chain(&plan.sink.command).cloned());
         for outside in &plan.outside {
             words.push(outside.url.clone());
-            words.extend(outside.password.iter().map(|password| format!("password={password}")));
+            words.extend(outside.secrets.iter().map(|password| format!("password={password}")));
         }
         match plan.inputs.last().map(|input| &input.route) {
             Some(Route::Command(script)) => words.push(script.clone()),

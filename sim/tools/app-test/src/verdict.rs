@@ -30,7 +30,7 @@ pub(crate) struct Coverage<'a> {
     /// False if the user stopped it.
     pub is_whole: bool,
     /// True for each kind of write whose service failed in some try.
-    pub has_failed: [bool; 3],
+    pub failed_services: [bool; 3],
     pub search: Option<SearchRecord>,
 }
 
@@ -116,9 +116,11 @@ fn note_search(record: &mut TestRecord) {
             .checked
             .push(format!("the same in a search, with {} of combined faults", counted(*rounds, "round")));
     }
-    record.not_checked.extend(
-        unconfirmed.iter().take(3).map(|flags| format!("a try that stalled or broke off only once: {flags}")),
-    );
+    let doubt = |flags| {
+        ReservationKind::NotJudged
+            .because(format!("a try stalled or broke off, but not when it was repeated ({flags})"))
+    };
+    record.reservations.extend(unconfirmed.iter().take(3).map(doubt));
 }
 
 /// Names the kinds of service that the application uses, and whose errors it never had to handle.
@@ -135,7 +137,7 @@ fn never_failed(plan: &TestPlan, coverage: &Coverage<'_>) -> Vec<String> {
         (WriteKind::Http, "the HTTP service that it calls, which never failed", " (--proxy)"),
     ];
     let is_spared = |kind| {
-        !coverage.has_failed[kind as usize]
+        !coverage.failed_services[kind as usize]
             && (is_seen(kind) || (kind == WriteKind::Database && has_unknown_peer))
     };
     let spared = kinds.into_iter().filter(|(kind, ..)| is_spared(*kind));
@@ -225,6 +227,14 @@ fn reservations(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Ve
             quoted(dead_ends)
         )));
     }
+    if plan.database().is_some()
+        && plan.sink.command.is_some()
+        && !baseline.writes.iter().any(|it| it.has(WriteKind::Database))
+    {
+        let what = "no commit failed, because the proxy of --database saw no statement that writes";
+        all.push(ReservationKind::FaultMissed.because(what.to_owned()));
+    }
+
     for flag in &baseline.bypassed {
         all.push(
             ReservationKind::FaultMissed

@@ -11,9 +11,12 @@ pub(crate) const ENDED: &str = "it ended before Trial could check its clock";
 
 /// Judges only the processes that do the work, since wrappers and helpers may be built differently.
 pub(crate) fn why_real_clock(tree: &mut Tree, waits: &Waits) -> Option<&'static str> {
-    let sockets = tcp_sockets();
     let mut workers = tree.members();
-    workers.retain(|&pid| sockets_of(pid).any(|inode| sockets.contains_key(&inode)));
+    // The machine's table of sockets is slow to read.
+    if workers.len() > 1 {
+        let sockets = tcp_sockets();
+        workers.retain(|&pid| sockets_of(pid).any(|inode| sockets.contains_key(&inode)));
+    }
     if workers.is_empty() {
         workers = tree.leaves();
     }

@@ -16,6 +16,8 @@ use bytes::BytesMut;
 use crate::Protocol;
 use crate::trouble::Cause;
 
+pub(crate) use http::readdressed;
+
 /// The first byte of a TLS handshake, and of a TLS alert.
 const TLS_HANDSHAKE: &[u8] = &[0x16];
 const TLS_ALERT: &[u8] = &[0x15];

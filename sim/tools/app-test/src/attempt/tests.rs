@@ -3,6 +3,7 @@ use trial_wire::ApiKey::{EndTxn, Produce};
 
 use super::*;
 use crate::catch_up::Stall::{Crashing, InLibrdkafka, Refusing, Silent};
+use crate::client_bugs::Hang;
 use crate::timeline::Fact::{self, *};
 use crate::timeline::{State, aim};
 
@@ -41,15 +42,15 @@ fn a_stall_in_the_client_is_excused_if_a_restart_brought_all_outputs() {
             (&[Stalls(Silent)], TryOutcome::Held),
             (&[Stalls(Silent), Unreached(1)], TryOutcome::Stuck),
             (&[Stalls(Crashing)], TryOutcome::Stuck),
-            (&[Stalls(InLibrdkafka)], TryOutcome::Stuck),
+            (&[Stalls(InLibrdkafka(Hang::SendingOffsets))], TryOutcome::Stuck),
         ],
     );
     check(Script::Error(aim(EndTxn), "ERROR"), &[(&[Stalls(Silent)], TryOutcome::Stuck)]);
     check(
         Script::RollingRestart,
         &[
-            (&[Stalls(InLibrdkafka)], TryOutcome::Held),
-            (&[Stalls(InLibrdkafka), Unreached(1)], TryOutcome::Stuck),
+            (&[Stalls(InLibrdkafka(Hang::SendingOffsets))], TryOutcome::Held),
+            (&[Stalls(InLibrdkafka(Hang::SendingOffsets)), Unreached(1)], TryOutcome::Stuck),
             (&[Stalls(Silent)], TryOutcome::Stuck),
         ],
     );

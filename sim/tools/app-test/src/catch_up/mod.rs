@@ -22,6 +22,7 @@ use trial_sorted::SortedSet;
 
 pub(crate) use self::driver::catch_up;
 pub(crate) use self::streams::Goal;
+use crate::client_bugs::Hang;
 use crate::rig::{Mark, Patience, Seen};
 
 /// The most outputs per input that count as progress, where the right number is unknown.
@@ -66,8 +67,7 @@ pub(crate) enum Stall {
     Crashing,
     /// It accepts no more requests.
     Refusing,
-    /// See [`Conduct::is_librdkafka_waiting`](crate::conduct::Conduct::is_librdkafka_waiting).
-    InLibrdkafka,
+    InLibrdkafka(Hang),
 }
 
 /// The things that a wait has found out for later looks and tries.

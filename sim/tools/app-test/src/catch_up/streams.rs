@@ -231,8 +231,10 @@ impl<'a> Wait<'a> {
         if now.seen.crashes() - self.crashes_before >= CRASHES_MAX {
             return Some(Ending::Stalled(Stall::Crashing));
         }
-        if conducts.iter().any(Conduct::is_librdkafka_waiting) && is_over(GIVEN_UP) {
-            return Some(Ending::Stalled(Stall::InLibrdkafka));
+        if let Some(hang) = conducts.iter().find_map(Conduct::hang)
+            && is_over(GIVEN_UP)
+        {
+            return Some(Ending::Stalled(Stall::InLibrdkafka(hang)));
         }
 
         // No later output could turn such a try green.

@@ -56,7 +56,9 @@ pub(super) fn write_with_gaps(rig: &mut Rig<'_>, feed: &mut Feed, may_abort: boo
         rig.clients.feeder.send(batch);
         rig.wait(CLUSTER_PATIENCE, |rig| rig.is_fed())?;
     }
-    for commits in [false, true, false].into_iter().filter(|commits| *commits || may_abort) { feed::transact(rig, late.clone(), commits)?; }
+    for commits in [false, true, false].into_iter().filter(|commits| *commits || may_abort) {
+        feed::transact(rig, late.clone(), commits)?;
+    }
     rig.clients.feeder.written = wave.len();
 
     // The second pass is for the followers, which may lead later.

@@ -14,7 +14,7 @@ use crate::input::KEYS;
 use crate::obstacle::Halt;
 use crate::plan::Drive;
 use crate::rig::{Patience, Rig};
-use crate::script::{Player, Strike, has_nothing_to_show};
+use crate::script::{COMMIT, Player, Strike, has_nothing_to_show};
 use crate::start;
 use crate::tries::Aim;
 
@@ -39,6 +39,8 @@ struct Performance<'p, 'r, 'a> {
     first_strike: Option<Time>,
     /// The faults of this round that wait for a request.
     armed: Vec<(FaultId, Step)>,
+    /// True while a proxy waits for the commit that it should hit.
+    has_trap: bool,
     /// The faults that end with this round.
     standing: Vec<FaultId>,
     /// The steps that the cluster does not end by itself.
@@ -72,6 +74,7 @@ pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<
         repertoire,
         first_strike: None,
         armed: Vec::new(),
+        has_trap: false,
         standing: Vec::new(),
         to_undo: Vec::new(),
         busy_until: Time::ZERO,
@@ -100,6 +103,14 @@ impl Performance<'_, '_, '_> {
         if self.player.rig.seen.starts == 0 {
             start::start_instances(self.player.rig, false)?;
         }
+
+        // The application may write only now and then, or only a full batch.
+        let patience = COMMIT.plus(self.repertoire.baseline.lull);
+        while self.has_trap && !self.wait(patience, &|it| !it.has_trap)? && self.player.feed.waves_left() > 1
+        {
+            self.player.feed.send(self.player.rig);
+        }
+        self.has_trap = false;
 
         // A fault may bring about the request for which another one waits.
         loop {
@@ -136,10 +147,12 @@ impl Performance<'_, '_, '_> {
                 return Ok(true);
             }
 
-            // It may wait for a full batch, unless it has ever committed a small one.
             let rig = &*self.player.rig;
-            if self.commits && rig.has_fetched_all() && rig.conducts().iter().all(|it| it.commit().is_none())
-            {
+            if rig.conducts().iter().any(|it| it.hang().is_some()) {
+                break;
+            }
+            // It may wait for a full batch, unless it has ever committed a small one.
+            if rig.has_fetched_all() && rig.conducts().iter().all(|it| it.commit().is_none()) {
                 self.commits = false;
             }
         }
@@ -149,7 +162,7 @@ impl Performance<'_, '_, '_> {
     fn step(&mut self, step: &Step) -> Result<(), Halt> {
         let (size, number) = (self.wave_size(), self.player.next_number());
         let may_abort = self.repertoire.fitted(Verb::AbortedInput.step()).is_some();
-let Player { rig, feed, usual, .. } = &mut *self.player;
+        let Player { rig, feed, usual, .. } = &mut *self.player;
         let (began, time) = (rig.now(), step.time.unwrap_or_default());
 
         match step.verb {
@@ -201,6 +214,7 @@ let Player { rig, feed, usual, .. } = &mut *self.player;
             rig.set_down(kind, true);
             self.undo_later(step);
         } else {
+            self.has_trap = true;
             let is_after = matches!(step.verb, Verb::DatabaseLose | Verb::HttpLose);
             rig.set_trap(
                 kind,
@@ -316,6 +330,7 @@ let Player { rig, feed, usual, .. } = &mut *self.player;
         }
 
         if rig.note_failed_services() {
+            self.has_trap = false;
             self.first_strike.get_or_insert(now);
         }
         self.armed.retain(|(FaultId(id), step)| {

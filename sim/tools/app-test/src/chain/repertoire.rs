@@ -98,9 +98,20 @@ impl<'a> Repertoire<'a> {
         let is_unwanted = match step.verb {
             // The try `aborted-input` shows that mistake with its fix.
             Verb::AbortedInput => self.baseline.conducts.iter().any(sees_aborted),
+            // Whoever skips a try does not want its fault under another name.
             Verb::Join => skips("zombie"),
-            _ => self.conduct().library.is_some_and(|library| library.is_known_to_stall_at(&step)),
+            Verb::Restart => skips("restart-when-idle"),
+            Verb::BrokerRestart => skips("broker-rolling-restart"),
+            Verb::BrokerCut => skips("broker-isolate:leader"),
+            Verb::BrokerGone => {
+                skips(&Step { verb: Verb::BrokerKill, ..step }.to_string())
+                    || self.plan.scenario.as_ref().is_some_and(|it| it.cluster.nodes == 1)
+            }
+            Verb::Error => step.api == Some(ApiKey::Produce) && step.time.is_some() && skips("refuse-writes"),
+            _ => false,
         };
+        let is_unwanted =
+            is_unwanted || self.conduct().library.is_some_and(|it| it.is_known_to_stall_at(&step));
 
         if self.baseline.is_slow {
             step.time = step.time.map(|time| time.min(OUTAGE_MAX_SLOW));
@@ -163,6 +174,11 @@ impl<'a> Repertoire<'a> {
         if !self.conduct().apis.is_empty() {
             chains.extend([self.answers(), self.conditions(), self.brokers_gone()].concat());
         }
+
+        // `--skip` may have taken all faults out of one.
+        chains.retain(|chain| {
+            chain.steps().any(|step| !matches!(step.verb, Verb::Cold | Verb::Wait | Verb::Steady))
+        });
         chains
     }
 
@@ -214,14 +230,15 @@ impl<'a> Repertoire<'a> {
         ];
 
         let unknown = Step::refusal(ApiKey::Metadata, ErrorCode::UnknownTopicOrPartition);
-let apis = [ApiKey::Produce, ApiKey::Fetch].into_iter().filter(|api| self.conduct().apis.contains(api));
-let causes = apis.filter_map(|api| self.fitted(Step::refusal(api, ErrorCode::NotLeaderOrFollower)));
-let mut rounds = Vec::from_iter(causes.map(|cause| vec![cause, unknown]));
-if let Some(first) = rounds.first_mut().filter(|_| !is_alone) {
-// In its first 30 s, librdkafka takes an unknown topic for one that is being created.
-first.insert(0, Verb::Wait.lasting(35));
-chains.push(self.titled("topic-unknown", "a broker did not know a topic for a moment", rounds));
-}
+        let apis =
+            [ApiKey::Produce, ApiKey::Fetch].into_iter().filter(|api| self.conduct().apis.contains(api));
+        let causes = apis.filter_map(|api| self.fitted(Step::refusal(api, ErrorCode::NotLeaderOrFollower)));
+        let mut rounds = Vec::from_iter(causes.map(|cause| vec![cause, unknown]));
+        if let Some(first) = rounds.first_mut().filter(|_| !is_alone) {
+            // In its first 30 s, librdkafka takes an unknown topic for one that is being created.
+            first.insert(0, Verb::Wait.lasting(35));
+            chains.push(self.titled("topic-unknown", "a broker did not know a topic for a moment", rounds));
+        }
 
         if self.suits(&Verb::CommittedInput.step()) {
             let history = [Verb::AbortedInput, Verb::CommittedInput, Verb::BrokerMove, Verb::AbortedInput]
@@ -238,7 +255,6 @@ chains.push(self.titled("topic-unknown", "a broker did not know a topic for a mo
     }
 
     fn brokers_gone(&self) -> Vec<Chain> {
-        let has_others = self.plan.scenario.as_ref().is_none_or(|scenario| scenario.cluster.nodes > 1);
         let gone = [Role::Leader, Role::GroupCoordinator, Role::TransactionCoordinator]
             .map(|it| Verb::BrokerGone.step().on(it));
         let chain = |step: Step| {
@@ -248,7 +264,7 @@ chains.push(self.titled("topic-unknown", "a broker did not know a topic for a mo
             };
             Chain { title: Some(step.to_string()), ..Chain::new(vec![round]) }
         };
-        gone.into_iter().filter(|step| has_others && self.suits(step)).map(chain).collect()
+        gone.into_iter().filter_map(|step| self.fitted(step)).map(chain).collect()
     }
 
     /// Lists the failures of the databases and services behind the proxies.

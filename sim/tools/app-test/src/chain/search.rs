@@ -126,6 +126,7 @@ impl<'a> Search<'a> {
         let mut has_broker = false;
         round.retain(|step| step.role.is_none() || !std::mem::replace(&mut has_broker, true));
         round.stable_sort_by_key(order);
+        round.dedup();
         round
     }
 

@@ -176,13 +176,14 @@ impl Step {
 
     /// The parts differ in their form, so they may come in any order.
     fn read_part(&mut self, text: &str) -> Result<(), String> {
+        let takes_time = self.verb.needs(Part::Time) || self.verb.needs(Part::Request);
         let is_it = |name: &str| folded(name) == folded(text);
         let mut errors = (1..=i16::from(u8::MAX)).filter_map(ErrorCode::try_from_code);
 
         if let Ok(nth @ 1..) = text.parse() {
             self.nth = nth;
         } else if let Some(time) =
-            parse_span(text).ok().filter(|it| (Span::from_millis(1)..=TIME_MAX).contains(it))
+            parse_span(text).ok().filter(|it| takes_time && (Span::from_millis(1)..=TIME_MAX).contains(it))
         {
             self.time = Some(time);
         } else if let Some(api) = APIS.iter().find(|api| self.verb.can_aim() && is_it(api.key.name())) {

@@ -247,7 +247,11 @@ impl OwnClients {
         let configs = ports.into_iter().flat_map(RegistryConfig::any_then_each);
         OwnClients {
             feeder: Feeder::new(run, plan, &[]),
-            transactor: Feeder::new(run, plan, &[("transactional.id", FEEDER_ID), ("compression.type", compression)]),
+            transactor: Feeder::new(
+                run,
+                plan,
+                &[("transactional.id", FEEDER_ID), ("compression.type", compression)],
+            ),
             reader: Reader::new(run, plan, plan.sink.topics.iter()),
             admin: None,
             registries: configs.map(RegistryClient::new).collect(),

@@ -174,7 +174,8 @@ impl Surroundings<'_> {
 /// Returns true if the plan's commands show that two tries would use the same database.
 pub(crate) fn shares_state(plan: &TestPlan) -> bool {
     match plan.database() {
-        Some(database) => !is_of_one_try(&database.url),
+        // The commands may find their database by its variables.
+        Some(_) => plan.outside.iter().any(|it| !is_of_one_try(&it.url)),
         None => plan.sink.command.iter().chain(&plan.reset).any(|command| !is_of_one_try(command)),
     }
 }

@@ -60,6 +60,7 @@ use crate::baseline::Baseline;
 use crate::chain::Step;
 use crate::conduct::{Conduct, Offsets};
 use crate::obstacle::{Halt, Obstacle};
+use crate::plan::is_of_one_try;
 use crate::{App, TestPlan, reading, words};
 
 /// The time that the cluster runs ahead after a request, so that its answer costs no real wait.
@@ -85,13 +86,13 @@ pub(crate) struct Brakes<'a> {
     pub stop: &'a AtomicBool,
     /// Set by a try in which a wait of the application did not follow the skipped clock.
     pub has_left_clock: &'a AtomicBool,
-    /// Set at the first failure, if the user wants no more.
-    pub has_failed: &'a AtomicBool,
+    /// Set once the tries under way are not needed: after a failure with `--fail-fast`, or when a search has its answer.
+    pub is_called_off: &'a AtomicBool,
 }
 
 impl Brakes<'_> {
     pub fn are_on(self) -> bool {
-        [self.stop, self.has_left_clock, self.has_failed].iter().any(|flag| flag.load(Ordering::Relaxed))
+        [self.stop, self.has_left_clock, self.is_called_off].iter().any(|flag| flag.load(Ordering::Relaxed))
     }
 }
 
@@ -136,7 +137,7 @@ pub(crate) struct Seen {
     /// The ports of all connections. Only the first run has them.
     pub peer_ports: SortedSet<u16>,
     /// True for each kind of write whose service a proxy made fail.
-    pub has_failed: [bool; 3],
+    pub failed_services: [bool; 3],
     /// See [`stalls`].
     pub longest_stall: Span,
     /// The faults without an end that Trial had to heal, in words.
@@ -294,10 +295,14 @@ impl<'a> Rig<'a> {
         Ok(rig)
     }
 
-    /// Runs `--reset`, then `work`, and then `--cleanup`, however the first two end.
+    /// Runs `--reset`, then `work`, and then `--cleanup`, however the work ends.
     pub fn with_fixtures<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, Halt>) -> Result<T, Halt> {
-        let result = self.surroundings(0).reset().map_err(Halt::Blocked).and_then(|()| work(self));
-        if self.plan.cleanup.is_none() {
+        let reset = self.surroundings(0).reset();
+        // A reset may have failed because the database exists. Only one with the try's name is surely not the user's.
+        let may_clean =
+            self.plan.cleanup.as_ref().is_some_and(|command| reset.is_ok() || is_of_one_try(command));
+        let result = reset.map_err(Halt::Blocked).and_then(|()| work(self));
+        if !may_clean {
             return result;
         }
 
@@ -306,7 +311,9 @@ impl<'a> Rig<'a> {
             instance.running.iter_mut().for_each(|running| running.process.kill());
             instance.proxies.iter().for_each(|it| it.proxy.set_down(true));
         }
-        if let Err(obstacle) = self.surroundings(0).clean_up() {
+        if let Err(obstacle) = self.surroundings(0).clean_up()
+            && self.seen.starts > 0
+        {
             (self.oversight.notice)(Oddity::CleanupFails, &obstacle.output);
         }
         result

@@ -150,7 +150,7 @@ impl Rig<'_> {
         }
 
         for &(kind, has_struck) in &failed {
-            self.seen.has_failed[kind as usize] = true;
+            self.seen.failed_services[kind as usize] = true;
             if has_struck {
                 self.event(format!("a write to {} failed", crate::words::service(kind)));
             }

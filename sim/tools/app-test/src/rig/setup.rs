@@ -61,8 +61,8 @@ pub(crate) struct ClusterSetup<'a> {
     pub input: &'a [Prepared],
     /// The application at which the try is aimed.
     pub target: usize,
-/// The `compression.type` of the transactions in the input.
-pub compression: &'static str,
+    /// The `compression.type` of the transactions in the input.
+    pub compression: &'static str,
     /// See [`Halt::Stalled`](crate::obstacle::Halt::Stalled).
     pub stall_limit: Option<Span>,
 }

@@ -50,6 +50,11 @@ impl Sweep<'_> {
         let deadline = self.began + Duration::from_nanos(self.plan.selection.search_for?.0);
         let has_mistake =
             self.records.iter().flat_map(|it| &it.mistake).any(|name| *name != Mistake::ClientBug.name());
+        if has_mistake {
+            (self.progress)(Progress::Note(
+                "there is no search, because the default tries have shown a mistake",
+            ));
+        }
         (!has_mistake && !self.brakes.are_on())
             .then(|| self.search(baseline, jobs, deadline, shrunk.as_ref()))
     }
@@ -91,7 +96,7 @@ impl Sweep<'_> {
                     .entry(tries[index].target)
                     .and_modify(|search| search.learn(&seen.played, &seen.reactions));
                 if record.outcome == TryOutcome::Held && record.longest_stall_ns >= slowest.longest_stall_ns {
-                    slowest = TryRecord { session: None, ..record.clone() };
+                    slowest = TryRecord { session: None, reservations: Vec::new(), ..record.clone() };
                 }
 
                 summary.tries += 1;
@@ -107,6 +112,7 @@ impl Sweep<'_> {
                     searches.entry(it.target).and_modify(|search| search.avoid(&chain));
                     self.keep(record);
                 }
+                None if self.brakes.are_on() => {}
                 None => summary.unconfirmed.push(format!("--only {} --seed {}", it.name, it.seed)),
             }
         }
@@ -203,7 +209,7 @@ impl Sweep<'_> {
         deadline: Instant,
         is_wanted: &mut dyn FnMut(&mut Self, usize, &Result<Attempt, Halt>) -> bool,
     ) -> Option<(usize, Result<Attempt, Halt>)> {
-        let had_failed = self.brakes.has_failed.swap(false, Ordering::Relaxed);
+        let was_called_off = self.brakes.is_called_off.swap(false, Ordering::Relaxed);
         let is_harmed =
             |result: &Result<Attempt, Halt>| result.as_ref().is_ok_and(|it| !it.record.harms.is_empty());
         let mut found = None;
@@ -216,11 +222,11 @@ impl Sweep<'_> {
                 && (found.is_none() || is_harmed(&result))
             {
                 found = Some((index, result));
-                sweep.brakes.has_failed.store(true, Ordering::Relaxed);
+                sweep.brakes.is_called_off.store(true, Ordering::Relaxed);
             }
         });
         self.deadline = None;
-        self.brakes.has_failed.store(had_failed, Ordering::Relaxed);
+        self.brakes.is_called_off.store(was_called_off, Ordering::Relaxed);
 
         if let Some((index, _)) = found {
             sessions.swap_remove(index);

@@ -41,8 +41,8 @@ struct Sweep<'a> {
     oddities: SortedSet<Oddity>,
     /// The reason why the first unfinished try broke off.
     blocked: Option<String>,
-    /// See [`Coverage::has_failed`].
-    has_failed: [bool; 3],
+    /// See [`Coverage::failed_services`].
+    failed_services: [bool; 3],
     /// The topics that an application subscribes to before it has created them by writing.
     late_topics: Vec<String>,
     began: Instant,
@@ -57,9 +57,9 @@ pub(crate) fn run(
     stop: &AtomicBool,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Result<TestRecord, Obstacle> {
-    let [has_left_clock, has_failed] = &[false; 2].map(AtomicBool::new);
+    let [has_left_clock, is_called_off] = &[false; 2].map(AtomicBool::new);
     let with_topics;
-    let mut sweep = Sweep::new(plan, Brakes { stop, has_left_clock, has_failed }, progress)?;
+    let mut sweep = Sweep::new(plan, Brakes { stop, has_left_clock, is_called_off }, progress)?;
     let mut judged = sweep.judge(Vec::new());
 
     // A consumer finds such a topic only after minutes or a restart, so a run without faults would lack its outputs.
@@ -82,12 +82,19 @@ pub(crate) fn run(
         "some waits of the application do not follow the skipped clock, so the test starts again on the real one; \
          some tries take a minute or two",
     ));
-    has_failed.store(false, Ordering::Relaxed);
+    is_called_off.store(false, Ordering::Relaxed);
     // Harmed records are a fact on any clock. A try that held or was stuck has to be made again.
     let mut harmed = judged.map(|record| record.tries).unwrap_or_default();
     harmed.retain(|tried| tried.outcome == TryOutcome::Harmed);
-    Sweep { plan: &on_real_clock, records: Vec::new(), total: None, oddities: SortedSet::new(), ..sweep }
-        .judge(harmed)
+    Sweep {
+        plan: &on_real_clock,
+        failed_services: [false; 3],
+        records: Vec::new(),
+        total: None,
+        oddities: SortedSet::new(),
+        ..sweep
+    }
+    .judge(harmed)
 }
 
 pub(crate) fn list(
@@ -95,9 +102,10 @@ pub(crate) fn list(
     stop: &AtomicBool,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Result<Vec<PlannedTry>, Obstacle> {
-    let [has_left_clock, has_failed] = &[false; 2].map(AtomicBool::new);
+    let [has_left_clock, is_called_off] = &[false; 2].map(AtomicBool::new);
     let calm = Script::Calm { is_varied: false }.with_seed(plan.selection.seed);
-    let first = Sweep::new(plan, Brakes { stop, has_left_clock, has_failed }, progress)?.alone(&calm, None);
+    let first =
+        Sweep::new(plan, Brakes { stop, has_left_clock, is_called_off }, progress)?.alone(&calm, None);
     let baseline = match first {
         Ok(first) => Baseline::of_first(plan, &first)?,
         Err(Halt::Blocked(obstacle)) => return Err(obstacle),
@@ -145,7 +153,7 @@ impl<'a> Sweep<'a> {
             numbered: 0,
             total: None,
             blocked: None,
-            has_failed: [false; 3],
+            failed_services: [false; 3],
             late_topics: Vec::new(),
             began: Instant::now(),
             deadline: None,
@@ -178,7 +186,7 @@ impl<'a> Sweep<'a> {
         let coverage = Coverage {
             baseline: &baseline,
             left_out: all.iter().filter(|it| selected.iter().all(|chosen| chosen.name != it.name)).count(),
-            has_failed: self.has_failed,
+            failed_services: self.failed_services,
             oddities: &self.oddities,
             blocked: self.blocked.take(),
             is_whole: is_whole && !(search.is_some() && self.brakes.stop.load(Ordering::Relaxed)),
@@ -297,7 +305,7 @@ impl<'a> Sweep<'a> {
 
     /// After an early end, makes the short kill that tells whether a long one failed only for its length.
     fn make_twin(&mut self, tries: &[Try], baseline: &Baseline, made: &mut SortedMap<usize, TryRecord>) {
-        if !self.brakes.has_failed.swap(false, Ordering::Relaxed) {
+        if !self.brakes.is_called_off.swap(false, Ordering::Relaxed) {
             return;
         }
 
@@ -310,7 +318,7 @@ impl<'a> Sweep<'a> {
         {
             made.insert(index, attempt.record);
         }
-        self.brakes.has_failed.store(true, Ordering::Relaxed);
+        self.brakes.is_called_off.store(true, Ordering::Relaxed);
     }
 
     /// Makes tries, and hands each result to `take` with its index. Returns the names of their recordings.
@@ -339,8 +347,9 @@ impl<'a> Sweep<'a> {
             match news {
                 News::Done(index, result) => {
                     if let Ok(Attempt { seen, .. }) = &result {
-                        self.has_failed =
-                            std::array::from_fn(|kind| self.has_failed[kind] || seen.has_failed[kind]);
+                        self.failed_services = std::array::from_fn(|kind| {
+                            self.failed_services[kind] || seen.failed_services[kind]
+                        });
                     }
                     take(self, index, result);
                 }
@@ -360,7 +369,7 @@ impl<'a> Sweep<'a> {
             }
             match self.deadline {
                 Some(deadline) if Instant::now() >= deadline => {
-                    self.brakes.has_failed.store(true, Ordering::Relaxed)
+                    self.brakes.is_called_off.store(true, Ordering::Relaxed)
                 }
                 Some(_) => {}
                 None => (self.progress)(Progress::Counts { done: self.records.len(), total: self.total }),
@@ -378,7 +387,7 @@ impl<'a> Sweep<'a> {
 
     fn keep(&mut self, record: TryRecord) {
         if self.plan.selection.fails_fast && record.outcome.is_failure() {
-            self.brakes.has_failed.store(true, Ordering::Relaxed);
+            self.brakes.is_called_off.store(true, Ordering::Relaxed);
         }
         (self.progress)(Progress::Tried(&record));
         self.records.push(record);

@@ -9,6 +9,7 @@ use super::{kinds, observe};
 use crate::catch_up::Stall::{Crashing, InLibrdkafka, Silent};
 use crate::catch_up::streams::Ending::{self, Complete, Incomplete, Stalled};
 use crate::catch_up::streams::{Goal, Wait};
+use crate::client_bugs::Hang;
 use crate::timeline::Fact::{self, *};
 use crate::timeline::{ALL, State, names, records};
 
@@ -199,8 +200,12 @@ fn three_crashes_without_progress_end_the_wait() {
 #[test]
 fn a_known_hang_or_a_broken_promise_ends_the_wait_early() {
     check(&[
-        (&[OwesOffsets("librdkafka")], Stalled(InLibrdkafka), 70),
-        (&[OwesOffsets("librdkafka"), At(30), Outputs("0")], Stalled(InLibrdkafka), 100),
+        (&[OwesOffsets("librdkafka")], Stalled(InLibrdkafka(Hang::SendingOffsets)), 70),
+        (
+            &[OwesOffsets("librdkafka"), At(30), Outputs("0")],
+            Stalled(InLibrdkafka(Hang::SendingOffsets)),
+            100,
+        ),
         (&[OwesOffsets("apache-kafka-java")], STUCK, 620),
         (&[Outputs("00")], Complete, 70),
         (&[Promises(AtLeastOnce), Outputs("00")], STUCK, 620),
@@ -277,7 +282,7 @@ fn the_ending_decides_on_a_flush_and_a_restart() {
         (&[OwnOffsets], Incomplete, true, true),
         (&[], STUCK, true, true),
         (&[], Stalled(Crashing), false, true),
-        (&[], Stalled(InLibrdkafka), false, true),
+        (&[], Stalled(InLibrdkafka(Hang::SendingOffsets)), false, true),
     ];
     for &(facts, ending, flushes, restarts) in rows {
         let steps = with_goal(facts, |_, goal| (ending.needs_flush(), ending.needs_restart(goal)));
@@ -316,9 +321,9 @@ fn a_restart_hides_no_stall() {
         (Incomplete, Complete, Some(Silent)),
         (Incomplete, Incomplete, None),
         (Incomplete, Stalled(Crashing), Some(Crashing)),
-        (Stalled(InLibrdkafka), Complete, Some(InLibrdkafka)),
+        (Stalled(InLibrdkafka(Hang::SendingOffsets)), Complete, Some(InLibrdkafka(Hang::SendingOffsets))),
         (Stalled(Crashing), Incomplete, Some(Crashing)),
-        (Stalled(InLibrdkafka), STUCK, Some(Silent)),
+        (Stalled(InLibrdkafka(Hang::SendingOffsets)), STUCK, Some(Silent)),
     ];
     for (first, second, stall) in rows {
         assert_eq!(first.stall_after_restart(second), stall, "{first:?}, then {second:?}");
