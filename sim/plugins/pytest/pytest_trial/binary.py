@@ -41,7 +41,7 @@ def flags(options: Mapping[str, object]) -> list[str]:
     """Turns keyword arguments into flags. A list or a dict repeats its flag; None and False leave it out."""
     spelled = []
     for name, value in options.items():
-        flag = "--" + name.replace("_", "-")
+        flag = "--" + name.rstrip("_").replace("_", "-")
         if value is True:
             spelled.append(flag)
         elif isinstance(value, Mapping):

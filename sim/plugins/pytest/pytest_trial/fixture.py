@@ -54,7 +54,7 @@ class Trial:
         """Runs `trial test` on the command and returns the verdict. Raises `TrialError` if there is none.
 
         A string is split into words, and no shell sees it. Other keywords are flags, such as `promise="at-least-once"`,
-        `id_key=True`, `only=["kill-after:EndTxn"]` or `env={"MODE": "test"}`.
+        `id_key=True`, `for_="10m"`, `only=["kill-after:EndTxn"]` or `env={"MODE": "test"}`.
         """
         defaults = {"in": in_topic, "out": out_topic, "report": self._next_folder("test")}
         verdict = judge(command, scenario, defaults | options, cwd)

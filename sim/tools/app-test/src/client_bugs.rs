@@ -155,7 +155,7 @@ impl Library {
         Library::named(&software.replace("kgo", "franz-go")).or_else(|| Library::named(&request.client_id))
     }
 
-    fn named(text: &str) -> Option<Library> {
+    pub fn named(text: &str) -> Option<Library> {
         let release_of = |name: &str| {
             // The bindings of librdkafka give their own name and release first.
             let rest =
@@ -208,4 +208,39 @@ fn disturbs_writes(evidence: &Evidence<'_>) -> bool {
     ) || has_step(evidence, |step| {
         step.api == Some(ApiKey::Produce) || step.role.is_some() || step.verb == Verb::BrokerMove
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::chain::Chain;
+    use crate::timeline::{Fact, State};
+
+    #[test]
+    fn advice_needs_the_release_the_symptom_and_the_fault() {
+        let mended_in = |client, harm, steps: &str| {
+            let mut state = State::new(&[Fact::Uses(client), Fact::Harmed(harm, "1")]);
+            let chain: Chain = steps.parse().unwrap();
+            state.seen.played.clone_from(&chain.rounds);
+            Some(
+                advice(&state.evidence(&Script::Chain(chain)))?
+                    .split_once("Upgrade to ")?
+                    .1
+                    .replace(" or later.", ""),
+            )
+        };
+        let unknown = "error:Metadata:UNKNOWN_TOPIC_OR_PARTITION";
+
+        for (client, harm, steps, expected) in [
+            ("confluent-kafka-python-2.0.0-rdkafka-1.8.2", HarmKind::Lost, unknown, Some("librdkafka 1.9.0")),
+            ("librdkafka-1.9.0", HarmKind::Lost, unknown, None),
+            ("librdkafka-1.8.2", HarmKind::Twice, unknown, None),
+            ("librdkafka-1.8.2", HarmKind::Lost, "kill:5s", None),
+            ("sarama-dev", HarmKind::OutOfOrder, "broker-move", Some("sarama 1.60.1")),
+            ("sarama-dev", HarmKind::OutOfOrder, "join", None),
+            ("sarama-v1.62.0", HarmKind::OutOfOrder, "broker-move", None),
+        ] {
+            assert_eq!(mended_in(client, harm, steps).as_deref(), expected, "{client} {harm:?} {steps}");
+        }
+    }
 }

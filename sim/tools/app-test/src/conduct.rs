@@ -200,7 +200,12 @@ impl Conduct {
             }
             RequestKind::Metadata(metadata) => {
                 let names = metadata.topics.iter().flatten().filter_map(|topic| topic.name.as_ref());
-                self.named_topics.extend(names.map(|name| name.to_string()));
+                let names = names.map(|name| name.to_string());
+                // librdkafka joins only for the topics that exist, but its producers would let a broker create the others.
+                if self.is_librdkafka && !metadata.allow_auto_topic_creation {
+                    self.subscribed.extend(names.clone());
+                }
+                self.named_topics.extend(names);
             }
             RequestKind::FindCoordinator(lookup) => self.has_consumer |= lookup.key_type == 0,
             RequestKind::JoinGroup(join) => {

@@ -169,7 +169,9 @@ pub(crate) fn transact(rig: &mut Rig<'_>, records: Vec<Prepared>, commits: bool)
     let reach = |rig: &mut Rig<'_>, state| {
         let is_there = |rig: &mut Rig<'_>| {
             let transactor = &rig.clients.transactor;
-            transactor.is_idle() && transactor.producer.transaction_state() == Some(state)
+            let reached = transactor.producer.transaction_state();
+            let is_refused = state == State::InTransaction && !commits && transactor.error.is_some();
+            transactor.is_idle() && (reached == Some(state) || is_refused)
         };
         let failed = || {
             Halt::because(
@@ -182,6 +184,7 @@ pub(crate) fn transact(rig: &mut Rig<'_>, records: Vec<Prepared>, commits: bool)
     // Earlier input must not be overtaken.
     rig.wait(CLUSTER_PATIENCE, |rig| rig.is_fed())?;
     rig.clients.transactor.last_offsets.clear();
+    rig.clients.transactor.error = None;
     if rig.clients.transactor.producer.transaction_state() != Some(State::Ready) {
         rig.clients.transactor.producer.init_transactions();
     }

@@ -18,6 +18,7 @@ use trial_wire::{ApiKey, RequestKind, StrBytes};
 use crate::attempt::Findings;
 use crate::baseline::Baseline;
 use crate::catch_up::{Caught, Stall};
+use crate::client_bugs::Library;
 use crate::conduct::{Conduct, Offsets, Partition, Write};
 use crate::diagnosis::Evidence;
 use crate::reading::{Reading, given_up};
@@ -47,6 +48,7 @@ pub(crate) enum Fact {
     Promises(Promise),
     Compares(Comparison),
     MaxDelay(u64),
+    MaxStall(u64),
     TakesRequests,
     NoInput,
     /// `--result` is given too.
@@ -67,6 +69,8 @@ pub(crate) enum Fact {
     /// The milliseconds of each second in which the application could have worked.
     FairMs(u64),
     Fed(bool),
+    /// Markers have moved the last input to this offset.
+    LastFed(i64),
     Read(bool),
     ResultFails(bool),
 
@@ -104,6 +108,8 @@ pub(crate) enum Fact {
     TransactionTimeout(u64),
     /// A client of this name has announced offsets, and not sent them.
     OwesOffsets(&'static str),
+    /// Its client gives this name and release.
+    Uses(&'static str),
     Aborts,
     AcksOne,
     NotIdempotent,
@@ -118,6 +124,7 @@ pub(crate) enum Fact {
     /// These inputs are harmed. The harm names their outputs so far.
     Harmed(HarmKind, &'static str),
     Stalls(Stall),
+    StalledFor(u64),
     Unreached(usize),
 }
 
@@ -291,6 +298,7 @@ impl State {
 
             Fact::RealClock => self.clock.is_fast = false,
             Fact::FairMs(ms) => self.fair_per_second = Duration::from_millis(ms),
+            Fact::LastFed(offset) => self.last_fed = Offsets::from([(partition("in"), offset)]),
             Fact::Fed(is_fed) => self.is_fed = is_fed,
             Fact::Read(is_read) => self.is_read = is_read,
             Fact::ResultFails(fails) => self.is_result_failing = fails,
@@ -352,6 +360,9 @@ impl State {
                 conduct.request(&RequestKind::ApiVersions(hello), 3);
                 conduct.request(&RequestKind::AddOffsetsToTxn(AddOffsetsToTxnRequest::default()), 0);
             }
+            Fact::Uses(name) => conduct.library = Library::named(name),
+            Fact::MaxStall(seconds) => self.plan.timing.max_stall = Some(Span::from_secs(seconds)),
+            Fact::StalledFor(seconds) => self.seen.longest_stall = Span::from_secs(seconds),
             Fact::Aborts => conduct.aborts += 1,
             Fact::AcksOne => conduct.has_weak_acks = true,
             Fact::NotIdempotent => conduct.has_writes_without_idempotence = true,

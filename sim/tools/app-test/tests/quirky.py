@@ -9,10 +9,11 @@ import sys
 import threading
 import time
 
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import OFFSET_END, Consumer, KafkaException, Producer, TopicPartition
 
 QUIRK = sys.argv[1]
 SEEN = set()
+IS_RESTARTED = bool(os.listdir(os.environ["TRIAL_DIR"]))
 SERVERS = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
 
 
@@ -28,10 +29,26 @@ def outputs(record):
             is_new = record["id"] % 12 not in SEEN
             SEEN.add(record["id"] % 12)
             return [record] * is_new
+        case "forgets" if IS_RESTARTED:
+            return []
         case "crashes":
             raise ValueError("no such column")
         case _:
             return [record | {"at": time.time(), "by": os.environ["INSTANCE"]}]
+
+
+def is_up(broker):
+    with socket.socket() as probe:
+        return probe.connect_ex((broker.host, broker.port)) == 0
+
+
+def assigned(consumer, partitions):
+    """Skips the backlog if the committed offsets are late."""
+    if QUIRK == "impatient" and IS_RESTARTED:
+        try:
+            consumer.committed(partitions, timeout=2)
+        except KafkaException:
+            consumer.assign([TopicPartition("in", each.partition, OFFSET_END) for each in partitions])
 
 
 def watchdog() -> None:
@@ -49,17 +66,20 @@ if QUIRK == "ignores-sigterm":
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
 if QUIRK == "fixed-port":
     listener = socket.create_server(("127.0.0.1", int(sys.argv[2])))
-if QUIRK == "hangs-after-restart" and os.listdir(os.environ["TRIAL_DIR"]):
+if QUIRK == "hangs-after-restart" and IS_RESTARTED:
     time.sleep(1e6)
 os.makedirs(os.path.join(os.environ["TRIAL_DIR"], "started"), exist_ok=True)
 
 producer = Producer(SERVERS | {"enable.idempotence": True})
 consumer = Consumer(SERVERS | {"group.id": "quirky", "auto.offset.reset": "earliest", "enable.auto.commit": False})
-consumer.subscribe(["other" if QUIRK == "other-topic" else "in"])
+brokers = producer.list_topics().brokers.values() if QUIRK == "needs-all-brokers" else []
+consumer.subscribe(["other" if QUIRK == "other-topic" else "in"], on_assign=assigned)
 print("subscribed")
 
 while True:
     batch = [message for message in consumer.consume(100, 0.2) if not message.error()]
+    while batch and QUIRK == "needs-all-brokers" and not all(map(is_up, brokers)):
+        time.sleep(5)
     for message in batch:
         for output in outputs(json.loads(message.value())):
             producer.produce("elsewhere" if QUIRK == "other-output" else "out", json.dumps(output), message.key())

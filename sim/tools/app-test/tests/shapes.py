@@ -1,5 +1,6 @@
 """Small applications for test_shapes.py. The first argument names one."""
 
+import contextlib
 import json
 import os
 import socket
@@ -31,7 +32,7 @@ def bank():
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
-            if key := self.headers["Key"]:
+            if (key := self.headers["Key"]) and self.headers["Host"].endswith(os.environ["PORT"]):
                 charges[key] = self.path[1:]
             self.send_response(200)
             self.end_headers()
@@ -46,6 +47,43 @@ def shop(port, key):
         for order in batch:
             headers = {"Key": str(order["id"]) if key == "id" else os.urandom(8).hex()}
             opener.open(urllib.request.Request(f"http://127.0.0.1:{port}/{order['id']}", headers=headers)).read()
+
+
+def ledger(way):
+    """Sends each id to the stand-in for PostgreSQL in test_proxies.py. It may swallow errors, or go around the proxy."""
+    port = int(os.environ["REAL_PORT" if way == "around" else "PGPORT"])
+    for batch in batches("in"):
+        for order in batch:
+            query = f"insert {os.environ['PGDATABASE']} {order['id']}\0".encode()
+            try:
+                with socket.create_connection(("127.0.0.1", port)) as database, database.makefile("rb") as answers:
+                    for message, length in (bytes.fromhex("00000009 00030000 00"), 15), (b"Q" + (len(query) + 4).to_bytes(4) + query, 6):
+                        database.sendall(message)
+                        if len(answers.read(length)) < length:
+                            raise OSError("closed")
+            except OSError:
+                if way != "swallows":
+                    raise
+
+
+def careless():
+    """Calls the bank, and ignores its errors."""
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    for batch in batches("in"):
+        for order in batch:
+            with contextlib.suppress(OSError):
+                opener.open(urllib.request.Request(f"{os.environ['BANK']}/{order['id']}", headers={"Key": order["id"]})).read()
+
+
+def detour():
+    """Passes every record through a topic that does not exist at its start."""
+    producer = Producer(SERVERS)
+    consumer = Consumer(SERVERS | {"group.id": "shapes", "auto.offset.reset": "earliest"})
+    consumer.subscribe(["in", "later"])
+    while True:
+        if (message := consumer.poll(1)) is not None and not message.error():
+            producer.produce("later" if message.topic() == "in" else "out", message.value())
+            producer.flush()
 
 
 def journal():

@@ -130,3 +130,9 @@ def test_topics_without_input_or_without_an_end_are_named():
 
 def test_a_request_that_kafka_has_dropped_is_named():
     assert "CreateTopics v1" in run("--in in --out out", [*SHAPES, "outdated"]).stderr
+
+
+def test_a_subscribed_topic_that_is_missing_is_created_first(tmp_path):
+    result = verdict("--in in --out out --records 20 --max-delay 5s --only aborted-input --report r", [*SHAPES, "detour"], tmp_path)
+
+    assert (result["verdict"], result["tries"][0]["outputs"]) == ("pass", 20)

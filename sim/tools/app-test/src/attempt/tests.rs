@@ -55,3 +55,18 @@ fn a_stall_in_the_client_is_excused_if_a_restart_brought_all_outputs() {
         ],
     );
 }
+
+#[test]
+fn a_bound_on_stalls_allows_no_excuse() {
+    let hang = Stalls(InLibrdkafka(Hang::FetchingOffsets));
+    check(
+        Script::Join(None),
+        &[
+            (&[StalledFor(300)], TryOutcome::Held),
+            (&[StalledFor(60), MaxStall(60)], TryOutcome::Held),
+            (&[StalledFor(61), MaxStall(60)], TryOutcome::Stuck),
+            (&[hang, StalledFor(70)], TryOutcome::Held),
+            (&[hang, StalledFor(70), MaxStall(60)], TryOutcome::Stuck),
+        ],
+    );
+}

@@ -104,13 +104,34 @@ impl Goal<'_> {
         if self.commits { reading.has_committed_all() } else { reading.has_fetched_all() }
     }
 
+    /// While a try runs, a harm has the place of its input in a run without faults. Transactions and gaps may have moved that
+    /// input, though no further than the end of its partition.
+    fn has_passed_over_any(self, missing: &[&Harm], reading: &Reading<'_>) -> bool {
+        let mut committed = reading.committed();
+        for (partition @ (topic, index), offset) in &mut committed {
+            let usual_end = self
+                .inputs
+                .iter()
+                .rev()
+                .flat_map(|it| &it.place)
+                .find(|it| it.partition == *index && it.topic == *topic);
+            *offset -= usual_end
+                .zip(reading.last_fed.get(partition))
+                .map_or(0, |(usual, end)| (end - usual.offset).max(0));
+        }
+        self.is_at_end(reading) || missing.iter().any(|harm| self.is_input_committed(harm, &committed))
+    }
+
     /// Returns true if the application has moved past the input of a missing output.
     fn is_passed_over(self, harm: &Harm, reading: &Reading<'_>) -> bool {
+        self.is_input_committed(harm, &reading.committed()) || self.is_at_end(reading)
+    }
+
+    fn is_input_committed(self, harm: &Harm, committed: &Offsets) -> bool {
         // Only a loss has the place of its input.
-        let is_input_committed = self.commits
+        self.commits
             && harm.kind == HarmKind::Lost
-            && harm.place.as_ref().is_some_and(|place| is_committed(&reading.committed(), place));
-        is_input_committed || self.is_at_end(reading)
+            && harm.place.as_ref().is_some_and(|place| is_committed(committed, place))
     }
 }
 
@@ -214,7 +235,7 @@ impl<'a> Wait<'a> {
             return (goal.is_at_end(reading) && self.is_silent(now, SHORT)).then_some(Ending::Complete);
         }
 
-        let is_lost = !has_backlog && missing.iter().any(|harm| goal.is_passed_over(harm, reading));
+        let is_lost = !has_backlog && goal.has_passed_over_any(&missing, reading);
         let late = if may_have_outbox(now) { OUT_OF_SIGHT } else { GIVEN_UP };
         (is_lost && self.is_silent(now, now.delay(late).plus(now.usual_lull()))).then_some(Ending::Incomplete)
     }

@@ -1,4 +1,4 @@
-//! Writes input that compaction has been through, as in an old topic.
+//! Writes what an old topic has and a new one lacks: gaps from compaction, and markers without records.
 //!
 //! The application must get the same records as in any other try. So only copies are removed: each is written before its
 //! original, which has the same key.
@@ -8,6 +8,7 @@ use trial_sorted::SortedSet;
 
 use crate::TestPlan;
 use crate::feed::{self, CLUSTER_PATIENCE, Feed};
+use crate::input::Prepared;
 use crate::obstacle::Halt;
 use crate::rig::Rig;
 
@@ -15,11 +16,14 @@ use crate::rig::Rig;
 const COMPACTED: [(&str, &str); 3] =
     [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0"), ("segment.ms", "1")];
 
+/// Ten years, which refuses no other record.
+const AGE_LIMIT: (&str, Option<&str>) = ("message.timestamp.before.max.ms", Some("315360000000"));
+
 /// The default of `log.cleaner.backoff.ms`, and a little more.
 const CLEANING: Span = Span::from_secs(17);
 
 /// Returns false if the user's settings may keep the cleaner from its work, or would be overwritten.
-pub(super) fn may_compact(plan: &TestPlan) -> bool {
+pub(super) fn may_configure(plan: &TestPlan) -> bool {
     plan.scenario.as_ref().is_none_or(|scenario| {
         let mut topics = scenario.topics.iter().map(|topic| topic.get_ref());
         topics.all(|topic| !plan.is_stream(&topic.name) || topic.config.is_empty())
@@ -69,5 +73,17 @@ pub(super) fn write_with_gaps(rig: &mut Rig<'_>, feed: &mut Feed, may_abort: boo
             "the brokers did not compact `{topic}`; leave that out with --skip gaps"
         )));
     }
+    Ok(true)
+}
+
+/// Leaves the markers of a transaction whose only writes were refused. Returns false if the topic cannot be made to refuse them.
+pub(super) fn abort_empty(rig: &mut Rig<'_>, feed: &Feed) -> Result<bool, Halt> {
+    let Some(topic) = rig.plan.inputs[feed.peek()[0].input].topic() else { return Ok(false) };
+    if !rig.configure(topic, &[AGE_LIMIT])? {
+        return Ok(false);
+    }
+
+    let old = feed.peek().iter().map(|it| Prepared { timestamp: 0, ..it.clone() });
+    feed::transact(rig, old.collect(), false)?;
     Ok(true)
 }

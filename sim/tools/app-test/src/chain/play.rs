@@ -66,6 +66,8 @@ pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<
     if !chain.has(Verb::Cold) {
         player.feed.shorten_first_wave();
         player.warm_up()?;
+    } else if let Some((group, topic)) = repertoire.group_to_place() {
+        player.rig.commit_start(group, topic)?;
     }
 
     let mut it = Performance {
@@ -175,6 +177,7 @@ impl Performance<'_, '_, '_> {
             }
             Verb::CommittedInput => feed.cut_wave(size).wave_in_transaction(rig)?,
             Verb::AbortedInput => feed.cut_wave(size).abort_copies(rig)?,
+            Verb::EmptyTransaction if backlog::abort_empty(rig, feed)? => {}
             Verb::Gaps if backlog::write_with_gaps(rig, feed, may_abort)? => {}
             Verb::Join if rig.seen.starts > 0 && start::start_spare(rig, number)? => {
                 // The others hear of it at their next heartbeat.
@@ -182,7 +185,9 @@ impl Performance<'_, '_, '_> {
             }
             Verb::BrokerMove if rig.move_leaders()? => {}
             Verb::Throttle if rig.throttle(usual)? => self.undo_later(step),
-            Verb::Gaps | Verb::Join | Verb::BrokerMove | Verb::Throttle => return Ok(()),
+            Verb::EmptyTransaction | Verb::Gaps | Verb::Join | Verb::BrokerMove | Verb::Throttle => {
+                return Ok(());
+            }
             _ if proxied_kind(step.verb).is_some() => {
                 self.fail_service(step);
                 return Ok(());

@@ -71,6 +71,16 @@ impl<'a> Repertoire<'a> {
         }
     }
 
+    /// Returns the group and the topic of a member that needs committed offsets to start at the beginning of its input.
+    pub fn group_to_place(&self) -> Option<(&'a String, &'a String)> {
+        let (conduct, topic) = (self.conduct(), self.plan.streams().next()?);
+        let follows_commits = conduct.join.is_some()
+            && conduct.commit().is_some()
+            && conduct.apis.contains(&ApiKey::OffsetFetch);
+        (follows_commits && conduct.starts_at_earliest != Some(true))
+            .then_some((conduct.groups.get(topic)?, topic))
+    }
+
     /// Returns true if the step can be carried out on this application.
     pub fn suits(&self, step: &Step) -> bool {
         let Repertoire { plan, baseline, app } = *self;
@@ -81,9 +91,14 @@ impl<'a> Repertoire<'a> {
             // One that starts at the end of its input rightly skips what came before.
             Verb::Cold => {
                 let is_plain = plan.apps.len() == 1 && plan.inputs.len() == 1;
-                plan.drive() == Drive::Itself || (is_plain && conduct.starts_at_earliest == Some(true))
+                plan.drive() == Drive::Itself
+                    || (is_plain
+                        && (conduct.starts_at_earliest == Some(true) || self.group_to_place().is_some()))
             }
-            Verb::Gaps => reads_stream && self.suits(&Verb::Cold.step()) && super::backlog::may_compact(plan),
+            Verb::Gaps => {
+                reads_stream && self.suits(&Verb::Cold.step()) && super::backlog::may_configure(plan)
+            }
+            Verb::EmptyTransaction => reads_stream && super::backlog::may_configure(plan),
             Verb::AbortedInput | Verb::CommittedInput => reads_stream,
             Verb::Join => conduct.join.is_some() && !plan.has_fixed_address(),
             _ if let Some(kind) = proxied_kind(step.verb) => baseline.proxied[app].contains(&kind),
@@ -97,7 +112,7 @@ impl<'a> Repertoire<'a> {
         let sees_aborted = |it: &Conduct| it.reads_uncommitted || it.is_in_share_group();
         let is_unwanted = match step.verb {
             // The try `aborted-input` shows that mistake with its fix.
-            Verb::AbortedInput => self.baseline.conducts.iter().any(sees_aborted),
+            Verb::AbortedInput | Verb::EmptyTransaction => self.baseline.conducts.iter().any(sees_aborted),
             // Whoever skips a try does not want its fault under another name.
             Verb::Join => skips("zombie"),
             Verb::Restart => skips("restart-when-idle"),
@@ -241,8 +256,14 @@ impl<'a> Repertoire<'a> {
         }
 
         if self.suits(&Verb::CommittedInput.step()) {
-            let history = [Verb::AbortedInput, Verb::CommittedInput, Verb::BrokerMove, Verb::AbortedInput]
-                .map(Verb::step);
+            let history = [
+                Verb::AbortedInput,
+                Verb::EmptyTransaction,
+                Verb::CommittedInput,
+                Verb::BrokerMove,
+                Verb::AbortedInput,
+            ]
+            .map(Verb::step);
             let cold = self.fitted(Verb::Gaps.step()).map(|gaps| vec![Verb::Cold.step(), gaps]);
             let rounds = vec![cold.unwrap_or_default(), [&[self.restart()], &history[..]].concat()];
             chains.push(self.titled(

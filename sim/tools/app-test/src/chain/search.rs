@@ -58,7 +58,13 @@ impl<'a> Search<'a> {
         let is_alone = self.repertoire.plan.drive() == Drive::Itself;
         if self.repertoire.suits(&Verb::Cold.step()) && (is_alone || self.rng.chance(1, 3)) {
             let mut cold = vec![Verb::Cold.step()];
-            let backlog = [Verb::Gaps, Verb::AbortedInput, Verb::CommittedInput, Verb::BrokerMove];
+            let backlog = [
+                Verb::Gaps,
+                Verb::EmptyTransaction,
+                Verb::CommittedInput,
+                Verb::AbortedInput,
+                Verb::BrokerMove,
+            ];
             cold.extend(backlog.into_iter().filter(|_| self.rng.chance(1, 3)).map(Verb::step));
             cold.extend((0..3).filter_map(|_| self.any_request_fault()));
             rounds.insert(0, cold);
@@ -194,6 +200,7 @@ fn disturbances(repertoire: &Repertoire<'_>) -> Vec<Step> {
         Verb::Pause.lasting(75),
         Verb::Pause.lasting(620),
         Verb::Throttle.lasting(15),
+        Verb::EmptyTransaction.step(),
     ];
     steps.extend(
         [Verb::Join, Verb::BrokerMove, Verb::AbortedInput, Verb::CommittedInput].map(Verb::step).repeat(3),

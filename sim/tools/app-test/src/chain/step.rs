@@ -55,6 +55,7 @@ verbs! {
     Steady "steady" [Time] "input came steadily for {time}",
     CommittedInput "committed-input" [] "input came in a transaction",
     AbortedInput "aborted-input" [] "a transaction in the input was aborted",
+    EmptyTransaction "empty-transaction" [] "a transaction in the input was aborted before it had a record",
     Gaps "gaps" [] "compaction left gaps in the input",
     Kill "kill" [Time] "{who} was killed{at}",
     Restart "restart" [Time] "{who} was restarted{at}",

@@ -186,3 +186,17 @@ fn changed_values() {
         ],
     );
 }
+
+#[test]
+fn an_error_is_swallowed_if_the_process_lives_on_and_the_first_write_was_lost() {
+    let chain = |steps: &str| Script::Chain(steps.parse().unwrap());
+    let shared = [AtEnd, WritesTo(Database)];
+    check(
+        &chain("database-drop-commit"),
+        &shared,
+        &[(&[LOSS], Some(SwallowedError)), (&[LOSS, Restarted], None), (&[REPEAT], None)],
+    );
+    for steps in ["database-drop-commit:2", "database-lose-answer", "database-drop-commit+join"] {
+        check(&chain(steps), &shared, &[(&[LOSS], None)]);
+    }
+}

@@ -539,7 +539,7 @@ impl<'a> Rig<'a> {
             // A killed process must not learn that its connections have closed.
             self.follow_orders()?;
             self.server.deliver(&mut self.cluster);
-            if std::mem::take(&mut self.cluster.has_worked) {
+            if self.cluster.take_work() {
                 self.pace.worked();
             }
 

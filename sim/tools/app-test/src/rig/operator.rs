@@ -1,8 +1,9 @@
 //! Changes the cluster as an operator does: it moves leaders, sets quotas and configs, and ends faults.
 
-use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigTarget, ElectionType};
-use trial_node::Span;
+use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigTarget, ElectionType, OffsetCall};
+use trial_node::{Offset, Span, TopicPartition};
 use trial_serve::FaultId;
+use trial_sockets::pushback::for_each_error;
 use trial_wire::{ResponseKind, StrBytes};
 use trial_workloads::topic_name;
 
@@ -29,7 +30,7 @@ impl Rig<'_> {
                 let mut replicas = it.replicas.to_vec();
                 replicas.rotate_left(leader + 1);
                 moves.push((
-                    trial_node::TopicPartition { topic: it.topic.clone(), partition: it.id.partition },
+                    TopicPartition { topic: it.topic.clone(), partition: it.id.partition },
                     Some(replicas),
                 ));
             }
@@ -74,6 +75,20 @@ impl Rig<'_> {
         Ok(
             matches!(answer, Some(ResponseKind::IncrementalAlterConfigs(it)) if it.responses.iter().all(|it| it.error_code == 0)),
         )
+    }
+
+    /// Gives a new group the first offsets of a topic, whatever its `auto.offset.reset`.
+    pub fn commit_start(&mut self, group: &str, topic: &str) -> Result<(), Halt> {
+        let starts = (0..super::partitions(self.plan, topic) as i32)
+            .map(|it| (TopicPartition::new(topic.to_owned(), it), Offset(0)));
+        let answer =
+            self.call(AdminCall::Offsets(OffsetCall::Commit(group.to_owned().into(), starts.collect())))?;
+
+        let mut is_done = answer.is_some();
+        answer.inspect(|answer| for_each_error(answer, &mut |code| is_done &= code == 0));
+        is_done
+            .then_some(())
+            .ok_or_else(|| Halt::because("the cluster refused offsets; leave those out with --skip cold"))
     }
 
     /// Counts the committed records of a topic. The outputs are then read again from their start.

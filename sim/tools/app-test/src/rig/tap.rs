@@ -6,9 +6,10 @@ use trial_reports::live::Live;
 use trial_runner::{OutsideHost, Run, RunError};
 use trial_serve::session::{Recorded, RecordedCheckpoint, RecordingError};
 use trial_serve::{ControlCommand, ListenerState, Scrape, ServedCluster, ServedRun};
-use trial_wire::ApiKey;
+use trial_sockets::pushback::for_each_error;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::{MessageError, request_api};
+use trial_wire::{ApiKey, ResponseKind};
 use trial_workloads::conn_of;
 
 use super::Reaction;
@@ -28,6 +29,9 @@ const IDLE_APIS: [ApiKey; 7] = [
     ApiKey::ShareGroupHeartbeat,
 ];
 
+/// The number of responses without progress after which the application is taken to repeat a request in a loop.
+const FUTILE_MAX: u32 = 200;
+
 /// A recorded cluster whose traffic is watched.
 pub(super) struct Tap {
     pub cluster: Recorded<ServedRun>,
@@ -43,7 +47,11 @@ pub(super) struct Tap {
     /// The instances that have sent a request since this was last emptied.
     pub senders: Vec<u32>,
     /// True if the application has got input, or sent more than an idle client does, since this was last reset.
-    pub has_worked: bool,
+    has_worked: bool,
+    /// The number of errors and of deliveries since a write succeeded or a position moved.
+    futile: u32,
+    /// The sum of all positions at the last delivery.
+    position: i64,
 }
 
 impl Tap {
@@ -61,6 +69,32 @@ impl Tap {
             own_arrivals: Vec::new(),
             senders: Vec::new(),
             has_worked: false,
+            futile: 0,
+            position: 0,
+        }
+    }
+
+    /// Returns true if the application has worked since the last call. A loop is no work, or it would keep the clock from skipping.
+    pub fn take_work(&mut self) -> bool {
+        std::mem::take(&mut self.has_worked) && self.futile < FUTILE_MAX
+    }
+
+    fn note_progress(&mut self, response: &ResponseKind, has_input: bool) {
+        let mut has_failed = false;
+        for_each_error(response, &mut |code| has_failed |= code != 0);
+
+        let has_moved = has_input && {
+            let position = self
+                .conducts
+                .iter()
+                .flat_map(|it| it.positions.values())
+                .fold(0, |sum: i64, it| sum.wrapping_add(*it));
+            std::mem::replace(&mut self.position, position) != position
+        };
+        if has_moved || (matches!(response, ResponseKind::Produce(_)) && !has_failed) {
+            self.futile = 0;
+        } else if has_failed || has_input {
+            self.futile = self.futile.saturating_add(1);
         }
     }
 
@@ -112,7 +146,9 @@ impl ServedCluster for Tap {
                     if let Some(reaction) = self.reactions.last_mut() {
                         reaction.response(&response.body);
                     }
-                    conduct.response(&response.body)
+                    let has_input = conduct.response(&response.body);
+                    self.note_progress(&response.body, has_input);
+                    has_input
                 }
                 other => matches!(other, Input::HttpResponse { .. }),
             };

@@ -229,12 +229,20 @@ impl Sweep<'_> {
         self.brakes.is_called_off.store(was_called_off, Ordering::Relaxed);
 
         if let Some((index, _)) = found {
-            sessions.swap_remove(index);
+            self.provisional.push(sessions.swap_remove(index));
         }
-        if let Some(report) = &self.plan.sessions {
-            // A file that stays only takes up room.
-            report.clear(&Vec::from_iter(sessions.iter().map(String::as_str))).ok();
-        }
+        self.remove_unused(&sessions);
         found
+    }
+
+    /// Removes those of these recordings that no record names.
+    pub(super) fn remove_unused(&self, sessions: &[String]) {
+        let is_unused =
+            |name: &&str| !self.records.iter().flat_map(|it| &it.session).any(|path| path.ends_with(name));
+        let unused = Vec::from_iter(sessions.iter().map(String::as_str).filter(is_unused));
+        if let Some(report) = self.plan.sessions.as_ref().filter(|_| !unused.is_empty()) {
+            // A file that stays only takes up room.
+            report.clear(&unused).ok();
+        }
     }
 }

@@ -11,6 +11,7 @@ use trial_process::WriteKind;
 use trial_reports::app::{PlannedTry, TestRecord, TryOutcome, TryRecord};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
+use trial_wire::ApiKey;
 
 use crate::attempt::{Attempt, Shared, attempt, blank_record};
 use crate::baseline::Baseline;
@@ -50,6 +51,8 @@ struct Sweep<'a> {
     deadline: Option<Instant>,
     /// See [`Halt::Stalled`].
     stall_limit: Option<Span>,
+    /// The recordings of chains that were wanted when they ended. A shorter chain may have replaced them since.
+    provisional: Vec<String>,
 }
 
 pub(crate) fn run(
@@ -122,7 +125,11 @@ pub(crate) fn list(
 /// Lists the subscribed topics that were missing at the start, if that has kept records from their reader. Later tiers of retries
 /// are among them, although nothing has reached those.
 fn late_topics(plan: &TestPlan, conducts: &[Conduct]) -> Vec<String> {
-    let unread = conducts.iter().flat_map(|it| it.subscribed.iter().filter(|topic| !it.fetches(topic)));
+    // One that creates topics has its own idea of their configs.
+    let unread = conducts
+        .iter()
+        .filter(|it| !it.apis.contains(&ApiKey::CreateTopics))
+        .flat_map(|it| it.subscribed.iter().filter(|topic| !it.fetches(topic)));
     let unread = Vec::from_iter(unread.filter(|topic| !plan.topics.contains(topic)).cloned());
     if conducts.iter().flat_map(Conduct::written).any(|topic| unread.contains(topic)) {
         unread
@@ -158,6 +165,7 @@ impl<'a> Sweep<'a> {
             began: Instant::now(),
             deadline: None,
             stall_limit: None,
+            provisional: Vec::new(),
             oddities: SortedSet::new(),
         })
     }
@@ -182,6 +190,7 @@ impl<'a> Sweep<'a> {
         self.try_all(&selected, &baseline, jobs);
         let is_whole = !self.brakes.are_on() || self.total == Some(self.records.len());
         let search = self.go_deeper(&selected, &baseline, jobs);
+        self.remove_unused(&self.provisional);
 
         let coverage = Coverage {
             baseline: &baseline,

@@ -198,6 +198,14 @@ fn three_crashes_without_progress_end_the_wait() {
 }
 
 #[test]
+fn markers_in_the_input_do_not_make_a_late_output_look_lost() {
+    check(&[
+        (&[Fetched(2), Committed(2), Outputs("0")], Incomplete, 70),
+        (&[LastFed(4), Fetched(2), Committed(2), Outputs("0")], STUCK, 620),
+    ]);
+}
+
+#[test]
 fn a_known_hang_or_a_broken_promise_ends_the_wait_early() {
     check(&[
         (&[OwesOffsets("librdkafka")], Stalled(InLibrdkafka(Hang::SendingOffsets)), 70),

@@ -1,0 +1,91 @@
+"""`--database` and `--proxy`, with stand-ins for the servers. scripts/check/apps has services on real databases."""
+
+import json
+import socket
+import socketserver
+import threading
+
+import pytest
+from test_shapes import SHAPES, run, verdict
+
+READY = b"Z\0\0\0\5I"
+PASSWORD = "s3/cr@t-word"
+
+
+@pytest.fixture
+def flags(tmp_path):
+    """Serves just enough of PostgreSQL for `ledger` in shapes.py. Each database is a file."""
+
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self):
+            if self.rfile.read(9):
+                self.wfile.write(b"R\0\0\0\x08\0\0\0\0" + READY)
+            if head := self.rfile.read(5):
+                _, name, row = self.rfile.read(int.from_bytes(head[1:]) - 4)[:-1].decode().split()
+                with (tmp_path / name).open("a") as file:
+                    print(row, file=file)
+                self.wfile.write(READY)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever).start()
+        port = server.server_address[1]
+        commands = "--reset 'touch {try}' --result 'sort -u $PGDATABASE' --cleanup 'rm $TRIAL_TRY'"
+        yield f"--in in --records 30 --env REAL_PORT={port} {commands} --database postgres://me:{PASSWORD}@127.0.0.1:{port}/{{try}}"
+        server.shutdown()
+
+
+@pytest.mark.parametrize(("way", "mistake"), [("exits", None), ("swallows", "swallowed-error")])
+def test_a_database_fails_and_is_removed_after_each_try(way, mistake, flags, tmp_path):
+    result = verdict(f"{flags} --only database,kill-before:database --strict", [*SHAPES, "ledger", way], tmp_path)
+
+    harmed = [each["name"] for each in result["tries"] if each["outcome"] != "held"]
+    assert (result["mistake"], harmed) == (mistake, ["database-drop-commit", "database-down"] if mistake else [])
+    assert "never failed" not in json.dumps(result) and "t-word" not in json.dumps(result)
+    assert not list(tmp_path.iterdir())
+
+
+def test_a_database_that_never_failed_is_named(flags, tmp_path):
+    result = verdict(f"{flags} --only aborted-input", [*SHAPES, "ledger", "swallows"], tmp_path)
+
+    assert "errors of its database, which never failed" in result["not_checked"]
+
+
+def test_a_way_around_the_proxy_gives_no_verdict(flags, tmp_path):
+    ran = run(flags, [*SHAPES, "ledger", "around"], tmp_path)
+
+    assert ran.returncode == 2 and ran.stderr.count("goes around it") == 1
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(("query", "cause"), [("", "cannot reach"), ("?sslmode=require", "TLS")])
+def test_an_unusable_database_gets_one_message(query, cause):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        ran = run(f"--in in --out out --database postgres://me:{PASSWORD}@127.0.0.1:{closed.getsockname()[1]}/a{query}", ["true"])
+
+    assert ran.returncode == 2 and cause in ran.stderr and "t-word" not in ran.stderr
+
+
+def test_what_the_reset_did_not_make_is_not_cleaned_up(tmp_path):
+    (tmp_path / "shop").mkdir()
+    ran = run("--in in --out out --reset 'mkdir shop' --cleanup 'rmdir shop'", ["true"], tmp_path)
+
+    assert ran.returncode == 2 and (tmp_path / "shop").exists()
+
+
+def test_a_mock_behind_a_proxy_fails(tmp_path):
+    (tmp_path / "trial.toml").write_text(f"""
+        [[app]]
+        name = "shop"
+        command = {json.dumps([*SHAPES, "careless"])}
+        in = "in"
+        records = 30
+        proxy.BANK = "http://127.0.0.1:{{port:bank}}"
+        [[app]]
+        name = "bank"
+        mock = true
+        command = {json.dumps([*SHAPES, "bank"])}
+        result = "curl -fs --noproxy '*' 127.0.0.1:{{port:bank}}"
+    """)
+
+    assert verdict("--only http-error", folder=tmp_path)["mistake"] == "swallowed-error"
