@@ -62,7 +62,7 @@ pub struct SearchRecord {
     pub tries: u64,
     /// The number of rounds of faults in those.
     pub rounds: u64,
-    /// The flags for each try that stalled or broke off once, but not when it was repeated.
+    /// A sentence for each try that stalled or broke off once, but not when it was repeated.
     pub unconfirmed: Vec<String>,
 }
 

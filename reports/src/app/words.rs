@@ -31,9 +31,12 @@ impl TestRecord {
             0 => "none of more than a second".to_owned(),
             // The name of a long chain of faults would fill several lines.
             _ if tried.name.len() > 80 => {
-                format!("at most {}, in a chain of faults; the report has its command", tried.stall())
+                format!(
+                    "the longest took {}, in a chain of faults; the report has its command",
+                    tried.stall()
+                )
             }
-            _ => format!("at most {}, in {}", tried.stall(), tried.name),
+            _ => format!("the longest took {}, in {}", tried.stall(), tried.name),
         })
     }
 

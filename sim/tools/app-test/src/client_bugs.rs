@@ -23,7 +23,7 @@ pub(crate) struct Library {
 /// A bug, and the tries that can show it.
 struct ClientBug {
     library: &'static str,
-    /// The first release that is known to have it, and the one that mends it.
+    /// The earliest release to suspect, and the one that mends it.
     releases: [Release; 2],
     /// A stall if empty.
     harms: &'static [HarmKind],
@@ -99,6 +99,51 @@ const BUGS: &[ClientBug] = &[
             it.conduct.transactional_id.is_some() && has_step(it, |step| step.verb == Verb::BrokerGone)
         },
         what: "keeps calling a transaction's coordinator that is gone",
+    },
+    ClientBug {
+        library: "librdkafka",
+        releases: [[1, 2, 0], [1, 7, 0]],
+        harms: &[HarmKind::Invented],
+        fits: |it| !it.conduct.reads_uncommitted && has_step(it, |step| step.verb == Verb::EmptyTransaction),
+        what: "delivers aborted records that follow an empty transaction",
+    },
+    ClientBug {
+        library: "librdkafka",
+        releases: [[2, 1, 0], [2, 3, 0]],
+        harms: &[],
+        fits: |it| {
+            it.conduct.apis.contains(&ApiKey::OffsetForLeaderEpoch)
+                && has_step(it, |step| step.verb == Verb::BrokerMove)
+        },
+        what: "stops fetching a partition whose leader changes twice in quick succession",
+    },
+    ClientBug {
+        library: "kafka-python",
+        releases: [[2, 1, 0], [2, 2, 3]],
+        harms: &[],
+        fits: |it| has_step(it, |step| step.error == Some(ErrorCode::FetchSessionIdNotFound)),
+        what: "stops fetching from a broker that has dropped its fetch session",
+    },
+    ClientBug {
+        library: "aiokafka",
+        releases: [[0, 8, 0], [0, 11, 0]],
+        harms: &[],
+        fits: |it| matches!(it.script, Script::Pause(..)) || has_step(it, |step| step.verb == Verb::Pause),
+        what: "stops fetching if a rebalance follows a failed fetch",
+    },
+    ClientBug {
+        library: "franz-go",
+        releases: [[1, 20, 0], [1, 21, 0]],
+        harms: &[],
+        fits: |it| has_step(it, |step| step.verb == Verb::Error && step.api == Some(ApiKey::OffsetFetch)),
+        what: "never fetches its partitions if an error outlasts the retries of OffsetFetch",
+    },
+    ClientBug {
+        library: "sarama",
+        releases: [UNTOLD, [1, 46, 0]],
+        harms: &[],
+        fits: |it| has_step(it, |step| step.verb == Verb::Gaps),
+        what: "never gets past a batch that compaction has emptied",
     },
     ClientBug {
         library: "sarama",
@@ -184,7 +229,7 @@ pub(crate) fn advice(evidence: &Evidence<'_>) -> Option<String> {
 
     let [used, mended] =
         [release, bug.releases[1]].map(|[major, minor, patch]| format!("{major}.{minor}.{patch}"));
-    let used = if release == UNTOLD { "before 1.47.0" } else { &used };
+    let used = if release == UNTOLD { "in an old release" } else { &used };
     Some(format!(
         "This fits a bug of {name} {used}, which {}. Upgrade to {name} {mended} or later.",
         bug.what

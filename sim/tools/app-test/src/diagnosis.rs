@@ -86,6 +86,9 @@ fn of_failed_service(evidence: &Evidence<'_>, chain: &Chain, kind: HarmKind) -> 
     let step = chain.only_step()?;
     let is_lost = kind == HarmKind::Lost;
     match step.verb {
+        Verb::DatabaseLose | Verb::HttpLose if kind == HarmKind::Twice && !evidence.has_restarted() => {
+            Some(Mistake::RetryNotIdempotent)
+        }
         Verb::DatabaseLose | Verb::HttpLose if kind == HarmKind::Twice => of_repeat(evidence),
         // After a later commit has failed, an earlier one may have marked the input as done.
         Verb::DatabaseDrop | Verb::DatabaseDown | Verb::HttpError | Verb::HttpDown

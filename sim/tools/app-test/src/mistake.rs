@@ -152,6 +152,11 @@ pub(crate) enum Mistake {
          it commits the offset. Check your framework's error handler too, which may give up after a few attempts."
     )]
     SwallowedError,
+    #[error(
+        "It repeats a write or a call whose answer was lost, although that had taken effect. Give it a unique key or an \
+         idempotency key from the input's id, and store that key together with the result."
+    )]
+    RetryNotIdempotent,
     /// [`client_bugs`](crate::client_bugs) has the words.
     #[error("Upgrade its client library.")]
     ClientBug,

@@ -39,6 +39,11 @@ impl Outside {
         }
 
         let address = outside.address(&sample)?;
+        if variable.is_none() && address.part("name").is_some_and(|name| name.contains('{')) {
+            return Err(outside.obstacle(
+                "the database's name has an unknown placeholder; there are {try} and ${VARIABLE}",
+            ));
+        }
         if variable.is_none() && address.protocol() == Protocol::Http {
             return Err(
                 outside.obstacle("it takes PostgreSQL, MySQL or MariaDB; for HTTP, use --proxy NAME=URL")

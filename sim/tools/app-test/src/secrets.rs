@@ -105,7 +105,8 @@ impl Secrets {
     pub fn hide_in(&self, record: &mut TestRecord) {
         let sentences = record.why.iter_mut().chain(&mut record.fix).chain(&mut record.checked);
         let reservations = record.reservations.iter_mut().map(|it| &mut it.what);
-        for text in sentences.chain(&mut record.not_checked).chain(reservations) {
+        let doubts = record.search.iter_mut().flat_map(|it| &mut it.unconfirmed);
+        for text in sentences.chain(&mut record.not_checked).chain(doubts).chain(reservations) {
             *text = self.output(text);
         }
         for tried in &mut record.tries {

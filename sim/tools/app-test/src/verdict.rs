@@ -17,6 +17,7 @@ use crate::share_group::ShareGroup;
 use crate::tries::{OUTAGE_MAX_SLOW, WriteRates};
 use crate::words::seconds;
 
+const NO_SEARCH: &str = "the search finished no try in its time; raise --for";
 const STOPPED: &str = "The test was stopped before all tries were made.";
 
 /// The extent of a sweep.
@@ -59,6 +60,8 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
         record.why = Some(STOPPED.to_owned());
     } else if let Some(why) = coverage.as_ref().and_then(|coverage| coverage.blocked.clone()) {
         record.why = Some(why);
+    } else if struck == 0 && record.search.as_ref().is_some_and(|search| search.tries == 0) {
+        record.why = Some(format!("No fault was tried, because {NO_SEARCH}."));
     } else if struck == 0 || missed.len() > struck {
         let reason =
             missed.first().and_then(|it| it.why.as_deref()).unwrap_or("No try with a fault was selected.");
@@ -107,19 +110,13 @@ pub(crate) fn describe(oddity: Oddity) -> &'static str {
 fn note_search(record: &mut TestRecord) {
     let Some(SearchRecord { tries, rounds, unconfirmed }) = &record.search else { return };
     if *tries == 0 {
-        record.reservations.push(
-            ReservationKind::FaultSkipped
-                .because("the default tries left no time for a search; raise --for".to_owned()),
-        );
+        record.reservations.push(ReservationKind::FaultSkipped.because(NO_SEARCH.to_owned()));
     } else {
         record
             .checked
             .push(format!("the same in a search, with {} of combined faults", counted(*rounds, "round")));
     }
-    let doubt = |flags| {
-        ReservationKind::NotJudged
-            .because(format!("a try stalled or broke off, but not when it was repeated ({flags})"))
-    };
+    let doubt = |what: &String| ReservationKind::NotJudged.because(what.clone());
     record.reservations.extend(unconfirmed.iter().take(3).map(doubt));
 }
 

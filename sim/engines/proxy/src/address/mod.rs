@@ -6,7 +6,7 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 use std::{fmt, io};
 
-use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use crate::trouble::{Cause, Trouble};
 pub use parse::AddressError;
@@ -65,9 +65,12 @@ impl Address {
         Address { host: "127.0.0.1".into(), port: Some(local_port), ..self.clone() }
     }
 
-    /// The URL as the user wrote it, with its secrets.
+    /// The URL as the user wrote it, with its secrets. The login is encoded, or a driver would take a part of it for the host.
     pub fn url(&self) -> String {
-        self.spell(self.login.as_deref()) + &self.query
+        let encoded = |login: &String| {
+            Vec::from_iter(login.splitn(2, ':').map(|part| encode(decode(part).unwrap_or_default())))
+        };
+        self.spell(self.login.as_ref().map(|login| encoded(login).join(":")).as_deref()) + &self.query
     }
 
     /// The decoded `host`, `port`, `name`, `user` or `password`, if the URL has it.
@@ -137,7 +140,6 @@ impl Address {
 
     /// Leaves out the query, because other drivers refuse JDBC's parameters.
     fn plain_url(&self) -> String {
-        let encode = |text: String| utf8_percent_encode(&text, NON_ALPHANUMERIC).to_string();
         let password = self.password().map(|password| format!(":{}", encode(password))).unwrap_or_default();
         let login = self.part("user").map(|user| format!("{}{password}@", encode(user))).unwrap_or_default();
         format!("{}://{login}{}{}", self.product(), self.endpoint(), self.path)
@@ -180,6 +182,11 @@ impl Address {
     fn parameter(&self, name: &str) -> Option<String> {
         self.parameters().find(|(key, _)| key.eq_ignore_ascii_case(name)).and_then(|(_, value)| decode(value))
     }
+}
+
+fn encode(text: String) -> String {
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(&text, RESERVED).to_string()
 }
 
 /// Text that does not decode to a possible value of a variable was not encoded.

@@ -14,7 +14,7 @@ fn reads_urls_as_people_write_them() {
         let found =
             ["host", "port", "name", "user", "password"].map(|name| address.part(name).unwrap_or("-".into()));
         assert_eq!(found.join(" "), parts);
-        assert_eq!(address.url(), url);
+        assert_eq!(address.url(), url.replace("sec@r/e?t=#:%", "sec%40r%2Fe%3Ft%3D%23%3A%25"));
         assert!(!format!("{address} {address:?}").contains("sec"), "{address}");
     }
 }

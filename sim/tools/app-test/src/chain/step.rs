@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use trial_client::errors;
 use trial_node::Span;
-use trial_text::folded;
 use trial_text::quantity::{format_span, parse_span};
+use trial_text::{folded, nearest};
 use trial_wire::api::APIS;
 use trial_wire::{ApiKey, ErrorCode};
 
@@ -237,7 +237,10 @@ impl FromStr for Step {
         };
         let Some((verb, ..)) = VERBS.iter().find(|it| it.1 == name) else {
             let names = Vec::from_iter(VERBS.iter().map(|it| it.1));
-            return Err(format!("{name:?} is no step; there are {}", names.join(", ")));
+            return Err(match nearest(name, names.iter().copied()) {
+                Some(near) => format!("{name:?} is no step; did you mean {near}?"),
+                None => format!("{name:?} is no step; there are {}", names.join(", ")),
+            });
         };
 
         let mut step = verb.step();

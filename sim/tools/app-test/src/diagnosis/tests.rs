@@ -196,6 +196,7 @@ fn an_error_is_swallowed_if_the_process_lives_on_and_the_first_write_was_lost() 
         &shared,
         &[(&[LOSS], Some(SwallowedError)), (&[LOSS, Restarted], None), (&[REPEAT], None)],
     );
+    check(&chain("http-lose-answer"), &shared, &[(&[REPEAT], Some(RetryNotIdempotent))]);
     for steps in ["database-drop-commit:2", "database-lose-answer", "database-drop-commit+join"] {
         check(&chain(steps), &shared, &[(&[LOSS], None)]);
     }

@@ -74,6 +74,10 @@ impl Sweep<'_> {
         );
         known.into_iter().for_each(|chain| searches.values_mut().for_each(|search| search.avoid(chain)));
 
+        (self.progress)(Progress::Searching {
+            tries: 0,
+            left: deadline.saturating_duration_since(Instant::now()),
+        });
         let mut summary = SearchRecord::default();
         let mut slowest = TryRecord::default();
         let mut turns = apps.cycle().zip(0..);
@@ -107,13 +111,20 @@ impl Sweep<'_> {
             });
 
             let Some((it, result)) = found.map(|(index, result)| (&tries[index], result)) else { continue };
+            let trouble = match &result {
+                Err(Halt::Blocked(obstacle)) => format!("broke off ({})", obstacle.what),
+                _ => "stalled".to_owned(),
+            };
             match self.follow_up(it, result, baseline, jobs) {
                 Some((chain, record)) => {
                     searches.entry(it.target).and_modify(|search| search.avoid(&chain));
                     self.keep(record);
                 }
                 None if self.brakes.are_on() => {}
-                None => summary.unconfirmed.push(format!("--only {} --seed {}", it.name, it.seed)),
+                None => summary.unconfirmed.push(format!(
+                    "a try {trouble}, but not when it was repeated: --only {} --seed {}",
+                    it.name, it.seed
+                )),
             }
         }
 
