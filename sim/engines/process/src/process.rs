@@ -130,6 +130,11 @@ impl Process {
         self.why_real_clock
     }
 
+    /// Returns true if a Go program is among its processes. No [`WriteWatch`](crate::WriteWatch) sees that one.
+    pub fn has_go(&mut self) -> bool {
+        crate::clock::has_go(&mut self.tree)
+    }
+
     /// Tells whether a thread was seen to wait for a time on the real clock, although it has the [`SharedClock`].
     pub fn has_left_clock(&self) -> bool {
         self.waits.as_ref().is_some_and(Waits::has_real_wait)

@@ -47,6 +47,7 @@ pub(crate) struct Baseline {
     pub has_wide_rows: bool,
     /// True if its clock cannot skip.
     pub is_slow: bool,
+    pub has_go: bool,
     pub why_real_clock: Option<&'static str>,
     /// True if it talks to a database or another service.
     pub has_other_peers: bool,
@@ -114,6 +115,7 @@ impl Baseline {
             writes: findings.writes.clone(),
             proxied: findings.proxied.clone(),
             bypassed: findings.bypassed.clone(),
+            has_go: seen.has_go,
             why_real_clock: seen.why_real_clock,
             is_slow: seen.follows_clock() != Some(true),
             has_other_peers: seen.has_other_peers,
@@ -143,8 +145,9 @@ impl Baseline {
 
     /// Returns true if there are outputs outside Kafka, and an application may write them unseen.
     pub fn misses_writes(&self, plan: &TestPlan, app: usize) -> bool {
-        // A program that bypasses libc for its clock does so for its writes too.
+        // Go bypasses libc for its writes, and so does any program that keeps the real clock.
         let is_explained = !self.is_slow
+            && !self.has_go
             && plan.apps.iter().zip(&self.writes).any(|(it, rates)| !it.is_mock && !rates.is_empty());
         plan.sink.command.is_some() && !plan.apps[app].is_mock && self.writes[app].is_empty() && !is_explained
     }

@@ -84,8 +84,8 @@ pub(crate) struct Conduct {
     is_librdkafka: bool,
     /// True between its AddOffsetsToTxn and the next request about that transaction.
     owes_offsets: bool,
-    /// True if a coordinator has refused its latest OffsetFetch.
-    lacks_offsets: bool,
+    /// True if a coordinator has refused its latest OffsetFetch, and no process has started since.
+    pub lacks_offsets: bool,
     /// The streams and the links.
     fed: Vec<String>,
     tables: Vec<String>,

@@ -27,6 +27,10 @@ pub(crate) fn why_real_clock(tree: &mut Tree, waits: &Waits) -> Option<&'static 
     if reasons.is_empty() { Some(ENDED) } else { reasons.into_iter().find_map(|(_, reason)| reason) }
 }
 
+pub(crate) fn has_go(tree: &mut Tree) -> bool {
+    tree.members().into_iter().any(|pid| Sections::of(format!("/proc/{pid}/exe").as_ref()).is_go())
+}
+
 fn obstacle(pid: i32, waits: &Waits) -> Option<&'static str> {
     let maps = fs::read(format!("/proc/{pid}/maps")).unwrap_or_default();
     let maps = String::from_utf8_lossy(&maps);

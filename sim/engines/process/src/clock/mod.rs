@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use crate::Launch;
 pub(crate) use file::SharedFile;
-pub(crate) use followers::{ENDED, why_real_clock};
+pub(crate) use followers::{ENDED, has_go, why_real_clock};
 use go::GoImage;
 pub(crate) use waits::{Phase, Waits};
 

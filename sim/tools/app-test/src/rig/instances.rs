@@ -264,6 +264,7 @@ impl Rig<'_> {
             peers_read: Instant::now(),
         };
         self.instances[instance as usize].running = Some(running);
+        self.cluster.conducts[self.cluster.apps[instance as usize]].lacks_offsets = false;
         self.seen.starts += 1;
         self.instances[instance as usize].start = self.seen.starts;
         self.event(format!("{} started", self.who(instance)));

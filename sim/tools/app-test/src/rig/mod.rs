@@ -146,6 +146,8 @@ pub(crate) struct Seen {
     pub reactions: Vec<Reaction>,
     /// The same rounds, without the steps whose request never came.
     pub played: Vec<Vec<Step>>,
+    /// True if one is a Go program. Only the first run looks.
+    pub has_go: bool,
     /// The reason why a process does not follow the skipped clock.
     pub why_real_clock: Option<&'static str>,
     /// The number of looks at which an instance was computing.

@@ -73,6 +73,7 @@ impl Rig<'_> {
         if running.follows_clock.is_none() {
             let follows = self.pace.shared.is_some() && running.process.follows_clock();
             running.follows_clock = Some(follows);
+            self.seen.has_go |= self.baseline.is_none() && running.process.has_go();
             if !follows {
                 self.seen.why_real_clock = running.process.why_real_clock();
             }

@@ -28,6 +28,8 @@ const STALL_ENOUGH: Span = Span::from_secs(100);
 /// The number of failures after which the search has given the user enough to do.
 const FAILURES_MAX: usize = 8;
 
+type Tried = Result<Attempt, Halt>;
+
 impl Sweep<'_> {
     /// Finds out which steps of a failed default chain matter. Then it searches, unless a mistake would fail every chain.
     pub(super) fn go_deeper(
@@ -137,7 +139,7 @@ impl Sweep<'_> {
     fn follow_up(
         &mut self,
         it: &Try,
-        result: Result<Attempt, Halt>,
+        result: Tried,
         baseline: &Baseline,
         jobs: usize,
     ) -> Option<(Chain, TryRecord)> {
@@ -171,7 +173,7 @@ impl Sweep<'_> {
         let like =
             |chain: &Chain| Try { seed: it.seed, ..Script::Chain(chain.clone()).aimed_at(plan, it.target) };
         let symptom = |record: &TryRecord| (record.outcome, record.harms.first().map(|harm| harm.kind));
-        let fails = |result: &Result<Attempt, Halt>| match result {
+        let fails = |result: &Tried| match result {
             Ok(attempt) => symptom(&attempt.record) == symptom(failed),
             Err(halt) => matches!(halt, Halt::Stalled),
         };
@@ -218,11 +220,10 @@ impl Sweep<'_> {
         baseline: &Baseline,
         jobs: usize,
         deadline: Instant,
-        is_wanted: &mut dyn FnMut(&mut Self, usize, &Result<Attempt, Halt>) -> bool,
-    ) -> Option<(usize, Result<Attempt, Halt>)> {
+        is_wanted: &mut dyn FnMut(&mut Self, usize, &Tried) -> bool,
+    ) -> Option<(usize, Tried)> {
         let was_called_off = self.brakes.is_called_off.swap(false, Ordering::Relaxed);
-        let is_harmed =
-            |result: &Result<Attempt, Halt>| result.as_ref().is_ok_and(|it| !it.record.harms.is_empty());
+        let is_harmed = |result: &Tried| result.as_ref().is_ok_and(|it| !it.record.harms.is_empty());
         let mut found = None;
 
         self.deadline = Some(deadline);
