@@ -111,6 +111,7 @@ fn a_red_summary_leads_with_one_try() {
           WHY     why pipeline.py
           FIX     fix pipeline.py
           repeat  trial test -- pipeline.py
+          stall   none of more than a second
           also    pause: It stopped.
           report  my report/report.html
           explain trial why 'my report/tries/kill.trial' --record out-0@8
@@ -124,6 +125,7 @@ fn a_green_summary_names_its_limits() {
         pipeline.py: pass (exactly-once), in 1 of 2 tries; 1 showed nothing
           checked     Each input was written once.
           not checked The order of records.
+          stall       none of more than a second
           report      my report/report.html"#]]
     .assert_eq(&green().summary(Length::Brief));
 }

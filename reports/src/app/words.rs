@@ -26,7 +26,11 @@ impl TestRecord {
 
     /// Gives the longest stall and its try.
     pub(super) fn longest_stall(&self) -> Option<String> {
-        let tried = self.tries.iter().max_by_key(|it| it.longest_stall_ns)?;
+        let tried = self
+            .tries
+            .iter()
+            .max_by_key(|it| it.longest_stall_ns)
+            .filter(|_| self.verdict != TestVerdict::Unjudged)?;
         Some(match tried.longest_stall_ns {
             0 => "none of more than a second".to_owned(),
             // The name of a long chain of faults would fill several lines.

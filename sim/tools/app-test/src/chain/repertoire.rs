@@ -135,7 +135,12 @@ impl<'a> Repertoire<'a> {
             step.time = step.time.map(|time| self.plan.timing.bounded(time));
         }
 
-        let names = [step, Step { api: None, ..step }].map(|it| it.to_string());
+        let names = [
+            step,
+            Step { api: None, ..step },
+            Step { is_after: step.is_after && step.error.is_none(), ..step },
+        ]
+        .map(|it| it.to_string());
         (self.suits(&step) && !is_unwanted && !names.iter().any(|name| skips(name))).then_some(step)
     }
 
