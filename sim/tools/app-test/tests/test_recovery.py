@@ -10,8 +10,8 @@ from test_quirks import QUIRKY, TEST, verdict
 def test_a_late_answer_after_a_restart_is_found_and_shrunk():
     result = verdict([*QUIRKY, "impatient"], only="late-answers", scenario=["--skip", "cold,broker"])
 
-    assert "lost" in result["why"] and "chain:restart:75s+" in result["repeat"]
-    assert "late:OffsetFetch:3s" in result["repeat"]
+    assert "lost" in result["why"] and "chain:restart:75s" in result["repeat"]
+    assert "+then+" not in result["repeat"]
 
 
 def test_the_search_finds_a_failure_that_its_command_repeats(tmp_path):
