@@ -83,6 +83,7 @@ fn shrinking_ends_at_the_steps_that_matter_in_their_rounds() {
         failed = next;
     }
     assert_eq!(failed, chain("join+then+broker-move"));
+    assert!(chain("join+input+gaps").smaller().contains(&chain("join+gaps")), "any single step can go");
 }
 
 #[test]
