@@ -106,7 +106,7 @@ impl Node for Broker {
         let quorum = Quorum::open(&config, &effective, &metadata_log_dir, io, now)?;
         let replicas = ReplicaManager::open(config.node_id, effective.clone(), io.disk, directories, now);
 
-        let coordinators = Coordinators::new(&effective);
+        let coordinators = Coordinators::new(&effective, now.mono);
         let quotas = Quotas::new(&effective);
         let security = Security::new(&effective);
 

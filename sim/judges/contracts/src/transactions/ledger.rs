@@ -231,7 +231,7 @@ impl Ledger {
             (
                 "scan for timeouts",
                 has_ongoing && coordinator.is_serving(),
-                coordinator.next_timeout_scan(),
+                coordinator.next_timeout_plan(),
                 config.transaction_abort_timed_out_interval,
             ),
             (

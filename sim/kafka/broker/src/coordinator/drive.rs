@@ -69,7 +69,7 @@ pub(crate) struct UnverifiedCommit {
 }
 
 impl Coordinators {
-    pub fn new(config: &BrokerConfig) -> Coordinators {
+    pub fn new(config: &BrokerConfig, started: Time) -> Coordinators {
         let groups = Settings {
             kind: CoordinatorKind::Group,
             topic: CONSUMER_OFFSETS,
@@ -100,7 +100,7 @@ impl Coordinators {
 
         Coordinators {
             groups: Runtime::new(groups, group_config(config)),
-            transactions: Runtime::new(transactions, transaction_config(config)),
+            transactions: Runtime::new(transactions, transaction_config(config, started)),
             shares: Runtime::new(shares, share_config(config)),
             group_partitions: None,
             share_partitions: None,
@@ -532,8 +532,9 @@ fn share_config(config: &BrokerConfig) -> ShareCoordinatorConfig {
     }
 }
 
-fn transaction_config(config: &BrokerConfig) -> TransactionConfig {
+fn transaction_config(config: &BrokerConfig, started: Time) -> TransactionConfig {
     TransactionConfig {
+        started,
         behavior: config.behavior,
         transaction_max_timeout_ms: config.transaction_max_timeout_ms,
         transactional_id_expiration_ms: config.transactional_id_expiration_ms,

@@ -1,12 +1,14 @@
 //! Transaction coordinator configuration.
 
-use trial_node::{Behavior, Span};
+use trial_node::{Behavior, Span, Time};
 
 /// Transaction coordinator settings. Names and defaults follow Kafka.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionConfig {
     /// The faults of Kafka that the coordinator has.
     pub behavior: Behavior,
+    /// The start of the broker, from which the scans for timed-out transactions count.
+    pub started: Time,
     /// `transaction.max.timeout.ms`: the longest `transaction.timeout.ms` that a producer may ask for, in milliseconds.
     pub transaction_max_timeout_ms: i32,
     /// `transactional.id.expiration.ms`: how long an idle transactional id with no open transaction is kept.
@@ -24,6 +26,7 @@ pub struct TransactionConfig {
 impl Default for TransactionConfig {
     fn default() -> TransactionConfig {
         TransactionConfig {
+            started: Time::ZERO,
             behavior: Behavior::default(),
             transaction_max_timeout_ms: 900_000,
             transactional_id_expiration_ms: 604_800_000,

@@ -217,13 +217,12 @@ impl TransactionCoordinator {
     fn committed(&mut self, env: &mut CoordinatorContext<'_>, id: &StrBytes) {
         let now = env.now.mono;
         self.timers.expire(now, self.config.transaction_remove_expired_transaction_cleanup_interval);
+        self.plan_scan(env.now, id);
         match self.entry(id).logged.as_ref().map(|known| known.log.state) {
             None => {
                 self.ids.remove(id);
             }
-            Some(TransactionState::Ongoing) => {
-                self.timers.abort(now, self.config.transaction_abort_timed_out_transaction_cleanup_interval);
-            }
+
             Some(state) if state::is_prepared(state) => self.start_markers(env, id),
             Some(_) => {}
         }

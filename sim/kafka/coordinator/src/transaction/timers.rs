@@ -3,7 +3,8 @@
 mod inspect;
 
 use trial_node::view::TransactionState;
-use trial_node::{Decision, KafkaFault, ProducerEpoch, ProducerId, Span, Time, TraceEvent};
+use trial_node::{Decision, KafkaFault, Now, ProducerEpoch, ProducerId, Span, Time, TraceEvent};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use super::TransactionCoordinator;
@@ -17,10 +18,14 @@ const RETRY_BACKOFF: Span = Span::from_millis(50);
 const TOMBSTONES_MAX: usize = 100;
 
 /// The coordinator's deadlines.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
-    /// The next scan for timed-out transactions.
+    /// The first scan that will find each open transaction timed out. Kafka scans at a fixed rate from the broker's start.
+    scans: SortedMap<StrBytes, Time>,
+    /// The earliest of those.
     abort: Option<Time>,
+    /// The time at which they are planned anew, since the wall clock may have jumped.
+    replan: Option<Time>,
     /// The next scan for expired transactional ids.
     expire: Option<Time>,
     /// The next retry of failed appends and markers.
@@ -28,10 +33,6 @@ pub(super) struct Timers {
 }
 
 impl Timers {
-    pub fn abort(&mut self, now: Time, interval: Span) {
-        self.abort.get_or_insert(now + interval);
-    }
-
     pub fn expire(&mut self, now: Time, interval: Span) {
         self.expire.get_or_insert(now + interval);
     }
@@ -41,7 +42,7 @@ impl Timers {
     }
 
     pub fn next(&self) -> Option<Time> {
-        [self.abort, self.expire, self.retry].into_iter().flatten().min()
+        [self.abort, self.replan, self.expire, self.retry].into_iter().flatten().min()
     }
 }
 
@@ -52,12 +53,45 @@ impl TransactionCoordinator {
             self.markers.retry_all();
             self.retry_appends(env);
         }
-        if self.timers.abort.take_if(|due| *due <= now).is_some() {
+        if self.timers.abort.is_some_and(|due| due <= now) {
             self.abort_timed_out(env);
+        }
+        if self
+            .timers
+            .replan
+            .take_if(|due| *due <= now)
+            .or(self.timers.abort.filter(|due| *due <= now))
+            .is_some()
+        {
+            self.timers.abort = None;
+            self.timers.scans.clear();
+            Vec::from_iter(self.ids.keys().cloned()).iter().for_each(|id| self.plan_scan(env.now, id));
         }
         if self.timers.expire.take_if(|due| *due <= now).is_some() {
             self.forget_expired(env);
         }
+    }
+
+    /// Plans the scan that an id's state needs, if any.
+    pub(super) fn plan_scan(&mut self, now: Now, id: &StrBytes) {
+        let timers = &mut self.timers;
+        let planned = timers.scans.remove(id);
+        if planned.is_some() && planned == timers.abort {
+            timers.abort = timers.scans.values().min().copied();
+        }
+        let known = self.ids.get(id).and_then(|entry| entry.logged.as_ref());
+        let Some(open) = known.map(|it| &it.log).filter(|it| it.state == TransactionState::Ongoing) else {
+            return;
+        };
+
+        let left_ms = open.start_ms.saturating_add(open.timeout_ms.into()).saturating_sub(now.wall_ms);
+        let overdue = now.mono + Span::from_millis(left_ms.clamp(0, i32::MAX.into()).unsigned_abs());
+        let interval = self.config.transaction_abort_timed_out_transaction_cleanup_interval;
+        let scan = overdue + (interval - Span(overdue.since(self.config.started).0 % interval.0.max(1)));
+
+        timers.scans.insert(id.clone(), scan);
+        timers.abort = Some(timers.abort.map_or(scan, |other| other.min(scan)));
+        timers.replan.get_or_insert(now.mono + interval);
     }
 
     fn abort_timed_out(&mut self, env: &mut CoordinatorContext<'_>) {
@@ -69,8 +103,6 @@ impl TransactionCoordinator {
                 continue;
             }
 
-            self.timers
-                .abort(env.now.mono, self.config.transaction_abort_timed_out_transaction_cleanup_interval);
             let due_ms = known.log.start_ms.saturating_add(i64::from(known.log.timeout_ms));
             if entry.pending.is_none() && due_ms < now_ms {
                 let timeout = Span::from_millis(known.log.timeout_ms.unsigned_abs().into());

@@ -25,6 +25,11 @@ impl TransactionCoordinator {
         self.timers.abort
     }
 
+    /// The time at which it next runs that scan or plans it anew.
+    pub fn next_timeout_plan(&self) -> Option<Time> {
+        self.timers.abort.min(self.timers.replan)
+    }
+
     /// The time of the next scan for idle transactional ids.
     pub fn next_expiry_scan(&self) -> Option<Time> {
         self.timers.expire
