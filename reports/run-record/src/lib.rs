@@ -43,7 +43,7 @@ pub use lag::{GroupLag, LagBound, LagSample, LoadChange};
 pub use observed::{Agreement, ComparedChange, MetadataChange, TimedChange};
 pub use poison::PoisonRecords;
 pub use proof::*;
-pub use real::{Outcome, REAL_ENGINE, RealRecord};
+pub use real::{LoggedException, Outcome, REAL_ENGINE, RealRecord};
 pub use record::*;
 pub use reproduction::{ComparedSymptom, IncidentSymptom, Reproduction, SymptomKind};
 pub use reservation::{Reservation, ReservationKind};

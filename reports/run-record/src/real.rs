@@ -1,10 +1,12 @@
 //! The results of a run on real brokers, beside those of the simulator.
 
 use serde::{Deserialize, Serialize};
-use trial_text::format::{count, counted, span};
+use trial_text::format::{count, counted, moment, span};
 
 /// [`RunRecord::engine`](crate::RunRecord::engine) for brokers that Trial has started.
 pub const REAL_ENGINE: &str = "real";
+/// The differences of the plan, and the exceptions, that a summary lists.
+const LINES_MAX: usize = 2;
 
 /// The comparison of one real run with several simulated ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +26,41 @@ pub struct RealRecord {
     pub shown: Vec<String>,
     /// The checkers, and the events in `expect.reached`, that were skipped because they need a broker's inner state.
     pub not_judged: Vec<String>,
+    /// The ways in which the faults struck differently than in the simulated run of the same seed.
+    #[serde(default)]
+    pub plan_differences: Vec<String>,
+    /// The unexpected exceptions in the brokers' logs, oldest first.
+    #[serde(default)]
+    pub exceptions: Vec<LoggedException>,
+}
+
+/// An exception that a broker has logged, and that is neither an error of the protocol nor one of I/O.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct LoggedException {
+    /// The host of the broker or controller.
+    pub host: String,
+    /// The first time that it was logged, in ns.
+    pub at_ns: u64,
+    /// The number of times that the host logged this class from this place.
+    pub count: u64,
+    /// The line of the log that it belongs to.
+    pub message: String,
+    /// The class and the text of its innermost cause.
+    pub exception: String,
+    /// The innermost frame in Kafka's code, or empty if the log has none.
+    pub place: String,
+}
+
+impl LoggedException {
+    /// Describes it in one line.
+    pub fn in_words(&self) -> String {
+        let LoggedException { host, exception, place, .. } = self;
+        let often =
+            if self.count > 1 { format!(" (the first of {})", count(self.count)) } else { String::new() };
+        let place = if place.is_empty() { String::new() } else { format!(", in {place}") };
+        format!("at {}{often}, {host} logged {exception}{place}", moment(self.at_ns))
+    }
 }
 
 /// The verdict and the harm of one run.
@@ -51,10 +88,15 @@ pub struct Outcome {
 impl RealRecord {
     /// Continues the verdict: "on Apache Kafka 4.1.1, as in the simulator".
     pub fn in_words(&self) -> String {
-        let likeness = match self.alike {
-            0 => "UNLIKE the simulator".to_owned(),
-            all if all == self.simulated.len() => "as in the simulator".to_owned(),
-            some => format!("as in {some} of {} simulated seeds", self.simulated.len()),
+        let seeds = self.simulated.len();
+        let likeness = match (self.alike, self.plan_differences.is_empty()) {
+            (0, true) => "UNLIKE the simulator".to_owned(),
+            (0, false) => "UNLIKE the simulator, whose faults struck differently".to_owned(),
+            (all, true) if all == seeds => "as in the simulator".to_owned(),
+            (some, true) => format!("as in {some} of {seeds} simulated seeds"),
+            (some, false) => format!(
+                "with the outcome of {some} of {seeds} simulated seeds, but the faults struck differently"
+            ),
         };
         format!("on {}, {likeness}", self.software)
     }
@@ -104,6 +146,16 @@ impl RealRecord {
         let is_new = |failure: &&String| self.simulated.iter().all(|it| !it.failures.contains(*failure));
         for failure in self.outcome.failures.iter().filter(is_new) {
             out.unlabelled(format!("  {:<16}{failure}", "only real"));
+        }
+
+        let exceptions = Vec::from_iter(self.exceptions.iter().map(LoggedException::in_words));
+        for (label, lines) in [("other plan", &self.plan_differences), ("exception", &exceptions)] {
+            for line in lines.iter().take(LINES_MAX) {
+                out.line(label, line);
+            }
+            if lines.len() > LINES_MAX {
+                out.line(label, format!("the report has {} more", lines.len() - LINES_MAX));
+            }
         }
         out.blank();
     }

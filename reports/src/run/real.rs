@@ -20,11 +20,29 @@ pub(crate) fn section(record: &RunRecord) -> Section {
         real.clock_in_words()
     );
     let skipped = Block::Details {
-        summary: "Not judged, because Trial cannot look into a real broker".into(),
+        summary: "Not judged, because Trial cannot see a real broker's memory".into(),
         is_open: false,
         blocks: vec![Block::list(&real.not_judged)],
     };
-    Section::new("real", "Simulated and real", vec![Block::paragraph(about), Block::Table(table), skipped])
+
+    let mut blocks = vec![Block::paragraph(about), Block::Table(table)];
+    let exceptions = Vec::from_iter(
+        real.exceptions.iter().map(|it| format!("{}, after \"{}\"", it.in_words(), it.message)),
+    );
+    for (summary, lines) in [
+        ("Where the faults struck differently", &real.plan_differences),
+        ("Unexpected exceptions in the brokers' logs", &exceptions),
+    ] {
+        if !lines.is_empty() {
+            blocks.push(Block::Details {
+                summary: summary.into(),
+                is_open: true,
+                blocks: vec![Block::list(lines)],
+            });
+        }
+    }
+    blocks.push(skipped);
+    Section::new("real", "Simulated and real", blocks)
 }
 
 pub(crate) fn effort(out: &mut Summary, record: &RunRecord, real: &RealRecord) {

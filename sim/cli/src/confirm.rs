@@ -166,7 +166,7 @@ fn failures_to_seek(
     );
 
     let mut failures = Vec::new();
-    for failure in all.iter().filter(|it| it.is_visible(args.brokers.fitting().is_kafka)) {
+    for failure in all.iter().filter(|it| it.is_visible(args.brokers.fitting().insight)) {
         failures.extend(experiment.checks(failure)?.then(|| failure.clone()));
     }
     ensure!(

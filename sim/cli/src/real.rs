@@ -8,7 +8,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 use trial_campaign::command::absolute;
 use trial_node::{KafkaVersion, Span};
 use trial_real_broker_run::{
-    Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software, Trail,
+    Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software, Trail, insight,
 };
 use trial_reports::words::shell_word;
 use trial_runner::{Finished, RunOptions};
@@ -84,7 +84,7 @@ impl FromArgMatches for TypedVersions {
 
 impl BrokerArgs {
     pub fn fitting(&self) -> Fitting {
-        Fitting { is_kafka: self.broker.is_none(), may_trim: false }
+        Fitting { insight: insight(self.broker.is_none(), self.real_clock), may_trim: false }
     }
 
     /// Makes the simulator and the clients follow the version of `--kafka-home`.

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use clap::Args;
 use trial_campaign::Pool;
 use trial_node::KafkaVersion;
-use trial_real_broker_run::{Fitting, Launcher, Software, rolling};
+use trial_real_broker_run::{Fitting, Launcher, Software, insight, rolling};
 use trial_reports::layout::Length;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
@@ -102,8 +102,11 @@ fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
     let name = input::report_name(&args.scenario, &scenario.name);
     let folder = args.report.clone().unwrap_or_else(|| format!("trial-report/{name}-upgrade").into());
 
-    let experiment =
-        real::experiment(rolling(scenario), options, Fitting { is_kafka: true, may_trim: false })?;
+    let experiment = real::experiment(
+        rolling(scenario),
+        options,
+        Fitting { insight: insight(true, false), may_trim: false },
+    )?;
     let first = real::of_scenario(Some(&experiment.scenario), args.typed.from.clone())?;
     let upgrade = Some(real::release(args.to, args.typed.to.as_deref())?);
     let launcher = Launcher { upgrade, ..real::launcher(Software::Kafka(first), Some(&folder))? };

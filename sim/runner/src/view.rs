@@ -56,6 +56,11 @@ impl Run {
         self.first_cluster().committed_offsets()
     }
 
+    /// The leader of the quorum.
+    pub fn active_controller(&self) -> Option<NodeId> {
+        self.first_cluster().active_controller()
+    }
+
     /// Visits every partition, the internal ones too.
     pub fn each_partition(&self, each: &mut dyn FnMut(PartitionView<'_>)) {
         self.first_cluster().partitions(each);

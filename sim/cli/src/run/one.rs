@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use trial_faults::Fault;
-use trial_real_broker_run::{Fitting, fit};
+use trial_real_broker_run::{Fitting, fit, insight};
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
 use trial_runner::{Detail, Finished, PreparedRun, RunSpec};
@@ -57,7 +57,7 @@ pub fn run(
 
     let can_be_confirmed = stored.is_some()
         && finished.record.verdict == Verdict::Fail
-        && fit(&mut scenario.clone(), Fitting { is_kafka: true, may_trim: true }).is_ok();
+        && fit(&mut scenario.clone(), Fitting { insight: insight(true, false), may_trim: true }).is_ok();
     finished.record.confirm = folder.filter(|_| can_be_confirmed).map(real::confirm_command);
 
     let may_thin = args.alerts.scrape_interval.is_none();

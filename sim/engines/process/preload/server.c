@@ -1,4 +1,4 @@
-/* Preloaded into a real broker. It gives the process a wall clock that can be wrong, notes what has been synced, and
+/* Preloaded into a real broker. It gives the process a wall clock that can be wrong, notes what happens to its files, and
  * fails disk operations on demand. `src/server.rs` is the other side, and has the limits. */
 #undef _FORTIFY_SOURCE
 #include <errno.h>
@@ -19,7 +19,7 @@ extern void *dlsym(void *, const char *), *dlvsym(void *, const char *, const ch
 enum { HERE = -100, READ_WRITE = 2, CREATE = 0100, APPEND = 02000, CLOSE_ON_EXEC = 02000000, PATH_BYTES = 4096 };
 enum { REALTIME = 0, MONOTONIC = 1, SECOND = 1000000000, STALL_STEP = 10000000 };
 enum { FAIL_READ = 1, FAIL_WRITE = 2, FAIL_SYNC = 4, NO_SPACE = 8, STALL_SYNC = 16, LOSE_SYNC = 32, RULES = 16 };
-enum { SYNCED = 0, SHORTENED = 1 };
+enum { SYNCED, SHORTENED, SYNC_LOST, WRITTEN, MOVED };
 
 typedef struct { int64_t seconds, fraction; } Instant;
 typedef struct { uint64_t device, inode, unused[4], size, rest[11]; } FileStatus;
@@ -30,6 +30,7 @@ extern int nanosleep(const Instant *, Instant *);
 static struct { uint64_t is_loaded; int64_t skew; Rule rules[RULES]; } *host;
 static const char *disk;
 static long journal;
+static char is_segment[1 << 16];
 
 static void *map(const char *variable, unsigned long bytes) {
     long file = syscall(SYS_openat, HERE, getenv(variable), READ_WRITE);
@@ -149,18 +150,35 @@ static int fails(const char *path, int file, uint64_t wanted) {
     return effects != 0;
 }
 
+static int ends_with(const char *path, const char *end) {
+    return strlen(path) >= strlen(end) && !strncmp(path + strlen(path) - strlen(end), end, strlen(end));
+}
+
 static void note(int file, uint64_t event) {
     FileStatus status;
     if (!host || syscall(SYS_fstat, file, &status)) return;
+    /* Closing is not seen, so the number may be a socket's by now. */
+    if (event == WRITTEN && !status.size) is_segment[file] = 0;
     uint64_t entry[] = {event, status.inode, status.size};
     syscall(SYS_write, journal, entry, sizeof entry);
+}
+
+static long written(int file, long result) {
+    if (result > 0 && (unsigned)file < sizeof is_segment && is_segment[file]) note(file, WRITTEN);
+    return result;
+}
+
+/* Checkpoints are replaced every few seconds, and Trial reads none. */
+static int moved(const char *path, int result) {
+    if (result >= 0 && !ends_with(path, "-checkpoint.tmp")) note(journal, MOVED);
+    return result;
 }
 
 /* The real machine keeps its power, so a sync only has to be noted. */
 EXPORT int fsync(int file) {
     while (effects_on(0, file, STALL_SYNC)) nanosleep(&(Instant){0, STALL_STEP}, 0);
     if (fails(0, file, FAIL_SYNC)) return -1;
-    if (!effects_on(0, file, LOSE_SYNC)) note(file, SYNCED);
+    note(file, effects_on(0, file, LOSE_SYNC) ? SYNC_LOST : SYNCED);
     return 0;
 }
 
@@ -169,7 +187,10 @@ EXPORT int open(const char *path, int flags, int mode) {
     int file = syscall(SYS_openat, HERE, path, flags, mode);
     /* A new file may have the inode of one that was synced and deleted. */
     if (file >= 0 && flags & CREATE) note(file, SHORTENED);
-    return file;
+    if ((unsigned)file >= sizeof is_segment) return file;
+
+    is_segment[file] = ends_with(path, ".log");
+    return is_segment[file] ? moved(path, file) : file;
 }
 
 EXPORT int ftruncate(int file, long size) {
@@ -180,7 +201,8 @@ EXPORT int ftruncate(int file, long size) {
 
 #define ON_FILE(name, call, file, effects) \
     EXPORT long name(int first, long second, long third, long fourth) { \
-        return fails(0, file, effects) ? -1 : syscall(call, first, second, third, fourth); \
+        long result = fails(0, file, effects) ? -1 : syscall(call, first, second, third, fourth); \
+        return (effects) & FAIL_WRITE ? written(file, result) : result; \
     }
 ON_FILE(read, SYS_read, first, FAIL_READ)
 ON_FILE(pread, SYS_pread64, first, FAIL_READ)
@@ -190,9 +212,9 @@ ON_FILE(writev, SYS_writev, first, FAIL_WRITE | NO_SPACE)
 ON_FILE(pwrite, SYS_pwrite64, first, FAIL_WRITE | NO_SPACE)
 
 EXPORT int mkdir(const char *path, int mode) { return fails(path, -1, FAIL_WRITE) ? -1 : syscall(SYS_mkdirat, HERE, path, mode); }
-EXPORT int unlink(const char *path) { return fails(path, -1, FAIL_WRITE) ? -1 : syscall(SYS_unlinkat, HERE, path, 0); }
+EXPORT int unlink(const char *path) { return fails(path, -1, FAIL_WRITE) ? -1 : moved(path, syscall(SYS_unlinkat, HERE, path, 0)); }
 EXPORT int rename(const char *from, const char *to) {
-    return fails(from, -1, FAIL_WRITE) ? -1 : syscall(SYS_renameat, HERE, from, HERE, to);
+    return fails(from, -1, FAIL_WRITE) ? -1 : moved(from, syscall(SYS_renameat, HERE, from, HERE, to));
 }
 
 #define ALSO(other, name) EXPORT __typeof__(name) other __attribute__((alias(#name)));

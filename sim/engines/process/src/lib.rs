@@ -42,6 +42,6 @@ pub use launch::{Launch, StartError};
 pub use output::Line;
 pub use ports::PortRoutes;
 pub use process::Process;
-pub use server::{CAN_PRELOAD, DiskEffect, FileEvent, HostControls};
+pub use server::{CAN_PRELOAD, DiskEffect, FileChange, FileEvent, HostControls};
 pub use turns::{Patience, Scheduler, TurnError, TurnFolder, Turns};
 pub use writes::{WriteAim, WriteKind, WriteWatch};

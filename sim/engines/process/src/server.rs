@@ -34,19 +34,34 @@ pub enum DiskEffect {
     NoSpace = 8,
     /// Syncs wait for the end of the rule.
     StallSync = 16,
-    /// Syncs succeed without being noted.
+    /// Syncs succeed, but save nothing.
     LoseSync = 32,
 }
 
-/// A change in how much of a file would survive a power loss.
+/// Something that a process has done to a file. The order is that of the library.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileChange {
+    /// It was synced.
+    Synced,
+    /// It was created or truncated.
+    Shortened,
+    /// The process believes that it was synced.
+    SyncLost,
+    /// A segment has grown.
+    Written,
+    /// A segment was created, or something other than a checkpoint was renamed or removed. The event names no file.
+    Moved,
+}
+
+/// An entry of a host's journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileEvent {
     /// The file.
     pub inode: u64,
     /// Its size in bytes.
     pub size: u64,
-    /// True for a sync. Otherwise the file was created or truncated.
-    pub is_sync: bool,
+    /// The change.
+    pub change: FileChange,
 }
 
 /// The clock error and the disk rules of one host. They outlast its processes.
@@ -119,13 +134,19 @@ impl HostControls {
 
     /// Returns the events since the last call, oldest first.
     pub fn take_events(&mut self) -> io::Result<Vec<FileEvent>> {
+        use FileChange::{Moved, Shortened, SyncLost, Synced, Written};
+        const CHANGES: [FileChange; 5] = [Synced, Shortened, SyncLost, Written, Moved];
         const ENTRY_BYTES: u64 = 24;
+
         let waiting = self.unread.metadata()?.len() - io::Seek::stream_position(&mut self.unread)?;
         let mut bytes = vec![0; (waiting - waiting % ENTRY_BYTES) as usize];
         self.unread.read_exact(&mut bytes)?;
 
         let entries = bytes.as_chunks::<8>().0.as_chunks::<3>().0.iter().map(|it| it.map(u64::from_ne_bytes));
-        Ok(entries.map(|[event, inode, size]| FileEvent { inode, size, is_sync: event == 0 }).collect())
+        let event = |[change, inode, size]: [u64; 3]| {
+            Some(FileEvent { inode, size, change: *CHANGES.get(change as usize)? })
+        };
+        Ok(entries.filter_map(event).collect())
     }
 
     fn is_set(&self, at: u64) -> bool {

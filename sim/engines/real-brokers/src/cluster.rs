@@ -13,12 +13,13 @@ use trial_world::Lifecycle;
 
 use crate::clock::{Clock, RealClock, SeededClock};
 use crate::error::{BrokersError, Result};
-use crate::kafka::quorum_state;
+use crate::exceptions::Exception;
 use crate::plan::{ClusterPlan, Launcher, Software};
 use crate::ports::Ports;
 use crate::relay::Relay;
 use crate::scratch::Scratch;
 use crate::server::{Server, Site, run_command};
+use crate::shadow::{Images, Shadow};
 use crate::sockets::Sockets;
 use crate::surveyor::{Awake, Surveyor};
 use crate::trail::{Mark, Trail};
@@ -36,6 +37,7 @@ pub struct Cluster {
     pub(crate) servers: SortedMap<NodeId, Server>,
     pub(crate) surveyor: Surveyor,
     sockets: Sockets,
+    images: Images,
     relay: Relay,
     clock: Clock,
     marks: Vec<Mark>,
@@ -56,6 +58,8 @@ pub struct ClusterStatus {
     pub was_overloaded: bool,
     /// True if that was so recent that the cluster may still be recovering from it.
     pub is_overloaded: bool,
+    /// The unexpected exceptions in the servers' output, each with its host.
+    pub exceptions: Vec<(String, Exception)>,
     /// The feature levels after an upgrade, or the controller's refusal. `None` if it did not come to that step.
     pub features: Option<std::result::Result<Vec<String>, String>>,
 }
@@ -91,6 +95,7 @@ impl Cluster {
             sockets: Sockets::new()?,
             clock,
             marks: Vec::new(),
+            images: Images::default(),
             why_real_clock: lacks_scheduler.then(|| "Trial's scheduler needs Linux".to_owned()),
             watch_at: Time::ZERO,
             has_formed: false,
@@ -125,7 +130,7 @@ impl Cluster {
             };
 
             let site = Site { plan: server.clone(), home, ports, is_seeded };
-            self.servers.insert(node, Server::new(site, self.plan.seed, self.launcher.report.as_ref())?);
+            self.servers.insert(node, Server::new(site, &self.plan, self.launcher.report.as_ref())?);
         }
         Ok(())
     }
@@ -138,12 +143,18 @@ impl Cluster {
             .clone()
             .map(|answer| answer.map(|()| self.surveyor.upgraded.clone()));
         let overloaded_at = self.clock.overloaded_at();
+        let exceptions = self
+            .servers
+            .values()
+            .flat_map(|server| server.exceptions.clone().all().into_iter().map(|it| (server.host(), it)));
+
         ClusterStatus {
             is_seeded: self.launcher.is_seeded(),
             why_real_clock: self.why_real_clock.clone(),
             was_overloaded: overloaded_at.is_some(),
             is_overloaded: overloaded_at.is_some_and(|at| self.clock.now().since(at) < RECOVERY),
             features,
+            exceptions: exceptions.collect(),
         }
     }
 
@@ -164,6 +175,7 @@ impl Cluster {
             return Err(BrokersError::NotPreloaded(self.scratch.path().with_file_name("")));
         }
         self.relay.close_all(&mut self.sockets);
+        self.servers.values_mut().flat_map(|server| &mut server.shadow).for_each(Shadow::reconnect);
         self.surveyor.restart();
         self.clock.restart();
         self.watch_at = Time::ZERO;
@@ -202,7 +214,8 @@ impl Cluster {
     }
 
     pub(crate) fn hand_over(&mut self, node: NodeId, input: Input) -> Result<()> {
-        let Some(server) = self.servers.get(&node) else { return Ok(()) };
+        let Some(server) = self.servers.get_mut(&node) else { return Ok(()) };
+        server.shadow.iter_mut().try_for_each(|shadow| shadow.input(&input))?;
         match &input {
             Input::Signal(Signal::Terminate) => return self.terminate(node),
             Input::Request { request, .. } => self.surveyor.overhear(&request.body),
@@ -230,11 +243,18 @@ impl Cluster {
             && clock.give_turns(&mut self.servers)?
         {
             self.sockets.wait(Duration::ZERO)?;
+            self.end_turns(network)?;
         }
         for (token, event) in self.sockets.take_events() {
             match self.surveyor.broker_at(token) {
                 Some(node) => self.surveyor.handle(&mut self.sockets, node, event),
-                None => self.relay.handle(&mut self.sockets, token, event, network)?,
+                None => {
+                    if let Some((node, effect)) =
+                        self.relay.handle(&mut self.sockets, token, event, network)?
+                    {
+                        self.carry_out(node, effect, network)?;
+                    }
+                }
             }
         }
 
@@ -249,6 +269,22 @@ impl Cluster {
             self.begin_round(now)?;
         }
         Ok(self.surveyor.end_round(now, |node| self.servers[&node].is_awake()))
+    }
+
+    fn end_turns(&mut self, network: &mut dyn Network) -> Result<()> {
+        for server in self.servers.values_mut().filter(|server| server.is_awake()) {
+            if let Some(shadow) = &mut server.shadow {
+                shadow.turn_ended(&server.disk.take_events()?, &mut self.images, network)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn carry_out(&mut self, node: NodeId, effect: Effect, network: &mut dyn Network) -> Result<()> {
+        if let Some(Server { shadow: Some(shadow), process: Some(_), .. }) = self.servers.get_mut(&node) {
+            shadow.effect(&effect, &mut self.images, network)?;
+        }
+        network.carry_out(node, effect).map_err(BrokersError::Network)
     }
 
     fn watch(&mut self, network: &mut dyn Network) -> Result<()> {
@@ -279,14 +315,13 @@ impl Cluster {
                 .push(Mark { at_ns: run_time.0, schedules: self.servers.values().map(schedule).collect() });
         }
 
-        let awake =
-            self.servers.iter().filter(|(_, server)| server.is_awake()).map(|(node, Server { site, .. })| {
-                Awake {
-                    node: *node,
-                    client_port: site.plan.role.is_broker.then_some(site.ports.client),
-                    quorum: quorum_state(&self.plan, site).unwrap_or_default(),
-                }
-            });
+        let awake = self.servers.iter().filter(|(_, server)| server.is_awake()).map(
+            |(node, server @ Server { site, .. })| Awake {
+                node: *node,
+                client_port: site.plan.role.is_broker.then_some(site.ports.client),
+                quorum: server.quorum_state(&self.plan),
+            },
+        );
         self.surveyor.begin_round(now, &mut self.sockets, &Vec::from_iter(awake))?;
 
         // The request may time out, and repeating it does no harm.
@@ -382,7 +417,14 @@ impl RealServers for Cluster {
     }
 
     fn inject(&mut self, node: NodeId, fault: &Fault<()>) -> Answer<bool> {
-        Ok(self.server(node).disk.inject(fault)?)
+        let server = self.server(node);
+        let has_struck = server.disk.inject(fault)?;
+        server.shadow.iter_mut().for_each(Shadow::files_lost);
+        Ok(has_struck)
+    }
+
+    fn paths(&self, node: NodeId) -> Vec<String> {
+        self.servers[&node].disk.paths()
     }
 
     fn has_acted(&self, node: NodeId, fault: &Fault<()>) -> bool {

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use trial_disk::{DiskFault, DiskPart, EVERY_FILE};
 use trial_faults::Fault;
 use trial_node::{Rng, Span, Time, TopicPartition};
-use trial_process::{DiskEffect, HostControls};
+use trial_process::{DiskEffect, FileChange, FileEvent, HostControls};
 use trial_sorted::SortedMap;
 use trial_wire::{Batches, Header};
 use walkdir::WalkDir;
@@ -32,6 +32,8 @@ pub(crate) struct Disk {
     rules: SortedMap<usize, Rule>,
     /// The state of each file, by inode.
     files: SortedMap<u64, Durability>,
+    /// The events that its shadow has yet to see, if it has one.
+    unseen: Option<Vec<FileEvent>>,
     write_back_at: Time,
     rng: Rng,
 }
@@ -56,6 +58,7 @@ impl Disk {
             controls: HostControls::create(&site.home, &site.disk())?,
             rules: SortedMap::new(),
             files: SortedMap::new(),
+            unseen: site.is_seeded.then(Vec::new),
             write_back_at: Time::ZERO,
             rng: Rng::named(seed, &site.plan.host),
         })
@@ -145,6 +148,8 @@ impl Disk {
                 }
             } else {
                 file.set_len(saved)?;
+                let cut = FileEvent { inode: status.ino(), size: saved, change: FileChange::Shortened };
+                self.unseen.iter_mut().for_each(|unseen| unseen.push(cut));
             }
             self.files.insert(status.ino(), Durability { saved: file.metadata()?.len(), aged: 0 });
         }
@@ -159,6 +164,19 @@ impl Disk {
                 .extend(Batches::new(fs::read(path)?.into()).map_while(|batch| Some(*batch.ok()?.header())));
         }
         Ok(headers)
+    }
+
+    /// Returns what has happened to the files since the last call.
+    pub fn take_events(&mut self) -> io::Result<Vec<FileEvent>> {
+        self.read_journal()?;
+        Ok(self.unseen.as_mut().map(std::mem::take).unwrap_or_default())
+    }
+
+    pub fn paths(&self) -> Vec<String> {
+        self.list(&DiskPart::Everything, EVERY_FILE)
+            .iter()
+            .map(|(path, _)| path.display().to_string())
+            .collect()
     }
 
     /// Hashes the bytes of all segments. The process must not run.
@@ -191,8 +209,13 @@ impl Disk {
 
     fn read_journal(&mut self) -> io::Result<()> {
         for event in self.controls.take_events()? {
+            self.unseen.iter_mut().for_each(|unseen| unseen.push(event));
             let file = self.files.entry(event.inode).or_default();
-            file.saved = if event.is_sync { event.size } else { file.saved.min(event.size) };
+            file.saved = match event.change {
+                FileChange::Synced => event.size,
+                FileChange::Shortened => file.saved.min(event.size),
+                _ => continue,
+            };
             file.aged = file.aged.min(event.size);
         }
         Ok(())

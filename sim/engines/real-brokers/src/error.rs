@@ -49,6 +49,10 @@ pub enum BrokersError {
         "a broker connected to another as {0:?}, and Trial cannot tell from that client.id which one it is"
     )]
     UnknownSender(String),
+    #[error(
+        "Trial cannot follow this release of Kafka ({0}); --real-clock does without that, and has fewer checks"
+    )]
+    Unreadable(String),
     #[error("{0}")]
     Network(trial_sockets::servers::ServerError),
 }

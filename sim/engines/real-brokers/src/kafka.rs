@@ -12,13 +12,13 @@ use trial_sorted::SortedMap;
 use trial_wire::Batches;
 use walkdir::WalkDir;
 
+use crate::election::{Election, METADATA_LOG};
 use crate::error::Result;
 use crate::plan::ClusterPlan;
 use crate::ports::{CLIENT_PORT, loopback};
 use crate::server::Site;
 
 const CLUSTER_ID: &str = "TrialRealClusterAAAAAA";
-const METADATA_LOG: &str = "__cluster_metadata-0";
 const META: &str = "meta.properties";
 
 /// The flags that make a JVM small, and quick to start.
@@ -146,17 +146,15 @@ impl Kafka {
 /// Reads a server's `quorum-state` file and the end of its metadata log. No request tells these of a broker.
 pub(crate) fn quorum_state(plan: &ClusterPlan, site: &Site) -> Option<QuorumState> {
     let folder = log_dirs(plan, site).first()?.join(METADATA_LOG);
-    let state: serde_json::Value =
-        serde_json::from_slice(&fs::read(folder.join("quorum-state")).ok()?).ok()?;
-    let number = |key: &str| i32::try_from(state[key].as_i64()?).ok();
+    let Election { epoch, leader, .. } = Election::read(&folder)?;
 
     let files = fs::read_dir(folder).ok()?.flatten().map(|file| file.path());
     let segment = files.filter(|path| path.extension().is_some_and(|it| it == "log")).max()?;
     let last = Batches::new(fs::read(&segment).ok()?.into()).map_while(|batch| batch.ok()).last();
     let base = || segment.file_stem()?.to_str()?.parse().ok();
     Some(QuorumState {
-        epoch: LeaderEpoch(number("leaderEpoch")?),
-        leader: number("leaderId").filter(|id| *id >= 0).map(NodeId),
+        epoch,
+        leader,
         log_end: last.map(|batch| batch.header().next_offset()).or_else(base)?,
     })
 }

@@ -10,6 +10,7 @@
 //! - `relay` carries all traffic between the processes and the world, which applies the network's faults.
 //! - `surveyor` asks the brokers for their state, past the world.
 //! - `clock` keeps the time. Kafka on Linux takes turns with the world, so its runs repeat and leave a [`Trail`].
+//! - `shadow` rebuilds the state of such a server between its turns, for the checkers.
 //! - `disk` breaks disks.
 //!
 //! Architecture invariant: every listener binds 127.0.0.1 or is a Unix socket, and every process and file ends with Trial.
@@ -19,7 +20,9 @@
 mod clock;
 mod cluster;
 mod disk;
+mod election;
 mod error;
+mod exceptions;
 mod formation;
 mod kafka;
 mod other;
@@ -29,6 +32,7 @@ mod ports;
 mod relay;
 mod scratch;
 mod server;
+mod shadow;
 mod sockets;
 mod surveyor;
 #[cfg(test)]
@@ -38,8 +42,10 @@ mod trail;
 
 pub use cluster::{Cluster, ClusterStatus};
 pub use error::BrokersError;
+pub use exceptions::Exception;
 pub use kafka::Kafka;
 pub use other::OtherBroker;
 pub use placement::Placement;
 pub use plan::{ClusterPlan, Launcher, ServerPlan, Software};
 pub use trail::{Parting, Trail};
+pub use trial_process::CAN_PRELOAD;

@@ -2,6 +2,7 @@
 
 use trial_disk::DiskFault;
 use trial_faults::{Commands, Fault, Leadership};
+use trial_metadata::StaticConfig;
 use trial_node::{NodeId, Span};
 use trial_process::{CAN_PRELOAD, Keeper};
 use trial_sorted::SortedMap;
@@ -45,6 +46,8 @@ pub struct ClusterPlan {
     pub servers: Vec<ServerPlan>,
     /// Broker configs. `log.dirs` names folders of each server's own disk.
     pub config: SortedMap<String, String>,
+    /// The same, parsed for the checkers.
+    pub static_config: StaticConfig,
     /// The feature levels that differ from the release's defaults.
     pub features: SortedMap<String, i16>,
     /// The voter that gets a head start in the first election.

@@ -93,18 +93,18 @@ impl Relay {
         Ok(())
     }
 
-    /// Passes what a process has done on to the network.
+    /// Returns what a process has done, as an effect for the network.
     pub fn handle(
         &mut self,
         sockets: &mut Sockets,
         token: Token,
         event: SocketEvent,
         network: &mut dyn Network,
-    ) -> Result<()> {
-        let (node, effect) = match event {
+    ) -> Result<Option<(NodeId, Effect)>> {
+        Ok(Some(match event {
             SocketEvent::Accepted(accepted) => {
                 self.destinations.insert(accepted, self.destinations[&token]);
-                return Ok(());
+                return Ok(None);
             }
             SocketEvent::Frame(frame) => {
                 if let Some((to, port)) = self.destinations.remove(&token) {
@@ -114,18 +114,19 @@ impl Relay {
                         None => sockets.close(token),
                     }
                 }
-                let Some(relayed) = self.connections.get_mut(&token) else { return Ok(()) };
+                let Some(relayed) = self.connections.get_mut(&token) else { return Ok(None) };
                 let message = relayed.message(frame, &self.placement)?;
                 (relayed.node, Effect::Send { conn: relayed.conn, message })
             }
             SocketEvent::Closed => {
                 self.destinations.remove(&token);
-                let Some(Relayed { node, conn, .. }) = self.connections.remove(&token) else { return Ok(()) };
+                let Some(Relayed { node, conn, .. }) = self.connections.remove(&token) else {
+                    return Ok(None);
+                };
                 self.tokens.remove(&(node, conn));
                 (node, Effect::Close { conn })
             }
-        };
-        network.carry_out(node, effect).map_err(BrokersError::Network)
+        }))
     }
 
     /// Passes on the requests that have waited for this call.

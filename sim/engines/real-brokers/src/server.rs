@@ -6,6 +6,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use trial_node::view::BrokerView;
 use trial_node::{HaltReason, Rng, Time};
 use trial_process::{Exit, Keeper, Launch, Process, Scheduler, Turns, run_to_end};
 use trial_user_files::OutputFolder;
@@ -13,8 +14,11 @@ use trial_user_files::OutputFolder;
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::error::{BrokersError, Result, last_lines};
-use crate::plan::ServerPlan;
+use crate::exceptions::Exceptions;
+use crate::kafka::{QuorumState, quorum_state};
+use crate::plan::{ClusterPlan, ServerPlan};
 use crate::ports::Ports;
+use crate::shadow::Shadow;
 
 pub(crate) const COMMAND_PATIENCE: Duration = Duration::from_secs(300);
 const RECENT_LINES: usize = 200;
@@ -54,6 +58,9 @@ impl Site {
 pub(crate) struct Server {
     pub site: Site,
     pub disk: Disk,
+    /// Set if it takes turns.
+    pub shadow: Option<Shadow>,
+    pub exceptions: Exceptions,
     pub process: Option<Process>,
     pub turns: Option<Turns>,
     /// The error of its wall clock.
@@ -74,13 +81,19 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub fn new(site: Site, seed: u64, report: Option<&OutputFolder>) -> Result<Server> {
+    pub fn new(site: Site, plan: &ClusterPlan, report: Option<&OutputFolder>) -> Result<Server> {
         fs::create_dir_all(site.disk())?;
         let log = report.map(|it| it.reserve(&format!("brokers/{}.log", site.plan.host))).transpose()?;
         let log = log.map(|path| File::options().create(true).append(true).open(path)).transpose()?;
+        let voters = plan.servers.iter().filter(|it| it.role.is_voter).map(|it| it.role.node).collect();
+        let shadow =
+            || Shadow::new(site.plan.role.node, voters, plan.static_config.clone(), &site.home, &site.disk());
+
         Ok(Server {
-            disk: Disk::new(&site, seed)?,
-            rng: Rng::named(seed, &format!("processes of {}", site.plan.host)),
+            disk: Disk::new(&site, plan.seed)?,
+            shadow: site.is_seeded.then(shadow).transpose()?,
+            exceptions: Exceptions::default(),
+            rng: Rng::named(plan.seed, &format!("processes of {}", site.plan.host)),
             site,
             process: None,
             turns: None,
@@ -105,6 +118,7 @@ impl Server {
 
     pub fn start(&mut self, keeper: &Keeper, launch: &Launch, clock: &Clock) -> Result<()> {
         self.site.check_ports()?;
+        self.shadow.iter_mut().try_for_each(Shadow::restart)?;
         if let Some(clock) = clock.seeded() {
             let (process, turns) = clock.start(keeper, launch, &self.site, self.rng.next_u64())?;
             self.process = Some(process);
@@ -146,6 +160,14 @@ impl Server {
         }
     }
 
+    /// Returns its progress in the metadata quorum.
+    pub fn quorum_state(&self, plan: &ClusterPlan) -> QuorumState {
+        match self.shadow.as_ref().map(BrokerView::quorum) {
+            Some(it) => QuorumState { epoch: it.epoch, leader: it.leader, log_end: it.log_end_offset.0 },
+            None => quorum_state(plan, &self.site).unwrap_or_default(),
+        }
+    }
+
     /// Saves the new output. Returns the exit if the process has just ended.
     pub fn take_exit(&mut self, now: Time) -> Result<Option<Exit>> {
         let Some(process) = &mut self.process else { return Ok(None) };
@@ -156,6 +178,7 @@ impl Server {
         };
         for line in lines {
             self.log(now, &line.text)?;
+            self.exceptions.read(now, &line.text);
             let is_error = ["ERROR ", "FATAL "].iter().any(|level| line.text.starts_with(level));
             let is_exception =
                 !line.text.starts_with(['\t', 'I', 'W']) && self.errors.back() == self.recent.back();

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use trial_faults::Fault;
-use trial_node::view::PartitionView;
+use trial_node::view::{BrokerView, PartitionView};
 use trial_node::{
     ConnId, Effect, Input, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TopicPartition,
 };
@@ -49,6 +49,9 @@ pub trait RealServers: Send {
     /// Sets the error of a host's wall clock.
     fn set_skew(&mut self, node: NodeId, millis: i64) -> Result<(), ServerError>;
 
+    /// Lists the files on a server's disk.
+    fn paths(&self, node: NodeId) -> Vec<String>;
+
     /// Returns true if the servers keep their logs in Kafka's files, and so [`RealServers::batches`] works.
     fn has_segments(&self) -> bool;
 
@@ -69,6 +72,22 @@ pub trait Network {
 
     /// Carries out a server's [`Effect::Send`], [`Effect::Close`] or [`Effect::Halt`].
     fn carry_out(&mut self, from: NodeId, effect: Effect) -> Result<(), ServerError>;
+
+    /// Shows the judges a server that takes turns, between two of them. Its view reads no [`Disk`](trial_node::Disk).
+    fn observe(&mut self, _server: &dyn BrokerView, _sighting: Sighting<'_>) -> Result<(), ServerError> {
+        Ok(())
+    }
+}
+
+/// Something that a real server has done. Messages between servers are decoded.
+#[derive(Clone, Copy, Debug)]
+pub enum Sighting<'a> {
+    /// Its view has changed.
+    Step,
+    /// It has been given this input.
+    Input(&'a Input),
+    /// It has had this effect.
+    Effect(&'a Effect),
 }
 
 /// The state of a cluster, as its brokers report it on connections that no fault touches.

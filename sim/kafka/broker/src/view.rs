@@ -2,8 +2,6 @@
 
 use trial_log::UnifiedLog;
 use trial_metadata::config::{broker_value, topic_value};
-use trial_metadata::image::TopicImage;
-use trial_metadata::record::PartitionRegistration;
 use trial_node::view::{
     AbortedTransactionView, BatchView, BrokerView, CoordinatorEntry, CoordinatorView, LogRecordView,
     MetadataView, OpenTransactionView, PartitionView, QuorumView, ReplicaView,
@@ -47,9 +45,7 @@ impl BrokerView for Broker {
     }
 
     fn group_config(&self, group: &str, name: &str) -> Option<String> {
-        let resource = trial_metadata::record::ConfigResource::Group(group.to_owned().into());
-        let mut overrides = self.published.image.config(&resource)?.iter();
-        overrides.find(|(key, _)| key.as_str() == name).map(|(_, value)| value.to_string())
+        self.published.image.group_config(group, name)
     }
 
     fn offline_log_dirs(&self) -> Vec<String> {
@@ -180,13 +176,7 @@ impl BrokerView for Broker {
     }
 
     fn fenced_brokers(&self) -> Vec<NodeId> {
-        self.published
-            .image
-            .brokers()
-            .values()
-            .filter(|broker| broker.fenced)
-            .map(|broker| broker.broker_id)
-            .collect()
+        self.published.image.fenced_brokers()
     }
 
     fn broker_epoch(&self, broker: NodeId) -> Option<i64> {
@@ -196,7 +186,7 @@ impl BrokerView for Broker {
     fn partitions(&self, each: &mut dyn FnMut(PartitionView<'_>)) {
         for topic in self.published.image.topics().values() {
             for (&partition, state) in topic.partitions.iter() {
-                each(partition_view(topic, partition, state));
+                each(topic.view(partition, state));
             }
         }
     }
@@ -210,7 +200,7 @@ impl BrokerView for Broker {
         if let Some(topic) = self.published.image.topic(id.topic_id)
             && let Some(state) = topic.partitions.get(&id.partition)
         {
-            each(partition_view(topic, id.partition, state));
+            each(topic.view(id.partition, state));
         }
     }
 
@@ -219,25 +209,8 @@ impl BrokerView for Broker {
             if let Some(topic) = self.published.image.topic(id.topic_id)
                 && let Some(state) = topic.partitions.get(&id.partition)
             {
-                each(partition_view(topic, id.partition, state), replica);
+                each(topic.view(id.partition, state), replica);
             }
         }
-    }
-}
-
-fn partition_view<'a>(
-    topic: &'a TopicImage,
-    partition: i32,
-    state: &'a PartitionRegistration,
-) -> PartitionView<'a> {
-    PartitionView {
-        id: TopicIdPartition { topic_id: topic.id, partition },
-        topic: &topic.name,
-        leader: state.leader,
-        leader_epoch: state.leader_epoch,
-        partition_epoch: state.partition_epoch,
-        isr: &state.isr,
-        elr: &state.elr,
-        replicas: &state.replicas,
     }
 }

@@ -34,6 +34,7 @@ mod segment;
 mod txn_index;
 mod uuid_text;
 mod verification;
+mod views;
 mod whole_file;
 
 pub use config::{LogConfig, Tiering, TimestampType};
@@ -46,4 +47,6 @@ pub use paged::{FixedSize, PagedIter, PagedList};
 pub use producer_state::inspect::{CachedBatch, ProducerView, WrittenView};
 pub use remote_indexes::RemoteIndexes;
 pub use segment::inspect::{IndexedAbort, SegmentView};
+pub use uuid_text::decode as parse_uuid;
 pub use verification::{FirstWrite, VerificationGuard, VerificationView};
+pub use views::{batch_view, record_views};

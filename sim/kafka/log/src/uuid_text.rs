@@ -12,7 +12,8 @@ pub(crate) fn encode(id: Uuid) -> String {
     BASE64.encode(id.as_bytes())
 }
 
-pub(crate) fn decode(text: &str) -> Option<Uuid> {
+/// Reads an id as Kafka's files have it.
+pub fn decode(text: &str) -> Option<Uuid> {
     Uuid::from_slice(&BASE64.decode(text).ok()?).ok()
 }
 

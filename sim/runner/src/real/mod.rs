@@ -1,18 +1,19 @@
 //! Runs a scenario whose servers are real processes.
 //!
-//! The world still runs the clients, the network and the faults, but only as fast as the servers' clock. A survey takes
-//! the place of the brokers' views, so only [some properties](trial_checkers::is_judged_on_real_brokers) are judged.
+//! The world still runs the clients, the network and the faults, but only as fast as the servers' clock. A survey tells
+//! the state of the cluster, and only [some properties](trial_checkers::Insight) are judged.
 
 mod gates;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use trial_faults::{Fault, ResolvedFault};
+use trial_node::view::BrokerView;
 use trial_node::{ConnId, Effect, Endpoint, Message, NodeId, Time};
 use trial_observer::{Member, RunObserver};
-use trial_sockets::servers::{Network, REPLICATION_PORT, RealServers, ServerError};
+use trial_sockets::servers::{Network, REPLICATION_PORT, RealServers, ServerError, Sighting};
 use trial_wire::StrBytes;
-use trial_world::{Abilities, ClusterId, Engine, HostControl, HostId, Lifecycle, RunEnd, World};
+use trial_world::{Abilities, ClusterId, Engine, HostControl, HostId, Lifecycle, Platform, RunEnd, World};
 
 pub use gates::{Gates, Rehearsal};
 
@@ -25,7 +26,7 @@ pub struct RealRun {
     pub servers: Arc<Mutex<dyn RealServers>>,
     /// The states that faults and admin steps wait for.
     pub gates: Gates,
-    /// True if the seed decides what the servers do, so that the run has a trace hash.
+    /// True if the seed decides what the servers do, so that the run has a trace hash and the checkers see their steps.
     pub repeats: bool,
 }
 
@@ -49,7 +50,7 @@ impl AnyRun {
             self.world.as_world().expect("real servers have the world as their network").move_outside(host);
         }
         self.abilities = Abilities { name: trial_run_record::REAL_ENGINE, models_costs: false, aims: true };
-        self.watch.first_mut().watch_real_servers();
+        self.watch.first_mut().watch_real_servers(real.repeats);
         // Harm depends on timing, which differs from the simulator's.
         self.demands_violations = false;
         self.real = Some(real);
@@ -169,6 +170,12 @@ impl Network for Bridge<'_> {
     fn connect(&mut self, from: NodeId, to: NodeId, port: u16) -> Option<ConnId> {
         let name = StrBytes::from_string(self.watch.hosts[self.host_of(to)?].name.clone());
         self.world.outside_connect(self.host_of(from)?, &Endpoint::new(name, port))
+    }
+
+    fn observe(&mut self, server: &dyn BrokerView, sighting: Sighting<'_>) -> Result<(), ServerError> {
+        let Some(host) = self.host_of(server.node_id()) else { return Ok(()) };
+        let RunObserver { clusters, hosts, .. } = &mut *self.watch;
+        clusters[0].sighted(hosts, self.world.now(), (server, &mut self.world.core(host).disk), sighting)
     }
 
     fn carry_out(&mut self, from: NodeId, effect: Effect) -> Result<(), ServerError> {

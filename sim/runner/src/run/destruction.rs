@@ -34,13 +34,20 @@ impl AnyRun {
     pub(super) fn files_at_risk(&mut self, fault: &ResolvedFault) -> Vec<FileList> {
         let Fault::Disk { on, what: DiskFault::FileLost { .. }, .. } = fault else { return Vec::new() };
         let hosts = Vec::from_iter(on.names().iter().filter_map(|name| self.world.find(name)));
-        hosts.into_iter().map(|host| FileList { host, paths: self.world.core(host).disk.paths() }).collect()
+        hosts.into_iter().map(|host| FileList { host, paths: self.paths(host) }).collect()
+    }
+
+    fn paths(&mut self, host: HostId) -> Vec<String> {
+        match self.real.as_ref().zip(self.watch.hosts[host].server()) {
+            Some((real, server)) => real.servers().paths(server.node),
+            None => self.world.core(host).disk.paths(),
+        }
     }
 
     /// Reports the files that are gone. The disk tells, because a fault may pick its file at random.
     pub(super) fn report_destroyed(&mut self, before: Vec<FileList>) {
         for FileList { host, paths } in before {
-            let left = SortedSet::from_iter(self.world.core(host).disk.paths());
+            let left = SortedSet::from_iter(self.paths(host));
             let row = &self.watch.hosts[host];
             let (cluster, Some(server)) = (row.cluster, row.server()) else { continue };
             let checkers = &mut self.watch.of_mut(cluster).checkers;

@@ -60,7 +60,7 @@ impl AnyRun {
             let has_struck_real_disk = self.set_real_disks(&fault, true)?;
             match self.world.apply(&fault, &mut self.watch) {
                 Ok(()) => self.report_destroyed(files),
-                Err(FaultError::NothingToStrike(_)) if has_struck_real_disk => {}
+                Err(FaultError::NothingToStrike(_)) if has_struck_real_disk => self.report_destroyed(files),
                 Err(FaultError::NothingToStrike(_)) => {
                     let why = "the file does not exist or has no data on the device";
                     let what = format!("{} (no effect: {why})", fault.in_words());

@@ -76,7 +76,13 @@ impl Checkers {
     }
 
     #[inline]
-    fn response_sent(&mut self, at: Time, broker: &dyn BrokerView, conn: ConnId, response: &Response) {
+    pub(crate) fn response_sent(
+        &mut self,
+        at: Time,
+        broker: &dyn BrokerView,
+        conn: ConnId,
+        response: &Response,
+    ) {
         if let Some(stale_epochs) = &mut self.stale_epochs {
             stale_epochs.responded(at, broker.node_id(), conn, response, &mut self.findings);
         }

@@ -89,7 +89,7 @@ pub use liveness::{ClusterState, GroupSize, Stall, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts};
 pub use lost::LostRange;
 pub use misplaced::Misplaced;
-pub use real::{Retention, StoredReplica, is_judged_on_real_brokers};
+pub use real::{Insight, Retention, StoredReplica};
 pub use share::{ShareAcceptance, ShareCounts, ShareStall, is_about_share_groups};
 pub use trial_node::{CauseKind, Pending, Property, PropertyInfo};
 pub use violation::Violation;
@@ -260,6 +260,8 @@ pub struct Checkers {
     pre_vote: quorum::pre_vote::PreVote,
     above_high_watermark: bool,
     rebuilt_state: bool,
+    /// True if the views are those of real brokers.
+    follows_real_steps: bool,
     /// True once a fault has set a wall clock wrong.
     skewed: bool,
     /// The brokers whose wall clocks a fault has set ahead, and by how much.
@@ -331,6 +333,7 @@ impl Checkers {
             pre_vote: Default::default(),
             above_high_watermark: wanted(client::above_high_watermark::INFO.property),
             rebuilt_state: wanted(rebuilt_state::INFO.property),
+            follows_real_steps: false,
             skewed: false,
             clock_leads: SortedMap::new(),
             damaged: false,
@@ -606,6 +609,10 @@ impl Checkers {
     /// Records that a wall clock was set wrong, which can expire any producer.
     pub fn clock_skewed(&mut self) {
         self.skewed = true;
+        // Kafka's quorum keeps its timeouts by the wall clock.
+        if self.follows_real_steps {
+            self.findings.mute(&[Property::QuorumPreVote, Property::QuorumResignation]);
+        }
     }
 
     /// Sets how far the slowest broker's wall clock is behind. Offsets that it commits seem older by that much.

@@ -1,13 +1,18 @@
-//! The checks of real brokers, which show their offsets during a run and their segment files at its end.
+//! The checks of real brokers.
+//!
+//! Those that take turns have views, and go through the usual checkers. Others show only their offsets during a run,
+//! and their segment files at its end.
 
 use std::ops::Range;
 
-use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
+use trial_node::view::BrokerView;
+use trial_node::{Effect, Input, Message, NodeId, Offset, Span, Time, TopicPartition};
 use trial_sorted::SortedMap;
-use trial_wire::{Header, TopicName, Uuid};
+use trial_wire::{Header, RequestKind, TopicName, Uuid};
 
 use crate::cause::Scope;
 use crate::deletion::REQUEST;
+use crate::model::PerSlot;
 use crate::{Checkers, Property, is_client_side};
 
 /// The most that a topic's settings ever allow to remove.
@@ -36,14 +41,89 @@ pub struct StoredReplica {
     pub batches: Vec<Header>,
 }
 
-/// Returns true if the property is checked on brokers that Trial starts but cannot look into.
-pub fn is_judged_on_real_brokers(property: Property, has_segments: bool) -> bool {
-    is_client_side(property)
-        || property == Property::UnwarrantedDeletion
-        || (has_segments && matches!(property, Property::LogMatching | Property::IsrCompleteness))
+/// The part of real brokers that Trial can see.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Insight {
+    /// Their answers to clients.
+    Answers,
+    /// Also their segment files, at the end.
+    Segments,
+    /// Also their files and all their messages, after each turn.
+    Steps,
+}
+
+impl Insight {
+    /// Returns true if it is enough to check the property.
+    pub fn judges(self, property: Property) -> bool {
+        use Property::*;
+        match property {
+            UnwarrantedDeletion => true,
+            LogMatching | IsrCompleteness => self >= Insight::Segments,
+            AboveHighWatermark
+            | LeaderCompleteness
+            | ElrCompleteness
+            | CommittedRegression
+            | CommittedKept
+            | BatchIdentity
+            | ProducerSequence
+            | OneLeader
+            | IsrAdmission
+            | FencedReplica
+            | QuorumOneLeader
+            | QuorumMonotonic
+            | QuorumCommitted
+            | QuorumOwnEpoch
+            | QuorumDurable
+            | QuorumPreVote
+            | QuorumResignation
+            | TransactionRegistered
+            | TransactionMarker
+            | ShareOneHolder
+            | ShareRedelivery
+            | ShareSkip
+            | ShareOutcome => self == Insight::Steps,
+            _ => is_client_side(property),
+        }
+    }
 }
 
 impl Checkers {
+    /// Declares that the views are those of real brokers, whose high watermarks may be seen late.
+    pub fn follow_real_steps(&mut self) {
+        self.follows_real_steps = true;
+        self.transactions.acted_on = Some(PerSlot::default());
+    }
+
+    /// Sees an input of a real broker, after the step that it led to.
+    pub fn real_input(&mut self, at: Time, broker: &dyn BrokerView, input: &Input) {
+        match input {
+            Input::Request { conn, request } => {
+                self.resignation.received(broker.node_id(), &request.body);
+                self.request_arrived(broker, *conn, request);
+                self.share_request(at, broker, *conn, request);
+            }
+            Input::Closed { conn, .. } => self.connection_closed(at, broker.node_id(), *conn),
+            _ => {}
+        }
+    }
+
+    /// Checks an effect of a real broker.
+    pub fn real_effect(&mut self, at: Time, broker: &dyn BrokerView, effect: &Effect) {
+        match effect {
+            Effect::Send { conn, message: Message::Response(response) } => {
+                self.response_sent(at, broker, *conn, response)
+            }
+            Effect::Send { message: Message::Request(request), .. } => {
+                if let RequestKind::AlterPartition(proposal) = &*request.body {
+                    self.isr_proposed(at, proposal);
+                }
+            }
+            Effect::Close { conn } => self.connection_closed(at, broker.node_id(), *conn),
+            Effect::Trace(event) => self.traced(at, broker.node_id(), event),
+            _ => {}
+        }
+    }
+
     /// Sets the id and the partition count of each topic that exists.
     pub fn topics_are(&mut self, topics: &SortedMap<TopicName, (Uuid, i32)>) {
         self.history.learn_topics(topics);

@@ -1,12 +1,12 @@
 //! Simulates a scenario, and then runs it on real brokers.
 
-use trial_node::Time;
+use trial_node::{NodeId, Time};
 use trial_real_brokers::Launcher;
-use trial_run_record::{ReservationKind, RunRecord};
+use trial_run_record::{RealRecord, ReservationKind, RunRecord};
 use trial_runner::{Detail, Finished, Gates, Rehearsal, Run, RunOptions};
 use trial_scenarios::Scenario;
 
-use crate::{Failure, Fitting, RealError, Started, fit, launch, verdict};
+use crate::{Failure, Fitting, RealError, Started, fit, launch, likeness, verdict};
 
 /// The number of simulated runs that a real one is compared with.
 const SEEDS: u64 = 8;
@@ -115,6 +115,7 @@ impl Experiment {
         {
             return Err(RealError::Setup(why));
         }
+        let controller = run.active_controller();
         let planned = run.planned();
         let mut finished = run.finish(&mut |now| progress(Progress::Running(now, planned)))?;
 
@@ -122,8 +123,18 @@ impl Experiment {
         if status.is_seeded {
             self.leave_trail(launcher, &started, &mut finished.record)?;
         }
-        verdict::judge(self, launcher, &status, started.not_judged, &mut finished.record);
+        let mut plan_differences = likeness::fault_differences(&self.rehearsal.record, &finished.record);
+        plan_differences.splice(..0, self.other_controller(controller));
+        let real = RealRecord { not_judged: started.not_judged, plan_differences, ..RealRecord::default() };
+        verdict::judge(self, launcher, &status, real, &mut finished.record);
         Ok(finished)
+    }
+
+    /// A fault on a named server means something else if another one leads the quorum.
+    fn other_controller(&self, real: Option<NodeId>) -> Option<String> {
+        let (simulated, real) = self.rehearsal.controller.zip(real)?;
+        (simulated != real && !self.scenario.faults.is_empty())
+            .then(|| format!("the first controller was node {real}; in the simulator, node {simulated}"))
     }
 
     /// Adds the trail to the report, and says so if it should have been the same as the one that it replaces.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use trial_checkers::Insight;
 use trial_node::{Property, Symptom};
 use trial_run_record::{NamedExpectation, RunRecord, Subject, Verdict, ViolationRecord};
 use trial_sorted::Sort;
@@ -66,7 +67,7 @@ impl Failure {
     }
 
     /// Returns false if it shows only to a checker that looks into the brokers.
-    pub fn is_visible(&self, is_kafka: bool) -> bool {
+    pub fn is_visible(&self, insight: Insight) -> bool {
         use Symptom::{
             CoordinatorNotLoaded, GroupRebalancing, OldQuorumEpoch, StrayReplica,
             TransactionOpenAtCoordinator,
@@ -84,7 +85,7 @@ impl Failure {
                 ..
             } => false,
             Failure::Violation { property, .. } => {
-                Property::named(property).is_none_or(|it| is_judged(it, is_kafka))
+                Property::named(property).is_none_or(|it| is_judged(it, insight))
             }
             Failure::Unmet(_) => true,
         }
@@ -114,7 +115,6 @@ impl fmt::Display for Failure {
 }
 
 /// Returns true if a run on real brokers checks the property. Those of the registry do not depend on the brokers.
-pub(crate) fn is_judged(property: Property, is_kafka: bool) -> bool {
-    trial_checkers::is_judged_on_real_brokers(property, is_kafka)
-        || trial_checkers::PROPERTIES.iter().all(|it| it.property != property)
+pub(crate) fn is_judged(property: Property, insight: Insight) -> bool {
+    insight.judges(property) || trial_checkers::PROPERTIES.iter().all(|it| it.property != property)
 }

@@ -1,10 +1,11 @@
 //! Finds the parts of a scenario that cannot be carried over to real brokers.
 
 use trial_broker::BrokerConfig;
+use trial_checkers::Insight;
 use trial_faults::{Fault, FaultEntry, Target};
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::KafkaFault;
-use trial_real_brokers::Software;
+use trial_real_brokers::{CAN_PRELOAD, Software};
 use trial_scenarios::plan::{broker_properties, workload_host_names};
 use trial_scenarios::{Machine, Scenario};
 use trial_text::format::listed;
@@ -26,10 +27,19 @@ pub(crate) const CLIENT_FAULTS: [KafkaFault; 7] = [
 /// The brokers that a scenario is to run on, and how strictly.
 #[derive(Clone, Copy, Debug)]
 pub struct Fitting {
-    /// False for a broker that is not Apache Kafka.
-    pub is_kafka: bool,
+    /// The part of the brokers that Trial can see.
+    pub insight: Insight,
     /// Takes out what it can in place of refusing it. This is for parts that were drawn at random.
     pub may_trim: bool,
+}
+
+/// Returns the part of such brokers that Trial can see.
+pub fn insight(is_kafka: bool, has_real_clock: bool) -> Insight {
+    match is_kafka {
+        false => Insight::Answers,
+        true if has_real_clock || !CAN_PRELOAD => Insight::Segments,
+        true => Insight::Steps,
+    }
 }
 
 /// Makes a scenario fit for real brokers. Returns the parts that were taken out, each with the reason.
@@ -74,11 +84,11 @@ fn obstacles(scenario: &Scenario, fitting: Fitting) -> Vec<String> {
             "sasl.enabled.mechanisms or an authorizer: Trial starts real brokers without logins and ACLs",
         ),
         (
-            scenario.worker_groups().next().is_some(),
-            "share groups: their checkers need to look into a broker",
+            scenario.worker_groups().next().is_some() && fitting.insight < Insight::Steps,
+            "share groups: their checks need Apache Kafka on Linux, without --real-clock",
         ),
         (
-            !fitting.is_kafka && cluster.controllers > 0,
+            fitting.insight == Insight::Answers && cluster.controllers > 0,
             "cluster.controllers: a broker's file describes only one kind of node",
         ),
     ];
@@ -145,6 +155,10 @@ fn refusal(scenario: &Scenario, entry: &FaultEntry, fitting: Fitting) -> Option<
             other => !matches!(other, Target::Sender | Target::AllClients),
         }
     });
-    Software::refusal(fitting.is_kafka, scenario.cluster.servers(), &entry.fault.untargeted())
-        .filter(|_| may_hit_server)
+    Software::refusal(
+        fitting.insight > Insight::Answers,
+        scenario.cluster.servers(),
+        &entry.fault.untargeted(),
+    )
+    .filter(|_| may_hit_server)
 }

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use trial_faults::{Fault, Target};
+use trial_metadata::StaticConfig;
 use trial_metadata::config::MIN_SEGMENT_BYTES;
 use trial_node::config::Value;
 use trial_node::{KafkaVersion, Span};
@@ -16,7 +17,7 @@ use trial_sorted::SortedMap;
 use trial_world::Role;
 
 use crate::failure::is_judged;
-use crate::fit::is_passed_on;
+use crate::fit::{insight, is_passed_on};
 use crate::{Fitting, RealError, fit};
 
 /// A server that is killed before this time has not joined a simulated cluster.
@@ -63,7 +64,10 @@ pub fn start_for_application(
             "[nemesis] with an application: write its faults as [[fault]] tables".to_owned(),
         ]));
     }
-    fit(scenario, Fitting { is_kafka: launcher.software.is_kafka(), may_trim: false })?;
+    fit(
+        scenario,
+        Fitting { insight: insight(launcher.software.is_kafka(), launcher.has_real_clock), may_trim: false },
+    )?;
     start(launcher, scenario, seed, None)
 }
 
@@ -105,9 +109,10 @@ pub(crate) fn start(
     // Kafka 3.9 has no such feature, and behaves as version 1 does.
     features.retain(|name, _| scenario.behavior().kafka() > KafkaVersion::V3_9 || name == "metadata.version");
 
-    let (judged, not_judged): (Vec<_>, Vec<_>) =
-        scenario.checked_properties().into_iter().partition(|property| is_judged(*property, is_kafka));
-    scenario.expect.checkers = CheckerSelection::Named(judged.iter().map(ToString::to_string).collect());
+    let own = trial_scenarios::plan::broker_properties(scenario);
+    let static_config =
+        StaticConfig::parse_for(scenario.behavior(), own.iter().map(|(name, value)| (&**name, &**value)))
+            .map_err(|error| RealError::Setup(error.to_string()))?;
 
     let first_controller = rehearsal.and_then(|it| it.controller);
     let mut placement = Placement::new();
@@ -115,9 +120,24 @@ pub(crate) fn start(
         placement.entry(tp.topic.clone()).or_default().push(replicas.clone());
     }
 
-    let plan =
-        ClusterPlan { servers: servers(scenario), config, features, first_controller, placement, seed };
-    let cluster = Arc::new(Mutex::new(Cluster::start(launcher.clone(), plan)?));
+    let plan = ClusterPlan {
+        servers: servers(scenario),
+        config,
+        static_config,
+        features,
+        first_controller,
+        placement,
+        seed,
+    };
+    let cluster = Cluster::start(launcher.clone(), plan)?;
+
+    // The cluster may have fallen back on the real clock.
+    let insight = insight(is_kafka, !cluster.status().is_seeded);
+    fit(scenario, Fitting { insight, may_trim: false })?;
+    let (judged, not_judged): (Vec<_>, Vec<_>) =
+        scenario.checked_properties().into_iter().partition(|property| is_judged(*property, insight));
+    scenario.expect.checkers = CheckerSelection::Named(judged.iter().map(ToString::to_string).collect());
+    let cluster = Arc::new(Mutex::new(cluster));
     Ok(Started { cluster, reservation, not_judged: not_judged.iter().map(ToString::to_string).collect() })
 }
 

@@ -24,9 +24,10 @@ mod verdict;
 pub use excuse::TOO_SLOW;
 pub use experiment::{Experiment, Progress};
 pub use failure::Failure;
-pub use fit::{Fitting, fit};
+pub use fit::{Fitting, fit, insight};
 pub use launch::{Started, start_for_application};
 pub use roll::rolling;
+pub use trial_checkers::Insight;
 pub use trial_real_brokers::{Kafka, Launcher, OtherBroker, Software, Trail};
 
 /// The reason why a scenario has no result on real brokers.

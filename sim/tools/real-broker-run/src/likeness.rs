@@ -1,7 +1,11 @@
 //! Tells whether a real run went like the simulated ones.
 
-use trial_node::Property;
-use trial_run_record::{ExpectationId, Outcome, RunRecord};
+use trial_node::{Property, Span};
+use trial_run_record::{ExpectationId, FaultSpan, Outcome, RunRecord};
+use trial_text::format::{moment, span};
+
+/// A fault that waits for a request or a shutdown never keeps its times exactly. Elections vary by as much.
+const LEEWAY: Span = Span::from_secs(2);
 
 #[derive(PartialEq)]
 enum Check<'a> {
@@ -52,4 +56,47 @@ fn failed_checks<'a>(record: &'a RunRecord, judged: &[String]) -> Vec<Check<'a>>
         .map(|it| Check::Property(&it.property))
         .chain(unmet.map(|it| Check::Expectation(&it.id)))
         .collect()
+}
+
+/// Describes the faults that struck other hosts, at another time or for another length, or in only one of two runs.
+pub(crate) fn fault_differences(simulated: &RunRecord, real: &RunRecord) -> Vec<String> {
+    let mut unmatched = Vec::from_iter(struck(simulated));
+    let mut only_real = Vec::new();
+    for fault in struck(real) {
+        match unmatched.iter().position(|it| is_same_fault(it, &fault)) {
+            Some(index) => _ = unmatched.remove(index),
+            None => only_real.push(fault),
+        }
+    }
+
+    let pair = |index| {
+        format!("{}; in the simulator, {}", in_words(only_real.get(index)), in_words(unmatched.get(index)))
+    };
+    (0..only_real.len().max(unmatched.len())).map(pair).collect()
+}
+
+/// A fault that is never healed lasts as long as its run, so it gets no length.
+fn struck(record: &RunRecord) -> impl Iterator<Item = FaultSpan> {
+    let end = |it: &FaultSpan| if it.to_ns < record.simulated_ns { it.to_ns } else { it.from_ns };
+    record
+        .timeline
+        .faults
+        .iter()
+        .filter(|it| !it.had_no_effect)
+        .map(move |it| FaultSpan { to_ns: end(it), ..it.clone() })
+}
+
+fn is_same_fault(one: &FaultSpan, other: &FaultSpan) -> bool {
+    let times = [(one.from_ns, other.from_ns), (length(one), length(other))];
+    one.what == other.what && times.iter().all(|(one, other)| one.abs_diff(*other) <= LEEWAY.0)
+}
+
+fn length(fault: &FaultSpan) -> u64 {
+    fault.to_ns.saturating_sub(fault.from_ns)
+}
+
+fn in_words(fault: Option<&FaultSpan>) -> String {
+    let Some(fault) = fault else { return "no fault".to_owned() };
+    let lasts = if length(fault) == 0 { String::new() } else { format!(" for {}", span(length(fault))) };
+    format!("{} at {}{lasts}", fault.what, moment(fault.from_ns))
 }

@@ -1,13 +1,18 @@
 //! Completes the record of a real run with what only the simulator can know.
 
+use trial_node::Span;
 use trial_real_brokers::{ClusterStatus, Launcher};
 use trial_run_record::ReservationKind::{FaultMissed, NotJudged};
-use trial_run_record::{Demand, Expectation, RealRecord, RunRecord, Subject};
+use trial_run_record::{Demand, Expectation, LoggedException, RealRecord, RunRecord, Subject};
 use trial_scenarios::Expect;
+use trial_sorted::Sort;
 
 use crate::excuse::{decide, match_causes};
 use crate::likeness::{count_alike, outcome};
 use crate::{Experiment, Failure};
+
+/// The time that a line of a log may take to be read.
+const LOG_DELAY: Span = Span::from_millis(100);
 
 /// The events of brokers that surveys show.
 const SURVEYED_EVENTS: [&str; 10] = [
@@ -37,7 +42,7 @@ pub(crate) fn judge(
     experiment: &Experiment,
     launcher: &Launcher,
     status: &ClusterStatus,
-    mut not_judged: Vec<String>,
+    mut real: RealRecord,
     record: &mut RunRecord,
 ) {
     let simulated = Vec::from_iter(experiment.simulated());
@@ -50,7 +55,7 @@ pub(crate) fn judge(
             false if SURVEYED_EVENTS.contains(&kind.as_str()) => {
                 record.reservations.push(FaultMissed.because(format!("the run was not seen to reach {kind}")))
             }
-            false => not_judged.push(format!("reaches {kind}")),
+            false => real.not_judged.push(format!("reaches {kind}")),
         }
     }
 
@@ -77,6 +82,7 @@ pub(crate) fn judge(
         );
     }
 
+    real.exceptions = add_exceptions(status, record);
     decide(status, record);
     record.real = Some(RealRecord {
         software,
@@ -85,8 +91,27 @@ pub(crate) fn judge(
         outcome: outcome(record, &record.checkers),
         simulated: simulated.iter().map(|it| outcome(it, &record.checkers)).collect(),
         shown,
-        not_judged,
+        ..real
     });
+}
+
+/// Lists the brokers' unexpected exceptions, and gives each violation the last one before it.
+pub(crate) fn add_exceptions(status: &ClusterStatus, record: &mut RunRecord) -> Vec<LoggedException> {
+    let mut all = Vec::from_iter(status.exceptions.iter().cloned().map(|(host, it)| LoggedException {
+        host,
+        at_ns: it.at.0,
+        count: it.count,
+        message: it.message,
+        exception: it.cause,
+        place: it.place,
+    }));
+    all.stable_sort_by_key(|it| it.at_ns);
+
+    for violation in &mut record.violations {
+        let last = all.iter().rfind(|it| it.at_ns <= violation.at_ns.saturating_add(LOG_DELAY.0));
+        violation.evidence.extend(last.map(LoggedException::in_words));
+    }
+    all
 }
 
 /// Adds a reservation for each harm that the scenario demands and the real run lacks.

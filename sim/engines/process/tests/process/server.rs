@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
 use tempfile::TempDir;
-use trial_process::{DiskEffect, FileEvent, HostControls, run_to_end};
+use trial_process::{DiskEffect, FileChange, FileEvent, HostControls, run_to_end};
 
 use crate::{PATIENCE, keeper, shell};
 
@@ -70,7 +70,21 @@ fn creations_and_syncs_are_noted_once() {
     let mut host = Host::new();
     host.run("printf abc >a; sync a");
     let inode = host.disk.path().join("a").metadata().unwrap().ino();
-    let event = |size, is_sync| FileEvent { inode, size, is_sync };
-    assert_eq!(host.controls.take_events().unwrap(), [event(0, false), event(3, true)]);
+    let event = |size, change| FileEvent { inode, size, change };
+    assert_eq!(
+        host.controls.take_events().unwrap(),
+        [event(0, FileChange::Shortened), event(3, FileChange::Synced)]
+    );
     assert_eq!(host.controls.take_events().unwrap(), []);
+}
+
+#[test]
+fn writes_are_noted_only_for_segments() {
+    let mut host = Host::new();
+    host.run(
+        "perl -e 'for (qw(a.log a.index)) { open F, q(>), $_; print F 1; close F } rename q(a.log), q(b)'",
+    );
+    let changes = host.controls.take_events().unwrap().into_iter().map(|it| it.change);
+    let changes = Vec::from_iter(changes.filter(|it| *it != FileChange::Shortened));
+    assert_eq!(changes, [FileChange::Moved, FileChange::Written, FileChange::Moved]);
 }

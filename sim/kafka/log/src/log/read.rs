@@ -4,10 +4,11 @@ mod inspect;
 
 use bytes::Bytes;
 use trial_node::view::BatchView;
-use trial_node::{Disk, DiskError, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_node::{Disk, DiskError, LeaderEpoch, Offset};
 use trial_wire::{Batch, BatchError, Batches, ControlType, Header};
 
 use super::{FetchData, LogReadError, TimestampAndOffset, UnifiedLog};
+use crate::batch_view;
 use crate::segment::{Check, LogSegment};
 
 /// The maximum decompressed size of one batch during a timestamp lookup, in bytes.
@@ -205,7 +206,7 @@ impl UnifiedLog {
             return Ok(());
         }
         let walked = self.for_each_recent_header(disk, from, |header, _| {
-            each(view(header));
+            each(batch_view(header));
             Ok(())
         });
         walked.map_err(|error| self.unreadable(error))
@@ -399,23 +400,5 @@ impl UnifiedLog {
             }
         })?;
         Ok(first)
-    }
-}
-
-fn view(header: &Header) -> BatchView {
-    let sequenced = !header.is_control();
-    BatchView {
-        base_offset: Offset(header.base_offset),
-        last_offset: Offset(header.last_offset()),
-        max_timestamp: header.max_timestamp,
-        leader_epoch: LeaderEpoch(header.partition_leader_epoch),
-        crc: header.crc,
-        producer_id: ProducerId(header.producer_id),
-        producer_epoch: ProducerEpoch(header.producer_epoch),
-        base_sequence: if sequenced { header.base_sequence } else { -1 },
-        last_sequence: if sequenced { header.last_sequence() } else { -1 },
-        control: header.is_control(),
-        transactional: header.is_transactional(),
-        size: header.size as u32,
     }
 }

@@ -1,13 +1,11 @@
 //! Transaction support in the log: producer verification and queries for open and aborted transactions.
 
 use trial_node::view::{AbortedTransactionView, LogRecordView, OpenTransactionView};
-use trial_node::{Disk, DiskError, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId, RecordId, RunMark};
+use trial_node::{Disk, DiskError, Now, Offset, ProducerEpoch, ProducerId};
 
 use super::{ProducerDescription, UnifiedLog};
+use crate::record_views;
 use crate::verification::{FirstWrite, VerificationGuard};
-
-/// The maximum decompressed size of a batch that an observer reads, in bytes.
-const DECOMPRESSED_BATCH_LIMIT: usize = 256 << 20;
 
 impl UnifiedLog {
     /// Starts verifying a producer that wants to begin a transaction with `write` (KIP-890).
@@ -97,26 +95,7 @@ impl UnifiedLog {
         if from >= self.log_end_offset {
             return Ok(());
         }
-        self.for_each_recent_header(disk, from, |header, batch| {
-            batch()?.for_each_record(DECOMPRESSED_BATCH_LIMIT, |record| {
-                if record.offset >= from.0 {
-                    let id = record.headers.find(RecordId::HEADER.as_bytes()).flatten();
-                    each(LogRecordView {
-                        offset: Offset(record.offset),
-                        timestamp: record.timestamp,
-                        leader_epoch: LeaderEpoch(header.partition_leader_epoch),
-                        producer_id: ProducerId(header.producer_id),
-                        producer_epoch: ProducerEpoch(header.producer_epoch),
-                        transactional: header.is_transactional(),
-                        control: header.is_control(),
-                        key: record.key,
-                        value: record.value,
-                        id: id.and_then(|id| RecordId::from_header(id, RunMark::default())),
-                    });
-                }
-            })?;
-            Ok(())
-        })
-        .map_err(|error| self.unreadable(error))
+        self.for_each_recent_header(disk, from, |_, batch| Ok(record_views(&batch()?, from, each)?))
+            .map_err(|error| self.unreadable(error))
     }
 }

@@ -6,6 +6,7 @@ mod partitions;
 mod replay;
 #[cfg(test)]
 mod tests;
+mod view;
 
 use std::sync::Arc;
 

@@ -3,10 +3,11 @@
 pub(crate) mod settings;
 
 use trial_checkers::{Retention, StoredReplica};
+use trial_node::view::BrokerView;
 use trial_node::{
-    ConnId, Effect, Input, NodeId, Offset, Response, Signal, Span, Time, TopicPartition, TraceEvent,
+    ConnId, Disk, Effect, Input, NodeId, Offset, Response, Signal, Span, Time, TopicPartition, TraceEvent,
 };
-use trial_sockets::servers::{RealServers, ServerError, Survey};
+use trial_sockets::servers::{RealServers, ServerError, Sighting, Survey};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::list_offsets::EARLIEST;
 use trial_wire::{RequestKind, ResponseKind, TopicName, Uuid};
@@ -32,15 +33,22 @@ pub struct RealWatch {
     start_lookups: SortedSet<(HostId, ConnId, i32)>,
     /// The topics whose records were removed in a way that was taken on trust.
     pub trusted: SortedSet<TopicName>,
+    /// True if the checkers see each step, and so need no surveys.
+    has_steps: bool,
 }
 
 impl ClusterWatch {
-    /// Lets surveys take the place of the brokers' views.
-    pub fn watch_real_servers(&mut self) {
+    /// Lets surveys take the place of the brokers' views. Servers that take turns show the checkers their steps.
+    pub fn watch_real_servers(&mut self, has_steps: bool) {
+        if has_steps {
+            self.checkers.follow_real_steps();
+        }
+
         let names = self.scenario.topics.iter().map(|topic| &topic.get_ref().name);
         let retention = names
             .map(|name| (trial_scenarios::plan::topic_name(name), settings::retention(&self.scenario, name)));
-        self.real = Some(Box::new(RealWatch { retention: retention.collect(), ..RealWatch::default() }));
+        self.real =
+            Some(Box::new(RealWatch { retention: retention.collect(), has_steps, ..RealWatch::default() }));
 
         let minutes = self
             .scenario
@@ -126,6 +134,23 @@ impl ClusterWatch {
         }
     }
 
+    /// Checks a server between two of its turns.
+    pub fn sighted(
+        &mut self,
+        hosts: &HostTable,
+        at: Time,
+        (server, disk): (&dyn BrokerView, &mut dyn Disk),
+        sighting: Sighting<'_>,
+    ) -> Result<(), ServerError> {
+        match sighting {
+            Sighting::Step => self.checkers.broker_stepped(at, server, disk)?,
+            Sighting::Input(input) => self.checkers.real_input(at, server, input),
+            Sighting::Effect(effect) => self.checkers.real_effect(at, server, effect),
+        }
+        self.keep_traces(hosts);
+        Ok(())
+    }
+
     /// Tells the judges what has changed since the last survey.
     pub fn surveyed(&mut self, hosts: &HostTable, at: Time, survey: Survey) {
         let before = std::mem::take(&mut self.of_real().survey);
@@ -176,6 +201,10 @@ impl ClusterWatch {
     }
 
     fn log_spans(&mut self, at: Time, tp: &TopicPartition, offsets: std::ops::Range<Offset>) {
+        if self.of_real().has_steps {
+            return;
+        }
+
         let Some(retention) = self.of_real().retention.get(&tp.topic).copied() else { return };
         if self.checkers.log_spans(at, tp, offsets, retention) {
             self.of_real().trusted.insert(tp.topic.clone());
@@ -183,7 +212,7 @@ impl ClusterWatch {
     }
 
     fn report_topics(&mut self) {
-        if let Some(real) = &self.real {
+        if let Some(real) = self.real.as_ref().filter(|it| !it.has_steps) {
             self.checkers.topics_are(&real.topics);
         }
     }

@@ -13,8 +13,8 @@ use trial_coordinator::TRANSACTION_STATE;
 use trial_log::PagedList;
 use trial_node::view::{AbortedTransactionView, BrokerView};
 use trial_node::{
-    Disk, DiskError, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time, TopicIdPartition,
-    TopicPartition,
+    Disk, DiskError, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time,
+    TopicIdPartition, TopicPartition,
 };
 use trial_sorted::SortedMap;
 
@@ -38,6 +38,8 @@ pub(crate) struct TransactionChecks {
     committed: SortedMap<Slot, LogTransactions>,
     /// The coordinators' committed decisions.
     decisions: Decisions,
+    /// For real brokers, each coordinator's newest epoch and the end of the decisions that have been read.
+    pub(crate) acted_on: Option<PerSlot<(LeaderEpoch, Offset)>>,
 }
 
 impl TransactionChecks {
@@ -50,6 +52,7 @@ impl TransactionChecks {
             has_transactions: false,
             committed: SortedMap::new(),
             decisions: Decisions::default(),
+            acted_on: None,
         }
     }
 
@@ -73,6 +76,7 @@ impl TransactionChecks {
     pub(crate) fn concerns(&self, change: &Change<'_>) -> bool {
         change.inherited.end > change.inherited_before
             || self.has_transactions
+            || self.acted_on.is_some()
             || change.appended.iter().any(|batch| batch.transactional)
     }
 
@@ -92,6 +96,9 @@ impl TransactionChecks {
             self.decisions.read(broker, disk, tp, inherited, &mut Vec::new())?;
         }
 
+        if self.acted_on.is_some() {
+            self.follow_real_coordinator(at, (broker, disk), tp, change.slot, out)?;
+        }
         if !self.stable_offset {
             return Ok(());
         }
@@ -129,6 +136,34 @@ impl TransactionChecks {
         stable_offset::check(at, broker, disk, tp, change, fold, out)
     }
 
+    /// A real coordinator acts before any message shows its high watermark, and on all of the log that it has loaded.
+    fn follow_real_coordinator(
+        &mut self,
+        at: Time,
+        (broker, disk): (&dyn BrokerView, &mut dyn Disk),
+        tp: TopicIdPartition,
+        slot: Slot,
+        out: &mut Findings,
+    ) -> Result<(), DiskError> {
+        let Some((acted_on, now)) = self.acted_on.as_mut().zip(broker.coordinator(tp)) else { return Ok(()) };
+        let (epoch, read) = *acted_on.of(slot);
+        if (now.leader_epoch, now.applied) <= (epoch, read) {
+            return Ok(());
+        }
+        *acted_on.of(slot) = (now.leader_epoch, now.applied);
+
+        // A successor's log may differ, and what it shows as complete is old.
+        let mut completed = Vec::new();
+        if now.leader_epoch > epoch {
+            return self.decisions.read(broker, disk, tp, (Offset::ZERO, now.applied), &mut completed);
+        }
+
+        self.decisions.read(broker, disk, tp, (read, now.applied), &mut completed)?;
+        out.of(one_marker::INFO.property);
+        one_marker::check_completed(at, broker, &completed, &self.committed, out);
+        Ok(())
+    }
+
     /// Checks the batches that this replica's high watermark has just committed, up to `to`.
     pub(crate) fn committed(
         &mut self,
@@ -144,7 +179,7 @@ impl TransactionChecks {
         }
 
         let from = change.committed.end;
-        if change.name.topic.as_str() == TRANSACTION_STATE {
+        if change.name.topic.as_str() == TRANSACTION_STATE && self.acted_on.is_none() {
             out.of(one_marker::INFO.property);
             let committed = &self.committed;
             let one_marker = self.one_marker;

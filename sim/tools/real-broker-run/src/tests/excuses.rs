@@ -144,3 +144,21 @@ fn a_demanded_harm_that_does_not_come_is_a_reservation() {
         assert_eq!(Vec::from_iter(real.reservations.iter().map(|it| it.kind)), wanted, "{case}");
     }
 }
+
+#[test]
+fn a_violation_names_the_last_exception_before_it() {
+    let logged = |second: u64| {
+        let at = trial_node::Time(second * 1_000_000_000);
+        (
+            "broker-1".to_owned(),
+            trial_real_brokers::Exception { at, cause: format!("Error{second}"), ..Default::default() },
+        )
+    };
+    let status =
+        ClusterStatus { exceptions: vec![logged(9), logged(2), logged(1)], ..ClusterStatus::default() };
+    let mut record = violating(&[lost("a")]);
+    record.violations[0].at_ns = 5_000_000_000;
+
+    assert_eq!(crate::verdict::add_exceptions(&status, &mut record).len(), 3);
+    assert!(record.violations[0].evidence.concat().ends_with("broker-1 logged Error2"));
+}

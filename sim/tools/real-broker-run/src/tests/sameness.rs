@@ -67,7 +67,7 @@ fn the_inner_state_of_real_brokers_is_not_visible() {
         (stuck(GroupRebalancing, "a"), false),
         (violation(TransactionMarker, None), false),
     ] {
-        assert_eq!(Failure::of(&violation).is_visible(false), is_visible, "{violation:?}");
+        assert_eq!(Failure::of(&violation).is_visible(crate::Insight::Answers), is_visible, "{violation:?}");
     }
 }
 
@@ -106,5 +106,38 @@ fn runs_are_alike_by_the_kinds_of_harm_and_not_by_their_amounts() {
         ("a further bound", run(&[], &[unmet("outage_max"), unmet("lag_max")]), 0),
     ] {
         assert_eq!(count_alike(&simulated.each_ref(), &real), alike, "{case}");
+    }
+}
+
+#[test]
+fn only_the_same_plan_is_as_in_the_simulator() {
+    let with = |what: &str, from: u64, to: u64, end: u64| {
+        let [from_ns, to_ns, simulated_ns] = [from, to, end].map(|it| it * 1_000_000_000);
+        let mut record = trial_run_record::RunRecord { simulated_ns, ..violating(&[]) };
+        let fault = trial_run_record::FaultSpan {
+            from_ns,
+            to_ns,
+            hosts: Vec::new(),
+            what: what.to_owned(),
+            had_no_effect: what.is_empty(),
+        };
+        record.timeline.faults.push(fault);
+        record
+    };
+    let is_same = |simulated, real| {
+        let plan_differences = crate::likeness::fault_differences(&simulated, &real);
+        let real = trial_run_record::RealRecord {
+            alike: 1,
+            simulated: vec![Default::default()],
+            plan_differences,
+            ..Default::default()
+        };
+        real.in_words().contains("as in")
+    };
+
+    assert!(is_same(with("pause a", 5, 10, 60), with("pause a", 6, 11, 90)));
+    assert!(is_same(with("kill a", 5, 60, 60), with("kill a", 5, 90, 90)));
+    for (what, from, to) in [("pause b", 5, 10), ("pause a", 5, 25), ("pause a", 15, 20), ("", 5, 10)] {
+        assert!(!is_same(with("pause a", 5, 10, 60), with(what, from, to, 60)), "{what} {from} {to}");
     }
 }

@@ -1,0 +1,136 @@
+//! Finds the exceptions in a server's output that no fault accounts for.
+
+use trial_node::Time;
+
+/// The classes that a cut link, a broken disk, a refused request or a shutdown causes.
+const EXPECTED: [&str; 13] = [
+    "org.apache.kafka.common.errors.",
+    "org.apache.kafka.common.InvalidRecordException",
+    "org.apache.kafka.storage.internals.log.CorruptIndexException",
+    "org.apache.kafka.storage.internals.log.CorruptSnapshotException",
+    "org.apache.kafka.raft.errors.NotLeaderException",
+    "java.io.",
+    "java.net.",
+    "java.nio.channels.",
+    "java.nio.file.",
+    "java.lang.InterruptedException",
+    "java.util.concurrent.CancellationException",
+    "java.util.concurrent.RejectedExecutionException",
+    "java.util.concurrent.TimeoutException",
+];
+const LEVELS: [&str; 6] = ["TRACE ", "DEBUG ", "INFO ", "WARN ", "ERROR ", "FATAL "];
+/// The different exceptions that are kept for one server.
+const KINDS_MAX: usize = 20;
+
+/// The first of the exceptions of one class that a server has logged from one place.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Exception {
+    /// The time of its line.
+    pub at: Time,
+    /// The number of them.
+    pub count: u64,
+    /// The line that it follows.
+    pub message: String,
+    /// The class and the text of its innermost cause.
+    pub cause: String,
+    /// The innermost frame in Kafka's code.
+    pub place: String,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Exceptions {
+    found: Vec<Exception>,
+    /// The entry of the log that is being read.
+    open: Exception,
+}
+
+impl Exceptions {
+    pub fn read(&mut self, at: Time, line: &str) {
+        let uncaught = line.strip_prefix("Exception in thread \"").and_then(|rest| rest.split_once("\" "));
+        if uncaught.is_some() || LEVELS.iter().any(|level| line.starts_with(level)) {
+            self.close();
+            self.open = Exception { at, count: 1, message: format!("{line:.300}"), ..Exception::default() };
+        }
+
+        let text = uncaught.map_or(line.trim_start_matches("Caused by: "), |(_, rest)| rest);
+        if is_throwable(class_of(text)) {
+            self.open.cause = format!("{text:.300}");
+            self.open.place.clear();
+        } else if let Some(frame) =
+            line.strip_prefix("\tat ").filter(|it| self.open.place.is_empty() && it.contains("kafka."))
+        {
+            self.open.place.extend(frame.split_inclusive(')').next());
+        }
+    }
+
+    pub fn all(mut self) -> Vec<Exception> {
+        self.close();
+        self.found
+    }
+
+    fn close(&mut self) {
+        let new = std::mem::take(&mut self.open);
+        let class = class_of(&new.cause);
+        let is_expected =
+            EXPECTED.iter().any(|it| class.starts_with(it)) && !class.ends_with("UnknownServerException");
+        if class.is_empty() || is_expected {
+            return;
+        }
+
+        let has_room = self.found.len() < KINDS_MAX;
+        match self.found.iter_mut().find(|it| class_of(&it.cause) == class && it.place == new.place) {
+            Some(known) => known.count += 1,
+            None => self.found.extend(has_room.then_some(new)),
+        }
+    }
+}
+
+fn class_of(text: &str) -> &str {
+    text.split_once(':').map_or(text, |(class, _)| class)
+}
+
+fn is_throwable(class: &str) -> bool {
+    (class.ends_with("Exception") || class.ends_with("Error"))
+        && class.contains('.')
+        && !class.contains([' ', '\t'])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn found(log: &str) -> Vec<String> {
+        let mut exceptions = Exceptions::default();
+        (0..).zip(log.lines()).for_each(|(at, line)| exceptions.read(Time(at), line));
+        exceptions
+            .all()
+            .iter()
+            .map(|it| format!("{} x{} {} {}", it.at.0, it.count, it.cause, it.place))
+            .collect()
+    }
+
+    #[test]
+    fn the_innermost_cause_decides() {
+        let [bug, io] = ["java.lang.IllegalStateException: no", "java.io.IOException: gone"];
+        let entry = |outer, inner| {
+            format!(
+                "WARN A: b\n{outer}\n\tat kafka.O.f(O:1)\nCaused by: {inner}\n\tat java.U.g(U:2)\n\tat kafka.I.h(I:3) ~[k.jar]\n"
+            )
+        };
+
+        assert_eq!(found(&entry(bug, io)), [""; 0]);
+        assert_eq!(
+            found(&(entry(bug, io) + &entry(io, bug).repeat(2))),
+            [format!("6 x2 {bug} kafka.I.h(I:3)")]
+        );
+    }
+
+    #[test]
+    fn an_uncaught_one_counts_and_a_mention_does_not() {
+        assert_eq!(found("Exception in thread \"a b\" scala.MatchError: 1"), ["0 x1 scala.MatchError: 1 "]);
+        assert_eq!(
+            found("INFO A: retrying after java.lang.IllegalStateException\n\tclass = a.Error"),
+            [""; 0]
+        );
+    }
+}
