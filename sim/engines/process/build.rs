@@ -24,7 +24,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         fs::write(out.join("go.so"), [])?;
     }
 
-    let turns = ["channel", "files", "locks", "scheduler", "sockets", "start", "threads", "time"]
+    let turns = ["channel", "files", "folders", "locks", "scheduler", "sockets", "start", "threads", "time"]
         .map(|name| format!("preload/turns/{name}.c"));
     let libraries: [(&str, &[&str]); 5] = [
         ("clock.so", &clock),

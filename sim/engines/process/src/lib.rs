@@ -43,5 +43,5 @@ pub use output::Line;
 pub use ports::PortRoutes;
 pub use process::Process;
 pub use server::{CAN_PRELOAD, DiskEffect, FileChange, FileEvent, HostControls};
-pub use turns::{Patience, Scheduler, TurnError, TurnFolder, Turns};
+pub use turns::{Patience, Scheduler, SharedCore, TurnError, TurnFolder, Turns};
 pub use writes::{WriteAim, WriteKind, WriteWatch};

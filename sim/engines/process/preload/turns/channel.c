@@ -27,6 +27,9 @@ static void raise_here(int signal) {
 }
 
 static void await_turn(void) {
+  /* A sleep in `read` would also be interrupted when Trial takes our report. */
+  KERNEL(SYS_ppoll, &(Poll){channel, READABLE, 0}, 1L, 0L, 0L, 0L);
+
   long length;
   do length = KERNEL(SYS_read, channel, &turn, sizeof turn);
   while (length < 0 && errno == EINTR);

@@ -5,7 +5,7 @@ extern char *strdup(const char *);
 
 #define HOME "/proc/self/cwd"
 
-static File files[1 << 16];
+static File files[FILES_MAX];
 
 File *file_of(int number, unsigned kind) {
   return me && (size_t)number < COUNT(files) && files[number].kind == kind ? &files[number] : 0;

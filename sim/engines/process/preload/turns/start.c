@@ -43,12 +43,19 @@ static void fix_variables(void) {
   environ = variables;
 }
 
+/* A thread that is woken would otherwise push aside the one that woke it, which is just about to sleep. */
+static void forgo_preemption(void) {
+  enum { NORMAL = 0, BATCH = 3 };
+  if (KERNEL(SYS_sched_getscheduler, 0) == NORMAL) KERNEL(SYS_sched_setscheduler, 0, BATCH, &(int){0});
+}
+
 /* Unlike a constructor, this runs after all other libraries have read their variables. */
 EXPORT int __libc_start_main(void *main, int count, char **arguments, void *init, void *fini, void *unload, void *stack) {
   static char path[PATH_BYTES];
   if (KERNEL(SYS_readlinkat, HERE, "/proc/self/exe", path, sizeof path - 1) > 0 && is_wanted(path)) {
     fix_addresses(path, arguments);
     fix_variables();
+    forgo_preemption();
     open_channel();
     adopt_main_thread();
   }

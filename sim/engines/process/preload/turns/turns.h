@@ -99,6 +99,7 @@ int64_t deadline_at(const Timespec *time);
 
 /* files.c */
 
+enum { FILES_MAX = 1 << 16 };
 typedef struct { enum { ORDINARY, RANDOM, SOCKET } kind; uint16_t port, peer_port; } File;
 /* Returns the notes on an open file, if it is of this kind. */
 File *file_of(int number, unsigned kind);

@@ -12,20 +12,24 @@
 //! - It needs Linux and glibc, and covers what HotSpot 17 or newer calls. Any other wait, such as for a blocking socket or a
 //!   read-write lock of libc, stops the whole process. The watchdog then names the thread.
 //! - A thread is not interrupted between two calls, so races within such a stretch never happen.
-//! - Folders are listed in the file system's order, and `java.nio.file` may see real file times.
+//! - `java.nio.file` may see real file times.
 
+mod cores;
 mod folder;
 mod watchdog;
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Read, Write};
+use std::os::unix::fs::FileExt;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use signal_hook::consts::SIGTERM;
 
+pub use cores::SharedCore;
 pub use folder::TurnFolder;
 pub use watchdog::Patience;
 use watchdog::{LOOK_EVERY, Watchdog};
@@ -79,6 +83,9 @@ pub struct Turns {
     patience: Patience,
     seed: u64,
     signal: i32,
+    count: u64,
+    /// The core that its threads are bound to.
+    core: Option<usize>,
 }
 
 impl Scheduler {
@@ -119,6 +126,8 @@ impl Scheduler {
             patience: self.patience,
             seed,
             signal: 0,
+            count: 0,
+            core: None,
         };
         Ok((process, turns))
     }
@@ -140,6 +149,7 @@ impl Scheduler {
 impl Turns {
     /// Lets the process run. Its wall clock reads `now` plus `wall_offset_ns`. [`Turns::finish`] must follow.
     pub fn begin(&mut self, now: Duration, wall_offset_ns: i64) {
+        self.count += 1;
         let signal = std::mem::take(&mut self.signal);
         let words = [now.as_nanos() as i64, wall_offset_ns, self.seed.cast_signed(), signal.into()];
         // This fails only if the process has ended, which the next read shows.
@@ -148,6 +158,13 @@ impl Turns {
 
     /// Waits until all threads wait, or until the process is gone and has closed its sockets.
     pub fn finish(&mut self, process: &mut Process) -> Result<(), TurnError> {
+        // A sleep in `read` would also be interrupted when the process takes our message. The read shows any error.
+        poll(
+            &mut [PollFd::new(&self.channel, PollFlags::IN)],
+            Some(&Timespec { tv_sec: 0, tv_nsec: LOOK_EVERY.subsec_nanos().into() }),
+        )
+        .ok();
+
         let mut watchdog = Watchdog::new(self.patience);
         let mut words = [[0; 8]; 2];
         while let Err(error) = self.channel.read_exact(words.as_flattened_mut()) {
@@ -157,7 +174,7 @@ impl Turns {
                 }
                 thread::sleep(LOOK_EVERY);
             }
-            watchdog.look(&self.holder)?;
+            watchdog.look(self.holder()?)?;
         }
 
         let [wake_at, schedule] = words.map(i64::from_ne_bytes);
@@ -179,6 +196,12 @@ impl Turns {
             self.backlog.add(false, &buffer[..length]);
         }
         Ok(self.backlog.take())
+    }
+
+    fn holder(&self) -> io::Result<i32> {
+        let mut id = [0; 4];
+        self.holder.read_exact_at(&mut id, 0)?;
+        Ok(i32::from_ne_bytes(id))
     }
 
     fn end(&mut self, exit: Exit) -> Result<(), TurnError> {

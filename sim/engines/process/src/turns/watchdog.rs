@@ -2,8 +2,7 @@
 //!
 //! A busy machine must not look like a hang. So it counts CPU time, and looks at a sleeping thread, but never real time.
 
-use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
+use std::fs;
 use std::time::Duration;
 
 use super::TurnError;
@@ -41,10 +40,7 @@ impl Watchdog {
         Watchdog { patience, first_cpu: None, thread: 0, slept: Duration::ZERO }
     }
 
-    pub fn look(&mut self, holder: &File) -> Result<(), TurnError> {
-        let mut id = [0; 4];
-        holder.read_exact_at(&mut id, 0)?;
-        let thread = i32::from_ne_bytes(id);
+    pub fn look(&mut self, thread: i32) -> Result<(), TurnError> {
         if std::mem::replace(&mut self.thread, thread) != thread {
             self.slept = Duration::ZERO;
         }

@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use tempfile::TempDir;
-use trial_process::{Exit, Launch, Patience, Process, Scheduler, TurnError, TurnFolder, Turns};
+use trial_process::{Exit, Launch, Patience, Process, Scheduler, SharedCore, TurnError, TurnFolder, Turns};
 
 use crate::clock::compile;
 use crate::keeper;
@@ -73,6 +73,27 @@ fn only_the_seed_decides_a_race() {
 
     assert_eq!(first, again);
     assert!(first.iter().zip(&other).all(|(ours, theirs)| ours != theirs), "{first:?} {other:?}");
+}
+
+#[test]
+fn folders_are_listed_by_name() {
+    assert_eq!(Program::start("list", 1).run_out(), ["...abcdef", "...abdef"]);
+}
+
+#[test]
+fn the_caller_gets_its_cores_back() {
+    let cores = || rustix::thread::sched_getaffinity(None).unwrap().count();
+    let before = cores();
+    let mut program = Program::start("serve", 1);
+    let mut core = SharedCore::default();
+    for _ in 0..200 {
+        core.admit(&mut program.turns);
+        program.turn().unwrap();
+    }
+
+    assert_eq!(cores(), 1);
+    drop(core);
+    assert_eq!(cores(), before);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <assert.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/futex.h>
@@ -132,6 +133,20 @@ static void crowd(void) {
   sem_wait(&ping);
 }
 
+static void list(void) {
+  assert(!mkdir("folder", 0700) && !chdir("folder"));
+  for (const char *name = "dbfaec"; *name; name++) assert(!close(creat((char[]){*name, 0}, 0600)));
+
+  /* The second listing has the same file number. */
+  for (int round = 0; round < 2; round++) {
+    DIR *folder = opendir(".");
+    for (struct dirent *entry; (entry = readdir(folder));) printf("%s", entry->d_name);
+    puts("");
+    closedir(folder);
+    unlink("c");
+  }
+}
+
 static void *hang(void *name) {
   pthread_setname_np(pthread_self(), name);
   if (!strcmp(name, "sleeper")) pause();
@@ -146,5 +161,6 @@ int main(int count, char **words) {
   else if (!strcmp(words[1], "shut-down")) shut_down();
   else if (!strcmp(words[1], "serve")) serve();
   else if (!strcmp(words[1], "crowd")) crowd();
+  else if (!strcmp(words[1], "list")) list();
   else pthread_join(spawn(hang, words[1]), 0);
 }
