@@ -129,6 +129,11 @@ impl BrokerArgs {
             .collect()
     }
 
+    /// Returns true if runs on these brokers are meant to repeat.
+    pub fn are_seeded(&self) -> bool {
+        self.broker.is_none() && !self.real_clock
+    }
+
     /// Returns true if [`BrokerArgs::words`] decide the version of Kafka.
     pub fn has_version(&self) -> bool {
         self.typed.kafka.is_some() || self.kafka_home.is_some()
@@ -158,6 +163,7 @@ pub fn launcher(software: Software, report: Option<&Path>) -> Result<Launcher> {
         keeper: crate::test::keeper()?,
         report: report.map(OutputFolder::at),
         earlier: report.and_then(Trail::read),
+        build: format!("{} ({})", BUILD.version, BUILD.commit),
     })
 }
 

@@ -1,9 +1,10 @@
 //! `trial run` with one seed: runs it in this process, and writes its report.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::Result;
+use trial_campaign::command::absolute;
 use trial_faults::Fault;
 use trial_real_broker_run::{Fitting, fit, insight};
 use trial_reports::{RunRecord, Verdict};
@@ -52,7 +53,7 @@ pub fn run(
     report::attach(stored.as_ref(), folder)?;
 
     // This may save a copy of a piped input, so it is called only if the command is shown.
-    let repeat = || repeat_command(args, spec, &scenario);
+    let repeat = || repeat_command(args, spec, &scenario, folder);
     finished.record.repeat = folder.is_some().then(repeat);
 
     let can_be_confirmed = stored.is_some()
@@ -107,12 +108,16 @@ pub fn run(
     passed
 }
 
-fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> String {
+fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario, folder: Option<&Path>) -> String {
     let mut spec = spec.clone();
     let mut words = Vec::new();
     if args.real.is_wanted {
         spec.changes.kafka.take_if(|_| args.real.brokers.has_version());
         words = args.real.brokers.words();
+        // The next run compares itself with the trail in this folder.
+        if let Some(folder) = folder.filter(|_| args.real.brokers.are_seeded()) {
+            words.extend(["--report".to_owned(), absolute(folder).display().to_string()]);
+        }
     }
     real::extended(repeat::command(&spec, &scenario.mask(), args.report.as_deref()), &words)
 }

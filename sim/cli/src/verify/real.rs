@@ -35,7 +35,7 @@ pub(super) fn compare(run: &Verified<'_>, args: &RealVerifyArgs) -> Result<bool>
         say!("{} {} equal in two runs on real brokers", run.title(), first.trace_hash);
         return Ok(true);
     };
-    say!("{} DIFFERS: {parting}", run.title());
+    say!("{} DIFFERS: {parting}; {}", run.title(), second.changes_since(&first));
     say!("both reports, with the brokers' logs, are in {}", folder.keep().display());
     Ok(false)
 }

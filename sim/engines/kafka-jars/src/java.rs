@@ -9,7 +9,20 @@ use crate::{Environment, JarsError, numbers};
 /// Kafka 4 needs this version. So does the library that holds a broker's clock, which an older JVM would get around.
 pub const NEEDED: u32 = 17;
 
-pub fn find(environment: Environment) -> Result<PathBuf, JarsError> {
+/// A JDK, as this environment starts it.
+#[derive(Clone, Debug, Default)]
+pub struct Java {
+    /// The program.
+    pub path: PathBuf,
+    /// A version such as `17.0.15`.
+    pub version: String,
+    /// The vendor's name for it, such as `17.0.15+6-LTS`.
+    pub build: String,
+    /// A checksum of the variables that add options. It is too short to give away a password in them.
+    pub options: u16,
+}
+
+pub fn find(environment: Environment) -> Result<Java, JarsError> {
     let java_in = |folder: PathBuf| {
         absolute(folder.join(format!("java{EXE_SUFFIX}"))).ok().filter(|path| path.is_file())
     };
@@ -20,10 +33,11 @@ pub fn find(environment: Environment) -> Result<PathBuf, JarsError> {
             .ok_or(JarsError::NoJava)?,
     };
 
-    match version(&path).map(|version| major(&version)) {
-        Ok(found) if found >= NEEDED => Ok(path),
-        Ok(found) => Err(JarsError::OldJava { path, found }),
-        Err(why) => Err(JarsError::BrokenJava { path, why }),
+    let java =
+        describe(&path, environment).map_err(|why| JarsError::BrokenJava { path: path.clone(), why })?;
+    match major(&java.version) {
+        NEEDED.. => Ok(java),
+        found => Err(JarsError::OldJava { path, found }),
     }
 }
 
@@ -34,8 +48,7 @@ fn major(version: &str) -> u32 {
     }
 }
 
-/// Returns a version such as `17.0.15`.
-pub fn version(java: &Path) -> Result<String, String> {
+fn describe(java: &Path, environment: Environment) -> Result<Java, String> {
     tracing::debug!("running {} -version", java.display());
     let output = Command::new(java).arg("-version").output().map_err(|error| error.to_string())?;
     let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
@@ -43,8 +56,16 @@ pub fn version(java: &Path) -> Result<String, String> {
     let mut lines = text.lines().filter(|line| !line.contains("Picked up "));
 
     let version = lines.clone().find_map(|line| line.split(" version \"").nth(1)?.split('"').next());
-    match version.filter(|version| major(version) > 0) {
-        Some(version) => Ok(version.to_owned()),
-        None => Err(lines.next().unwrap_or("it printed nothing").to_owned()),
-    }
+    let Some(version) = version.filter(|version| major(version) > 0) else {
+        return Err(lines.next().unwrap_or("it printed nothing").to_owned());
+    };
+
+    let build = lines.find_map(|line| line.split("(build ").nth(1)?.split([',', ')']).next());
+    let options = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"].map(|name| environment(name).unwrap_or_default());
+    Ok(Java {
+        path: java.to_owned(),
+        version: version.to_owned(),
+        build: build.unwrap_or(version).to_owned(),
+        options: options.iter().fold(0, |crc, it| crc32c::crc32c_append(crc, it.as_encoded_bytes())) as u16,
+    })
 }

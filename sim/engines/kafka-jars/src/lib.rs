@@ -6,6 +6,7 @@
 //! Architecture invariant: files are only written below the cache folder, and each appears by a rename. Two
 //! processes therefore need no lock.
 
+mod archive;
 mod busy;
 mod error;
 mod installation;
@@ -21,7 +22,9 @@ mod xml;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+pub use archive::CachedArchive;
 pub use error::JarsError;
+pub use java::Java;
 
 /// The jars that `kafka.Kafka` and `kafka.tools.StorageTool` need.
 #[derive(Clone, Debug)]
@@ -45,10 +48,15 @@ impl Jars {
     pub fn of_installation(home: &Path) -> Result<Jars, JarsError> {
         installation::find(home)
     }
+
+    /// Reads all jars, and returns a checksum of their content.
+    pub fn checksum(&self) -> u32 {
+        self.classpath.iter().flat_map(std::fs::read).fold(0, |crc, jar| crc32c::crc32c_append(crc, &jar))
+    }
 }
 
 /// Finds Java in `JAVA_HOME`, or else in `PATH`, and checks its version.
-pub fn java() -> Result<PathBuf, JarsError> {
+pub fn java() -> Result<Java, JarsError> {
     java::find(&variable)
 }
 

@@ -52,7 +52,7 @@ pub fn find(
     Ok(Jars { release: release.to_owned(), classpath: files.iter().map(|file| cache.join(file)).collect() })
 }
 
-fn cache_folder(environment: Environment) -> Option<PathBuf> {
+pub fn cache_folder(environment: Environment) -> Option<PathBuf> {
     let below = |variable, folder| Some(Path::new(&environment(variable)?).join(folder));
     let usual = below("XDG_CACHE_HOME", "trial").or_else(|| below("HOME", ".cache/trial"));
     absolute(below("TRIAL_CACHE", "").or(usual)?).ok()

@@ -257,8 +257,9 @@ fn refuses_a_missing_or_old_java() {
     use std::os::unix::fs::PermissionsExt;
 
     let user = User::new();
-    let find =
-        |variable, folder| crate::java::find(&|name| (name == variable).then(|| user.path(folder).into()));
+    let find = |variable, folder| {
+        crate::java::find(&|name| (name == variable).then(|| user.path(folder).into())).map(|java| java.path)
+    };
     fails(find("PATH", "bin"), "no java in PATH");
     fails(find("JAVA_HOME", ""), "has no bin/java");
 
@@ -391,5 +392,29 @@ impl Mock {
 
     fn take_requests(&self) -> String {
         std::mem::take(&mut self.requests.lock().unwrap())
+    }
+}
+
+#[test]
+fn a_stale_or_damaged_class_archive_counts_as_missing() {
+    let folder = tempfile::tempdir().unwrap();
+    let jar = folder.path().join("kafka.jar");
+    let jars = crate::Jars { release: "4.1.1".to_owned(), classpath: vec![jar.clone()] };
+    let archive = |build: &str| {
+        let java = crate::Java { build: build.to_owned(), ..Default::default() };
+        crate::CachedArchive::find(&java, &jars, "", &|_| Some(folder.path().into()))
+    };
+
+    archive("17").write(b"classes");
+    assert_eq!(archive("17").read().unwrap(), b"classes");
+    assert_eq!(archive("21").read(), None);
+    fs::write(&jar, "patched").unwrap();
+    assert_eq!(archive("17").read(), None);
+
+    archive("17").write(b"classes");
+    let file = folder.path().join("classes").read_dir().unwrap().next().unwrap().unwrap().path();
+    for damaged in [&fs::read(&file).unwrap()[1..], &[]] {
+        fs::write(&file, damaged).unwrap();
+        assert_eq!(archive("17").read(), None);
     }
 }

@@ -164,6 +164,7 @@ impl Cluster {
         Ok(Trail {
             inputs,
             trace_hash,
+            tools: self.tools(),
             segments: segments.collect::<Result<_>>()?,
             marks: self.marks.clone(),
         })
@@ -195,6 +196,9 @@ impl Cluster {
             Software::Other(other) => other.prepare(&sites, &server.site, keeper)?,
             Software::Kafka(first) => {
                 let kafka = upgrade.as_ref().filter(|_| server.has_shut_down).unwrap_or(first);
+                if let Some(clock) = self.clock.seeded() {
+                    kafka.provide_archive(clock, keeper, &server.site)?;
+                }
                 let format = |launch: &Launch| match self.clock.seeded() {
                     Some(clock) => clock.format(keeper, launch, &server.site),
                     None => run_command(keeper, launch, "format", &server.site),

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
-use trial_kafka_jars::Jars;
+use trial_kafka_jars::{Jars, Java};
 use trial_node::{LeaderEpoch, NodeId, Rng};
 use trial_process::Launch;
 use trial_sorted::SortedMap;
@@ -21,8 +21,12 @@ use crate::server::Site;
 const CLUSTER_ID: &str = "TrialRealClusterAAAAAA";
 const META: &str = "meta.properties";
 
+pub(crate) const FORMAT: [&str; 6] =
+    ["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", "format.properties"];
+pub(crate) const BROKER: [&str; 2] = ["kafka.Kafka", "server.properties"];
+
 /// The flags that make a JVM small, and quick to start.
-const JVM_FLAGS: [&str; 10] = [
+pub(crate) const JVM_FLAGS: [&str; 10] = [
     "-Xms64m",
     "-Xmx320m",
     "-XX:+UseSerialGC",
@@ -35,9 +39,20 @@ const JVM_FLAGS: [&str; 10] = [
     "-Dlog4j2.shutdownHookEnabled=false",
 ];
 
-/// The flags that keep the machine out of a seeded run. A compiler in the background would get no turn while a hot loop runs.
-const SEEDED_FLAGS: [&str; 4] =
-    ["-Xbatch", "-XX:-UseContainerSupport", "-XX:ActiveProcessorCount=1", "-Djdk.net.hosts.file=hosts"];
+/// The further flags of a seeded run.
+pub(crate) const SEEDED_FLAGS: [&str; 8] = [
+    // A compiler in the background would get no turn while a hot loop runs.
+    "-Xbatch",
+    // These keep the machine out of the run.
+    "-XX:-UseContainerSupport",
+    "-XX:ActiveProcessorCount=1",
+    "-Djdk.net.hosts.file=hosts",
+    // These only save time, so a JVM need not know them.
+    "-XX:+IgnoreUnrecognizedVMOptions",
+    "-XX:+UnlockDiagnosticVMOptions",
+    "-XX:-BytecodeVerificationRemote",
+    "-XX:+UseTransparentHugePages",
+];
 
 /// The logging of Kafka 3.9. Trial adds the time to each line.
 const OLD_LOGGING: &str = "\
@@ -60,8 +75,8 @@ appender.out.layout.pattern=%p %c{1}: %m%n
 /// A release of Apache Kafka, and the Java that runs it.
 #[derive(Clone, Debug)]
 pub struct Kafka {
-    jars: Jars,
-    java: PathBuf,
+    pub(crate) jars: Jars,
+    pub(crate) java: Java,
 }
 
 /// A server's progress in the metadata quorum. A greater one has newer metadata.
@@ -101,9 +116,7 @@ impl Kafka {
         format: &dyn Fn(&Launch) -> Result<()>,
     ) -> Result<Launch> {
         let mut config = config(plan, sites, site);
-        fs::write(site.home.join("hosts"), "127.0.0.1 localhost\n")?;
-        fs::write(site.home.join("log4j.properties"), OLD_LOGGING)?;
-        fs::write(site.home.join("log4j2.properties"), LOGGING)?;
+        write_jvm_files(site)?;
         fs::write(site.home.join("server.properties"), properties(&config))?;
 
         // Kafka's tool takes seconds, so it formats one folder and all directories get a copy.
@@ -112,10 +125,7 @@ impl Kafka {
             let fresh = site.home.join("formatted");
             config.insert("log.dirs".to_owned(), site.as_seen(&fresh));
             fs::write(site.home.join("format.properties"), properties(&config))?;
-            let mut launch = self.command(
-                site,
-                &["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", "format.properties"],
-            );
+            let mut launch = self.command(site, &FORMAT);
             launch
                 .args
                 .extend(plan.features.iter().map(|(name, level)| format!("--feature={name}={level}").into()));
@@ -127,19 +137,20 @@ impl Kafka {
         {
             copy_format(&formatted, dir, site, rng, index == 0 && site.plan.role.is_voter)?;
         }
-        Ok(self.command(site, &["kafka.Kafka", "server.properties"]))
+        Ok(self.command(site, &BROKER))
     }
 
-    fn command(&self, site: &Site, words: &[&str]) -> Launch {
+    pub(crate) fn command(&self, site: &Site, words: &[&str]) -> Launch {
         let classpath =
             Vec::from_iter(self.jars.classpath.iter().map(|jar| jar.as_os_str())).join(":".as_ref());
         let mut args = Vec::from(JVM_FLAGS.map(OsString::from));
         args.extend(SEEDED_FLAGS.iter().filter(|_| site.is_seeded).map(OsString::from));
+        args.extend(self.archive_flag(site).map(OsString::from));
         // Codecs unpack their native libraries there, and a killed JVM leaves them.
         args.push(format!("-Djava.io.tmpdir={}", site.as_seen(&site.home)).into());
         args.extend(words.iter().map(OsString::from));
         let env = vec![("CLASSPATH".into(), classpath)];
-        Launch { program: self.java.clone().into(), args, env, folder: Some(site.home.clone()) }
+        Launch { program: self.java.path.clone().into(), args, env, folder: Some(site.home.clone()) }
     }
 }
 
@@ -218,6 +229,13 @@ fn log_dirs(plan: &ClusterPlan, site: &Site) -> Vec<PathBuf> {
         site.disk().join(if names.is_empty() { "kafka-logs".to_owned() } else { names.join("/") })
     };
     written.trim().trim_end_matches(',').split(',').map(inside).collect()
+}
+
+/// Writes the files that the JVM's flags name.
+pub(crate) fn write_jvm_files(site: &Site) -> std::io::Result<()> {
+    fs::write(site.home.join("hosts"), "127.0.0.1 localhost\n")?;
+    fs::write(site.home.join("log4j.properties"), OLD_LOGGING)?;
+    fs::write(site.home.join("log4j2.properties"), LOGGING)
 }
 
 /// Writes the lines of a properties file. Escapes keep a value from starting another line.

@@ -17,6 +17,7 @@
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes run in real time")]
 
+mod archive;
 mod clock;
 mod cluster;
 mod disk;

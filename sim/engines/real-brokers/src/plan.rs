@@ -37,6 +37,8 @@ pub struct Launcher {
     pub report: Option<OutputFolder>,
     /// The trail of the run whose report is being replaced.
     pub earlier: Option<Trail>,
+    /// Trial's version and commit, for the trail.
+    pub build: String,
 }
 
 /// The servers of a cluster and their settings.

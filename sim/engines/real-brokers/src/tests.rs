@@ -173,10 +173,31 @@ fn an_internal_topic_gets_the_simulated_replicas_if_its_size_is_the_same() {
 }
 
 #[test]
+fn a_run_that_parts_names_the_tool_that_changed() {
+    let trail = |[inputs, trial, java, trace_hash]: [&str; 4]| Trail {
+        inputs: inputs.to_owned(),
+        trace_hash: trace_hash.to_owned(),
+        tools: SortedMap::from([
+            ("Trial".to_owned(), trial.to_owned()),
+            ("Java".to_owned(), java.to_owned()),
+        ]),
+        ..Trail::default()
+    };
+    let remark = |run| trail(run).remark_on(&trail(["orders", "1.0", "17", "a"]));
+
+    assert_eq!(remark(["orders", "1.0", "21", "a"]), None);
+    assert_eq!(remark(["other", "1.0", "17", "b"]), None);
+    assert!(remark(["orders", "1.0", "17", "b"]).unwrap().ends_with("are the same"));
+    assert!(remark(["orders", "1.0", "21", "b"]).unwrap().ends_with("differed; Java changed from 17 to 21"));
+    assert!(remark(["other", "1.1", "17", "b"]).unwrap().ends_with("Trial changed from 1.0 to 1.1"));
+}
+
+#[test]
 fn trails_tell_where_two_runs_parted() {
     let hashes = |hash| SortedMap::from([("broker-1".to_owned(), 0), ("broker-2".to_owned(), hash)]);
     let trail = |schedules: [u64; 3], segments, trace_hash: &str| Trail {
         inputs: String::new(),
+        tools: SortedMap::new(),
         trace_hash: trace_hash.to_owned(),
         segments: hashes(segments),
         marks: (0..)

@@ -9,8 +9,10 @@ use trial_sorted::SortedMap;
 use trial_user_files::OutputFolder;
 
 use crate::error::Result;
+use crate::{Cluster, Software};
 
 const FILE: &str = "brokers/schedule.json";
+const TRIAL: &str = "Trial";
 
 /// The course of a run on the seeded scheduler.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -19,6 +21,9 @@ pub struct Trail {
     pub inputs: String,
     /// The run's trace hash, which covers all messages.
     pub trace_hash: String,
+    /// The versions and checksums of all else that decides a run, by the names that a message has for them.
+    #[serde(default)]
+    pub(crate) tools: SortedMap<String, String>,
     /// A hash of each host's segment files at the end.
     pub(crate) segments: SortedMap<String, u64>,
     pub(crate) marks: Vec<Mark>,
@@ -52,6 +57,32 @@ impl Trail {
         Ok(())
     }
 
+    /// Says where this run parted from one that it should have repeated, and what has changed since.
+    pub fn remark_on(&self, earlier: &Trail) -> Option<String> {
+        // Another Trial may have another hash for the same inputs.
+        if self.inputs != earlier.inputs && self.tools.get(TRIAL) == earlier.tools.get(TRIAL) {
+            return None;
+        }
+        let parting = earlier.parting(self)?;
+        Some(format!(
+            "this run did not repeat the last one in its folder: {parting}; {}",
+            self.changes_since(earlier)
+        ))
+    }
+
+    /// Names the tools that differ between two runs.
+    pub fn changes_since(&self, earlier: &Trail) -> String {
+        let changes = Vec::from_iter(self.tools.iter().filter_map(|(name, now)| {
+            let before = earlier.tools.get(name).map_or("unknown", String::as_str);
+            (before != now).then(|| format!("{name} changed from {before} to {now}"))
+        }));
+        if changes.is_empty() {
+            "Trial, Java and the jars are the same".to_owned()
+        } else {
+            changes.join("; ")
+        }
+    }
+
     /// Returns `None` if the runs were the same.
     pub fn parting(&self, other: &Trail) -> Option<Parting> {
         let mut after = Time::ZERO;
@@ -68,6 +99,26 @@ impl Trail {
             return Some(Parting::Segments { hosts });
         }
         (self.trace_hash != other.trace_hash).then_some(Parting::Messages)
+    }
+}
+
+impl Cluster {
+    pub(crate) fn tools(&self) -> SortedMap<String, String> {
+        let Software::Kafka(kafka) = &self.launcher.software else { return SortedMap::new() };
+        let jars = kafka
+            .jars
+            .checksum()
+            .wrapping_add(self.launcher.upgrade.as_ref().map_or(0, |it| it.jars.checksum()));
+        let has_archive = self.servers.values().any(|server| kafka.archive_flag(&server.site).is_some());
+
+        let tools = [
+            (TRIAL, self.launcher.build.clone()),
+            ("Java", kafka.java.build.clone()),
+            ("the checksum of JAVA_TOOL_OPTIONS and JDK_JAVA_OPTIONS", format!("{:04x}", kafka.java.options)),
+            ("the jars' checksum", format!("{jars:08x}")),
+            ("the class archive", if has_archive { "present" } else { "missing" }.to_owned()),
+        ];
+        tools.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
 }
 

@@ -149,12 +149,7 @@ impl Experiment {
         let inputs = format!("{} {} {upgrade}", self.rehearsal.record.trace_hash, launcher.software.name());
         let trail = started.trail(inputs, record.trace_hash.clone())?;
 
-        let earlier = launcher.earlier.as_ref().filter(|earlier| earlier.inputs == trail.inputs);
-        if let Some(parting) = earlier.and_then(|earlier| earlier.parting(&trail)) {
-            record.remarks.push(format!(
-                "this run did not repeat the last one in its folder: {parting}; has Java, a jar or Trial changed?"
-            ));
-        }
+        record.remarks.extend(launcher.earlier.as_ref().and_then(|earlier| trail.remark_on(earlier)));
         Ok(trail.write(report)?)
     }
 

@@ -56,7 +56,7 @@ impl<'a> Options<'a> {
         self.defined.get(name).cloned().or_else(|| match (name, OS, ARCH) {
             ("user.home", ..) => self.variable("HOME"),
             ("user.name", ..) => self.variable("USER"),
-            ("java.version", ..) => java::version(&java::find(self.environment).ok()?).ok(),
+            ("java.version", ..) => Some(java::find(self.environment).ok()?.version),
             ("os.name", "macos", _) => Some("Mac OS X".to_owned()),
             ("os.name", "linux", _) => Some("Linux".to_owned()),
             ("os.arch", "linux", "x86_64") => Some("amd64".to_owned()),

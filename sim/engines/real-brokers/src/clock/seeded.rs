@@ -9,7 +9,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use trial_node::{NodeId, Time};
-use trial_process::{Exit, Keeper, Launch, Patience, Process, Scheduler, TurnError, TurnFolder, Turns};
+use trial_process::{
+    Exit, Keeper, Launch, Line, Patience, Process, Scheduler, SharedCore, TurnError, TurnFolder, Turns,
+};
 use trial_sorted::SortedMap;
 use trial_world::WorldConfig;
 
@@ -24,6 +26,7 @@ const BOOT: u64 = 100_000_000 * MILLISECOND;
 /// Its fields are in nanoseconds of the servers' monotonic clock.
 pub(crate) struct SeededClock {
     scheduler: Scheduler,
+    core: SharedCore,
     now: u64,
     /// The reading at time zero.
     origin: u64,
@@ -36,6 +39,7 @@ impl SeededClock {
     pub fn new(folder: &Path) -> io::Result<SeededClock> {
         Ok(SeededClock {
             scheduler: Scheduler::create(folder, Patience::default())?,
+            core: SharedCore::default(),
             now: BOOT,
             origin: BOOT,
             wall_offset: WorldConfig::new(0).wall_start_ms * MILLISECOND as i64 - BOOT as i64,
@@ -65,24 +69,39 @@ impl SeededClock {
         seed: u64,
     ) -> Result<(Process, Turns)> {
         let folder = TurnFolder::open(&site.home)?;
+        self.core.release();
         self.scheduler.start(keeper, launch, &folder, seed).map_err(|cause| failure(site, cause))
     }
 
-    /// Runs Kafka's format tool, which writes the time into its records. It takes none of the cluster's time.
+    /// Runs Kafka's format tool, which writes the time into its records.
     pub fn format(&self, keeper: &Keeper, launch: &Launch, site: &Site) -> Result<()> {
+        let (exit, lines) = self.run_alone(keeper, launch, site, COMMAND_PATIENCE)?;
+        let Some(exit) = exit.filter(|exit| *exit != Exit::Code(0)) else { return Ok(()) };
+        let last_lines = last_lines(lines.iter().map(|line| line.text.as_str()));
+        Err(BrokersError::CommandFailed { task: "format", host: site.plan.host.clone(), exit, last_lines })
+    }
+
+    /// Runs a command that gets SIGTERM after `life`. It takes none of the cluster's time, and has the same seed in all runs.
+    pub fn run_alone(
+        &self,
+        keeper: &Keeper,
+        launch: &Launch,
+        site: &Site,
+        life: Duration,
+    ) -> Result<(Option<Exit>, Vec<Line>)> {
         let (mut process, mut turns) = self.start(keeper, launch, site, 0)?;
-        let mut now = Duration::from_nanos(self.now);
-        let limit = now + COMMAND_PATIENCE;
-        while now < limit {
-            turns.begin(now, self.wall_offset);
-            turns.finish(&mut process).map_err(|cause| failure(site, cause))?;
-            now = turns.wake_at.max(now + Scheduler::TICK);
+        let mut now = Duration::from_nanos(BOOT);
+        for limit in [now + life, now + life + COMMAND_PATIENCE] {
+            while now < limit {
+                turns.begin(now, self.wall_offset);
+                turns.finish(&mut process).map_err(|cause| failure(site, cause))?;
+                now = turns.wake_at.max(now + Scheduler::TICK);
+            }
+            turns.terminate();
         }
 
         process.kill();
-        let Some(exit) = process.exit().filter(|exit| *exit != Exit::Code(0)) else { return Ok(()) };
-        let last_lines = last_lines(turns.take_lines()?.iter().map(|line| line.text.as_str()));
-        Err(BrokersError::CommandFailed { task: "format", host: site.plan.host.clone(), exit, last_lines })
+        Ok((process.exit(), turns.take_lines()?))
     }
 
     /// Jumps to the next turn, but not beyond `until`.
@@ -121,6 +140,7 @@ impl SeededClock {
         self.due.retain(|node| servers[node].is_awake());
         for node in &self.due {
             if let Some(Server { turns: Some(turns), skew_ns, .. }) = servers.get_mut(node) {
+                self.core.admit(turns);
                 turns.begin(Duration::from_nanos(self.now), self.wall_offset.saturating_add(*skew_ns));
             }
         }
