@@ -40,7 +40,7 @@ pub(crate) const JVM_FLAGS: [&str; 10] = [
 ];
 
 /// The further flags of a seeded run.
-pub(crate) const SEEDED_FLAGS: [&str; 8] = [
+pub(crate) const SEEDED_FLAGS: [&str; 9] = [
     // A compiler in the background would get no turn while a hot loop runs.
     "-Xbatch",
     // These keep the machine out of the run.
@@ -51,6 +51,7 @@ pub(crate) const SEEDED_FLAGS: [&str; 8] = [
     "-XX:+IgnoreUnrecognizedVMOptions",
     "-XX:+UnlockDiagnosticVMOptions",
     "-XX:-BytecodeVerificationRemote",
+    "-XX:ArchiveRelocationMode=0",
     "-XX:+UseTransparentHugePages",
 ];
 

@@ -5,8 +5,9 @@ enum { REALTIME = 0, REALTIME_COARSE = 5 };
 /* A thread that needs more than the first allowance gets only the second, until that is enough for it. */
 enum { CLOCK_EFFORT = 1, POLL_EFFORT = 200, ALLOWANCE = 20000, SPINNER_ALLOWANCE = 400 };
 
-/* A wait does not say which clock it is on, but the monotonic one never gets this far. */
-#define WALL_MIN (100000000 * SECOND)
+/* A wait does not say which clock it is on, but the monotonic one never gets this far. That includes HotSpot's longest
+ * wait, of 100,000,000 s. */
+#define WALL_MIN (200000000 * SECOND)
 
 static __thread struct { int64_t at, rested_until; uint64_t ticket; int left; } budget __attribute__((tls_model("initial-exec")));
 

@@ -102,6 +102,13 @@ fn six_kinds_of_wait_skip_an_hour_each() {
 }
 
 #[test]
+fn the_longest_wait_of_a_jvm_is_not_taken_for_a_date_in_the_past() {
+    let mut program = Program::start("longest", 1);
+    program.turn().unwrap();
+    assert_eq!(program.turns.wake_at.as_secs(), 100_000_001);
+}
+
+#[test]
 fn threads_that_spin_until_time_passes_let_it_pass() {
     let mut program = Program::start("impatient", 1);
     program.run_out();

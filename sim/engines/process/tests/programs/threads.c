@@ -133,6 +133,8 @@ static void crowd(void) {
   sem_wait(&ping);
 }
 
+static void wait_longest(void) { sem_timedwait(&ping, &(struct timespec){seconds(CLOCK_MONOTONIC) + 100000000, 0}); }
+
 static void list(void) {
   assert(!mkdir("folder", 0700) && !chdir("folder"));
   for (const char *name = "dbfaec"; *name; name++) assert(!close(creat((char[]){*name, 0}, 0600)));
@@ -162,5 +164,6 @@ int main(int count, char **words) {
   else if (!strcmp(words[1], "serve")) serve();
   else if (!strcmp(words[1], "crowd")) crowd();
   else if (!strcmp(words[1], "list")) list();
+  else if (!strcmp(words[1], "longest")) wait_longest();
   else pthread_join(spawn(hang, words[1]), 0);
 }
