@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use trial_kafka_jars::CachedArchive;
-use trial_process::{Exit, Keeper};
+use trial_process::{Exit, Keeper, Scheduler};
 
 use crate::clock::SeededClock;
 use crate::error::Result;
@@ -40,8 +40,8 @@ impl Kafka {
             return Ok(());
         }
 
-        let recipe = format!("{} {JVM_FLAGS:?} {SEEDED_FLAGS:?} {CONFIG}", env!("CARGO_PKG_VERSION"));
-        let cached = CachedArchive::new(&self.java, &self.jars, &recipe);
+        let recipe = (env!("CARGO_PKG_VERSION"), Scheduler::fingerprint(), JVM_FLAGS, SEEDED_FLAGS, CONFIG);
+        let cached = CachedArchive::new(&self.java, &self.jars, &format!("{recipe:?}"));
         let bytes = match cached.read() {
             Some(bytes) => Some(bytes),
             None => self.make_archive(clock, keeper, site)?.inspect(|bytes| cached.write(bytes)),

@@ -19,6 +19,7 @@ mod folder;
 mod watchdog;
 
 use std::fs::File;
+use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::fs::FileExt;
 use std::os::unix::net::{UnixListener, UnixStream};
@@ -97,6 +98,13 @@ impl Scheduler {
     /// Writes the library into `folder`.
     pub fn create(folder: &Path, patience: Patience) -> io::Result<Scheduler> {
         Ok(Scheduler { library: SharedFile::create(folder, "so", LIBRARY)?, patience })
+    }
+
+    /// Returns a hash of the library, for caches of what was made under it.
+    pub fn fingerprint() -> u64 {
+        let mut hasher = DefaultHasher::new();
+        hasher.write(LIBRARY);
+        hasher.finish()
     }
 
     /// Starts a command in the parent of `folder`, and returns when it waits for its first turn. It may be a script
