@@ -111,6 +111,7 @@ fn a_follower_acknowledges_a_write() {
 fn a_fenced_broker_stays_in_the_isr() {
     fires(Property::FencedReplica, |stage, is_wrong| {
         stage.set_isr(&[1, if is_wrong { 3 } else { 2 }]);
+        stage.decide(&MetadataRecord::RemoveTopic { topic_id: STATE.topic_id });
         stage.decide(&MetadataRecord::RegisterBroker(BrokerRegistration {
             broker_id: NodeId(3),
             fenced: true,
