@@ -138,7 +138,9 @@ impl Command {
             Command::Manual(args) => manual::manual(&args),
             Command::Log(log::LogCommand::Dump(args)) => log::dump(&args),
             Command::Pod(args) => pod::pod(&args),
-            Command::Worker => Ok(trial_campaign::work(&crate::version::BUILD).map(|()| true)?),
+            Command::Worker => {
+                Ok(trial_campaign::work(&crate::version::BUILD, crate::test::keeper()?).map(|()| true)?)
+            }
         }
     }
 

@@ -6,7 +6,7 @@ use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
 use serde_json::json;
 use trial_node::Span;
-use trial_real_broker_run::{Experiment, Failure, Fitting, RealError};
+use trial_real_broker_run::{Chain, Experiment, Failure, Fitting, RealError};
 use trial_reports::layout::Summary;
 use trial_reports::printed::{Confirmation, TriedFix};
 use trial_reports::{CauseRecord, Cure, RunRecord, Verdict};
@@ -210,7 +210,7 @@ fn attempt(
     report::check_run(folder, &experiment.scenario, false)?;
     report::begin(folder)?;
     complain!("note: starting {}", folder.file_name().unwrap_or_default().display());
-    let mut record = real::run(experiment, &launcher)?.record;
+    let mut record = real::run(experiment, &launcher, &mut Chain::default())?.record;
     record.repeat = Some(real::this_command());
 
     let shared =

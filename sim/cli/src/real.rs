@@ -6,9 +6,10 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use trial_campaign::command::absolute;
-use trial_node::{KafkaVersion, Span};
+use trial_node::KafkaVersion;
 use trial_real_broker_run::{
-    Experiment, Fitting, Kafka, Launcher, OtherBroker, Progress, RealError, Software, Trail, insight,
+    Chain, Experiment, Fitting, Kafka, KafkaChoice, Launcher, OtherBroker, Progress, RealError, Software,
+    Trail, insight, simulated_version,
 };
 use trial_reports::words::shell_word;
 use trial_runner::{Finished, RunOptions};
@@ -20,14 +21,17 @@ use crate::out::complain;
 use crate::out::status::Status;
 use crate::version::BUILD;
 
-const HEADING: &str = "Real brokers";
+pub const HEADING: &str = "Real brokers";
 
 /// The choice of real brokers.
 #[derive(Clone, Debug, Default, Args)]
 pub struct BrokerArgs {
-    /// Run the Kafka that is installed in this folder, and download nothing.
+    /// Run the Kafka that is installed or built in this folder, and download nothing.
     #[arg(long, value_name = "DIR", help_heading = HEADING)]
     kafka_home: Option<PathBuf>,
+    /// Put this jar, or those in this folder, first on Kafka's class path. Can be repeated.
+    #[arg(long, value_name = "JAR", help_heading = HEADING, conflicts_with = "broker")]
+    patch: Vec<PathBuf>,
     /// Run another broker that speaks Kafka's protocol. This TOML file has the commands that start a node.
     #[arg(long, value_name = "FILE", help_heading = HEADING, conflicts_with = "kafka_home")]
     broker: Option<PathBuf>,
@@ -41,12 +45,12 @@ pub struct BrokerArgs {
 /// `--real`, with the choice of brokers.
 #[derive(Clone, Debug, Default, Args)]
 #[command(mut_args = |flag| match flag.get_id().as_str() {
-    "kafka_home" | "broker" | "real_clock" => flag.requires("real"),
+    "kafka_home" | "patch" | "broker" | "real_clock" => flag.requires("real"),
     _ => flag,
 })]
 pub struct RealArgs {
     /// Start real brokers of Apache Kafka on this machine, and inject the same faults there. Needs Java 17 or later, and downloads
-    /// Kafka once. With this flag, --kafka also takes an exact release, such as 4.1.2.
+    /// Kafka once. With this flag, --kafka also takes an exact release from 3.6 on, such as 4.1.2.
     #[arg(id = "real", long = "real", help_heading = HEADING)]
     pub is_wanted: bool,
     #[command(flatten)]
@@ -82,6 +86,13 @@ impl FromArgMatches for TypedVersions {
     }
 }
 
+impl RealArgs {
+    /// The part of a default folder's name that keeps real results apart from simulated ones.
+    pub fn suffix(&self) -> &str {
+        if self.is_wanted { "-real" } else { "" }
+    }
+}
+
 impl BrokerArgs {
     pub fn fitting(&self) -> Fitting {
         Fitting { insight: insight(self.broker.is_none(), self.real_clock), may_trim: false }
@@ -91,7 +102,9 @@ impl BrokerArgs {
     pub fn adopt_version(&self, version: &mut Option<KafkaVersion>) -> Result<()> {
         let Some(home) = &self.kafka_home else { return Ok(()) };
         let kafka = Kafka::of_installation(home)?;
-        let installed = kafka.release().parse().context("--kafka-home")?;
+        let installed = simulated_version(kafka.release()).with_context(|| {
+            format!("--kafka-home has Kafka {}, and Trial needs 3.6 or later", kafka.release())
+        })?;
         ensure!(
             *version.get_or_insert(installed) == installed,
             "--kafka-home has Kafka {}; remove --kafka",
@@ -102,26 +115,29 @@ impl BrokerArgs {
 
     /// Finds or downloads the brokers for a scenario. Their logs go into the `report` folder.
     pub fn launcher(&self, scenario: Option<&Scenario>, report: Option<&Path>) -> Result<Launcher> {
-        let software = match (&self.broker, &self.kafka_home) {
-            (Some(file), _) => Software::Other(OtherBroker::parse(
+        let software = match &self.broker {
+            Some(file) => Software::Other(OtherBroker::parse(
                 file,
                 &input::any_text(file).with_context(|| format!("--broker {}", file.display()))?,
             )?),
-            (None, Some(home)) => Software::Kafka(Kafka::of_installation(home)?),
-            (None, None) => Software::Kafka(of_scenario(scenario, self.typed.kafka.clone())?),
+            None => Software::Kafka(find(&self.kafka(), scenario)?),
         };
         Ok(Launcher { has_real_clock: self.real_clock, ..launcher(software, report)? })
     }
 
+    pub fn kafka(&self) -> KafkaChoice {
+        KafkaChoice {
+            release: self.typed.kafka.clone(),
+            home: self.kafka_home.as_deref().map(absolute),
+            patches: self.patch.iter().map(|it| absolute(it)).collect(),
+        }
+    }
+
     /// Returns the flags as a command has them. They include `--kafka`.
     pub fn words(&self) -> Vec<String> {
-        let path = |path: &Option<PathBuf>| path.as_deref().map(|it| absolute(it).display().to_string());
-        let pairs = [
-            ("--kafka", self.typed.kafka.clone()),
-            ("--kafka-home", path(&self.kafka_home)),
-            ("--broker", path(&self.broker)),
-        ];
-        let words = pairs.into_iter().filter_map(|(flag, value)| Some([flag.to_owned(), value?])).flatten();
+        let broker =
+            self.broker.iter().flat_map(|it| ["--broker".to_owned(), absolute(it).display().to_string()]);
+        let words = self.kafka().words().into_iter().chain(broker);
         ["--real".to_owned()]
             .into_iter()
             .chain(words)
@@ -140,30 +156,16 @@ impl BrokerArgs {
     }
 }
 
-/// Returns the release that a flag names, or else the scenario.
-pub fn of_scenario(scenario: Option<&Scenario>, typed: Option<String>) -> Result<Kafka> {
-    let written = || scenario?.values_in(&["cluster"]).remove("cluster.kafka");
-    release(scenario.map(|it| it.behavior().kafka()).unwrap_or_default(), typed.or_else(written).as_deref())
-}
-
-/// Returns the exact release that was `typed` for a version, or else the one that the simulator follows.
-pub fn release(version: KafkaVersion, typed: Option<&str>) -> Result<Kafka> {
-    let typed = typed.map(|it| it.trim().trim_start_matches(['v', 'V']));
-    let exact = typed
-        .filter(|it| it.parse() == Ok(version) && it.split('.').nth(2).is_some_and(|patch| patch != "x"));
-    Ok(Kafka::of_release(exact.unwrap_or(version.release()), &mut |line| complain!("{line}"))?)
+/// Finds a build, and tells of any download.
+pub fn find(choice: &KafkaChoice, scenario: Option<&Scenario>) -> Result<Kafka> {
+    Ok(choice.find(scenario, &mut |line| complain!("{line}"))?)
 }
 
 pub fn launcher(software: Software, report: Option<&Path>) -> Result<Launcher> {
     Ok(Launcher {
-        software,
-        upgrade: None,
-        has_real_clock: false,
-        lead: Span::ZERO,
-        keeper: crate::test::keeper()?,
         report: report.map(OutputFolder::at),
         earlier: report.and_then(Trail::read),
-        build: format!("{} ({})", BUILD.version, BUILD.commit),
+        ..Launcher::new(software, crate::test::keeper()?, BUILD.to_string())
     })
 }
 
@@ -181,11 +183,11 @@ pub fn experiment(
 }
 
 /// Runs an experiment on real brokers, and shows its progress.
-pub fn run(experiment: &Experiment, launcher: &Launcher) -> Result<Finished> {
+pub fn run(experiment: &Experiment, launcher: &Launcher, chain: &mut Chain) -> Result<Finished> {
     let began = Instant::now();
     let name = format!("{} on {}", experiment.scenario.name, launcher.software.name());
     let mut status = Status::new();
-    let finished = experiment.run(launcher, &mut |progress| {
+    let finished = experiment.run(launcher, chain, &mut |progress| {
         status.show(match progress {
             Progress::Starting => format!("{name}: starting the brokers"),
             Progress::Running(now, planned) if now <= planned => {

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use clap::Args;
+use trial_campaign::RealJob;
 use trial_campaign::shrink::{Case, Shrinker, case_files};
 use trial_runner::RunSpec;
 use trial_scenarios::Variant;
@@ -53,16 +54,24 @@ pub fn shrink(args: &ShrinkArgs) -> Result<bool> {
     // A session of the first release may still have secrets.
     let scenario = spec.scenario()?.without_secrets()?;
     let name = input::report_name(&args.scenario, &scenario.name);
-    let folder =
-        args.report.clone().unwrap_or_else(|| format!("trial-report/{name}-shrunk-{}", spec.seed).into());
+    let folder = args.report.clone().unwrap_or_else(|| {
+        format!("trial-report/{name}{}-shrunk-{}", args.choices.real.suffix(), spec.seed).into()
+    });
     out::report::check(&folder, &case_files(spec.session.is_some()))?;
+
+    let real =
+        args.choices.real_setup(&scenario)?.map(|it| RealJob { kafka: it.kafka, ..RealJob::default() });
 
     let mut pool = args.effort.pool()?;
     let mut status = Status::new();
     let progress = &mut |size| status.show(format!("shrinking: {size}"));
-    let mut shrinker = Shrinker { pool: &mut pool, runs_max: args.effort.shrink_runs, progress };
-    let shrunk =
-        shrinker.shrink(Case::of_spec(&spec, &scenario, inputs), args.violation.as_deref(), Some(&folder))?;
+    let mut shrinker =
+        Shrinker { pool: &mut pool, runs_max: args.effort.shrink_runs(real.is_some()), progress };
+    let shrunk = shrinker.shrink(
+        Case::of_spec(&spec, &scenario, inputs).on(real),
+        args.violation.as_deref(),
+        Some(&folder),
+    )?;
     let saved = shrunk.save(&mut pool, &folder)?;
     drop(status);
 
@@ -92,6 +101,10 @@ fn load(args: &ShrinkArgs) -> Result<(RunSpec, Vec<InputRef>)> {
             && args.choices.alerts.files.is_empty()
             && args.choices.options.variant == Variant::default(),
         "a session has its own seed, faults, version and variant, and no alerts; remove those flags"
+    );
+    ensure!(
+        !args.choices.real.is_wanted,
+        "a session cannot run on real brokers, because its clients are gone; remove --real"
     );
     let session = SessionFile::open(file)?;
     let spec = RunSpec { changes: args.choices.options.changes.clone(), ..session.spec()? };

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use clap::Args;
 use trial_campaign::Pool;
 use trial_node::KafkaVersion;
-use trial_real_broker_run::{Fitting, Launcher, Software, insight, rolling};
+use trial_real_broker_run::{Chain, Fitting, KafkaChoice, Launcher, Software, insight, rolling};
 use trial_reports::layout::Length;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
@@ -107,12 +107,14 @@ fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
         options,
         Fitting { insight: insight(true, false), may_trim: false },
     )?;
-    let first = real::of_scenario(Some(&experiment.scenario), args.typed.from.clone())?;
-    let upgrade = Some(real::release(args.to, args.typed.to.as_deref())?);
+    let choice = |release| KafkaChoice { release, ..KafkaChoice::default() };
+    let first = real::find(&choice(args.typed.from.clone()), Some(&experiment.scenario))?;
+    let upgrade =
+        Some(real::find(&choice(args.typed.to.clone().or_else(|| Some(args.to.to_string()))), None)?);
     let launcher = Launcher { upgrade, ..real::launcher(Software::Kafka(first), Some(&folder))? };
     report::check_run(&folder, &experiment.scenario, false)?;
     report::begin(&folder)?;
-    let mut record = real::run(&experiment, &launcher)?.record;
+    let mut record = real::run(&experiment, &launcher, &mut Chain::default())?.record;
 
     record.repeat = Some(real::this_command());
     let page = report::write(&record, &folder)?;

@@ -24,6 +24,7 @@ Examples:
   trial campaign mine.toml                       100 seeds; results in trial-report/mine-campaign
   trial campaign mine.toml --promise exactly-once --survive broker --strict --time-limit 10m
   trial campaign mine.toml --for 1h              continue it for an hour
+  trial campaign mine.toml --real --for 20m      search Apache Kafka itself
   trial campaign mine.toml --for 8h --on kubernetes --parts 50
   trial campaign mine.toml --seeds 5000 --shard 3/10 --report shard-3
   trial campaign merge shard-*                   join the shards' results
@@ -58,6 +59,9 @@ pub struct CampaignArgs {
     pub allow_apps: bool,
     #[command(flatten)]
     pub choices: SearchArgs,
+    /// Run the same plans on an earlier build too, and compare: a release, or the folder of an installation or a checkout.
+    #[arg(long, value_name = "KAFKA", requires = "real", conflicts_with_all = ["shard", "time_limit"], help_heading = crate::real::HEADING)]
+    pub before: Option<String>,
     #[command(flatten)]
     pub results: ResultArgs,
     /// Run only the Kth of every N seeds, for K from 1 to N. `auto` takes both from GitLab, Buildkite or Slurm, and
@@ -173,7 +177,8 @@ impl CampaignArgs {
             ("--shard", self.shard.is_some()),
             ("--alerts and its options", self.choices.alerts.is_given()),
             ("--hang-after", self.results.effort.hang_after != EffortArgs::HANG_AFTER),
-            ("--shrink-runs", self.results.effort.shrink_runs != EffortArgs::SHRINK_RUNS),
+            ("--shrink-runs", self.results.effort.shrink_runs.is_some()),
+            ("--before", self.before.is_some()),
         ])?;
 
         Ok(TestArgs {
@@ -183,6 +188,7 @@ impl CampaignArgs {
             report: self.results.report.clone(),
             junit: self.results.junit.clone(),
             json: self.results.json,
+            real: self.choices.real.clone(),
             ..TestArgs::of_scenario(named, Caller::Campaign)
         })
     }

@@ -1,6 +1,7 @@
 //! `trial campaign`: runs, continues or merges a campaign and prints its results.
 
 mod args;
+mod change;
 mod pods;
 mod summary;
 
@@ -39,6 +40,12 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
         return crate::test::test_for(args.as_test(named), args.results.junit.as_deref());
     }
 
+    for (flag, is_given) in [("--on", args.kubernetes.on.is_some()), ("--beyond", args.results.beyond)] {
+        ensure!(
+            !(is_given && args.choices.real.is_wanted),
+            "{flag} cannot be used with --real; leave one of them out"
+        );
+    }
     if args.kubernetes.manifests {
         return pods::print(args);
     }
@@ -59,9 +66,13 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     let mut status = Status::new();
 
     if is_local {
-        search(args, &mut campaign, &mut pool, &mut status)?;
+        let time = args.time.unwrap_or(Duration::MAX);
+        match &args.before {
+            Some(named) => compare(args, named, &mut campaign, &mut pool, &mut status)?,
+            None => search((args.seed_range().last, time), &mut campaign, &mut pool, &mut status)?,
+        }
     }
-    // Outside a merge, only the memory budget or the time limit leaves a gap.
+    // Outside a merge, only the memory budget, the time limit or an undecided real run leaves a gap.
     let is_stopped = is_local && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
 
     match follow_up(&mut campaign, results, &mut pool, &mut status) {
@@ -87,8 +98,9 @@ fn follow_up(
     pool: &mut Pool,
     status: &mut Status,
 ) -> Result<(), CampaignError> {
+    let is_real = campaign.setup().real.is_some();
     campaign.compare_results(pool)?;
-    if campaign.summary().passed() {
+    if campaign.summary().passed() && !is_real {
         status.show("trying weaker designs".to_owned());
         campaign.try_weaker_designs(pool)?;
         if results.beyond {
@@ -99,9 +111,10 @@ fn follow_up(
 
     if !results.no_shrink {
         let progress = &mut |size| status.show(format!("shrinking: {size}"));
-        campaign.shrink(&mut Shrinker { pool, runs_max: results.effort.shrink_runs, progress })?;
+        campaign.shrink(&mut Shrinker { pool, runs_max: results.effort.shrink_runs(is_real), progress })?;
     }
-    if !results.no_reruns && campaign.summary().groups.iter().any(|group| group.shrunk.is_none()) {
+    if !results.no_reruns && !is_real && campaign.summary().groups.iter().any(|group| group.shrunk.is_none())
+    {
         status.show("proving causes".to_owned());
         campaign.prove(pool)?;
     }
@@ -141,7 +154,7 @@ fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
     let named = args.scenario.as_deref().unwrap_or_default();
     let seeds = args.seed_range();
     let spec = args.choices.spec(named, seeds.first)?;
-    let scenario = spec.scenario()?.without_secrets()?;
+    let scenario = change::count_known_bugs(args, spec.scenario()?.without_secrets()?)?;
     ensure!(
         scenario.has_promise || !args.results.beyond,
         "--beyond needs a promise; add one, as in --promise at-least-once"
@@ -159,7 +172,12 @@ fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
     let folder = args.results.report.clone().unwrap_or_else(|| {
         let shard = args.shard.map_or(String::new(), |shard| format!("-{shard}"));
         let kafka = spec.changes.kafka.map_or(String::new(), |kafka| format!("-kafka{kafka}"));
-        format!("trial-report/{}{kafka}-campaign{shard}", input::report_name(named, &scenario.name)).into()
+        format!(
+            "trial-report/{}{kafka}{}-campaign{shard}",
+            input::report_name(named, &scenario.name),
+            args.choices.real.suffix()
+        )
+        .into()
     });
 
     let (scenario, dropped) = match Rehearsal::of(&scenario).filter(|_| !args.nemesis) {
@@ -192,10 +210,12 @@ fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
         first_seed: seeds.first,
         shard: Some(args.shard.unwrap_or(Shard::WHOLE)),
         guided: !args.unguided,
+        real: args.choices.real_setup(&prepared.scenario)?,
         alerts: spec.alerts.located(&absolute),
         alerts_digest: alerts_digest(prepared.options.monitoring.as_ref()),
     };
     ensure!(setup.runs_up_to(seeds.last) > 0, "there are more shards than seeds; raise --seeds");
+    args.before.iter().try_for_each(|named| change::before(named, &setup).map(drop))?;
     Ok((folder, setup))
 }
 
@@ -207,13 +227,38 @@ fn checked<T>(results: &ResultArgs, step: Result<T>) -> Result<T> {
     step
 }
 
-fn search(args: &CampaignArgs, campaign: &mut Campaign, pool: &mut Pool, status: &mut Status) -> Result<()> {
+/// Gives the build on trial half of the time, and the earlier build as many plans.
+fn compare(
+    args: &CampaignArgs,
+    named: &str,
+    campaign: &mut Campaign,
+    pool: &mut Pool,
+    status: &mut Status,
+) -> Result<()> {
+    let setup = change::before(named, campaign.setup())?;
+    let seeds = args.seed_range();
+    let mut before = Campaign::open(&campaign.folder().join("before"), setup, seeds.last, None, args.fresh)?;
+    search((seeds.last, args.time.map_or(Duration::MAX, |time| time / 2)), campaign, pool, status)?;
+
+    status.announce(&format!("now the same plans on {named}"));
+    let last = seeds.first + campaign.summary().runs.saturating_sub(1);
+    search((last, Duration::MAX), &mut before, pool, status)?;
+    before.conclude(false)?;
+    campaign.compare_with(before.summary());
+    Ok(())
+}
+
+fn search(
+    (last, time): (u64, Duration),
+    campaign: &mut Campaign,
+    pool: &mut Pool,
+    status: &mut Status,
+) -> Result<()> {
     if campaign.summary().runs > 0 {
         let runs = counted(campaign.summary().runs, "run");
         complain!("continuing after {runs} in {}; --fresh starts over", campaign.folder().display());
     }
 
-    let last = args.seed_range().last;
     let total =
         if last == u64::MAX { String::new() } else { format!(" of {}", campaign.setup().runs_up_to(last)) };
     let mut announced = 0;
@@ -224,5 +269,11 @@ fn search(args: &CampaignArgs, campaign: &mut Campaign, pool: &mut Pool, status:
         announced = summary.groups.len();
         status.show(format!("{}{total} runs, {} failed", summary.runs, summary.failed));
     };
-    Ok(campaign.run(pool, last, args.time.unwrap_or(Duration::MAX), progress)?)
+    campaign.run(pool, last, time, progress)?;
+
+    // Idle workers still have their brokers.
+    if campaign.setup().real.is_some() {
+        pool.suspend();
+    }
+    Ok(())
 }

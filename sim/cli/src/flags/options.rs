@@ -5,6 +5,7 @@ use std::ops::Deref;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
+use trial_real_broker_run::simulated_version;
 use trial_runner::RunSpec;
 use trial_runner::spec::options::*;
 
@@ -86,7 +87,9 @@ fn flag(option: &RunOption) -> Arg {
     // Its name up to release 0.4.0.
     let flag = if option.flag == MEND.flag { flag.visible_alias("mend") } else { flag };
     let set = option.set;
-    let checked = move |text: &str| set(&mut RunSpec::default(), text).map(|()| text.to_owned());
+    let name = option.flag;
+    let checked =
+        move |text: &str| set(&mut RunSpec::default(), beside_real(name, text)).map(|()| text.to_owned());
 
     match option.takes {
         Takes::Nothing => flag.action(ArgAction::SetTrue),
@@ -102,6 +105,11 @@ fn flag(option: &RunOption) -> Arg {
     }
 }
 
+/// With `--real`, `--kafka` also takes releases that the simulator lacks.
+fn beside_real<'a>(flag: &str, value: &'a str) -> &'a str {
+    simulated_version(value).filter(|_| flag == KAFKA.flag).map_or(value, |version| version.name())
+}
+
 fn read(options: &[RunOption], matches: &ArgMatches, spec: &mut RunSpec) -> Result<(), Error> {
     for option in options {
         let values = match option.takes {
@@ -109,7 +117,9 @@ fn read(options: &[RunOption], matches: &ArgMatches, spec: &mut RunSpec) -> Resu
             _ => matches.get_many::<String>(id(option)).unwrap_or_default().cloned().collect(),
         };
         for value in values {
-            (option.set)(spec, &value).map_err(|why| Error::raw(ErrorKind::ValueValidation, why))?;
+            let is_real = matches!(matches.try_get_one("real"), Ok(Some(&true)));
+            (option.set)(spec, if is_real { beside_real(option.flag, &value) } else { &value })
+                .map_err(|why| Error::raw(ErrorKind::ValueValidation, format!("{}: {why}\n", option.flag)))?;
         }
     }
     Ok(())

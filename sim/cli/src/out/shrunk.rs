@@ -29,7 +29,9 @@ pub fn print(saved: &Saved, folder: &Path) {
         None => {}
     }
 
-    if saved.before.inputs == 0 {
+    if saved.real {
+        say!("  bug report    {}", folder.display());
+    } else if saved.before.inputs == 0 {
         say!("  confirm       {}", crate::real::confirm_command(folder));
     }
 }

@@ -79,6 +79,8 @@ pub struct RunArgs {
     pub guest: crate::guest::GuestArgs,
     #[command(flatten)]
     pub real: crate::real::RealArgs,
+    #[command(flatten)]
+    pub chain: super::real::ChainArgs,
     /// Print hashed events A to B (numbered from 1) instead of the summary, to compare two runs.
     #[arg(long, value_name = "A-B", value_parser = flags::range, hide = true)]
     pub events: Option<Range>,
@@ -127,6 +129,7 @@ impl RunArgs {
             ("--metrics", self.metrics.is_some()),
             ("--alerts and its options", self.alerts.is_given()),
             ("--payload", self.corpus.is_some()),
+            ("--after or --skip-unfit", self.chain.words().next().is_some()),
             ("a real cluster", self.guest.is_real() || !self.guest.topic.is_empty()),
             ("--link", self.link.is_wanted()),
             ("--events", self.events.is_some()),

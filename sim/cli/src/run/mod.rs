@@ -6,6 +6,7 @@ mod link;
 mod metrics;
 mod one;
 mod outputs;
+mod real;
 mod seeds;
 
 use anyhow::{Result, ensure};

@@ -114,6 +114,7 @@ fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario, folder: O
     if args.real.is_wanted {
         spec.changes.kafka.take_if(|_| args.real.brokers.has_version());
         words = args.real.brokers.words();
+        words.extend(args.chain.words());
         // The next run compares itself with the trail in this folder.
         if let Some(folder) = folder.filter(|_| args.real.brokers.are_seeded()) {
             words.extend(["--report".to_owned(), absolute(folder).display().to_string()]);
@@ -125,10 +126,7 @@ fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario, folder: O
 /// Runs to the end, with a progress bar on a terminal.
 fn execute(args: &RunArgs, prepared: PreparedRun, outputs: &Outputs<'_>) -> Result<Finished> {
     if args.real.is_wanted {
-        let experiment = real::experiment(prepared.scenario, prepared.options, args.real.brokers.fitting())?;
-        let launcher = args.real.brokers.launcher(Some(&experiment.scenario), outputs.folder)?;
-        outputs.begin()?;
-        return real::run(&experiment, &launcher);
+        return super::real::execute(args, prepared, outputs);
     }
     if prepared.engine.is_real() {
         return crate::guest::execute(args, prepared.scenario, prepared.options.corpus);
@@ -158,9 +156,7 @@ fn default_folder(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> PathBu
     if spec.engine != EngineKind::World {
         name += &format!("-{}", spec.engine.name());
     }
-    if args.real.is_wanted {
-        name += "-real";
-    }
+    name += args.real.suffix();
     if spec.changes.has_edits() {
         name += "-changed";
     }

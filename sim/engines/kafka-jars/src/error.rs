@@ -30,6 +30,12 @@ pub enum JarsError {
         "found no kafka_2.13-VERSION.jar in {home}; name the folder of an unpacked binary release of Kafka"
     )]
     NoInstallation { home: PathBuf },
+    #[error("{home} is a checkout that has not been built; run `./gradlew jar` there")]
+    UnbuiltCheckout { home: PathBuf },
+    #[error(
+        "{path} is neither an intact jar nor a folder of such, or has a colon in its path; pack classes with `jar cf patch.jar -C FOLDER .`"
+    )]
+    NoPatch { path: PathBuf },
     #[error("{folder} has the jars of several Kafka releases ({}); unpack one release into an empty folder", releases.join(", "))]
     MixedInstallation { folder: PathBuf, releases: Vec<String> },
     #[error("{release:?} is not a Kafka release; write it like 4.1.1")]

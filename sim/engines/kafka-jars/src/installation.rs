@@ -1,4 +1,4 @@
-//! Lists the jars of an installed Kafka.
+//! Lists the jars of an installed Kafka, of a built checkout, or of a patch.
 
 use std::path::{Path, PathBuf};
 
@@ -12,12 +12,14 @@ const FOLDERS: [&str; 6] =
 /// The jars that `kafka-run-class.sh` leaves out.
 const UNUSED: [&str; 5] = ["-test.jar", "-sources.jar", "-src.jar", "-scaladoc.jar", "-javadoc.jar"];
 
-pub fn find(home: &Path) -> Result<Jars, JarsError> {
-    for folder in FOLDERS.iter().filter_map(|folder| home.join(folder).canonicalize().ok()) {
-        let files = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
-        let mut classpath: Vec<PathBuf> = files.filter(|file| is_used(&file.to_string_lossy())).collect();
-        classpath.stable_sort();
+/// The folder in which Gradle builds the broker.
+const CORE: &str = "core/build";
 
+pub fn find(home: &Path) -> Result<Jars, JarsError> {
+    let installed = FOLDERS.iter().map(|folder| (home.join(folder), jars_in(&home.join(folder))));
+    for (folder, classpath) in
+        [(home.join(CORE).join("libs"), of_checkout(home))].into_iter().chain(installed)
+    {
         let releases: SortedSet<String> = classpath.iter().filter_map(|jar| release_of(jar)).collect();
         let mut releases = Vec::from_iter(releases);
         match releases.len() {
@@ -26,7 +28,57 @@ pub fn find(home: &Path) -> Result<Jars, JarsError> {
             _ => return Err(JarsError::MixedInstallation { folder, releases }),
         }
     }
-    Err(JarsError::NoInstallation { home: home.to_owned() })
+    let home = home.to_owned();
+    Err(if home.join("gradlew").exists() {
+        JarsError::UnbuiltCheckout { home }
+    } else {
+        JarsError::NoInstallation { home }
+    })
+}
+
+/// Lists a jar, or those in a folder.
+pub fn patch(path: &Path) -> Result<Vec<PathBuf>, JarsError> {
+    let jars = if path.is_dir() { jars_in(path) } else { Vec::from_iter(path.canonicalize()) };
+
+    // Java passes over a file that it cannot read, and the run would then test nothing.
+    let is_usable = |jar: &PathBuf| {
+        !jar.to_string_lossy().contains(':')
+            && std::fs::read(jar)
+                .is_ok_and(|it| it.starts_with(b"PK") && it.windows(4).rev().any(|end| end == b"PK\x05\x06"))
+    };
+    if jars.is_empty() || !jars.iter().all(is_usable) {
+        return Err(JarsError::NoPatch { path: path.to_owned() });
+    }
+    Ok(jars)
+}
+
+/// Gradle copies the modules that the broker needs beside its other dependencies, but only when it builds the broker. So
+/// a module's own jar counts, which may be newer.
+fn of_checkout(home: &Path) -> Vec<PathBuf> {
+    let copies =
+        entries(&home.join(CORE)).into_iter().filter(|it| it.to_string_lossy().contains("dependant-libs"));
+    let Some(copies) = copies.max_by_key(|it| it.metadata().and_then(|it| it.modified()).ok()) else {
+        return Vec::new();
+    };
+
+    let modules = entries(home).into_iter().flat_map(|module| entries(&module).into_iter().chain([module]));
+    let built = Vec::from_iter(modules.flat_map(|module| jars_in(&module.join("build/libs"))));
+    let fresh =
+        |copy: PathBuf| built.iter().find(|jar| jar.file_name() == copy.file_name()).cloned().unwrap_or(copy);
+
+    let own = [CORE, "clients/build"].into_iter().flat_map(|module| jars_in(&home.join(module).join("libs")));
+    own.chain(jars_in(&copies).into_iter().map(fresh)).collect()
+}
+
+fn jars_in(folder: &Path) -> Vec<PathBuf> {
+    entries(folder).into_iter().filter(|file| is_used(&file.to_string_lossy())).collect()
+}
+
+fn entries(folder: &Path) -> Vec<PathBuf> {
+    let listed = folder.canonicalize().and_then(std::fs::read_dir);
+    let mut paths = Vec::from_iter(listed.into_iter().flatten().flatten().map(|entry| entry.path()));
+    paths.stable_sort();
+    paths
 }
 
 fn is_used(file: &str) -> bool {

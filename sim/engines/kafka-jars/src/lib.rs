@@ -44,9 +44,15 @@ impl Jars {
     }
 
     /// Lists the jars of an unpacked Apache Kafka or Confluent Platform. `home` may also be its `bin` folder, or
-    /// the folder with the jars.
+    /// the folder with the jars, or a built checkout.
     pub fn of_installation(home: &Path) -> Result<Jars, JarsError> {
         installation::find(home)
+    }
+
+    /// Puts a jar, or those in a folder, before all others.
+    pub fn put_first(&mut self, path: &Path) -> Result<(), JarsError> {
+        self.classpath.splice(..0, installation::patch(path)?);
+        Ok(())
     }
 
     /// Reads all jars, and returns a checksum of their content.
@@ -69,7 +75,7 @@ fn variable(name: &str) -> Option<OsString> {
 }
 
 /// Returns the leading numbers of a version. They compare as versions do.
-fn numbers(version: &str) -> Vec<u32> {
+pub fn numbers(version: &str) -> Vec<u32> {
     version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
 }
 

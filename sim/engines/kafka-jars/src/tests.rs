@@ -418,3 +418,35 @@ fn a_stale_or_damaged_class_archive_counts_as_missing() {
         assert_eq!(archive("17").read(), None);
     }
 }
+
+#[test]
+fn a_checkout_has_the_newest_jar_of_each_module_after_the_patch() {
+    let folder = tempfile::tempdir().unwrap();
+    let home = folder.path().canonicalize().unwrap();
+    let add = |name: &str, bytes: &str| {
+        fs::create_dir_all(home.join(name).parent().unwrap()).unwrap();
+        fs::write(home.join(name), bytes).unwrap();
+        home.join(name)
+    };
+    let script = add("gradlew", "");
+    assert!(crate::Jars::of_installation(&home).unwrap_err().to_string().contains("./gradlew jar"));
+
+    let used = [
+        "fix.jar",
+        "core/build/libs/kafka_2.13-4.5.0-SNAPSHOT.jar",
+        "clients/build/libs/clients.jar",
+        "storage/api/build/libs/api.jar",
+        "core/build/dependant-libs-2.13.17/scala.jar",
+    ]
+    .map(|name| add(name, "PK\x05\x06"));
+    for unused in ["core/build/dependant-libs-2.13.17/api.jar", "streams/build/libs/streams.jar"] {
+        add(unused, "");
+    }
+    let mut jars = crate::Jars::of_installation(&home).unwrap();
+    jars.put_first(&used[0]).unwrap();
+
+    assert_eq!((&*jars.release, &*jars.classpath), ("4.5.0", &used[..]));
+    for wrong in [script, add("cut.jar", "PK"), home.join("core"), home.join("missing.jar")] {
+        assert!(jars.put_first(&wrong).is_err(), "{wrong:?}");
+    }
+}

@@ -3,7 +3,9 @@
 use std::fs;
 use std::time::Duration;
 
+use trial_disk::DiskFault;
 use trial_faults::Fault;
+use trial_metadata::MetadataImage;
 use trial_node::{Effect, Input, NodeId, Signal, Span, Time, TopicPartition};
 use trial_process::{Launch, Process, TurnFolder};
 use trial_sockets::servers::{Network, RealServers, ServerError, Survey};
@@ -36,14 +38,16 @@ pub struct Cluster {
     // Processes must end before their clock and their folder go, so the order of these fields matters.
     pub(crate) servers: SortedMap<NodeId, Server>,
     pub(crate) surveyor: Surveyor,
-    sockets: Sockets,
+    pub(crate) sockets: Sockets,
     images: Images,
-    relay: Relay,
+    pub(crate) relay: Relay,
     clock: Clock,
     marks: Vec<Mark>,
     why_real_clock: Option<String>,
     watch_at: Time,
     has_formed: bool,
+    /// The metadata at the first time zero. A fault whose traces could mislead a later run takes it away.
+    pub(crate) pristine: Option<MetadataImage>,
     scratch: Scratch,
 }
 
@@ -87,7 +91,7 @@ impl Cluster {
             launcher.software.is_kafka() && !launcher.has_real_clock && !launcher.is_seeded();
 
         let mut cluster = Cluster {
-            surveyor: Surveyor::new(launcher.software.is_kafka(), &plan.servers),
+            surveyor: Surveyor::new(launcher.software.is_kafka(), launcher.upgrade.is_some(), &plan.servers),
             relay: Relay::new(plan.placement.clone(), launcher.is_seeded()),
             launcher,
             plan,
@@ -99,11 +103,13 @@ impl Cluster {
             why_real_clock: lacks_scheduler.then(|| "Trial's scheduler needs Linux".to_owned()),
             watch_at: Time::ZERO,
             has_formed: false,
+            pristine: None,
             scratch,
         };
         cluster.add_servers()?;
         cluster.form()?;
         cluster.begin()?;
+        cluster.pristine = cluster.image().cloned();
         Ok(cluster)
     }
 
@@ -170,18 +176,23 @@ impl Cluster {
         })
     }
 
-    fn begin(&mut self) -> Result<()> {
+    pub(crate) fn begin(&mut self) -> Result<()> {
         let mut started = self.servers.values().filter(|server| server.process.is_some());
         if self.launcher.preloads() && !started.all(|server| server.disk.controls.is_obeyed()) {
             return Err(BrokersError::NotPreloaded(self.scratch.path().with_file_name("")));
         }
+        self.change_network(true);
+        Ok(())
+    }
+
+    /// Closes all connections, and makes the present time zero.
+    pub(crate) fn change_network(&mut self, has_formed: bool) {
         self.relay.close_all(&mut self.sockets);
         self.servers.values_mut().flat_map(|server| &mut server.shadow).for_each(Shadow::reconnect);
         self.surveyor.restart();
         self.clock.restart();
         self.watch_at = Time::ZERO;
-        self.has_formed = true;
-        Ok(())
+        self.has_formed = has_formed;
     }
 
     /// Does nothing if the server has a process.
@@ -421,6 +432,14 @@ impl RealServers for Cluster {
     }
 
     fn inject(&mut self, node: NodeId, fault: &Fault<()>) -> Answer<bool> {
+        if let Fault::Disk {
+            what: DiskFault::BitRot { .. } | DiskFault::FileLost { .. } | DiskFault::LostFsync,
+            ..
+        } = fault
+        {
+            self.pristine = None;
+        }
+
         let server = self.server(node);
         let has_struck = server.disk.inject(fault)?;
         server.shadow.iter_mut().for_each(Shadow::files_lost);
@@ -440,6 +459,9 @@ impl RealServers for Cluster {
     }
 
     fn set_skew(&mut self, node: NodeId, millis: i64) -> Answer<()> {
+        // Kafka has timers on the wall clock.
+        self.pristine.take_if(|_| millis != 0);
+
         let server = self.server(node);
         server.skew_ns = millis.saturating_mul(1_000_000);
         Ok(server.disk.controls.set_skew(server.skew_ns)?)
@@ -452,7 +474,7 @@ impl RealServers for Cluster {
     fn batches(&mut self, node: NodeId, tp: &TopicPartition) -> Answer<Vec<Header>> {
         // Retention and compaction would change the files meanwhile, and the run is over.
         let server = self.server(node);
-        if server.is_awake() {
+        if server.is_awake() && server.turns.is_none() {
             server.set_paused(true);
         }
         Ok(server.disk.batches(tp)?)

@@ -103,6 +103,12 @@ impl Disk {
         self.controls.set_effects(number, &[])
     }
 
+    /// Follows the clock back to zero. Returns false if a fault is still active.
+    pub fn restart(&mut self) -> bool {
+        self.write_back_at = Time::ZERO;
+        self.rules.is_empty()
+    }
+
     /// Enforces capacities, and writes back if that is due.
     pub fn tend(&mut self, now: Time) -> io::Result<()> {
         for (number, rule) in &self.rules {

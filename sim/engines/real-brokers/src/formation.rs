@@ -2,6 +2,7 @@
 
 use trial_node::{CloseReason, ConnId, Effect, Input, Message, NodeId, Span, Time};
 use trial_sockets::servers::{Network, ServerError};
+use trial_wire::{ApiKey, RequestKind};
 
 use crate::Cluster;
 use crate::error::{BrokersError, Result};
@@ -13,7 +14,9 @@ const ELECTION_TIMEOUT_MS: u32 = 1000;
 
 /// A network without time or faults. The two ends of a connection have the ids `2n` and `2n + 1`.
 #[derive(Default)]
-struct Direct {
+pub(crate) struct Direct {
+    /// If set, only this voter's requests for votes arrive.
+    pub favorite: Option<NodeId>,
     /// The server at each end.
     ends: Vec<NodeId>,
     arrivals: Vec<(NodeId, Input)>,
@@ -27,17 +30,29 @@ impl Network for Direct {
         Some(ConnId(id))
     }
 
-    fn carry_out(&mut self, _from: NodeId, effect: Effect) -> std::result::Result<(), ServerError> {
+    fn carry_out(&mut self, from: NodeId, effect: Effect) -> std::result::Result<(), ServerError> {
         let (Effect::Send { conn, .. } | Effect::Close { conn }) = effect else { return Ok(()) };
+        let is_refused = self.favorite.is_some_and(|it| it != from) && asks_for_vote(&effect);
+        if is_refused {
+            self.arrivals.push((from, Input::Closed { conn, reason: CloseReason::PeerClosed }));
+        }
+
         let conn = ConnId(conn.0 ^ 1);
         let input = match effect {
-            Effect::Send { message: Message::Request(request), .. } => Input::Request { conn, request },
+            Effect::Send { message: Message::Request(request), .. } if !is_refused => {
+                Input::Request { conn, request }
+            }
             Effect::Send { message: Message::Response(response), .. } => Input::Response { conn, response },
             _ => Input::Closed { conn, reason: CloseReason::PeerClosed },
         };
         self.arrivals.push((self.ends[conn.0 as usize], input));
         Ok(())
     }
+}
+
+fn asks_for_vote(effect: &Effect) -> bool {
+    let Effect::Send { message: Message::Request(request), .. } = effect else { return false };
+    matches!(&*request.body, RequestKind::Envelope(it) if it.request_data.starts_with(&(ApiKey::Vote as i16).to_be_bytes()))
 }
 
 impl Cluster {
@@ -52,7 +67,7 @@ impl Cluster {
             self.start_server(first)?;
         }
 
-        let mut network = Direct::default();
+        let mut network = Direct { favorite, ..Direct::default() };
         let mut missing = early.first().map(|it| it.node);
         while let Some(node) = missing {
             let now = self.pass_time(Time::MAX)?;
@@ -97,7 +112,7 @@ impl Cluster {
         self.launcher.is_seeded().then(|| Span::from_millis(u64::from(timeout_ms) * 5 / 4))
     }
 
-    fn deliver_all(&mut self, network: &mut Direct) -> Result<()> {
+    pub(crate) fn deliver_all(&mut self, network: &mut Direct) -> Result<()> {
         network.arrivals.drain(..).try_for_each(|(node, input)| self.hand_over(node, input))
     }
 }

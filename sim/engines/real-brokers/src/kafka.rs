@@ -78,6 +78,8 @@ appender.out.layout.pattern=%p %c{1}: %m%n
 pub struct Kafka {
     pub(crate) jars: Jars,
     pub(crate) java: Java,
+    /// The names of the jars that go first.
+    pub(crate) patches: Vec<String>,
 }
 
 /// A server's progress in the metadata quorum. A greater one has newer metadata.
@@ -94,12 +96,32 @@ impl Kafka {
 
     /// Takes a release from the cache, or else downloads it.
     pub fn of_release(release: &str, progress: &mut dyn FnMut(&str)) -> Result<Kafka> {
-        Ok(Kafka { java: trial_kafka_jars::java()?, jars: Jars::of_release(release, progress)? })
+        Ok(Kafka {
+            patches: Vec::new(),
+            java: trial_kafka_jars::java()?,
+            jars: Jars::of_release(release, progress)?,
+        })
     }
 
     /// Takes the release that is installed in `home`.
     pub fn of_installation(home: &Path) -> Result<Kafka> {
-        Ok(Kafka { java: trial_kafka_jars::java()?, jars: Jars::of_installation(home)? })
+        Ok(Kafka { patches: Vec::new(), java: trial_kafka_jars::java()?, jars: Jars::of_installation(home)? })
+    }
+
+    /// Puts a jar, or those in a folder, first on the class path.
+    pub fn patch(&mut self, path: &Path) -> Result<()> {
+        self.patches.insert(0, path.file_name().unwrap_or_default().display().to_string());
+        Ok(self.jars.put_first(path)?)
+    }
+
+    /// Reads all its jars, and returns a checksum of their content.
+    pub fn checksum(&self) -> u32 {
+        self.jars.checksum()
+    }
+
+    /// Returns true if it is older than any version that the simulator has.
+    pub fn is_before_3_9(&self) -> bool {
+        trial_kafka_jars::numbers(self.release()) < vec![3, 9]
     }
 
     /// The release, such as `4.1.1`.
@@ -117,6 +139,14 @@ impl Kafka {
         format: &dyn Fn(&Launch) -> Result<()>,
     ) -> Result<Launch> {
         let mut config = config(plan, sites, site);
+        // Before KIP-853, a controller must not advertise its listener.
+        if self.is_before_3_9()
+            && let Some(all) = config.remove("advertised.listeners")
+        {
+            let own = Vec::from_iter(all.split(',').filter(|it| !it.starts_with("CONTROLLER")));
+            config.extend((!own.is_empty()).then(|| ("advertised.listeners".to_owned(), own.join(","))));
+        }
+
         write_jvm_files(site)?;
         fs::write(site.home.join("server.properties"), properties(&config))?;
 

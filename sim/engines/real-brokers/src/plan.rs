@@ -61,7 +61,7 @@ pub struct ClusterPlan {
 }
 
 /// One broker or controller.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct ServerPlan {
     /// The name of its host in the world.
     pub host: String,
@@ -77,7 +77,10 @@ impl Software {
     /// Its name and release, for people.
     pub fn name(&self) -> String {
         match self {
-            Software::Kafka(kafka) => format!("Apache Kafka {}", kafka.release()),
+            Software::Kafka(kafka) if kafka.patches.is_empty() => format!("Apache Kafka {}", kafka.release()),
+            Software::Kafka(kafka) => {
+                format!("Apache Kafka {} with {}", kafka.release(), kafka.patches.join(", "))
+            }
             Software::Other(other) => other.name.clone(),
         }
     }
@@ -119,6 +122,20 @@ impl Software {
 }
 
 impl Launcher {
+    /// Runs the servers in the usual way, and keeps no report.
+    pub fn new(software: Software, keeper: Keeper, build: String) -> Launcher {
+        Launcher {
+            software,
+            keeper,
+            build,
+            upgrade: None,
+            has_real_clock: false,
+            lead: Span::ZERO,
+            report: None,
+            earlier: None,
+        }
+    }
+
     pub(crate) fn is_seeded(&self) -> bool {
         self.preloads() && !self.has_real_clock
     }

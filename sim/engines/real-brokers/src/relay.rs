@@ -28,7 +28,7 @@ pub(crate) struct Relay {
     destinations: SortedMap<Token, (NodeId, u16)>,
     connections: SortedMap<Token, Relayed>,
     tokens: SortedMap<(NodeId, ConnId), Token>,
-    placement: Placement,
+    pub placement: Placement,
     is_throttled: bool,
 }
 

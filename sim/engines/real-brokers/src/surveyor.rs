@@ -15,8 +15,8 @@ use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffse
 use trial_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use trial_wire::messages::update_features_request::FeatureUpdateKey;
 use trial_wire::messages::{
-    ApiVersionsRequest, ApiVersionsResponse, BrokerId, GroupId, ListOffsetsRequest, MetadataRequest,
-    MetadataResponse, OffsetFetchRequest, OffsetFetchResponse, UpdateFeaturesRequest,
+    ApiVersionsRequest, ApiVersionsResponse, BrokerId, DeleteTopicsRequest, GroupId, ListOffsetsRequest,
+    MetadataRequest, MetadataResponse, OffsetFetchRequest, OffsetFetchResponse, UpdateFeaturesRequest,
 };
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName, Uuid, older};
 
@@ -46,6 +46,7 @@ pub(crate) struct Awake {
 #[derive(Default)]
 pub(crate) struct Surveyor {
     is_kafka: bool,
+    asks_for_features: bool,
     /// The id of the server on each host.
     nodes: SortedMap<String, NodeId>,
     /// A host that a broker advertises, although it is none of those.
@@ -99,9 +100,9 @@ struct Round {
 }
 
 impl Surveyor {
-    pub fn new(is_kafka: bool, servers: &[ServerPlan]) -> Surveyor {
+    pub fn new(is_kafka: bool, asks_for_features: bool, servers: &[ServerPlan]) -> Surveyor {
         let nodes = servers.iter().map(|it| (it.host.clone(), it.role.node)).collect();
-        Surveyor { is_kafka, nodes, ..Surveyor::default() }
+        Surveyor { is_kafka, asks_for_features, nodes, ..Surveyor::default() }
     }
 
     pub fn is_due(&self, now: Time) -> bool {
@@ -236,6 +237,23 @@ impl Surveyor {
         }
     }
 
+    /// Forgets all that it knows, and its connections.
+    pub fn start_over(&mut self, sockets: &mut Sockets, servers: &[ServerPlan]) {
+        self.channels.values().for_each(|channel| sockets.close(channel.token));
+        *self = Surveyor::new(self.is_kafka, self.asks_for_features, servers);
+    }
+
+    /// Asks for the deletion of all topics in the last survey.
+    pub fn delete_topics(&mut self, sockets: &mut Sockets) {
+        let names = SortedSet::from_iter(self.survey.partitions.keys().map(|tp| tp.topic.clone()));
+        if let Some(node) = self.informant.filter(|_| !names.is_empty()) {
+            let request = DeleteTopicsRequest::default()
+                .with_topic_names(names.into_iter().collect())
+                .with_timeout_ms(ROUND_MAX.as_millis() as i32);
+            self.ask(sockets, node, request.into(), 5, None);
+        }
+    }
+
     /// Raises the features to the highest levels that the brokers have, as `kafka-features upgrade` does.
     pub fn upgrade_features(&mut self, sockets: &mut Sockets) {
         let Some((node, offer)) =
@@ -284,7 +302,7 @@ impl Surveyor {
             .with_client_software_name(name("trial"))
             .with_client_software_version(name("1"));
         // Only version 4 lists all features, and every broker has version 0.
-        self.ask(sockets, node, hello.into(), if self.is_kafka { 4 } else { 0 }, None);
+        self.ask(sockets, node, hello.into(), if self.asks_for_features { 4 } else { 0 }, None);
         Ok(())
     }
 

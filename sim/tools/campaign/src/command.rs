@@ -9,6 +9,8 @@ use trial_runner::RunSpec;
 use trial_runner::spec::{AlertSpec, Locate, ScenarioSource};
 use trial_scenarios::secret::Mask;
 
+use crate::RealJob;
+
 /// Returns the command that repeats a run. `mask` hides the secrets among its settings. Unless a file needs
 /// another way to `locate` it, pass [`absolute`].
 pub fn repeat_command(spec: &RunSpec, mask: &Mask, locate: Locate<'_>) -> String {
@@ -54,4 +56,9 @@ pub(crate) fn run_command(file: &Path, seed: u64, alerts: &AlertSpec) -> String 
         &Mask::default(),
         &absolute,
     )
+}
+
+/// Returns the flags that put a command on real brokers, if any, each after a space.
+pub(crate) fn real_words(real: Option<&RealJob>) -> String {
+    shell_words(&Vec::from_iter(real.into_iter().flat_map(RealJob::words).map(OsString::from)))
 }

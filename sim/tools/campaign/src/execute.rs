@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use serde::Deserialize;
+use trial_real_broker_run::RealError;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Build, SpecError};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError, RunSpec, json_line};
@@ -17,6 +18,7 @@ use trial_serve::{ServedCluster, ServedRun};
 
 use crate::Abort;
 use crate::job::{Breakdown, Extent, Job, JobOutput, TopicShape};
+use crate::real::{RealChoices, RealJob, RealWorker};
 
 /// Runs a job. `progress` is called whenever simulated time advances. `unexplained` gets a red run before it is
 /// repeated for its causes.
@@ -41,6 +43,7 @@ pub(crate) fn execute(
         reached,
         shortened_settle,
         topics,
+        real: Default::default(),
     };
 
     if let Some(mut repeat) = repeat.filter(|_| record.verdict != Verdict::Pass) {
@@ -55,6 +58,28 @@ pub(crate) fn execute(
         output.typed = record.typed_facts();
     }
     Ok(output)
+}
+
+/// Runs a job on Apache Kafka.
+pub(crate) fn execute_real(
+    (job, real): (&Job, &RealJob),
+    worker: &mut RealWorker,
+    build: &Build,
+    progress: &mut dyn FnMut(),
+) -> Result<JobOutput, JobError> {
+    let began = Instant::now();
+    let (mut record, reached, real) = worker.run(&job.spec, real, build, progress)?;
+
+    build.stamp(&mut record, began.elapsed());
+    cut_down(&mut record, job.extent);
+    Ok(JobOutput {
+        json: json_line(&record),
+        typed: record.typed_facts(),
+        reached,
+        shortened_settle: None,
+        topics: Vec::new(),
+        real,
+    })
 }
 
 /// Makes the run that counts. If one that gave up is red, it may only have lacked the time to recover.
@@ -103,6 +128,10 @@ pub(crate) enum JobError {
     Unwritten(PathBuf, #[source] io::Error),
     #[error("{0}")]
     Uncancelled(String),
+    #[error(transparent)]
+    Real(#[from] RealError),
+    #[error("{0}")]
+    Undecided(String, RealChoices),
 }
 
 impl From<JobError> for Breakdown {
@@ -116,6 +145,8 @@ impl From<JobError> for Breakdown {
             JobError::Run(RunError::TooLarge(_) | RunError::OutOfMemory(_)) => {
                 Breakdown::OutOfMemory(message)
             }
+            JobError::Real(RealError::TooLarge(_)) => Breakdown::OutOfMemory(message),
+            JobError::Undecided(why, choices) => Breakdown::Undecided(why, choices),
             _ => Breakdown::Refused(message),
         }
     }

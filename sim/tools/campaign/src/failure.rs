@@ -94,6 +94,7 @@ impl RunFailure {
         };
 
         let failure = match breakdown {
+            Breakdown::Undecided(..) => return Vec::new(),
             Breakdown::Hung(_) => RunFailure::Hang,
             Breakdown::Panicked { location, .. } => RunFailure::Crash(location.clone()),
             Breakdown::OutOfMemory(_) => RunFailure::Crash("out of memory".to_owned()),

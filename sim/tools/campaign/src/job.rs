@@ -10,6 +10,8 @@ use trial_reports::{RunRecord, TypedFacts};
 use trial_runner::RunSpec;
 use trial_serve::session::InputRef;
 
+use crate::real::{RealChoices, RealJob};
+
 /// The exit code of a worker that ran out of memory and could not reply (`EX_TEMPFAIL`).
 pub const OUT_OF_MEMORY: i32 = 75;
 
@@ -36,9 +38,15 @@ pub struct Job {
     pub events_max: Option<u64>,
     /// Set for a repetition in a proof.
     pub rerun: Option<trial_explain::RerunNeeds>,
+    /// Set for a run on Apache Kafka.
+    pub real: Option<RealJob>,
 }
 
 impl Job {
+    pub(crate) fn chain(&self) -> Option<u64> {
+        self.real.as_ref()?.chain
+    }
+
     /// Asks only for the verdict of a run.
     pub fn new(spec: RunSpec) -> Job {
         Job {
@@ -52,6 +60,7 @@ impl Job {
             gives_up_after_loss: false,
             events_max: None,
             rerun: None,
+            real: None,
         }
     }
 }
@@ -98,6 +107,8 @@ pub struct JobOutput {
     pub shortened_settle: Option<Span>,
     /// The topics of a session.
     pub topics: Vec<TopicShape>,
+    /// For a run on Apache Kafka, which one it was.
+    pub real: RealChoices,
 }
 
 /// A run that came to a verdict.
@@ -121,6 +132,9 @@ pub enum Breakdown {
     /// The run does not fit into the memory budget, even with no other run beside it.
     #[error("{0}")]
     OutOfMemory(String),
+    /// Real brokers gave no verdict, through no fault of theirs that Trial can name.
+    #[error("{0}")]
+    Undecided(String, RealChoices),
     /// Trial has a bug.
     #[error("Trial panicked at {location}: {message}")]
     Panicked {

@@ -24,6 +24,7 @@ mod json;
 mod junit;
 mod pool;
 pub mod proof;
+mod real;
 pub mod shrink;
 mod worker;
 
@@ -33,4 +34,5 @@ pub use finding::Finding;
 pub use job::{Breakdown, Completed, Excerpt, Extent, Job, JobOutput, JobResult, OUT_OF_MEMORY, TopicShape};
 pub use junit::{JunitFile, is_expendable};
 pub use pool::Pool;
+pub use real::RealJob;
 pub use worker::work;

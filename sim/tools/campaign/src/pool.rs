@@ -46,6 +46,10 @@ struct Worker {
     silence: Option<Duration>,
     /// True until it has answered a job, whose memory it may still hold.
     is_fresh: bool,
+    /// The chain of its last job, whose cluster it still has.
+    chain: Option<u64>,
+    /// True for real brokers, whose start can take minutes on a busy machine.
+    has_watchdog: bool,
 }
 
 struct Task {
@@ -96,7 +100,9 @@ impl Pool {
 
     /// Returns true if another job would help to keep the workers busy.
     pub fn has_room(&self) -> bool {
-        self.tasks.len() < self.size.saturating_mul(LOOKAHEAD)
+        // A chain is one worker's, so the others need more to get ahead of it.
+        let chains = if self.tasks.back().is_some_and(|task| task.job.chain().is_some()) { 2 } else { 1 };
+        self.tasks.len() < self.size.saturating_mul(LOOKAHEAD * chains)
     }
 
     /// Queues a job.
@@ -176,22 +182,38 @@ impl Pool {
     }
 
     fn dispatch(&mut self) -> io::Result<()> {
-        while let Some(index) = self.tasks.iter().position(Task::is_waiting) {
-            if let Some((id, worker)) = self.workers.iter_mut().find(|(_, worker)| worker.silence.is_none()) {
+        for index in 0..self.tasks.len() {
+            if self.tasks[index].is_waiting()
+                && let Some(id) = self.worker_for(self.tasks[index].job.chain())?
+                && let Some(worker) = self.workers.get_mut(&id).filter(|worker| worker.silence.is_none())
+            {
                 worker.begin(&self.tasks[index].job)?;
-                self.tasks[index].worker = Some(*id);
-            } else if self.workers.len() < self.size {
-                self.start_worker()?;
-            } else {
-                break;
+                self.tasks[index].worker = Some(id);
             }
         }
         Ok(())
     }
 
+    /// Returns the worker that has the chain, or else an idle or a new one.
+    fn worker_for(&mut self, chain: Option<u64>) -> io::Result<Option<WorkerId>> {
+        let find = |is_wanted: &dyn Fn(&Worker) -> bool| {
+            self.workers.iter().find(|(_, it)| is_wanted(it)).map(|(id, _)| *id)
+        };
+        match chain.and_then(|_| find(&|it| it.chain == chain)).or_else(|| find(&|it| it.silence.is_none())) {
+            None if self.workers.len() < self.size => self.start_worker().map(|()| Some(self.started)),
+            found => Ok(found),
+        }
+    }
+
     fn start_worker(&mut self) -> io::Result<()> {
         trial_memory_budget::share(&mut self.command, self.size);
-        let mut worker = Worker { process: self.command.spawn()?, silence: None, is_fresh: true };
+        let mut worker = Worker {
+            process: self.command.spawn()?,
+            silence: None,
+            is_fresh: true,
+            chain: None,
+            has_watchdog: false,
+        };
         tracing::debug!("process {} started: trial worker", worker.process.id());
         let output = BufReader::new(worker.process.stdout.take().expect("it is piped"));
         self.started += 1;
@@ -218,7 +240,10 @@ impl Pool {
         if let Ok((id, event)) = event {
             self.handle(id, event);
         }
-        if let Some((id, _)) = self.workers.iter().find(|(_, worker)| worker.silence > Some(self.hang_after))
+        if let Some((id, _)) = self
+            .workers
+            .iter()
+            .find(|(_, worker)| worker.silence > Some(self.hang_after) && !worker.has_watchdog)
         {
             self.handle(*id, Event::Answered(Err(Breakdown::Hung(self.hang_after))));
         }
@@ -306,6 +331,8 @@ impl Worker {
         let line = serde_json::to_string(job)?;
         // If the worker has died, its reader reports that.
         writeln!(self.process.stdin.as_mut().expect("it is piped"), "{line}").ok();
+        self.chain = job.chain();
+        self.has_watchdog = job.real.is_some();
         self.silence = Some(Duration::ZERO);
         Ok(())
     }
@@ -368,6 +395,7 @@ mod tests {
             reached: Default::default(),
             shortened_settle: None,
             topics: Vec::new(),
+            real: Default::default(),
         }
     }
 
@@ -389,6 +417,21 @@ mod tests {
         for (_, expected) in jobs {
             assert_eq!(pool.answer().unwrap().unwrap_err(), expected);
         }
+    }
+
+    #[test]
+    fn a_chain_stays_with_one_worker() {
+        let reply =
+            serde_json::to_string(&Reply::Done(output_with_seed_7())).unwrap().replace(":7,", ":'$$',");
+        let mut command = Command::new("sh");
+        command.args(["-c", &format!("while read -r job; do printf '%s\\n' '{reply}'; done")]);
+        let mut pool = Pool::new(command, NonZeroUsize::new(2).unwrap(), Duration::MAX);
+        for chain in [0, 0, 1, 1].map(Some) {
+            pool.submit(Job { real: Some(crate::RealJob { chain, ..Default::default() }), ..job("") });
+        }
+
+        let [a, b, c, d] = [(); 4].map(|()| pool.answer().unwrap().unwrap().record.seed);
+        assert!(a == b && b != c && c == d);
     }
 
     #[test]

@@ -2,11 +2,12 @@
 
 use trial_node::{NodeId, Time};
 use trial_real_brokers::Launcher;
-use trial_run_record::{RealRecord, ReservationKind, RunRecord};
+use trial_run_record::{RealRecord, ReservationKind, RunRecord, Verdict};
 use trial_runner::{Detail, Finished, Gates, Rehearsal, Run, RunOptions};
 use trial_scenarios::Scenario;
 
-use crate::{Failure, Fitting, RealError, Started, fit, launch, likeness, verdict};
+use crate::launch::Chain;
+use crate::{Failure, Fitting, RealError, Started, excerpt, fit, launch, likeness, verdict};
 
 /// The number of simulated runs that a real one is compared with.
 const SEEDS: u64 = 8;
@@ -28,6 +29,8 @@ pub struct Experiment {
     pub trimmed: Vec<String>,
     /// True if steps wait for the simulated state on the seeded scheduler too, as the narrow faults of a shrunk case need.
     pub waits_for_states: bool,
+    /// The scenario with the faults that its nemesis drew, if it has one.
+    drawn: Option<String>,
     options: RunOptions,
     rehearsal: Rehearsal,
     other_seeds: Vec<RunRecord>,
@@ -47,10 +50,11 @@ impl Experiment {
         let simulation = |scenario: &Scenario, seed| {
             Run::new(scenario.clone(), RunOptions { seed, history: false, ..options.clone() })
         };
+        let mut drawn = None;
         if scenario.nemesis.is_some() {
             fitting.may_trim = true;
             fit(&mut scenario.clone(), fitting)?;
-            let drawn = simulation(&scenario, options.seed)?.finish(&mut |_| ())?.record.drawn_scenario;
+            drawn = simulation(&scenario, options.seed)?.finish(&mut |_| ())?.record.drawn_scenario;
             scenario = scenario.pinned(drawn.as_deref());
         }
         let trimmed = fit(&mut scenario, fitting)?;
@@ -62,7 +66,7 @@ impl Experiment {
             other_seeds
                 .push(simulation(&scenario, options.seed.wrapping_add(offset))?.finish(&mut |_| ())?.record);
         }
-        Ok(Experiment { scenario, trimmed, waits_for_states: false, options, rehearsal, other_seeds })
+        Ok(Experiment { scenario, trimmed, waits_for_states: false, drawn, options, rehearsal, other_seeds })
     }
 
     /// Returns true if a real run checks this expectation, if it is one. It does not demand that something happens.
@@ -80,13 +84,14 @@ impl Experiment {
         [&self.rehearsal.record].into_iter().chain(&self.other_seeds)
     }
 
-    /// Runs the scenario on a new cluster. The caller fills in the record's `wall_ns` and `commit`.
+    /// Runs the scenario on the chain's cluster, or a new one. The caller fills in the record's `wall_ns` and `commit`.
     ///
     /// # Errors
     /// [`RealError`]. A violation is no error.
     pub fn run(
         &self,
         launcher: &Launcher,
+        chain: &mut Chain,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<Finished, RealError> {
         let mut scenario = self.scenario.clone();
@@ -96,7 +101,8 @@ impl Experiment {
         }
 
         progress(Progress::Starting);
-        let started = launch::start(launcher, &mut scenario, self.options.seed, Some(&self.rehearsal))?;
+        let started =
+            launch::start(launcher, chain, &mut scenario, self.options.seed, Some(&self.rehearsal))?;
         let real = started.for_run(self.gates(launcher, started.status().is_seeded));
         let mut run = Run::new(scenario, RunOptions { real: Some(real), ..self.options.clone() })?;
         run.left_out.extend(
@@ -125,8 +131,16 @@ impl Experiment {
         }
         let mut plan_differences = likeness::fault_differences(&self.rehearsal.record, &finished.record);
         plan_differences.splice(..0, self.other_controller(controller));
-        let real = RealRecord { not_judged: started.not_judged, plan_differences, ..RealRecord::default() };
+        let real =
+            RealRecord { not_judged: started.not_judged.clone(), plan_differences, ..RealRecord::default() };
         verdict::judge(self, launcher, &status, real, &mut finished.record);
+        finished.record.drawn_scenario.clone_from(&self.drawn);
+
+        match (finished.record.verdict, &launcher.report) {
+            (Verdict::Pass, _) => chain.keep(started),
+            (Verdict::Fail, Some(report)) => excerpt::write(report, &finished.record)?,
+            (Verdict::Fail, None) => {}
+        }
         Ok(finished)
     }
 

@@ -14,7 +14,7 @@ use trial_workloads::Workload;
 use crate::RealError;
 
 /// The faults of Kafka that are in its Java client. Trial's clients have them, with any broker.
-pub(crate) const CLIENT_FAULTS: [KafkaFault; 7] = [
+pub const CLIENT_FAULTS: [KafkaFault; 7] = [
     KafkaFault::BackgroundRevocation,
     KafkaFault::FencedCommit,
     KafkaFault::FirstBatchOvertaken,

@@ -25,6 +25,30 @@ const BEFORE_JOINING: Span = Span::from_millis(500);
 /// Kafka's `log.initial.task.delay.ms`.
 const FIRST_CLEANUP_MS: u64 = 30_000;
 
+/// Lets runs share a cluster, for as long as they pass and leave it as good as new.
+#[derive(Default)]
+pub struct Chain {
+    cluster: Option<Arc<Mutex<Cluster>>>,
+    /// The number of runs that the cluster of the last run had had before.
+    pub earlier_runs: usize,
+}
+
+impl Chain {
+    pub(crate) fn keep(&mut self, started: Started) {
+        self.cluster = Some(started.cluster);
+    }
+
+    fn cluster_for(
+        &mut self,
+        launcher: &Launcher,
+        plan: ClusterPlan,
+    ) -> Result<Arc<Mutex<Cluster>>, RealError> {
+        let reused = self.cluster.take().filter(|it| it.lock().is_ok_and(|mut cluster| cluster.reuse(&plan)));
+        self.earlier_runs = reused.as_ref().map_or(0, |_| self.earlier_runs + 1);
+        reused.map_or_else(|| Ok(Arc::new(Mutex::new(Cluster::start(launcher.clone(), plan)?))), Ok)
+    }
+}
+
 /// A cluster at time zero.
 pub struct Started {
     cluster: Arc<Mutex<Cluster>>,
@@ -68,7 +92,7 @@ pub fn start_for_application(
         scenario,
         Fitting { insight: insight(launcher.software.is_kafka(), launcher.has_real_clock), may_trim: false },
     )?;
-    start(launcher, scenario, seed, None)
+    start(launcher, &mut Chain::default(), scenario, seed, None)
 }
 
 /// Refuses a cluster whose processes would not fit into memory.
@@ -81,6 +105,7 @@ pub(crate) fn admit(scenario: &Scenario) -> Result<(), RealError> {
 /// Starts the cluster, and changes the scenario to what a run on it needs.
 pub(crate) fn start(
     launcher: &Launcher,
+    chain: &mut Chain,
     scenario: &mut Scenario,
     seed: u64,
     rehearsal: Option<&Rehearsal>,
@@ -129,16 +154,16 @@ pub(crate) fn start(
         placement,
         seed,
     };
-    let cluster = Cluster::start(launcher.clone(), plan)?;
+    let started =
+        Started { cluster: chain.cluster_for(launcher, plan)?, reservation, not_judged: Vec::new() };
 
     // The cluster may have fallen back on the real clock.
-    let insight = insight(is_kafka, !cluster.status().is_seeded);
+    let insight = insight(is_kafka, !started.status().is_seeded);
     fit(scenario, Fitting { insight, may_trim: false })?;
     let (judged, not_judged): (Vec<_>, Vec<_>) =
         scenario.checked_properties().into_iter().partition(|property| is_judged(*property, insight));
     scenario.expect.checkers = CheckerSelection::Named(judged.iter().map(ToString::to_string).collect());
-    let cluster = Arc::new(Mutex::new(cluster));
-    Ok(Started { cluster, reservation, not_judged: not_judged.iter().map(ToString::to_string).collect() })
+    Ok(Started { not_judged: not_judged.iter().map(ToString::to_string).collect(), ..started })
 }
 
 fn servers(scenario: &Scenario) -> Vec<ServerPlan> {

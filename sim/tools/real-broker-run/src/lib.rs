@@ -10,6 +10,8 @@
 //!
 //! Architecture invariant: nothing is downloaded or started before the scenario has been found fit.
 
+mod choice;
+mod excerpt;
 mod excuse;
 mod experiment;
 mod failure;
@@ -21,14 +23,15 @@ mod roll;
 mod tests;
 mod verdict;
 
+pub use choice::{KafkaChoice, simulated_version};
 pub use excuse::TOO_SLOW;
 pub use experiment::{Experiment, Progress};
 pub use failure::Failure;
-pub use fit::{Fitting, fit, insight};
-pub use launch::{Started, start_for_application};
+pub use fit::{CLIENT_FAULTS, Fitting, fit, insight};
+pub use launch::{Chain, Started, start_for_application};
 pub use roll::rolling;
 pub use trial_checkers::Insight;
-pub use trial_real_brokers::{Kafka, Launcher, OtherBroker, Software, Trail};
+pub use trial_real_brokers::{Kafka, Keeper, Launcher, OtherBroker, Software, Trail};
 
 /// The reason why a scenario has no result on real brokers.
 #[derive(Debug, thiserror::Error)]

@@ -47,7 +47,7 @@ pub(crate) struct Shadow {
     quorum: Quorum,
     replicas: SortedMap<TopicIdPartition, Replica>,
     /// The metadata that its process knows to be committed, and the offset after it.
-    image: MetadataImage,
+    pub image: MetadataImage,
     applied: Offset,
     stage: Stage,
     /// The inputs of its next turn.
@@ -112,6 +112,10 @@ impl Shadow {
         self.quorum.forget_high_watermark();
         self.changed.extend(self.replicas.keys());
         self.has_quorum_changed = true;
+    }
+
+    pub fn has_replicas(&self) -> bool {
+        !self.replicas.is_empty()
     }
 
     /// Takes note that a fault has removed files. A process goes on using those that it has open.

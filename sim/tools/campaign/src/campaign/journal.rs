@@ -15,9 +15,10 @@ use trial_user_files::OutputFolder;
 use super::alerts::RunAlerts;
 use super::evidence::RunEvidence;
 use super::plans::SeedPlan;
+use super::real::RealFacts;
 use super::results::RunResults;
 use crate::error::{CampaignError, at};
-use crate::{JobResult, RunFailure};
+use crate::{Breakdown, JobResult, RunFailure};
 
 pub(super) const JOURNAL: &str = "runs.ndjson";
 
@@ -57,6 +58,11 @@ pub(super) struct Facts {
     pub(super) costs: Vec<Cost>,
     #[serde(default)]
     pub(super) evidence: RunEvidence,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) real: Option<RealFacts>,
+    /// The reason why real brokers gave no verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) undecided: Option<String>,
     #[serde(flatten)]
     pub(super) results: RunResults,
 }
@@ -80,7 +86,10 @@ impl Entry {
             }
             Err(why) => (
                 JunitCase::aborted(name, scenario, &plan.variant.to_string(), &why.to_string()),
-                Facts::default(),
+                Facts {
+                    undecided: matches!(why, Breakdown::Undecided(..)).then(|| why.to_string()),
+                    ..Facts::default()
+                },
             ),
         };
         Entry { seed, plan, failure, settings, facts, junit, build: None }
@@ -105,6 +114,8 @@ impl Facts {
             costs,
             evidence,
             results,
+            real: record.real.as_ref().map(RealFacts::of),
+            undecided: None,
         }
     }
 }

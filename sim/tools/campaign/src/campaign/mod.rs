@@ -30,6 +30,7 @@ mod merge;
 mod page;
 mod parcel;
 mod plans;
+mod real;
 mod rehearsal;
 mod results;
 mod setup;
@@ -50,6 +51,7 @@ use journal::{Entry, Journal, Reader};
 pub use margins::Margin;
 pub use parcel::{Inbox, Outbox};
 use plans::{Planner, SeedPlan};
+pub use real::{EarlierBuild, RealSetup, RealTotals};
 pub use rehearsal::{Rehearsal, WorstCase};
 pub use results::ResultTotals;
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
@@ -64,7 +66,7 @@ use trial_user_files::OutputFolder;
 pub use words::Total;
 
 use self::folder::{CampaignFolder, claim, refuse_newer};
-use crate::command::run_command;
+use crate::command::{real_words, run_command};
 use crate::error::{CampaignError, at};
 use crate::json::{get_json, put_json, to_json};
 use crate::shrink::{Case, SCENARIO, Saved, Shrinker, Shrunk};
@@ -123,7 +125,7 @@ impl Campaign {
             journal,
             junit: junit.map(|path| JunitFile::new(path, &scenario.name)).collect(),
             summary: CampaignSummary::new(scenario.name.clone()),
-            planner: Planner::new(scenario, setup.guided),
+            planner: Planner::new(scenario, setup.guided && setup.real.is_none()),
             setup,
         };
 
@@ -187,18 +189,18 @@ impl Campaign {
         // The rest is for what the runs find.
         let deadline = pool.ration(2.0 / 3.0);
         let mut submitted = VecDeque::new();
+        let mut recent = real::Recent::default();
         loop {
             while pool.has_room()
                 && let Some((seed, plan)) = self.next_plan(submitted.len(), last_seed)
             {
-                let spec = RunSpec { alerts: self.setup.alerts.clone(), ..self.planner.spec(&plan) };
-                // An alert may need minutes to fire.
-                let gives_up_after_loss = spec.alerts.rules.is_empty() && !self.planner.scenario.has_promise;
-                pool.submit(Job { coverage: true, explain: true, gives_up_after_loss, ..Job::new(spec) });
-                submitted.push_back((seed, plan));
+                let position = self.summary.runs + submitted.len() as u64;
+                let candidates = self.candidates(position, plan);
+                pool.submit(self.job(position, &candidates));
+                submitted.push_back((seed, candidates));
             }
 
-            let Some((seed, plan)) = submitted.pop_front() else { break };
+            let Some((seed, candidates)) = submitted.pop_front() else { break };
             let answer = match pool.answer() {
                 Err(CampaignError::OutOfTime) => {
                     self.note_early_end(last_seed)?;
@@ -214,7 +216,7 @@ impl Campaign {
                     ))?;
                     break;
                 }
-                answer => self.entry(seed, plan, answer),
+                answer => self.entry(seed, recent.plan_of(seed, candidates, &answer), answer),
             };
 
             self.append(entry, self.build.clone())?;
@@ -254,6 +256,19 @@ impl Campaign {
         self.write_summary()?;
         self.folder.out.put(PAGE, page::of(&self.summary).as_bytes())?;
         Ok(())
+    }
+
+    fn job(&self, position: u64, candidates: &[SeedPlan]) -> Job {
+        let spec = RunSpec { alerts: self.setup.alerts.clone(), ..self.planner.spec(&candidates[0]) };
+        // An alert may need minutes to fire.
+        let gives_up_after_loss = spec.alerts.rules.is_empty() && !self.planner.scenario.has_promise;
+        Job {
+            coverage: true,
+            explain: true,
+            gives_up_after_loss,
+            real: self.chained_job(position, candidates),
+            ..Job::new(spec)
+        }
     }
 
     fn note_early_end(&mut self, last_seed: u64) -> Result<(), CampaignError> {
@@ -365,7 +380,7 @@ impl Campaign {
             // A later example starts large, and must not replace the first one's result.
             let unfinished = results.is_empty().then_some(folder.as_path());
             let shrunk = match shrinker.shrink(
-                Case::new(&scenario, plan.seed, &self.setup.alerts),
+                Case::new(&scenario, plan.seed, &self.setup.alerts).on(self.real_job(plan)),
                 None,
                 unfinished,
             ) {
@@ -374,7 +389,8 @@ impl Campaign {
                 Err(CampaignError::NothingToShrink(_)) => continue,
                 result => result?,
             };
-            let is_enough = shrunk.after.is_small() || shrinker.pool.deadline.is_some();
+            let is_enough =
+                shrunk.after.is_small() || shrinker.pool.deadline.is_some() || self.setup.real.is_some();
             results.push(shrunk);
             if is_enough || !group.failure.has_verdict() {
                 return Ok(results.pop());
@@ -412,9 +428,11 @@ impl Campaign {
         let file = self.plan_file(*seed, plan);
         let is_missed = entry.facts.alerts.as_ref().is_some_and(alerts::RunAlerts::missed);
         let is_example = entry.facts.allowed.is_some() && self.summary.allowed.is_none();
-        let repeat = run_command(&file, plan.seed, &self.setup.alerts);
+        let repeat =
+            run_command(&file, plan.seed, &self.setup.alerts) + &real_words(self.real_job(plan).as_ref());
         let is_worst = rehearsal::keep_worst(&mut self.summary.worst_cases, &entry.facts.costs, &repeat);
-        let is_cited = self.summary.evidence.add(entry, &repeat);
+        // Any plan on real brokers may turn out to be in the chain of a failure.
+        let is_cited = self.summary.evidence.add(entry, &repeat) || self.setup.real.is_some();
         if (is_kept || is_cited || is_missed || is_example || is_worst || entry.failure.is_some())
             && !file.exists()
         {

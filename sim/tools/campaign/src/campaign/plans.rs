@@ -37,6 +37,9 @@ pub(super) struct SeedPlan {
     /// The faults that take the place of random ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) aim: Option<Aim>,
+    /// On real brokers, the runs before it on its cluster, if it has shown something there.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) after: Vec<(u64, SeedPlan)>,
 }
 
 /// A plan that was the first to reach something.

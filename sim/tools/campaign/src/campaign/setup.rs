@@ -12,7 +12,7 @@ use trial_runner::ReadScenario;
 use trial_runner::spec::{AlertSpec, Build};
 use trial_scenarios::{Scenario, Variant};
 
-use super::stored;
+use super::{RealSetup, stored};
 use trial_scenarios::write::{pin_variant, render, section};
 
 /// Everything that decides a campaign's results. A folder can only be continued with the same setup, but
@@ -36,6 +36,9 @@ pub struct CampaignSetup {
     /// The [`alerts_digest`] of those rules and their settings.
     #[serde(default)]
     pub alerts_digest: u64,
+    /// The real brokers, if the runs are not simulated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real: Option<RealSetup>,
 }
 
 /// One of several equal shares of the seeds, which are dealt out in turn.
@@ -100,9 +103,11 @@ impl CampaignSetup {
             || other.only_lacks_bounds_of(self);
         let has_rules = !self.alerts.rules.is_empty() || !other.alerts.rules.is_empty();
 
+        let jars = |setup: &CampaignSetup| setup.real.as_ref().map(|real| real.checksum);
         let differences = [
             (!has_same_scenario, "another scenario or other flags"),
             (has_rules && self.alerts_digest != other.alerts_digest, "other alert rules"),
+            (jars(self) != jars(other), "another build of Kafka, or another choice of --real"),
             (self.guided != other.guided, "another choice of --unguided"),
         ];
         differences.into_iter().find_map(|(differs, what)| differs.then_some(what))

@@ -6,6 +6,7 @@ use trial_reports::Reservation;
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 
+use super::RealTotals;
 use super::alerts::AlertTotals;
 use super::evidence::Evidence;
 use super::journal::Entry;
@@ -70,6 +71,9 @@ pub struct CampaignSummary {
     pub groups: Vec<FailureGroup>,
     /// The coverage of each state machine, and of the trace events.
     pub coverage: Vec<Area>,
+    /// The findings that only real brokers have; absent in the simulator.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub real: Option<RealTotals>,
     /// The firings of the alert rules, if any were given.
     pub alerts: Option<AlertTotals>,
     /// The different results of services, under the key that each has in a run's record.
@@ -186,6 +190,16 @@ impl CampaignSummary {
         if let Some(alerts) = &entry.facts.alerts {
             self.alerts.get_or_insert_default().add(alerts, repeat);
         }
+        if let Some(facts) = &entry.facts.real {
+            self.real.get_or_insert_default().add(facts, repeat);
+        }
+        self.gaps.extend(
+            entry
+                .facts
+                .undecided
+                .iter()
+                .map(|why| format!("seed {} has no verdict: {why}; repeat: {repeat}", entry.seed)),
+        );
         ResultTotals::add_run(&mut self.results, entry);
         for cause in &entry.facts.tolerated {
             *self.tolerated.entry(cause.clone()).or_default() += 1;

@@ -15,7 +15,7 @@ pub struct Total<'a> {
     pub repeat: Option<&'a str>,
 }
 
-fn total<'a>(label: &'static str, text: String, repeat: Option<&'a String>) -> Total<'a> {
+pub(super) fn total<'a>(label: &'static str, text: String, repeat: Option<&'a String>) -> Total<'a> {
     Total { label, text, repeat: repeat.map(String::as_str) }
 }
 
@@ -27,7 +27,8 @@ impl CampaignSummary {
             0 => (!self.reservations.is_empty()).then(|| "with reservations".to_owned()),
             runs => Some(format!("with reservations in {}", counted(runs, "run"))),
         };
-        let counts = format!("({}, {} failed)", counted(self.runs, "run"), self.failed);
+        let brokers = self.real.as_ref().map(|it| format!("on {} ", it.software)).unwrap_or_default();
+        let counts = format!("{brokers}({}, {} failed)", counted(self.runs, "run"), self.failed);
         Vec::from_iter([counts].into_iter().chain(bugs.filter(|_| self.passed())).chain(reserved)).join(", ")
     }
 
@@ -36,6 +37,7 @@ impl CampaignSummary {
         let mut totals =
             Vec::from_iter(self.reservations.iter().map(|it| total("RESERVATION", it.what.clone(), None)));
         totals.extend(self.gaps.iter().map(|gap| total("INCOMPLETE", gap.clone(), None)));
+        totals.extend(self.real.iter().flat_map(|real| real.totals(self)));
         self.add_evidence(&mut totals);
         self.add_allowed(&mut totals);
 

@@ -16,6 +16,7 @@ use trial_serve::session::InputRef;
 use trial_text::format::counted;
 use trial_text::quantity::{format_span, parse_span};
 
+use crate::RealJob;
 use crate::command::absolute;
 use crate::job::{Excerpt, Job, TopicShape};
 use trial_scenarios::write::{pin_variant, render, tables, tables_mut};
@@ -32,6 +33,7 @@ pub struct Case {
     pub(super) session: Option<CaseSession>,
     legacy: bool,
     alerts: AlertSpec,
+    pub(super) real: Option<RealJob>,
 }
 
 /// The part of a recorded session that a case keeps.
@@ -89,7 +91,14 @@ impl Case {
             session: None,
             legacy: scenario.legacy,
             alerts: alerts.clone(),
+            real: None,
         }
+    }
+
+    /// Puts it on real brokers, or into the simulator.
+    #[must_use]
+    pub fn on(self, real: Option<RealJob>) -> Case {
+        Case { real, ..self }
     }
 
     /// The scenario as a file.
@@ -130,7 +139,7 @@ impl Case {
 
     pub(super) fn job(&self) -> Job {
         let excerpt = Excerpt { inputs: self.inputs().to_vec(), record_to: None };
-        Job { excerpt, explain: true, ..Job::new(self.spec()) }
+        Job { excerpt, explain: true, real: self.real.clone(), ..Job::new(self.spec()) }
     }
 
     pub(super) fn fingerprint(&self) -> u64 {
@@ -188,11 +197,10 @@ impl Case {
     /// Writes out the faults that a nemesis drew or an operator injected in the run of `record`, if any.
     pub(super) fn with_faults_of(&self, record: &RunRecord) -> Option<Case> {
         if let Some(drawn) = &record.drawn_scenario {
-            return Some(Case::new(
-                &Scenario::from_toml(super::SCENARIO, drawn).ok()?,
-                self.seed,
-                &self.alerts,
-            ));
+            return Some(
+                Case::new(&Scenario::from_toml(super::SCENARIO, drawn).ok()?, self.seed, &self.alerts)
+                    .on(self.real.clone()),
+            );
         }
 
         let end = Span::from_secs(self.inputs().last()?.at.0 / Span::from_secs(1).0 + 1);

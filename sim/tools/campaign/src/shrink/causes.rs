@@ -69,7 +69,8 @@ impl Case {
         pool: &mut Pool,
         seeks_cures: bool,
     ) -> Result<Option<Explanation>, CampaignError> {
-        if !failure.has_verdict() {
+        // Real brokers record no causes.
+        if !failure.has_verdict() || self.real.is_some() {
             return Ok(None);
         }
         let answer = pool.run(self.job())?;

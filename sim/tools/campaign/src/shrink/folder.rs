@@ -10,9 +10,9 @@ use trial_scenarios::secret::Mask;
 use trial_user_files::OutputFolder;
 
 use super::{Case, CaseSize, SCENARIO, SESSION, Shrunk};
-use crate::command::{absolute, repeat_command, run_command};
+use crate::command::{absolute, real_words, repeat_command, run_command};
 use crate::json::get_json;
-use crate::{CampaignError, Finding, Job, Pool, RunFailure};
+use crate::{CampaignError, Finding, Job, Pool, RealJob, RunFailure};
 
 /// The smallest scenario so far, while shrinking is under way.
 const UNFINISHED: &str = "unfinished.toml";
@@ -45,6 +45,9 @@ pub struct Saved {
     /// True if a time limit ended the shrinking or the proof.
     #[serde(skip)]
     pub out_of_time: bool,
+    /// True if it ran on real brokers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub real: bool,
     /// The scenario's text.
     pub scenario: String,
     /// The seed that the scenario needs.
@@ -84,10 +87,11 @@ impl Shrunk {
             spec.source = ScenarioSource::File { path: file.display().to_string(), text: scenario.clone() };
         }
 
-        let repeat = repeat_command(&spec, &Mask::default(), &absolute);
+        let repeat =
+            repeat_command(&spec, &Mask::default(), &absolute) + &real_words(self.case.real.as_ref());
         out.put(COMMAND, format!("{repeat}\n").as_bytes())?;
         let why = if self.failure.has_verdict() && !pool.is_overdue() {
-            report(&spec, pool, folder)?
+            report(&spec, self.case.real.as_ref(), pool, folder)?
         } else {
             None
         };
@@ -111,6 +115,7 @@ impl Shrunk {
         let Shrunk { failure, before, after, runs, exhausted, stand_in, .. } = self;
         let repeat_without_session = stand_in.map(|_| run_command(&file, seed, &AlertSpec::default()));
         Ok(Saved {
+            real: self.case.real.is_some(),
             failure,
             out_of_time,
             finding,
@@ -147,9 +152,15 @@ fn record_session(case: &Case, pool: &mut Pool, file: &Path) -> Result<(), Campa
 }
 
 /// Writes the report and the terminal summary. Returns the report's explanation.
-fn report(spec: &RunSpec, pool: &Pool, folder: &Path) -> Result<Option<Explanation>, CampaignError> {
+fn report(
+    spec: &RunSpec,
+    real: Option<&RealJob>,
+    pool: &Pool,
+    folder: &Path,
+) -> Result<Option<Explanation>, CampaignError> {
     let mut command = pool.program();
     command.args(spec.arguments(&Mask::default(), &Path::to_owned));
+    command.args(real.into_iter().flat_map(RealJob::words));
     command.arg(format!("--jobs={}", pool.size()));
     // Only a proof on the pool keeps to its deadline.
     command.args(pool.deadline.map(|_| "--no-reruns"));

@@ -49,6 +49,9 @@ pub const SCENARIO: &str = "scenario.toml";
 /// The name of the shrunk recording in a folder.
 pub const SESSION: &str = "session.trial";
 
+/// The simulated runs that a case of real brokers gets first. More would leave faults too narrow for Kafka's own timing.
+const SIMULATED_RUNS: u32 = 100;
+
 /// The means and limits for shrinking.
 pub struct Shrinker<'a> {
     /// The workers, which must be idle.
@@ -89,8 +92,10 @@ impl Shrinker<'_> {
         let answer = self.first_run(&mut case, violation)?;
         let goal = Goal::new(&answer, violation, &case)?;
         let failure = goal.failure().clone();
-        // Every step would take as long as it takes to detect a hang.
-        let runs_max = if failure == RunFailure::Hang { 0 } else { self.runs_max };
+        // Every step would take as long as it takes to detect a hang, or to run a whole chain.
+        let has_chain = case.real.as_ref().is_some_and(|real| !real.after.is_empty());
+        let runs_max = if failure == RunFailure::Hang || has_chain { 0 } else { self.runs_max };
+        let simulated = self.shrink_simulated(&case, &failure)?;
 
         let written_out = answer.as_ref().ok().and_then(|run| case.with_faults_of(&run.record));
         let mut search = Search::new(self.pool, case, goal, runs_max);
@@ -99,6 +104,9 @@ impl Shrinker<'_> {
         }
 
         let original = search.best.clone();
+        if let Some(case) = simulated {
+            search.switch_to(case)?;
+        }
 
         let mut progress = |case: &Case| {
             if let Ok(size) = case.size() {
@@ -145,11 +153,21 @@ impl Shrinker<'_> {
         })
     }
 
+    /// If the simulator has the failure of real brokers too, its small case saves most of their runs.
+    fn shrink_simulated(&mut self, case: &Case, failure: &RunFailure) -> Result<Option<Case>, CampaignError> {
+        let Some(real) = &case.real else { return Ok(None) };
+        let mut shrinker = Shrinker { pool: self.pool, runs_max: SIMULATED_RUNS, progress: &mut |_| () };
+        match shrinker.shrink(case.clone().on(None), Some(failure.property()), None) {
+            Err(CampaignError::NothingToShrink(_) | CampaignError::NoSuchViolation { .. }) => Ok(None),
+            shrunk => Ok(Some(shrunk?.case.on(Some(real.clone())))),
+        }
+    }
+
     /// Runs the case. If it expects or allows the violation to keep, it stops doing so.
     fn first_run(&mut self, case: &mut Case, violation: Option<&str>) -> Result<JobResult, CampaignError> {
         let answer = self.pool.run(case.job())?;
         match &answer {
-            Err(Breakdown::Refused(why) | Breakdown::OutOfMemory(why)) => {
+            Err(Breakdown::Refused(why) | Breakdown::OutOfMemory(why) | Breakdown::Undecided(why, _)) => {
                 Err(CampaignError::Refused(why.clone()))
             }
             Ok(run) if !run.record.violations.is_empty() && Goal::new(&answer, violation, case).is_err() => {

@@ -51,6 +51,9 @@ const RECASTING: [Pass; 6] = [
 ];
 /// The passes that come last, because they use up the slack that the others need.
 const POLISHING: [Pass; 3] = [cluster::drop_settings, schedule::close_gaps, schedule::round_times];
+/// The passes that are worth a cluster of real brokers for each edit.
+const COSTLY: [Pass; 4] =
+    [schedule::drop_faults, cluster::drop_entries, schedule::end_sooner, cluster::fewer_partitions];
 /// The number of casts per edit: the faults move from broker to broker, and then the seed changes.
 const CASTS: usize = 12;
 /// The most failures with new random faults that are shrunk as well.
@@ -115,6 +118,10 @@ impl<'a> Search<'a> {
     pub(super) fn run(&mut self, progress: &mut dyn FnMut(&Case)) -> Result<(), CampaignError> {
         self.needs_faults =
             self.goal.failure().may_be_trivial() && !self.fails_without_faults(self.best.clone())?;
+        if self.best.real.is_some() {
+            return self.descend(&[ShrinkStage { passes: &COSTLY, casts: 1 }], progress);
+        }
+
         let stages = [
             ShrinkStage { passes: &PLAIN, casts: 1 },
             ShrinkStage { passes: &RECASTING, casts: self.casts() },
@@ -171,7 +178,7 @@ impl<'a> Search<'a> {
 
     /// Continues from `case` if it fails in the same way in some cast. Returns true if so.
     pub(super) fn switch_to(&mut self, case: Case) -> Result<bool, CampaignError> {
-        let casts = if case.session.is_some() { 1 } else { CASTS };
+        let casts = if case.session.is_some() || case.real.is_some() { 1 } else { CASTS };
         Ok(self.adopt_first(&[edit(move |best| *best = case.clone())], casts)?.is_some())
     }
 

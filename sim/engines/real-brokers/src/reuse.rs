@@ -1,0 +1,88 @@
+//! Empties a cluster for another run, which costs far less than starting its JVMs.
+//!
+//! The internal topics are deleted too, so the coordinators forget their groups and transactions.
+
+use trial_metadata::MetadataImage;
+use trial_node::view::BrokerView;
+use trial_node::{NodeId, Span, Time};
+use trial_sockets::servers::Survey;
+
+use crate::error::Result;
+use crate::exceptions::Exceptions;
+use crate::formation::Direct;
+use crate::shadow::Shadow;
+use crate::{Cluster, ClusterPlan};
+
+/// A cluster that is not ready by then is given up.
+const PATIENCE: Span = Span::from_secs(30);
+/// The line in a server's log that parts two runs.
+pub const NEXT_RUN: &str = "TRIAL the next plan begins";
+
+impl Cluster {
+    /// Returns true if the cluster is now at time zero of this plan. Otherwise it is of no further use.
+    pub fn reuse(&mut self, plan: &ClusterPlan) -> bool {
+        let is_same = (&plan.servers, &plan.config, &plan.features)
+            == (&self.plan.servers, &self.plan.config, &self.plan.features);
+        let is_whole = self
+            .servers
+            .values_mut()
+            .all(|it| it.is_awake() && !it.is_terminating && !it.site.plan.starts_late && it.disk.restart());
+        is_same && is_whole && self.pristine.is_some() && self.prepare_for(plan).unwrap_or(false)
+    }
+
+    /// The newest metadata, if the servers take turns.
+    pub(crate) fn image(&self) -> Option<&MetadataImage> {
+        self.shadows().max_by_key(|it| it.metadata().offset).map(|it| &it.image)
+    }
+
+    fn prepare_for(&mut self, plan: &ClusterPlan) -> Result<bool> {
+        self.change_network(false);
+        self.surveyor.start_over(&mut self.sockets, &plan.servers);
+        let mut network = Direct::default();
+        network.favorite = plan.first_controller;
+
+        loop {
+            if self.pass_time(Time::MAX)? > Time::ZERO + PATIENCE {
+                return Ok(false);
+            }
+            if let Some(survey) = self.exchange(&mut network)?
+                && self.is_emptied(&survey)
+                && self.is_led_by(plan.first_controller, &survey)
+            {
+                break;
+            }
+            self.deliver_all(&mut network)?;
+        }
+
+        self.relay.placement = plan.placement.clone();
+        for server in self.servers.values_mut() {
+            server.exceptions = Exceptions::default();
+            server.log(Time::ZERO, NEXT_RUN)?;
+        }
+        self.begin()?;
+
+        let settings = |it: &MetadataImage| {
+            (it.configs().clone(), it.quotas().clone(), it.features().clone(), it.fenced_brokers())
+        };
+        Ok(self.image().map(settings) == self.pristine.as_ref().map(settings))
+    }
+
+    fn is_emptied(&mut self, survey: &Survey) -> bool {
+        self.surveyor.delete_topics(&mut self.sockets);
+        survey.is_current && survey.partitions.is_empty() && !self.shadows().any(Shadow::has_replicas)
+    }
+
+    /// Pauses another controller until the favorite has taken over.
+    fn is_led_by(&mut self, favorite: Option<NodeId>, survey: &Survey) -> bool {
+        let Some((controller, _)) = survey.controller else { return false };
+        let wanted = favorite.unwrap_or(controller);
+        for (node, server) in &mut self.servers {
+            server.set_paused(*node == controller && *node != wanted);
+        }
+        self.shadows().all(|it| it.quorum().leader == Some(wanted))
+    }
+
+    fn shadows(&self) -> impl Iterator<Item = &Shadow> {
+        self.servers.values().flat_map(|server| &server.shadow)
+    }
+}
