@@ -9,7 +9,7 @@ use trial_metadata::MetadataImage;
 use trial_node::{Effect, Input, NodeId, Signal, Span, Time, TopicPartition};
 use trial_process::{Launch, Process, TurnFolder};
 use trial_sockets::servers::{Network, RealServers, ServerError, Survey};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::Header;
 use trial_world::Lifecycle;
 
@@ -64,6 +64,8 @@ pub struct ClusterStatus {
     pub is_overloaded: bool,
     /// The unexpected exceptions in the servers' output, each with its host.
     pub exceptions: Vec<(String, Exception)>,
+    /// The topics to which a restarted leader has written before it had registered.
+    pub early_writes: SortedSet<String>,
     /// The feature levels after an upgrade, or the controller's refusal. `None` if it did not come to that step.
     pub features: Option<std::result::Result<Vec<String>, String>>,
 }
@@ -161,6 +163,7 @@ impl Cluster {
             is_overloaded: overloaded_at.is_some_and(|at| self.clock.now().since(at) < RECOVERY),
             features,
             exceptions: exceptions.collect(),
+            early_writes: self.shadows().flat_map(|it| it.early_writes.clone()).collect(),
         }
     }
 

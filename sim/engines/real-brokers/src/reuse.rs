@@ -57,6 +57,7 @@ impl Cluster {
         self.relay.placement = plan.placement.clone();
         for server in self.servers.values_mut() {
             server.exceptions = Exceptions::default();
+            server.shadow.iter_mut().for_each(|it| it.early_writes.clear());
             server.log(Time::ZERO, NEXT_RUN)?;
         }
         self.begin()?;
@@ -82,7 +83,7 @@ impl Cluster {
         self.shadows().all(|it| it.quorum().leader == Some(wanted))
     }
 
-    fn shadows(&self) -> impl Iterator<Item = &Shadow> {
+    pub(crate) fn shadows(&self) -> impl Iterator<Item = &Shadow> {
         self.servers.values().flat_map(|server| &server.shadow)
     }
 }

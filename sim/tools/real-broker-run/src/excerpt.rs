@@ -11,7 +11,7 @@ const REPEATS_MAX: u32 = 4;
 /// The lines that are kept of an error's exception.
 const FRAMES_MAX: usize = 6;
 /// The marks of faults, troubles and elections.
-const ALWAYS: [&str; 7] = [
+const ALWAYS: [&str; 8] = [
     "TRIAL ",
     "WARN ",
     "ERROR ",
@@ -19,6 +19,7 @@ const ALWAYS: [&str; 7] = [
     "Exception in thread",
     "Completed transition to Leader",
     "Fencing broker",
+    "BrokerLifecycleManager: ",
 ];
 
 /// Merges what all hosts have said of troubles, and of the topics and groups that the violations concern.
@@ -30,41 +31,56 @@ pub(crate) fn write(report: &OutputFolder, record: &RunRecord) -> Result<(), Bro
         .flat_map(|group| [format!("roup {group} "), format!("GroupId {group}]")]);
     let subjects = Vec::from_iter(topics.chain(groups));
 
+    let from_ns = record
+        .timeline
+        .faults
+        .iter()
+        .map(|it| it.from_ns)
+        .chain(record.violations.iter().map(|it| it.at_ns))
+        .min();
+    let from = from_ns.unwrap_or(0) / 1_000_000_000;
+
     let mut lines = Vec::new();
     for host in record.timeline.lanes.iter().map(|lane| &lane.host) {
         let Ok(log) = std::fs::read_to_string(report.path().join(format!("brokers/{host}.log"))) else {
             continue;
         };
-        lines.extend(pick(&log, &subjects).map(|(time, text)| format!("{time:>10} {host} {text:.400}\n")));
+        lines.extend(
+            pick(&log, from, &subjects).map(|(time, text)| format!("{time:>10} {host} {text:.400}\n")),
+        );
     }
     lines.stable_sort_by_key(|line| line[..10].to_owned());
     report.put(FILE, lines.concat().as_bytes())?;
     Ok(())
 }
 
-/// Lists lines of the last run in a log, each with its time.
-fn pick<'a>(log: &'a str, subjects: &[String]) -> impl Iterator<Item = (&'a str, &'a str)> {
+/// Lists lines of the last run in a log, from a second on, each with its time.
+fn pick<'a>(log: &'a str, from: u64, subjects: &[String]) -> impl Iterator<Item = (&'a str, &'a str)> {
     let mut counts = SortedMap::new();
     let mut frames = FRAMES_MAX;
     let lines =
         log.rsplit(NEXT_RUN).next().unwrap_or(log).lines().filter_map(|it| it.trim_start().split_once(' '));
 
-    lines.filter(|(time, _)| *time != "0.00" && time.is_ascii()).filter(move |(_, text)| {
-        let is_marked = ALWAYS.iter().any(|mark| text.contains(mark));
-        if !is_marked && !text.starts_with("INFO ") {
-            frames += 1;
-            return frames <= FRAMES_MAX;
-        }
+    lines
+        .filter(move |(time, _)| {
+            time.split_once('.').and_then(|(second, _)| second.parse().ok()) >= Some(from)
+        })
+        .filter(move |(_, text)| {
+            let is_marked = ALWAYS.iter().any(|mark| text.contains(mark));
+            if !is_marked && !text.starts_with("INFO ") {
+                frames += 1;
+                return frames <= FRAMES_MAX;
+            }
 
-        let count = counts
-            .entry(text.replace(|it: char| it.is_ascii_digit(), ""))
-            .and_modify(|it| *it += 1)
-            .or_insert(1);
-        let is_new = *count <= REPEATS_MAX || text.starts_with("TRIAL ");
-        let is_kept = is_new && (is_marked || subjects.iter().any(|it| text.contains(it)));
-        frames = if is_kept && text.starts_with(['E', 'F']) { 0 } else { FRAMES_MAX };
-        is_kept
-    })
+            let count = counts
+                .entry(text.replace(|it: char| it.is_ascii_digit(), ""))
+                .and_modify(|it| *it += 1)
+                .or_insert(1);
+            let is_new = *count <= REPEATS_MAX || text.starts_with("TRIAL ");
+            let is_kept = is_new && (is_marked || subjects.iter().any(|it| text.contains(it)));
+            frames = if is_kept && text.starts_with(['E', 'F']) { 0 } else { FRAMES_MAX };
+            is_kept
+        })
 }
 
 #[cfg(test)]
@@ -75,9 +91,9 @@ mod tests {
     fn it_keeps_errors_and_the_topic_of_the_last_run() {
         let noise = " 3.00 WARN retry 1\n 3.00 \tat net\n".repeat(9);
         let log = format!(
-            " 9.00 ERROR old\n 0.00 {NEXT_RUN}\n 1.00 INFO a-0\n 1.00 INFO b-0\n 2.00 ERROR x\n 2.00 \tat y\n{noise}"
+            " 9.00 ERROR old\n 0.00 {NEXT_RUN}\n 0.50 WARN early\n 1.00 INFO a-0\n 1.00 INFO b-0\n 2.00 ERROR x\n 2.00 \tat y\n{noise}"
         );
-        let picked = Vec::from_iter(pick(&log, &["a-".to_owned()]).map(|(_, text)| text));
+        let picked = Vec::from_iter(pick(&log, 1, &["a-".to_owned()]).map(|(_, text)| text));
         assert_eq!(picked, [&["INFO a-0", "ERROR x", "\tat y"][..], &["WARN retry 1"; 4]].concat());
     }
 }

@@ -4,7 +4,7 @@
 //! violations in its topic to an allowed cause that can have this effect. A fault counts as shown if the real run has
 //! one of the very violations that the simulator traced to it.
 
-use trial_node::CauseKind;
+use trial_node::{CauseKind, Property};
 use trial_real_brokers::ClusterStatus;
 use trial_run_record::ReservationKind::KnownDifference;
 use trial_run_record::{Demand, Expectation, RunRecord, Verdict, ViolationRecord};
@@ -26,8 +26,14 @@ struct TracedCause<'a> {
 
 /// Allows the violations that the scenario allows in the simulator. Returns the faults of Kafka that were shown.
 pub(crate) fn match_causes(simulated: &[&RunRecord], real: &mut RunRecord) -> Vec<String> {
+    // Checkers that see the elections trace a loss to its cause themselves.
+    let sees_elections = real.checkers.iter().any(|it| it == Property::LeaderCompleteness.name());
+    let is_hidden = |it: &TracedCause<'_>| {
+        !sees_elections || matches!(it.kind, CauseKind::Kafka(_) | CauseKind::LateEndTxn)
+    };
+
     let mut shown = Vec::new();
-    for cause in traced_causes(simulated) {
+    for cause in traced_causes(simulated).into_iter().filter(is_hidden) {
         let mut properties = SortedSet::new();
         for violation in real.violations.iter_mut().filter(|it| cause.fits(it)) {
             properties.insert(violation.property.clone());

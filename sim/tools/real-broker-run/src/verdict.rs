@@ -65,6 +65,11 @@ pub(crate) fn judge(
         record.remarks.extend(refusal.map(|it| format!("no write was acknowledged; the first {}", it.what)));
     }
 
+    if let Some(topic) =
+        record.violations.iter().flat_map(|it| &it.facts.topic).find(|it| status.early_writes.contains(*it))
+    {
+        record.remarks.push(format!("a restarted leader wrote to {topic} before it had registered; that is Kafka's bug unregistered-leader, in docs/found-in-kafka.md"));
+    }
     if let Some(why) = &status.why_real_clock {
         record.remarks.push(format!("the brokers ran on the real clock, so this run does not repeat: {why}"));
     }

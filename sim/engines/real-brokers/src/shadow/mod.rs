@@ -29,7 +29,7 @@ use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, NodeId, Offset, TopicIdPartition, TopicPartition, TraceEvent};
 use trial_process::{FileChange, FileEvent};
 use trial_sockets::servers::{Network, Sighting};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::error::{BrokersError, Result};
 use folders::{Folders, METADATA};
@@ -55,6 +55,8 @@ pub(crate) struct Shadow {
     /// What the judges have yet to see.
     changed: Vec<TopicIdPartition>,
     has_quorum_changed: bool,
+    /// The topics to which it has written as a leader before it had registered.
+    pub early_writes: SortedSet<String>,
 }
 
 /// The progress of a start. A log that has not been recovered may still end in torn batches.
@@ -89,6 +91,7 @@ impl Shadow {
             inputs: Vec::new(),
             changed: Vec::new(),
             has_quorum_changed: false,
+            early_writes: SortedSet::new(),
         })
     }
 
@@ -175,6 +178,12 @@ impl Shadow {
         let (log, stage) = match self.folders.owner_of(event.inode) {
             Some(METADATA) => (&mut self.quorum.log, Stage::HasMetadataLog),
             Some(id) => {
+                let is_early = event.change == FileChange::Written
+                    && self.stage < Stage::Registered
+                    && self.image.partition(id).is_some_and(|it| it.leader == self.node);
+                if is_early {
+                    self.early_writes.extend(self.image.topic(id.topic_id).map(|it| it.name.to_string()));
+                }
                 self.changed.push(id);
                 (&mut self.replicas.entry(id).or_default().log, Stage::HasAllLogs)
             }

@@ -162,3 +162,14 @@ fn a_violation_names_the_last_exception_before_it() {
     assert_eq!(crate::verdict::add_exceptions(&status, &mut record).len(), 3);
     assert!(record.violations[0].evidence.concat().ends_with("broker-1 logged Error2"));
 }
+
+#[test]
+fn a_simulated_power_loss_is_no_excuse_where_a_real_one_would_be_seen() {
+    let simulated = violating(&[allowed(CauseKind::PowerLoss, lost("a"))]);
+    for sees_elections in [false, true] {
+        let mut real = violating(&[lost("a")]);
+        real.checkers.extend(sees_elections.then(|| "leader-completeness".to_owned()));
+        match_causes(&[&simulated], &mut real);
+        assert_eq!(real.violations[0].expected, !sees_elections);
+    }
+}
