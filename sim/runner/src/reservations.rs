@@ -37,16 +37,18 @@ impl ClusterView<'_> {
         })
     }
 
-    /// Real Kafka is red in the catalog's `bit-rot`, which the simulator passes.
+    /// Real Kafka is red in the catalog's `bit-rot` and `lost-fsync`, which the simulator passes.
     fn kinder_storage(&self) -> Option<Reservation> {
-        let damages_segment = |fault: &Fault<_>| match fault {
-            Fault::Disk { what: DiskFault::BitRot { file, .. }, .. } => file.ends_with("log"),
-            other => matches!(other, Fault::Disk { what: DiskFault::MisdirectedWrite, .. }),
+        let served = "a segment was damaged; Trial's brokers notice that, but Kafka serves the batch and its readers get stuck";
+        let kept = "synced data was lost; if that leaves a gap between segments, Trial's brokers notice it, but Kafka's keep it";
+        let difference = |fault: &Fault<_>| match fault {
+            Fault::Disk { what: DiskFault::BitRot { file, .. }, .. } if file.ends_with("log") => Some(served),
+            Fault::Disk { what: DiskFault::MisdirectedWrite, .. } => Some(served),
+            Fault::Disk { what: DiskFault::LostFsync, .. } => Some(kept),
+            _ => None,
         };
-        let what = "a segment was damaged; Trial's brokers notice that, but Kafka serves the batch and its readers get stuck";
-        (self.run.real.is_none()
-            && self.run.faults_with_effect().entries.iter().any(|it| damages_segment(&it.fault)))
-        .then(|| KnownDifference.because(what.to_owned()))
+        let what = self.run.faults_with_effect().entries.iter().find_map(|it| difference(&it.fault))?;
+        self.run.real.is_none().then(|| KnownDifference.because(what.to_owned()))
     }
 
     /// Lists the written admin steps that failed. A nemesis may make them fail, and a scenario may expect that.

@@ -13,7 +13,7 @@ use trial_scenarios::Scenario;
 use super::CampaignArgs;
 use crate::real;
 
-/// Stops allowing the bugs of brokers, if a change to those is on trial. The clients are Trial's, so theirs stay.
+/// Stops allowing the bugs of brokers, if a change to those is on trial. The clients are Trial's, so `allow` keeps theirs.
 pub(super) fn count_known_bugs(args: &CampaignArgs, scenario: Scenario) -> Result<Scenario> {
     let KafkaChoice { home, patches, .. } = args.choices.real.brokers.kafka();
     let is_change =

@@ -8,7 +8,7 @@ use crate::PreparedRun;
 
 impl PreparedRun {
     /// Makes a red `record` of this run pass if the same faults do no harm with the bugs mended.
-    pub(crate) fn excuse_kafka_bugs(mut self, record: &mut RunRecord, progress: &mut dyn FnMut(Time, Time)) {
+    pub fn excuse_kafka_bugs(mut self, record: &mut RunRecord, progress: &mut dyn FnMut(Time, Time)) {
         let bugs = suspects(record);
         if self.scenario.expect.fail_on_kafka_bugs || bugs.is_empty() {
             return;

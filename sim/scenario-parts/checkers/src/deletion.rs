@@ -203,7 +203,9 @@ fn justification(
         return Ok(format!("retention.bytes={bytes}"));
     }
 
-    let deleted = change.committed.batches.range(removable.below, to);
+    // A real broker may show that records were committed only by deleting them.
+    let late = change.now.batches.range(change.committed.end, to);
+    let deleted = change.committed.batches.range(removable.below, to).chain(late);
     // Age cannot justify deleting records that we never saw committed.
     let has_seen_any = deleted.clone().next().is_some();
     // What compaction has removed no longer counts towards a segment's age.

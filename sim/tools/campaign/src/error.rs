@@ -24,6 +24,9 @@ pub enum CampaignError {
     /// The runner refused the input, with this message.
     #[error("{0}")]
     Refused(String),
+    /// Real brokers gave no verdict.
+    #[error("{0}")]
+    Undecided(String),
     /// Another process has locked the folder.
     #[error("{0}: another campaign is running here; wait for it, or choose another folder with --report")]
     Busy(PathBuf),

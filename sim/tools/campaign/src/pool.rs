@@ -48,8 +48,8 @@ struct Worker {
     is_fresh: bool,
     /// The chain of its last job, whose cluster it still has.
     chain: Option<u64>,
-    /// True for real brokers, whose start can take minutes on a busy machine.
-    has_watchdog: bool,
+    /// Multiplies the time after which it counts as hung. The start of real brokers can take minutes on a busy machine.
+    patience: u32,
 }
 
 struct Task {
@@ -212,7 +212,7 @@ impl Pool {
             silence: None,
             is_fresh: true,
             chain: None,
-            has_watchdog: false,
+            patience: 1,
         };
         tracing::debug!("process {} started: trial worker", worker.process.id());
         let output = BufReader::new(worker.process.stdout.take().expect("it is piped"));
@@ -243,7 +243,7 @@ impl Pool {
         if let Some((id, _)) = self
             .workers
             .iter()
-            .find(|(_, worker)| worker.silence > Some(self.hang_after) && !worker.has_watchdog)
+            .find(|(_, worker)| worker.silence > Some(self.hang_after.saturating_mul(worker.patience)))
         {
             self.handle(*id, Event::Answered(Err(Breakdown::Hung(self.hang_after))));
         }
@@ -332,7 +332,7 @@ impl Worker {
         // If the worker has died, its reader reports that.
         writeln!(self.process.stdin.as_mut().expect("it is piped"), "{line}").ok();
         self.chain = job.chain();
-        self.has_watchdog = job.real.is_some();
+        self.patience = if job.real.is_some() { 10 } else { 1 };
         self.silence = Some(Duration::ZERO);
         Ok(())
     }

@@ -1,12 +1,12 @@
 //! Carries out a job on Apache Kafka inside a worker.
 //!
 //! The jobs of one chain share a cluster. A run that fails there is repeated alone, since that is easier to hand on. If it
-//! then passes, the failure stands with the runs before it.
+//! then lacks that failure, the failure stands with the runs before it.
 
 use serde::{Deserialize, Serialize};
 use trial_impact::coverage::Reached;
 use trial_real_broker_run::{
-    Chain, Experiment, Fitting, KafkaChoice, Keeper, Launcher, RealError, Software, insight,
+    Chain, Experiment, Failure, Fitting, KafkaChoice, Keeper, Launcher, RealError, Software, insight,
 };
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::Build;
@@ -101,6 +101,7 @@ impl RealWorker {
             && choices.earlier_runs > job.after.len()
             && let Ok(alone) = run(&chosen)
             && alone.0.verdict == Verdict::Fail
+            && Failure::all(&record).first().is_none_or(|it| it.is_in(&alone.0))
         {
             (record, choices) = alone;
         }
@@ -116,6 +117,10 @@ fn decided(
     match result {
         Ok(ref record) if let Some(why) = record.inconclusive() => {
             Err(JobError::Undecided(why.to_owned(), choices))
+        }
+        // On the real clock, half of the checks are off.
+        Ok(record) if record.trace_hash.is_empty() => {
+            Err(JobError::Undecided(record.remarks.join("; "), choices))
         }
         Err(error @ (RealError::Run(_) | RealError::Setup(_))) => {
             Err(JobError::Undecided(error.to_string(), choices))

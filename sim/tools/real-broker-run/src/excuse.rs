@@ -45,6 +45,7 @@ pub(crate) fn match_causes(simulated: &[&RunRecord], real: &mut RunRecord) -> Ve
 
         real.remarks.push(cause.remark(properties));
         real.expectations.retain(|it| !is_waived(it, simulated));
+        excuse_promise(cause.kind, simulated, real);
         if cause.is_shown_in(real) {
             shown.push(cause.kind.name().to_owned());
         }
@@ -108,6 +109,16 @@ impl TracedCause<'_> {
             remark += "; that fault is in the Java client, and Trial's model of it ran here";
         }
         remark
+    }
+}
+
+/// A promise that only this bug has broken in the simulator is excused as it is there.
+fn excuse_promise(bug: CauseKind, simulated: &[&RunRecord], real: &mut RunRecord) {
+    let is_excused =
+        |run: &&RunRecord| run.promise.iter().flat_map(|it| &it.kafka_bugs).any(|it| it == bug.name());
+    for run in simulated.iter().copied().filter(is_excused).take(1) {
+        real.expectations.retain(|it| it.met || !is_waived(it, &[run]));
+        real.promise.iter_mut().for_each(|it| it.kafka_bugs.push(bug.name().to_owned()));
     }
 }
 

@@ -3,7 +3,8 @@
 use trial_node::{NodeId, Time};
 use trial_real_brokers::Launcher;
 use trial_run_record::{RealRecord, ReservationKind, RunRecord, Verdict};
-use trial_runner::{Detail, Finished, Gates, Rehearsal, Run, RunOptions};
+use trial_runner::spec::EngineKind;
+use trial_runner::{Detail, Finished, Gates, PreparedRun, Rehearsal, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 use crate::launch::Chain;
@@ -60,11 +61,19 @@ impl Experiment {
         let trimmed = fit(&mut scenario, fitting)?;
         launch::admit(&scenario)?;
 
-        let rehearsal = simulation(&scenario, options.seed)?.rehearse()?;
+        let mut rehearsal = simulation(&scenario, options.seed)?.rehearse()?;
         let mut other_seeds = Vec::new();
         for offset in 1..SEEDS {
             other_seeds
                 .push(simulation(&scenario, options.seed.wrapping_add(offset))?.finish(&mut |_| ())?.record);
+        }
+
+        for record in
+            other_seeds.iter_mut().chain([&mut rehearsal.record]).filter(|it| it.verdict == Verdict::Fail)
+        {
+            let options = RunOptions { seed: record.seed, history: false, ..options.clone() };
+            PreparedRun { scenario: scenario.clone(), engine: EngineKind::World, options }
+                .excuse_kafka_bugs(record, &mut |_, _| ());
         }
         Ok(Experiment { scenario, trimmed, waits_for_states: false, drawn, options, rehearsal, other_seeds })
     }

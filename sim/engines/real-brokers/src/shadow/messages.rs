@@ -1,5 +1,6 @@
 //! Learns from a server's messages what its files do not tell.
 
+use trial_coordinator::{CONSUMER_OFFSETS, partition_for};
 use trial_metadata::MetadataImage;
 use trial_node::{Effect, Input, LeaderEpoch, Message, NodeId, Offset, TopicIdPartition};
 use trial_sorted::SortedMap;
@@ -7,8 +8,8 @@ use trial_wire::list_offsets::EARLIEST;
 use trial_wire::messages::fetch_response::PartitionData;
 use trial_wire::messages::{
     AlterPartitionResponse, DeleteRecordsResponse, FetchRequest, FetchResponse, ListOffsetsRequest,
-    ListOffsetsResponse, ProduceResponse, ShareFetchResponse, VoteRequest, VoteResponse,
-    WriteTxnMarkersResponse,
+    ListOffsetsResponse, OffsetCommitResponse, ProduceResponse, ShareFetchResponse, VoteRequest,
+    VoteResponse, WriteTxnMarkersResponse,
 };
 use trial_wire::{Batch, RequestKind, ResponseKind, TopicName, Uuid};
 
@@ -17,18 +18,29 @@ use super::replica::Replica;
 use super::tap::{Asked, Heard, LogEnds};
 use super::{Shadow, Stage};
 
-/// Returns the ends of the logs that a request adds markers to.
+/// Returns the ends of the logs that a request adds markers or offsets to.
 pub(super) fn log_ends(
     image: &MetadataImage,
     replicas: &SortedMap<TopicIdPartition, Replica>,
     request: &RequestKind,
 ) -> LogEnds {
-    let RequestKind::WriteTxnMarkers(request) = request else { return LogEnds::new() };
-    let topics = request.markers.iter().flat_map(|marker| &marker.topics);
-    let ids = topics.flat_map(|topic| {
-        topic.partition_indexes.iter().map(|it| id_of(image, &topic.name, Uuid::nil(), *it))
-    });
-    ids.filter_map(|id| Some((id, replicas.get(&id)?.log.end()))).collect()
+    let with_end = |id| Some((id, replicas.get(&id)?.log.end()));
+    match request {
+        RequestKind::WriteTxnMarkers(request) => {
+            let topics = request.markers.iter().flat_map(|marker| &marker.topics);
+            let ids = topics.flat_map(|topic| {
+                topic.partition_indexes.iter().map(|it| id_of(image, &topic.name, Uuid::nil(), *it))
+            });
+            ids.filter_map(with_end).collect()
+        }
+        RequestKind::OffsetCommit(request)
+            if let Some(topic) = image.topic_named(&TopicName(CONSUMER_OFFSETS.into())) =>
+        {
+            let partition = partition_for(&request.group_id, topic.partitions.len() as i32);
+            with_end(TopicIdPartition { topic_id: topic.id, partition }).into_iter().collect()
+        }
+        _ => LogEnds::new(),
+    }
 }
 
 /// Older versions of a message have the topic's name, and newer ones its id.
@@ -96,6 +108,7 @@ impl Shadow {
             }
             (RequestKind::Vote(request), ResponseKind::Vote(response)) => self.voted(request, response),
             (_, ResponseKind::WriteTxnMarkers(response)) => self.markers_written(&asked.log_ends, response),
+            (_, ResponseKind::OffsetCommit(response)) => self.offsets_committed(&asked.log_ends, response),
             (_, ResponseKind::DeleteRecords(response)) => self.records_deleted(response),
             (_, ResponseKind::ShareFetch(response)) => self.records_acquired(response),
             _ => {}
@@ -181,6 +194,19 @@ impl Shadow {
                     .batches(from)
                     .find(|it| it.control && it.producer_id.0 == marker.producer_id.0);
                 replica.reached(0, first.map_or(0, |it| it.last_offset.0 + 1));
+            }
+        }
+    }
+
+    /// At least the first batch since the request is committed.
+    fn offsets_committed(&mut self, log_ends: &LogEnds, response: &OffsetCommitResponse) {
+        let is_written =
+            response.topics.iter().flat_map(|topic| &topic.partitions).any(|it| it.error_code == 0);
+        for (id, end) in log_ends.iter().filter(|_| is_written) {
+            if let Some(replica) = self.changing(&TopicName::default(), id.topic_id, id.partition)
+                && let Some(batch) = replica.log.batch_at(*end)
+            {
+                replica.reached(0, batch.last_offset.0 + 1);
             }
         }
     }

@@ -36,7 +36,7 @@ pub(super) struct Tap {
 
 pub(super) struct Asked {
     pub request: Request,
-    /// For markers, the ends of their logs when they arrived.
+    /// For markers and offsets, the ends of their logs when they arrived.
     pub log_ends: LogEnds,
 }
 

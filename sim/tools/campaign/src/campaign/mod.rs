@@ -386,7 +386,7 @@ impl Campaign {
             ) {
                 // A run that ran out of time or memory may pass when it has the machine to itself. So may
                 // one that an earlier build made.
-                Err(CampaignError::NothingToShrink(_)) => continue,
+                Err(CampaignError::NothingToShrink(_) | CampaignError::Undecided(_)) => continue,
                 result => result?,
             };
             let is_enough =

@@ -60,7 +60,7 @@ pub struct RealTotals {
 pub struct EarlierBuild {
     /// Its name and release.
     pub software: String,
-    /// The number of runs.
+    /// The number of runs that have a verdict.
     pub runs: u64,
     /// The failed runs, by the name of their group.
     pub failures: SortedMap<String, AllowedHarm>,
@@ -113,10 +113,15 @@ impl RealTotals {
     }
 }
 
+fn decided(summary: &CampaignSummary) -> u64 {
+    summary.runs.saturating_sub(summary.gaps.len() as u64)
+}
+
 impl EarlierBuild {
     fn totals(&self, after: &CampaignSummary) -> Vec<Total<'_>> {
         let some = |runs: u64| if runs == 0 { "none".to_owned() } else { runs.to_string() };
-        let of_after = if after.runs == self.runs { String::new() } else { format!(" of {}", after.runs) };
+        let of_after =
+            if decided(after) == self.runs { String::new() } else { format!(" of {}", decided(after)) };
         let both = |before, after| {
             format!(
                 "in {} of {} before, and in {}{of_after} after",
@@ -154,7 +159,7 @@ impl Campaign {
             )
         });
         let software = before.real.as_ref().map(|it| it.software.clone()).unwrap_or_default();
-        let runs = before.runs.saturating_sub(before.gaps.len() as u64);
+        let runs = decided(before);
         self.summary.real.get_or_insert_default().before =
             Some(EarlierBuild { software, runs, failures: failures.collect() });
     }
@@ -217,5 +222,35 @@ impl Recent {
         let after = if is_plain { Vec::new() } else { self.0.clone() };
         self.0.push((seed, plan.clone()));
         SeedPlan { after, ..plan }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::real::RealChoices;
+
+    #[test]
+    fn a_run_names_the_plans_since_its_cluster_was_started() {
+        let mut recent = Recent::default();
+        let chains = [(1, 0), (2, 1), (3, 0), (4, 1), (5, 2)].map(|(seed, earlier_runs)| {
+            let answer = Err(Breakdown::Undecided(String::new(), RealChoices { plan: 1, earlier_runs }));
+            let candidates = vec![SeedPlan::default(), SeedPlan { seed, ..SeedPlan::default() }];
+            Vec::from_iter(recent.plan_of(seed, candidates, &answer).after.iter().map(|(_, plan)| plan.seed))
+        });
+        assert_eq!(chains, [&[][..], &[1], &[], &[3], &[3, 4]]);
+    }
+
+    #[test]
+    fn a_plan_without_a_verdict_does_not_count_as_fixed() {
+        let failure = AllowedHarm { runs: 9, example: String::new(), repeat: String::new() };
+        let before =
+            EarlierBuild { software: String::new(), runs: 200, failures: [("a".to_owned(), failure)].into() };
+        let mut after = CampaignSummary::default();
+        after.runs = 200;
+        assert_eq!(before.totals(&after)[1].text, "fails in 9 of 200 plans before, and in none after");
+
+        after.gaps.push(String::new());
+        assert!(before.totals(&after)[1].text.ends_with("in none of 199 after"));
     }
 }

@@ -167,9 +167,10 @@ impl Shrinker<'_> {
     fn first_run(&mut self, case: &mut Case, violation: Option<&str>) -> Result<JobResult, CampaignError> {
         let answer = self.pool.run(case.job())?;
         match &answer {
-            Err(Breakdown::Refused(why) | Breakdown::OutOfMemory(why) | Breakdown::Undecided(why, _)) => {
+            Err(Breakdown::Refused(why) | Breakdown::OutOfMemory(why)) => {
                 Err(CampaignError::Refused(why.clone()))
             }
+            Err(Breakdown::Undecided(why, _)) => Err(CampaignError::Undecided(why.clone())),
             Ok(run) if !run.record.violations.is_empty() && Goal::new(&answer, violation, case).is_err() => {
                 section(&mut case.file, "expect").retain(|key, _| key == "checkers");
                 self.pool.run(case.job())

@@ -59,3 +59,14 @@ fn a_lost_segment_counts_until_the_next_start() {
     stage.restart(1);
     assert_eq!(end(&stage), 1);
 }
+
+#[test]
+fn a_segment_expires_before_its_commit_is_seen() {
+    fires(Property::UnwarrantedDeletion, |stage, is_wrong| {
+        stage.configure(ConfigResource::Topic(name(ORDERS)), "retention.ms", "5000");
+        roll(stage);
+        stage.judges.now += Span::from_secs(if is_wrong { 4 } else { 6 });
+        remove(stage, "0.log");
+        stage.moved(1);
+    });
+}
