@@ -27,15 +27,13 @@ pub enum JarsError {
     )]
     OldJava { path: PathBuf, found: u32 },
     #[error(
-        "found no kafka_2.13-VERSION.jar in {home}; name the folder of an unpacked binary release of Kafka"
+        "found no kafka_2.13-VERSION.jar in {home}; name the folder of an unpacked binary release of Kafka, or of a built checkout"
     )]
     NoInstallation { home: PathBuf },
     #[error("{home} is a checkout that has not been built; run `./gradlew jar` there")]
     UnbuiltCheckout { home: PathBuf },
-    #[error(
-        "{path} is neither an intact jar nor a folder of such, or has a colon in its path; pack classes with `jar cf patch.jar -C FOLDER .`"
-    )]
-    NoPatch { path: PathBuf },
+    #[error("the patch {path} {why}")]
+    Patch { path: PathBuf, why: &'static str },
     #[error("{folder} has the jars of several Kafka releases ({}); unpack one release into an empty folder", releases.join(", "))]
     MixedInstallation { folder: PathBuf, releases: Vec<String> },
     #[error("{release:?} is not a Kafka release; write it like 4.1.1")]

@@ -1,4 +1,4 @@
-//! Lists the jars of an installed Kafka, of a built checkout, or of a patch.
+//! Lists the jars of an installed Kafka or a built checkout.
 
 use std::path::{Path, PathBuf};
 
@@ -36,22 +36,6 @@ pub fn find(home: &Path) -> Result<Jars, JarsError> {
     })
 }
 
-/// Lists a jar, or those in a folder.
-pub fn patch(path: &Path) -> Result<Vec<PathBuf>, JarsError> {
-    let jars = if path.is_dir() { jars_in(path) } else { Vec::from_iter(path.canonicalize()) };
-
-    // Java passes over a file that it cannot read, and the run would then test nothing.
-    let is_usable = |jar: &PathBuf| {
-        !jar.to_string_lossy().contains(':')
-            && std::fs::read(jar)
-                .is_ok_and(|it| it.starts_with(b"PK") && it.windows(4).rev().any(|end| end == b"PK\x05\x06"))
-    };
-    if jars.is_empty() || !jars.iter().all(is_usable) {
-        return Err(JarsError::NoPatch { path: path.to_owned() });
-    }
-    Ok(jars)
-}
-
 /// Gradle copies the modules that the broker needs beside its other dependencies, but only when it builds the broker. So
 /// a module's own jar counts, which may be newer.
 fn of_checkout(home: &Path) -> Vec<PathBuf> {
@@ -70,7 +54,7 @@ fn of_checkout(home: &Path) -> Vec<PathBuf> {
     own.chain(jars_in(&copies).into_iter().map(fresh)).collect()
 }
 
-fn jars_in(folder: &Path) -> Vec<PathBuf> {
+pub fn jars_in(folder: &Path) -> Vec<PathBuf> {
     entries(folder).into_iter().filter(|file| is_used(&file.to_string_lossy())).collect()
 }
 

@@ -11,6 +11,7 @@ mod busy;
 mod error;
 mod installation;
 mod java;
+mod patch;
 mod pom;
 mod release;
 mod repository;
@@ -51,7 +52,7 @@ impl Jars {
 
     /// Puts a jar, or those in a folder, before all others.
     pub fn put_first(&mut self, path: &Path) -> Result<(), JarsError> {
-        self.classpath.splice(..0, installation::patch(path)?);
+        self.classpath.splice(..0, patch::find(path, &self.classpath)?);
         Ok(())
     }
 

@@ -428,6 +428,16 @@ fn a_checkout_has_the_newest_jar_of_each_module_after_the_patch() {
         fs::write(home.join(name), bytes).unwrap();
         home.join(name)
     };
+    let zeros = |count| "\0".repeat(count);
+    let jar = |class: &str| {
+        format!(
+            "PK\x01\x02{}{}{}{class}PK\x05\x06{}",
+            zeros(24),
+            class.len() as u8 as char,
+            zeros(17),
+            zeros(18)
+        )
+    };
     let script = add("gradlew", "");
     assert!(crate::Jars::of_installation(&home).unwrap_err().to_string().contains("./gradlew jar"));
 
@@ -438,7 +448,7 @@ fn a_checkout_has_the_newest_jar_of_each_module_after_the_patch() {
         "storage/api/build/libs/api.jar",
         "core/build/dependant-libs-2.13.17/scala.jar",
     ]
-    .map(|name| add(name, "PK\x05\x06"));
+    .map(|name| add(name, &jar("k/A.class")));
     for unused in ["core/build/dependant-libs-2.13.17/api.jar", "streams/build/libs/streams.jar"] {
         add(unused, "");
     }
@@ -446,7 +456,13 @@ fn a_checkout_has_the_newest_jar_of_each_module_after_the_patch() {
     jars.put_first(&used[0]).unwrap();
 
     assert_eq!((&*jars.release, &*jars.classpath), ("4.5.0", &used[..]));
-    for wrong in [script, add("cut.jar", "PK"), home.join("core"), home.join("missing.jar")] {
+    for wrong in [
+        script,
+        add("deep.jar", &jar("classes/k/A.class")),
+        add("cut.jar", "PK"),
+        home.join("core"),
+        home.join("missing.jar"),
+    ] {
         assert!(jars.put_first(&wrong).is_err(), "{wrong:?}");
     }
 }

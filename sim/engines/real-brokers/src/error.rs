@@ -53,6 +53,10 @@ pub enum BrokersError {
         "Trial cannot follow this release of Kafka ({0}); --real-clock does without that, and has fewer checks"
     )]
     Unreadable(String),
+    #[error(
+        "{host} cannot load a class; build the jars for this release of Kafka and this Java:\n  {line:.400}"
+    )]
+    Unlinkable { host: String, line: String },
     #[error("{0}")]
     Network(trial_sockets::servers::ServerError),
 }

@@ -85,6 +85,17 @@ impl Exceptions {
     }
 }
 
+/// Returns true if the jars do not fit each other or the JVM, which is no finding about Kafka.
+pub(crate) fn is_linkage_error(line: &str) -> bool {
+    let class = class_of(line.trim_start_matches("Caused by: ")).strip_prefix("java.lang.");
+    matches!(
+        class,
+        Some(
+            "UnsupportedClassVersionError" | "NoSuchMethodError" | "NoSuchFieldError" | "AbstractMethodError"
+        )
+    )
+}
+
 fn class_of(text: &str) -> &str {
     text.split_once(':').map_or(text, |(class, _)| class)
 }

@@ -14,7 +14,7 @@ use trial_user_files::OutputFolder;
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::error::{BrokersError, Result, last_lines};
-use crate::exceptions::Exceptions;
+use crate::exceptions::{Exceptions, is_linkage_error};
 use crate::kafka::{QuorumState, quorum_state};
 use crate::plan::{ClusterPlan, ServerPlan};
 use crate::ports::Ports;
@@ -179,6 +179,10 @@ impl Server {
         for line in lines {
             self.log(now, &line.text)?;
             self.exceptions.read(now, &line.text);
+            if is_linkage_error(&line.text) {
+                return Err(BrokersError::Unlinkable { host: self.host(), line: line.text });
+            }
+
             let is_error = ["ERROR ", "FATAL "].iter().any(|level| line.text.starts_with(level));
             let is_exception =
                 !line.text.starts_with(['\t', 'I', 'W']) && self.errors.back() == self.recent.back();

@@ -110,7 +110,13 @@ impl RunFailure {
             record.violations.iter().filter(|v| !v.expected).partition(|v| v.cause.is_some());
         let unmet = record.expectations.iter().filter(|expectation| !expectation.met);
         let unmet = unmet.map(|e| (RunFailure::Expectation(e.named()), e.found.clone()));
-        unexplained.into_iter().chain(explained).map(RunFailure::of_violation).chain(unmet).collect()
+
+        // On real brokers, no chain of causes will tell the rest.
+        let told = |it| match RunFailure::of_violation(it) {
+            (failure, _) if record.real.is_some() => (failure, it.evidence.join("; ")),
+            short => short,
+        };
+        unexplained.into_iter().chain(explained).map(told).chain(unmet).collect()
     }
 
     fn of_violation(violation: &ViolationRecord) -> (RunFailure, String) {

@@ -31,13 +31,14 @@ pub(crate) fn write(report: &OutputFolder, record: &RunRecord) -> Result<(), Bro
         .flat_map(|group| [format!("roup {group} "), format!("GroupId {group}]")]);
     let subjects = Vec::from_iter(topics.chain(groups));
 
+    // Before the first fault, the brokers only create the topics.
     let from_ns = record
         .timeline
         .faults
         .iter()
         .map(|it| it.from_ns)
-        .chain(record.violations.iter().map(|it| it.at_ns))
-        .min();
+        .min()
+        .filter(|from| record.violations.iter().all(|it| it.at_ns >= *from));
     let from = from_ns.unwrap_or(0) / 1_000_000_000;
 
     let mut lines = Vec::new();

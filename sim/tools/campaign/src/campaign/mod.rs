@@ -129,6 +129,8 @@ impl Campaign {
             setup,
         };
 
+        campaign.aim_at_real_brokers_first();
+
         let mut reader = Reader::open(folder)?;
         let mut intact = 0;
         let mut has_own_run = false;

@@ -7,9 +7,10 @@ use trial_reports::{RealRecord, Verdict};
 use trial_runner::RunSpec;
 use trial_runner::spec::ScenarioSource;
 use trial_scenarios::Branch;
-use trial_sorted::{SortedMap, SortedSet};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::counted;
 
+use super::aims::AimedAt;
 use super::plans::SeedPlan;
 use super::words::{Total, total};
 use super::{AllowedHarm, Campaign, CampaignSummary};
@@ -162,6 +163,13 @@ impl Campaign {
         let runs = decided(before);
         self.summary.real.get_or_insert_default().before =
             Some(EarlierBuild { software, runs, failures: failures.collect() });
+    }
+
+    /// They are what is on trial, and a campaign on them may be short. The run without a fault stays the first.
+    pub(super) fn aim_at_real_brokers_first(&mut self) {
+        if let (Some(_), [_, aims @ ..]) = (&self.setup.real, &mut self.planner.aims[..]) {
+            aims.stable_sort_by_key(|aim| aim.at != AimedAt::Servers);
+        }
     }
 
     /// Lists the plans among which run number `position` is chosen.

@@ -33,9 +33,10 @@ fn timed_out_transaction_is_aborted_with_a_new_epoch() {
 #[test]
 fn scans_count_from_the_start_of_the_broker() {
     let mut harness = Harness::new(1);
+    harness.coordinator.config.started += Span::from_secs(3);
     harness.wait(Span::from_secs(29));
     harness.open(3, B0);
-    assert_eq!(harness.coordinator.next_timeout_scan(), Some(trial_node::Time::ZERO + Span::from_secs(90)));
+    assert_eq!(harness.coordinator.next_timeout_scan(), Some(trial_node::Time::ZERO + Span::from_secs(93)));
 }
 
 #[test]
