@@ -6,7 +6,7 @@ use trial_faults::{Fault, Target};
 use trial_metadata::StaticConfig;
 use trial_metadata::config::MIN_SEGMENT_BYTES;
 use trial_node::config::Value;
-use trial_node::{KafkaVersion, Span};
+use trial_node::{KafkaVersion, Property, Span};
 use trial_real_brokers::{
     Cluster, ClusterPlan, ClusterStatus, Kafka, Launcher, Placement, ServerPlan, Trail,
 };
@@ -160,8 +160,13 @@ pub(crate) fn start(
     // The cluster may have fallen back on the real clock.
     let insight = insight(is_kafka, !started.status().is_seeded);
     fit(scenario, Fitting { insight, may_trim: false })?;
-    let (judged, not_judged): (Vec<_>, Vec<_>) =
-        scenario.checked_properties().into_iter().partition(|property| is_judged(*property, insight));
+    // Before 4.0, a broker that registers with a new controller is fenced for a moment, and keeps its roles (KAFKA-18106).
+    let applies =
+        |property| property != Property::FencedReplica || scenario.behavior().kafka() > KafkaVersion::V3_9;
+    let (judged, not_judged): (Vec<_>, Vec<_>) = scenario
+        .checked_properties()
+        .into_iter()
+        .partition(|property| is_judged(*property, insight) && applies(*property));
     scenario.expect.checkers = CheckerSelection::Named(judged.iter().map(ToString::to_string).collect());
     Ok(Started { not_judged: not_judged.iter().map(ToString::to_string).collect(), ..started })
 }
