@@ -2,6 +2,7 @@
 //!
 //! The internal topics are deleted too, so the coordinators forget their groups and transactions.
 
+use trial_coordinator::CONSUMER_OFFSETS;
 use trial_metadata::MetadataImage;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Span, Time};
@@ -11,7 +12,7 @@ use crate::error::Result;
 use crate::exceptions::Exceptions;
 use crate::formation::Direct;
 use crate::shadow::Shadow;
-use crate::{Cluster, ClusterPlan};
+use crate::{Cluster, ClusterPlan, Software};
 
 /// A cluster that is not ready by then is given up.
 const PATIENCE: Span = Span::from_secs(30);
@@ -27,12 +28,28 @@ impl Cluster {
             .servers
             .values_mut()
             .all(|it| it.is_awake() && !it.is_terminating && !it.site.plan.starts_late && it.disk.restart());
-        is_same && is_whole && self.pristine.is_some() && self.prepare_for(plan).unwrap_or(false)
+        is_same
+            && is_whole
+            && self.pristine.is_some()
+            && !self.remembers_epochs()
+            && self.prepare_for(plan).unwrap_or(false)
     }
 
     /// The newest metadata, if the servers take turns.
     pub(crate) fn image(&self) -> Option<&MetadataImage> {
         self.shadows().max_by_key(|it| it.metadata().offset).map(|it| &it.image)
+    }
+
+    /// The group coordinator of Kafka 3 keeps its epochs when its topic is deleted, and never loads a lower one.
+    fn remembers_epochs(&self) -> bool {
+        let is_old =
+            matches!(&self.launcher.software, Software::Kafka(kafka) if kafka.release().starts_with("3."));
+        is_old
+            && self
+                .surveyor
+                .survey
+                .views()
+                .any(|it| it.topic.as_str() == CONSUMER_OFFSETS && it.leader_epoch.0 > 0)
     }
 
     fn prepare_for(&mut self, plan: &ClusterPlan) -> Result<bool> {

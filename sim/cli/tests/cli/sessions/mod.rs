@@ -195,7 +195,7 @@ fn why_follows_a_record_through_external_clients() {
           - At 9.067 s, app-1 (client script) asked to commit the transaction of billing-tx; the request succeeded.
           - At 9.067 s, the coordinator on broker-1 committed the transaction of billing-tx that began at 9.063 s.
           - At 9.067 s, group billing committed in-0 offset 2.
-          - At 59.08 s, auditor read in-0 offsets 0 to 4.
+          - At 50.08 s, auditor read in-0 offsets 0 to 4.
     "#]].assert_eq(&why("in-0@1"));
     expect![[r#"
         The record at out-0 offset 0 was written by app-0 (client script) at 3.144 s, in a transaction of billing-tx that was aborted. It was fetched once, by outside (read_committed hides it from the application), and no group has a committed offset past it.
