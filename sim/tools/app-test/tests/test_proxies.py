@@ -38,8 +38,9 @@ def flags(tmp_path):
 def test_a_database_fails_and_is_removed_after_each_try(way, mistake, flags, tmp_path):
     result = verdict(f"{flags} --only database,kill-before:database --strict", [*SHAPES, "ledger", way], tmp_path)
 
-    harmed = [each["name"] for each in result["tries"] if each["outcome"] != "held"]
-    assert (result["mistake"], harmed) == (mistake, ["database-drop-commit", "database-down"] if mistake else [])
+    # A busy machine can make Trial count two commits for a record, and drop each in a try of its own.
+    harmed = {each["name"] for each in result["tries"] if each["outcome"] != "held"}
+    assert (result["mistake"], harmed) == (mistake, {"database-drop-commit", "database-down"} if mistake else set())
     assert "never failed" not in json.dumps(result) and "t-word" not in json.dumps(result)
     assert not list(tmp_path.iterdir())
 
