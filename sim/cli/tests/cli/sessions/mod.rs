@@ -220,8 +220,8 @@ fn why_follows_a_record_through_external_clients() {
           - At 29.078 s, broker-1 appended offset 6 to out-0.
           - At 29.078 s, out-0 on broker-1 ends at 7, high watermark 7.
           - At 30.079 s, app-1 shut down.
-          - At 59.077 s, the coordinator on broker-1 aborted the transaction of billing-tx that began at 29.077 s, past its transaction.timeout.ms=20000.
-          - No fault hit any of broker-1 and app-1 from 29.078 s to 59.077 s.
+          - At 50 s, the coordinator on broker-1 aborted the transaction of billing-tx that began at 29.077 s, past its transaction.timeout.ms=20000.
+          - No fault hit any of broker-1 and app-1 from 29.078 s to 50 s.
     "#]].assert_eq(&why("out-0@6"));
 }
 
