@@ -52,7 +52,7 @@ pub(crate) struct Shadow {
     stage: Stage,
     /// The inputs of its next turn.
     inputs: Vec<Heard<Input>>,
-    /// What the judges have yet to see.
+    /// The replicas whose changes the judges have yet to see.
     changed: Vec<TopicIdPartition>,
     has_quorum_changed: bool,
     /// The topics to which it has written as a leader before it had registered.

@@ -1,6 +1,6 @@
 //! Shows a shadow to the checkers as they see a simulated broker.
 //!
-//! What only the JVM's memory has is empty here. `Insight` in the checkers lists the properties that do without it.
+//! State that is only in the JVM's memory is empty here. `Insight` in the checkers lists the properties that do without it.
 
 use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use trial_metadata::config::{broker_value, topic_value};
