@@ -21,6 +21,10 @@ NAME = "trial-1.2.3-aarch64-apple-darwin"
 TARBALL = f"{NAME}.tar.gz"
 
 
+class Partial(bytes):
+    """The start of a file, after which the server closes the connection."""
+
+
 def write_program(path: Path, body: str) -> Path:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(f"#!/bin/sh\n{body}\n")
@@ -33,7 +37,7 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     shutil.copytree(ACTION, tmp_path / "sim/plugins/action")
     write_program(tmp_path / "scripts/setup", "")
     write_program(tmp_path / "bin/cargo", "mkdir -p target/release; cp built target/release/trial")
-    write_program(tmp_path / "built", "echo built")
+    write_program(tmp_path / "built", 'echo built "$@"')
     for script in ["trial", "release.sh", "release-download"]:
         shutil.copy(ACTION.parents[2] / "scripts" / script, tmp_path / "scripts")
     (tmp_path / "Cargo.toml").write_text('version = "1.2.3"\nrust-version = "1.95"\n')
@@ -47,7 +51,7 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Files]:
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w:gz") as tarball:
-        tarball.add(write_program(tmp_path / "released", "echo released"), f"{NAME}/bin/trial")
+        tarball.add(write_program(tmp_path / "released", 'echo released "$@"'), f"{NAME}/bin/trial")
     sums = f"00  trial_1.2.3_amd64.deb\n{hashlib.sha256(packed.getvalue()).hexdigest()}  {TARBALL}\n"
     files: Files = {TARBALL: packed.getvalue(), "SHA256SUMS": sums.encode()}
 
@@ -58,6 +62,8 @@ def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Files]:
             answer = 302 if moved != self.path else files.get(self.path[1:], 404)
             self.send_response(answer if isinstance(answer, int) else 200)
             self.send_header("Location", moved)
+            if isinstance(answer, Partial):
+                self.send_header("Content-Length", str(len(answer) + 1))
             self.end_headers()
             self.wfile.write(b"" if isinstance(answer, int) else answer)
 
@@ -92,7 +98,12 @@ def test_it_builds_if_the_release_lacks_this_machine(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("damage", "cause"),
-    [({TARBALL: b"cut"}, "does not match its checksum"), ({TARBALL: 404}, "does not have it"), ({"SHA256SUMS": 403}, "HTTP 403")],
+    [
+        ({TARBALL: b"other"}, "does not match its checksum"),
+        ({TARBALL: 404}, "does not have it"),
+        ({"SHA256SUMS": 403}, "HTTP 403"),
+        ({"SHA256SUMS": Partial(b"00")}, "cannot download"),
+    ],
 )
 def test_a_broken_download_is_unjudged(tmp_path: Path, release: Files, damage: Files, cause: str) -> None:
     release.update(damage)
@@ -172,13 +183,27 @@ def test_a_clone_without_a_release_builds_and_asks_once(clone: Path, release: Fi
     assert len((clone / "asked").read_text().split()) == 1
 
 
-def test_a_clone_keeps_nothing_with_a_wrong_checksum(clone: Path, release: Files) -> None:
-    release["SHA256SUMS"] = f"{'0' * 64}  {TARBALL}\n".encode()
+@pytest.mark.parametrize(
+    ("damage", "cause"),
+    [({"SHA256SUMS": f"{'0' * 64}  {TARBALL}\n".encode()}, "does not match its checksum"), ({TARBALL: Partial(b"cut")}, "cannot download")],
+)
+def test_a_clone_keeps_nothing_of_a_broken_download(clone: Path, release: Files, damage: Files, cause: str) -> None:
+    release.update(damage)
     ended = shell(clone, "scripts/trial")
 
     assert (ended.returncode, ended.stdout) == (2, "")
-    assert "does not match its checksum" in ended.stderr
+    assert cause in ended.stderr
     assert not any(path.is_file() for path in (clone / "target").rglob("*"))
+
+
+def test_both_binaries_get_the_arguments(clone: Path) -> None:
+    ended = shell(clone, "scripts/trial run 'a  b'; TRIAL_BUILD=1 scripts/trial run 'a  b'")
+
+    assert ended.stdout == "released run a  b\nbuilt run a  b\n"
+
+
+def test_a_hook_of_another_repository_gets_the_release(clone: Path) -> None:
+    assert shell(clone, "GIT_DIR=other GIT_WORK_TREE=other GIT_INDEX_FILE=other scripts/trial").stdout == "released\n"
 
 
 def test_the_action_builds_in_a_tagged_clone_too(clone: Path) -> None:

@@ -10,7 +10,7 @@ import pytest
 def notes(folder: Path, tag: str, section: str) -> subprocess.CompletedProcess[str]:
     (folder / "scripts").mkdir()
     for script in ["release.sh", "release-notes"]:
-        shutil.copy(Path(__file__).parents[4] / "scripts" / script, folder / "scripts")
+        shutil.copy(Path(__file__).parents[1] / script, folder / "scripts")
     (folder / "Cargo.toml").write_text('version = "1.2.3"\n')
     (folder / "CHANGELOG.md").write_text(f"## 1.2.30 (unreleased)\nLater.\n{section}\n## 1.2.2\nEarlier.\n")
 
