@@ -24,6 +24,7 @@ defaults:
 jobs:
   version:
     runs-on: ubuntu-24.04
+    timeout-minutes: 10
     outputs:
       image: ${{ steps.version.outputs.image }}
     steps:
@@ -58,12 +59,12 @@ jobs:
           path: target/packages
           if-no-files-found: error
 
-  # A failed system uploads nothing and leaves the run red. Only Linux on x86-64 holds up the release.
+  # A failed system uploads nothing and leaves the run red. The release waits for all systems, but needs only Linux on x86-64.
   publish:
     needs: [version, package]
     if: ${{ !cancelled() && needs.version.result == 'success' }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     permissions:
       contents: write
       packages: write
@@ -89,6 +90,7 @@ jobs:
 
       - uses: docker/setup-qemu-action@v4
         continue-on-error: true
+        timeout-minutes: 5
       - uses: docker/setup-buildx-action@v4
       - if: github.ref_type == 'tag'
         uses: docker/login-action@v4
@@ -99,11 +101,13 @@ jobs:
       # The image goes first, because the released binaries name it.
       - name: Build, try and push the image
         run: |
+          # An emulator that hangs must not use up the job's time.
+          limited() { timeout --kill-after 10s 10m "$@"; }
           build() {
-            docker buildx build -f sim/plugins/container/Containerfile --build-context build=target/binaries -t "$IMAGE" \
+            limited docker buildx build -f sim/plugins/container/Containerfile --build-context build=target/binaries -t "$IMAGE" \
               --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" "$@" .
           }
-          try() { build --platform "$1" --load && docker run --rm --platform "$1" "$IMAGE" run leader-crash; }
+          try() { build --platform "$1" --load && limited docker run --rm --platform "$1" "$IMAGE" run leader-crash; }
 
           platforms=linux/amd64
           try linux/amd64
