@@ -41,6 +41,25 @@ fn an_earlier_record_gets_its_figures_and_all_charts() {
 }
 
 #[test]
+fn the_first_limit_is_the_one_that_the_headroom_names() {
+    let with_space = |space| {
+        let headroom = Some(0.2);
+        to_text(&SizeRecord { headroom, space_headroom: Some(space), grown_headroom: Some(0.9), ..earlier() })
+    };
+    let text = with_space(0.2);
+    assert!(text.contains("the limit is disk space") && text.contains("First: disk space"), "{text}");
+    assert_eq!(text.matches("First: ").count(), 1);
+    assert!(!with_space(0.5).contains("First: disk space"));
+}
+
+#[test]
+fn the_p99_beside_managed_offers_names_its_state() {
+    let offer = ManagedCluster { usd_per_month: Some(100.0), ..ManagedCluster::default() };
+    let text = to_text(&SizeRecord { managed: vec![offer], ..earlier() });
+    assert!(text.contains("The runs are at the peak, with "), "{text}");
+}
+
+#[test]
 fn a_brief_answer_keeps_its_warnings_and_what_was_asked() {
     let record = SizeRecord { met: true, warnings: vec!["Its disks fill up.".to_owned()], ..earlier() };
     let brief = to_brief_text(&record, &[]);

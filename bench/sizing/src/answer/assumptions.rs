@@ -2,6 +2,7 @@
 
 use trial_size_report::{ClusterHealth, Estimate, SizeRecord, duration};
 use trial_text::format::{count, counted, listed};
+use trial_wire::Compression;
 
 use crate::arithmetic::bounds::Bound;
 use crate::arithmetic::candidate::Candidate;
@@ -83,6 +84,7 @@ pub(crate) fn add(question: &SizeQuestion, chosen: &Candidate, record: &mut Size
     let lines = [
         producers(question, chosen, record),
         batches(question, chosen),
+        compression(question, chosen),
         bursts(question, chosen),
         disks(question, chosen),
     ];
@@ -119,7 +121,7 @@ fn producers(question: &SizeQuestion, chosen: &Candidate, record: &SizeRecord) -
         };
         text += &match most_keyed {
             _ if most_keyed >= most => ".".to_owned(),
-            0 => ", and with keys at once.".to_owned(),
+            0 => "; with keys, it does not hold at all.".to_owned(),
             _ => format!("; with keys, the limit is {}.", count(most_keyed.into())),
         };
     }
@@ -155,6 +157,17 @@ fn batches(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
     ];
     let parts = Vec::from_iter(parts.into_iter().flatten());
     (!parts.is_empty()).then(|| format!("Assumed: {}.", listed(&parts, parts.len())))
+}
+
+fn compression(question: &SizeQuestion, Candidate { tuning, .. }: &Candidate) -> Option<String> {
+    let sample = &question.demand.sample.as_ref()?.about;
+    let (codec, percent) = (tuning.codec(), tuning.stored_percent(question));
+    (codec != Compression::None && question.demand.can_compress()).then(|| {
+        format!(
+            "Assumed: records like the sample ({sample}), which {} shrinks to {percent:.0} %.",
+            codec.name()
+        )
+    })
 }
 
 fn bursts(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {

@@ -3,7 +3,6 @@
 use trial_reports::words::{bytes_rate, rate};
 use trial_size_report::{Rule, SizeRecord, duration};
 use trial_text::format::{bytes, counted, precise_span};
-use trial_wire::Compression;
 
 use crate::answer::remarks;
 use crate::arithmetic::bounds;
@@ -38,7 +37,7 @@ pub(crate) fn rests_on(
         search.best.is_some().then(|| effort(search)),
         slice(chosen, record.cluster.simulated_brokers),
         producer_speed(question, chosen),
-        codec_not_run(question).or_else(|| compression(question, chosen)),
+        codec_not_run(question),
         slower_disks(question, chosen),
         unmeasured_volume(chosen),
         tiering(question, chosen),
@@ -95,16 +94,6 @@ fn codec_not_run(question: &SizeQuestion) -> Option<String> {
     let note = "The sizes read from the cluster are already compressed, so the runs use no codec and lack its \
                 CPU time. To try one, give the records with --payload or --size.";
     (question.demand.compressed && has_codec).then(|| note.to_owned())
-}
-
-fn compression(question: &SizeQuestion, Candidate { tuning, .. }: &Candidate) -> Option<String> {
-    let demand = &question.demand;
-    let percent = tuning.stored_percent(question);
-
-    let codec = tuning.codec();
-    let records = &demand.sample.as_ref()?.about;
-    (codec != Compression::None && demand.can_compress())
-        .then(|| format!("{} shrinks the records ({records}) to {percent:.0} %. No batch that was measured holds a record of the sample twice.", codec.name()))
 }
 
 fn slower_disks(

@@ -35,7 +35,15 @@ pub(super) fn latency(record: &SizeRecord) -> Vec<Block> {
 }
 
 pub(super) fn limits(record: &SizeRecord) -> Vec<Block> {
-    record.limits.iter().enumerate().map(|(place, at)| limit(record, place, at)).collect()
+    // Volumes that are bought to fit are no entry of the list, although the headroom names them.
+    let fills_first = record.space_headroom.is_some_and(|space| Some(space) <= record.headroom)
+        && record.limits.first().is_some_and(|first| first.key != "disk_space")
+        && record.grown_headroom.is_some();
+    let space =
+        fills_first.then(|| paragraph("First: disk space. More takes only larger volumes.".to_owned()));
+
+    let others = record.limits.iter().zip(usize::from(fills_first)..);
+    space.into_iter().chain(others.map(|(at, place)| limit(record, place, at))).collect()
 }
 
 fn limit(record: &SizeRecord, place: usize, limit: &CapacityLimit) -> Block {
@@ -58,7 +66,7 @@ fn limit(record: &SizeRecord, place: usize, limit: &CapacityLimit) -> Block {
             setting(raised)
         ),
         (Some(_), None) => ". This is only the likeliest suspect: no single change helped.".to_owned(),
-        (None, None) => format!(" (extrapolated, not run). More takes {remedy}."),
+        (None, None) => format!(" (computed; no run confirmed it). More takes {remedy}."),
     };
     if !limit.ruled_out.is_empty() {
         text += &format!(" No help: {}.", limit.ruled_out.join("; "));

@@ -123,7 +123,7 @@ fn yardsticks(priced: &[&ManagedCluster]) -> Vec<String> {
 
 fn caveats(record: &SizeRecord, priced: &[&ManagedCluster]) -> String {
     let mut sentences = Vec::new();
-    if let Some(run) = priced.iter().find_map(|it| it.run.as_ref()) {
+    if let Some(run) = priced.iter().find_map(|it| it.run.as_ref()).or(record.runs.last()) {
         sentences.push(format!("The runs are at the peak, with {}.", run.state.describe()));
     }
     let remarkable = priced.iter().filter(|it| !it.remarks.is_empty());

@@ -245,7 +245,7 @@ pub struct RunningFlags {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Simulate {
-    /// Answer at once, without any latency. Exit code 0 then means only that arithmetic finds no fault.
+    /// Answer at once, without any latency. Exit code 0 then means only that the load fits by arithmetic.
     None,
     /// The cluster that is recommended or given.
     Choice,
