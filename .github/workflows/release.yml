@@ -87,6 +87,7 @@ jobs:
             dpkg-deb --extract "$package" ../unpacked
             install -D ../unpacked/usr/bin/trial "../binaries/out/$(dpkg-deb --field "$package" Architecture)/trial"
           done
+          install -Dm 644 -t ../binaries/out/licenses ../unpacked/usr/share/doc/trial/{LICENSE,THIRD-PARTY}
 
       - uses: docker/setup-qemu-action@v4
         continue-on-error: true
