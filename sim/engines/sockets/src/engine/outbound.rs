@@ -5,7 +5,8 @@
 use std::future::pending;
 use std::io::{self, ErrorKind};
 use std::ops::Deref;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
+use std::task::{Context, Waker};
 use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
@@ -94,19 +95,29 @@ impl Outbound {
         events: &mut UnboundedReceiver<KernelEvent>,
     ) -> io::Result<Option<KernelEvent>> {
         let wait = Duration::from_nanos(until.since(now).0);
-        let next = self.tasks.run_until(async {
-            if wait.is_zero() {
-                // Poll the sockets even if a node's timeout is already due.
-                yield_now().await;
-                return Ok(None);
-            }
+        if wait.is_zero() {
+            // Poll the sockets even if a node's timeout is already due.
+            self.runtime.block_on(self.tasks.run_until(yield_now()));
+            self.forget_waker();
+            return Ok(None);
+        }
+
+        // The tasks go first. Otherwise the runtime would ask the system for news before it delivers their event.
+        let next = self.runtime.block_on(async {
             select! {
                 biased;
+                never = self.tasks.run_until(pending()) => never,
                 event = events.recv() => Ok(event),
                 rung = self.alarm.ring(until, wait) => rung.map(|()| None),
             }
         });
-        self.runtime.block_on(next)
+        self.forget_waker();
+        next
+    }
+
+    /// Saves two system calls per request: a send would wake the runtime, although each pass runs the tasks anyway.
+    fn forget_waker(&self) {
+        let _ = pin!(self.tasks.run_until(async {})).poll(&mut Context::from_waker(Waker::noop()));
     }
 }
 
