@@ -17,6 +17,8 @@ const NESTING_MAX: u32 = 16;
 const VALUE_MAX: usize = 128 << 10;
 /// The most values of one file that are searched for variables. Aliases can multiply them without end.
 const VALUES_MAX: usize = 100_000;
+/// Stands for each `$word` that is not set.
+const UNNAMED: &str = "a $NAME without braces (not shown, since it may be part of a password)";
 
 /// The things from outside that a part of a project has asked for.
 #[derive(Clone, Default)]
@@ -98,7 +100,7 @@ impl Scope<'_> {
                 Some(b'A'..=b'Z' | b'a'..=b'z' | b'_') => {
                     let name = &rest[..name_length(rest)];
                     let value = self.get_doubtful(name);
-                    self.usage.unset.extend(value.is_none().then(|| name.to_owned()));
+                    self.usage.unset.extend(value.is_none().then(|| UNNAMED.to_owned()));
                     (name.len(), value.unwrap_or_default())
                 }
                 _ => (0, "$".to_owned()),
@@ -251,6 +253,7 @@ mod tests {
 
         let mut scope = Scope { layers: &[&entries], usage: &mut usage };
         for (text, expected) in [
+            ("pa$sword $ECRET", "pa "),
             ("$A.${A}$B", "1.1x # $A"),
             ("$C $D", "1$\n2 shell7"),
             ("${EMPTY:-d} ${EMPTY-d}.", "d ."),
@@ -260,6 +263,6 @@ mod tests {
         ] {
             assert_eq!(scope.substitute(text), expected);
         }
-        assert_eq!(Vec::from_iter(usage.unset), ["NONE"]);
+        assert_eq!(Vec::from_iter(usage.unset), ["NONE", UNNAMED]);
     }
 }

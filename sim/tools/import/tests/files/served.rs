@@ -247,7 +247,7 @@ fn mistakes_in_ports_and_listeners_are_named() {
     for (image, ports, variable, why) in [
         ("apache/kafka", "'x:9092'", "A=1", "error: k: ports: cannot read \"x:9092\""),
         ("apache/kafka", "", "KAFKA_LISTENERS=localhost:9092", "error: k: listeners: expected"),
-        ("apache/kafka", "'1:$PORT'", "A=1", "not set in the shell or in .env: PORT"),
+        ("apache/kafka", "'1:${PORT}'", "A=1", "not set in the shell or in .env: PORT"),
         ("apache/kafka", "", "KAFKA_LISTENERS=SASL_HOST://:1", "gives it no protocol"),
         ("redpandadata/redpanda", "", "A=1", "error: k: runs Redpanda"),
     ] {
