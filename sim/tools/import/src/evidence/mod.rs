@@ -77,6 +77,7 @@ impl Evidence {
         }
         let mut unplaced = std::mem::take(&mut self.unplaced);
         cluster.notes.extend(notes(&story, window).into_iter().chain(self.take_notes()));
+        cluster.notes.extend(self.clocks_note().filter(|_| !story.faults.is_empty()));
 
         let known_ids =
             Vec::from_iter(cluster.nodes.iter().filter_map(|node| node.id).chain(self.nodes.keys().copied()));

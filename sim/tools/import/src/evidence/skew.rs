@@ -47,6 +47,14 @@ struct Signs {
 }
 
 impl Evidence {
+    /// Warns if the history rests on several clocks, since a difference between them need not leave a trace.
+    pub(super) fn clocks_note(&self) -> Option<String> {
+        let writers = SortedSet::from_iter(self.facts.iter().filter_map(Fact::writer));
+        (self.covered.is_none() && writers.len() > 1).then(|| {
+            "the order of events rests on the hosts' clocks; if those disagree, faults may be false, so add the metadata log".to_owned()
+        })
+    }
+
     /// Moves the end of a start behind a decision that closely follows it, and records larger differences.
     pub(super) fn compare_clocks(&mut self) {
         let mut logs = SortedMap::<i32, RangeInclusive<i64>>::new();

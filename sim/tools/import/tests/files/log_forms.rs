@@ -244,3 +244,26 @@ fn a_clock_that_is_slightly_ahead_gives_no_kill() {
         assert_has(&restart(&lines.map(|text| (second, text))), &["restart = ", "!kill = "]);
     }
 }
+
+#[test]
+fn faults_that_rest_on_two_clocks_get_a_note() {
+    assert_has(&restart(&[(25, REGISTERS), (29, UNFENCES)]), &["the hosts' clocks"]);
+    assert_has(&restart(&[]), &["restart = ", "!the hosts' clocks"]);
+}
+
+#[test]
+fn a_search_that_lacks_hits_gets_a_note() {
+    let hit =
+        "{'@timestamp':'2026-01-05T03:00:05Z','message':'[KafkaRaftServer nodeId=1] Kafka Server started'}";
+    for (head, total, pages, wanted) in [
+        ("", "{'value':1,'relation':'eq'}", 1, "!only some hits"),
+        ("", "{'value':1,'relation':'gte'}", 1, "only some hits"),
+        ("", "2", 1, "only some hits"),
+        ("", "2", 2, "!only some hits"),
+        ("'timed_out':true,", "1", 1, "only some hits"),
+        ("'_shards':{'failed':1},", "1", 1, "only some hits"),
+    ] {
+        let page = format!("{{{head}'hits':{{'total':{total},'hits':[{{'_source':{hit}}}]}}}}\n");
+        assert_has(&imported(&page.replace('\'', "\"").repeat(pages)), &[wanted]);
+    }
+}

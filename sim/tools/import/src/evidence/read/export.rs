@@ -27,8 +27,33 @@ pub(super) struct Export {
     /// True once the file has had an event with a time.
     pub is_log: bool,
     pub is_damaged: bool,
+    /// The most hits that a search has counted, and those that all of its pages hold.
+    hits_counted: u64,
+    hits_held: u64,
+    /// True if a search timed out, or lacks a shard.
+    has_search_failed: bool,
     /// The number of values with an event. A config file is one value.
     pub values: usize,
+}
+
+impl Export {
+    /// Returns true if an answer of Elasticsearch or OpenSearch lacks hits.
+    pub fn is_partial(&self) -> bool {
+        self.has_search_failed || self.hits_held < self.hits_counted
+    }
+
+    fn count_hits(&mut self, answer: &Value) {
+        let Some(hits) = answer["hits"]["hits"].as_array() else { return };
+        let total = &answer["hits"]["total"];
+        let counted = total.as_u64().or(total["value"].as_u64()).unwrap_or(0);
+        // By default, a search stops counting at 10,000.
+        let has_more = total["relation"] == "gte";
+
+        self.hits_counted = self.hits_counted.max(counted.saturating_add(has_more.into()));
+        self.hits_held += hits.len() as u64;
+        self.has_search_failed |=
+            answer["timed_out"] == true || answer["_shards"]["failed"].as_u64() > Some(0);
+    }
 }
 
 impl Reader<'_> {
@@ -111,6 +136,7 @@ impl Reader<'_> {
             message: String::new(),
         };
 
+        self.export.count_hits(value);
         let events = &mut self.export.events;
         let is_found = Finder { sieve: &self.sieve, stamps: &mut self.stamps, events }.find(value, &outer);
         self.tally.total += usize::from(!is_found);

@@ -387,6 +387,12 @@ impl<'a> Reader<'a> {
                 self.name
             ));
         }
+        if self.export.is_partial() {
+            self.evidence.notes.insert(format!(
+                "{} has only some hits of its search; unless other files have the rest, faults may be missing or false",
+                self.name
+            ));
+        }
         if self.export.is_log && self.export.is_damaged {
             self.evidence.notes.insert(format!("skipped JSON in {} that is invalid or cut off", self.name));
         }
