@@ -9,7 +9,7 @@ use trial_metadata::MetadataImage;
 use trial_node::{Effect, Input, NodeId, Signal, Span, Time, TopicPartition};
 use trial_process::{Launch, Process, TurnFolder};
 use trial_sockets::servers::{Network, RealProgram, RealServers, ServerError, Survey};
-use trial_sorted::{SortedMap, SortedSet};
+use trial_sorted::SortedMap;
 use trial_wire::Header;
 use trial_world::Lifecycle;
 
@@ -22,7 +22,7 @@ use crate::ports::Ports;
 use crate::relay::Relay;
 use crate::scratch::Scratch;
 use crate::server::{Server, Site, run_command};
-use crate::shadow::{Images, Shadow};
+use crate::shadow::{BugDamage, Images, Shadow};
 use crate::sockets::Sockets;
 use crate::surveyor::{Awake, Surveyor};
 use crate::trail::{Mark, Trail};
@@ -66,8 +66,8 @@ pub struct ClusterStatus {
     pub is_overloaded: bool,
     /// The unexpected exceptions in the servers' output, each with its host.
     pub exceptions: Vec<(String, Exception)>,
-    /// The topics to which a restarted leader has written before it had registered.
-    pub early_writes: SortedSet<String>,
+    /// The damage from bugs that only real Kafka has.
+    pub bug_damage: Vec<BugDamage>,
     /// The feature levels after an upgrade, or the controller's refusal. `None` if it did not come to that step.
     pub features: Option<std::result::Result<Vec<String>, String>>,
 }
@@ -76,7 +76,7 @@ impl ClusterStatus {
     /// Adds the facts about another cluster of the same run, which takes turns too.
     pub fn join(&mut self, other: ClusterStatus) {
         self.exceptions.extend(other.exceptions);
-        self.early_writes.extend(other.early_writes);
+        self.bug_damage.extend(other.bug_damage);
     }
 }
 
@@ -189,7 +189,7 @@ impl Cluster {
             is_overloaded: overloaded_at.is_some_and(|at| self.clock.now().since(at) < RECOVERY),
             features,
             exceptions: exceptions.collect(),
-            early_writes: self.shadows().flat_map(|it| it.early_writes.clone()).collect(),
+            bug_damage: self.shadows().flat_map(|it| it.bugs.damage.clone()).collect(),
         }
     }
 
@@ -322,6 +322,8 @@ impl Cluster {
     fn end_turns(&mut self, network: &mut dyn Network) -> Result<()> {
         for server in self.servers.values_mut().filter(|server| server.is_awake()) {
             if let Some(shadow) = &mut server.shadow {
+                shadow.bugs.now = self.clock.now();
+                shadow.bugs.is_disk_full = server.disk.is_full();
                 shadow.turn_ended(&server.disk.take_events()?, &mut self.images, network)?;
             }
         }
@@ -330,6 +332,7 @@ impl Cluster {
 
     fn carry_out(&mut self, node: NodeId, effect: Effect, network: &mut dyn Network) -> Result<()> {
         if let Some(Server { shadow: Some(shadow), process: Some(_), .. }) = self.servers.get_mut(&node) {
+            shadow.bugs.now = self.clock.now();
             shadow.effect(&effect, &mut self.images, network)?;
         }
         network.carry_out(node, effect).map_err(BrokersError::Network)

@@ -97,6 +97,14 @@ impl Disk {
         })
     }
 
+    /// Returns true if an active fault has refused a write for lack of space.
+    pub fn is_full(&self) -> bool {
+        self.rules.iter().any(|(number, rule)| {
+            matches!(rule.fault, Fault::Disk { what: DiskFault::Full(_), .. })
+                && self.controls.has_hit(*number)
+        })
+    }
+
     pub fn heal(&mut self, fault: &Fault<()>) -> io::Result<()> {
         let Some(number) = self.rule_of(fault) else { return Ok(()) };
         self.rules.remove(&number);

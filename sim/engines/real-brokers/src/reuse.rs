@@ -72,7 +72,7 @@ impl Cluster {
         self.relay.placement = plan.placement.clone();
         for server in self.servers.values_mut() {
             server.output.exceptions = Exceptions::default();
-            server.shadow.iter_mut().for_each(|it| it.early_writes.clear());
+            server.shadow.iter_mut().for_each(|it| it.bugs = Default::default());
             server.output.log(Time::ZERO, NEXT_RUN)?;
         }
         self.begin()?;

@@ -149,9 +149,9 @@ impl Experiment {
         finished.record.drawn_scenario.clone_from(&self.drawn);
 
         match (finished.record.verdict, &launcher.report) {
-            (Verdict::Pass, _) => chain.keep(started),
+            (Verdict::Pass, _) if status.bug_damage.is_empty() => chain.keep(started),
             (Verdict::Fail, Some(report)) => excerpt::write(report, &finished.record)?,
-            (Verdict::Fail, None) => {}
+            _ => {}
         }
         Ok(finished)
     }

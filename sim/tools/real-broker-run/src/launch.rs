@@ -36,6 +36,11 @@ pub struct Chain {
 }
 
 impl Chain {
+    /// Counts the runs of the cluster that it keeps, if it keeps one.
+    pub fn runs(&self) -> usize {
+        self.cluster.as_ref().map_or(0, |_| self.earlier_runs + 1)
+    }
+
     pub(crate) fn keep(&mut self, mut started: Started) {
         self.cluster = started.clusters.pop().filter(|_| started.clusters.is_empty());
     }

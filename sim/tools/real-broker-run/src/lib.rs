@@ -18,6 +18,7 @@ mod failure;
 mod fit;
 mod launch;
 mod likeness;
+mod real_bugs;
 mod roll;
 #[cfg(test)]
 mod tests;

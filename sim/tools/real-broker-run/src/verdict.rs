@@ -9,6 +9,7 @@ use trial_sorted::Sort;
 
 use crate::excuse::{decide, match_causes};
 use crate::likeness::{count_alike, outcome};
+use crate::real_bugs::match_real_bugs;
 use crate::{Experiment, Failure};
 
 /// The time that a line of a log may take to be read.
@@ -47,6 +48,7 @@ pub(crate) fn judge(
 ) {
     let simulated = Vec::from_iter(experiment.simulated());
     let shown = match_causes(&simulated, record);
+    match_real_bugs(&status.bug_damage, &experiment.scenario.expect, record);
     reserve_missed_harm(&experiment.scenario.expect, &simulated, record);
     for kind in &experiment.scenario.expect.reached {
         let mut events = record.timeline.events.iter().filter(|it| it.at_ns >= experiment.scenario.warmup.0);
@@ -65,11 +67,6 @@ pub(crate) fn judge(
         record.remarks.extend(refusal.map(|it| format!("no write was acknowledged; the first {}", it.what)));
     }
 
-    if let Some(topic) =
-        record.violations.iter().flat_map(|it| &it.facts.topic).find(|it| status.early_writes.contains(*it))
-    {
-        record.remarks.push(format!("a restarted leader wrote to {topic} before it had registered; that is Kafka's bug unregistered-leader, in docs/found-in-kafka.md"));
-    }
     if let Some(why) = &status.why_real_clock {
         record.remarks.push(format!("the brokers ran on the real clock, so this run does not repeat: {why}"));
     }

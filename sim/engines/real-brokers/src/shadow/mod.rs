@@ -11,6 +11,7 @@
 //! Architecture invariant: a partition's high watermark here is never above the broker's own. It is what messages have
 //! shown, so it may be late. One that was early would make the checkers demand records that Kafka has not promised.
 
+mod bugs;
 mod folders;
 mod images;
 mod log;
@@ -29,9 +30,11 @@ use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, NodeId, Offset, TopicIdPartition, TopicPartition, TraceEvent};
 use trial_process::{FileChange, FileEvent};
 use trial_sockets::servers::{Network, Sighting};
-use trial_sorted::{SortedMap, SortedSet};
+use trial_sorted::SortedMap;
 
 use crate::error::{BrokersError, Result};
+use bugs::BugWatch;
+pub use bugs::{BugDamage, RealBug};
 use folders::{Folders, METADATA};
 pub(crate) use images::Images;
 use quorum::Quorum;
@@ -55,8 +58,7 @@ pub(crate) struct Shadow {
     /// The replicas whose changes the judges have yet to see.
     changed: Vec<TopicIdPartition>,
     has_quorum_changed: bool,
-    /// The topics to which it has written as a leader before it had registered.
-    pub early_writes: SortedSet<String>,
+    pub bugs: BugWatch,
 }
 
 /// The progress of a start. A log that has not been recovered may still end in torn batches.
@@ -91,7 +93,7 @@ impl Shadow {
             inputs: Vec::new(),
             changed: Vec::new(),
             has_quorum_changed: false,
-            early_writes: SortedSet::new(),
+            bugs: BugWatch::default(),
         })
     }
 
@@ -175,22 +177,21 @@ impl Shadow {
     }
 
     fn apply(&mut self, event: &FileEvent) -> Result<()> {
-        let (log, stage) = match self.folders.owner_of(event.inode) {
-            Some(METADATA) => (&mut self.quorum.log, Stage::HasMetadataLog),
-            Some(id) => {
-                let is_early = event.change == FileChange::Written
-                    && self.stage < Stage::Registered
-                    && self.image.partition(id).is_some_and(|it| it.leader == self.node);
-                if is_early {
-                    self.early_writes.extend(self.image.topic(id.topic_id).map(|it| it.name.to_string()));
-                }
-                self.changed.push(id);
-                (&mut self.replicas.entry(id).or_default().log, Stage::HasAllLogs)
-            }
-            None => return Ok(()),
+        let Some(id) = self.folders.owner_of(event.inode) else { return Ok(()) };
+        let (log, stage) = if id == METADATA {
+            (&mut self.quorum.log, Stage::HasMetadataLog)
+        } else {
+            self.changed.push(id);
+            (&mut self.replicas.entry(id).or_default().log, Stage::HasAllLogs)
         };
+        let end = log.end();
         log.apply(event)?;
-        if event.change == FileChange::Written {
+
+        let is_emptied = event.change == FileChange::Shortened && event.size == 0;
+        self.bugs.has_emptied_metadata |=
+            is_emptied && id == METADATA && self.stage == Stage::Starting && self.bugs.is_disk_full;
+        if event.change == FileChange::Written && self.stage < Stage::Registered {
+            self.note_early_writes(id, end);
             self.stage = self.stage.max(stage);
         }
         Ok(())
@@ -270,6 +271,7 @@ impl Shadow {
             }
         }
         self.note_compaction();
+        self.note_revealed_damage();
         self.show(judges, Sighting::Step)?;
 
         self.has_quorum_changed = false;

@@ -1,16 +1,18 @@
 //! The failures of a real run that are excused, and the reservations that it gets.
 
 use trial_node::CauseKind::{PowerLoss, UncleanElection};
-use trial_node::KafkaFault;
 use trial_node::Property::{AbortedRead, TransactionMarker};
-use trial_real_brokers::ClusterStatus;
+use trial_node::{KafkaFault, Time};
+use trial_real_brokers::{BugDamage, ClusterStatus, RealBug};
 use trial_run_record::Demand;
 use trial_run_record::ReservationKind::{FaultMissed, KnownDifference, NotJudged};
 use trial_run_record::Verdict::{Fail, Pass};
+use trial_run_record::promise::PromiseRecord;
 use trial_scenarios::Expect;
 
 use super::*;
 use crate::excuse::{TOO_SLOW, decide, match_causes};
+use crate::real_bugs::match_real_bugs;
 use crate::verdict::reserve_missed_harm;
 
 const BROKER_BUG: CauseKind = CauseKind::Kafka(KafkaFault::LateMarker);
@@ -171,5 +173,53 @@ fn a_simulated_power_loss_is_no_excuse_where_a_real_one_would_be_seen() {
         real.checkers.extend(sees_elections.then(|| "leader-completeness".to_owned()));
         match_causes(&[&simulated], &mut real);
         assert_eq!(real.violations[0].expected, !sees_elections);
+    }
+}
+
+#[test]
+fn a_bug_of_real_kafka_excuses_only_its_own_damage() {
+    let property = Property::LogMatching;
+    let damage = [BugDamage {
+        bug: RealBug::UnregisteredLeader,
+        at: Time::ZERO,
+        property,
+        topic: Some("a".to_owned()),
+    }];
+    let judged = |expect: &Expect, mut real| {
+        match_real_bugs(&damage, expect, &mut real);
+        verdict(&[], real)
+    };
+    let own = || violation(property, Some("a"));
+    let allowing = Expect {
+        allow: KafkaFault::ALL.iter().copied().map(CauseKind::Kafka).collect(),
+        ..Expect::default()
+    };
+
+    for (case, real, wanted) in [
+        ("its own", vec![own()], Pass),
+        ("a second one", vec![own(), own()], Fail),
+        ("later", vec![ViolationRecord { at_ns: 1, ..own() }], Fail),
+        ("another topic", vec![violation(property, Some("b"))], Fail),
+        ("another property", vec![lost("a")], Fail),
+    ] {
+        assert_eq!(judged(&allowing, violating(&real)), wanted, "{case}");
+    }
+
+    let mut unlisted = violating(&[own()]);
+    unlisted.violation_counts[0].count = 2;
+    assert_eq!(judged(&allowing, unlisted), Fail);
+    assert_eq!(judged(&Expect::default(), violating(&[own()])), Fail);
+
+    for (fail_on_kafka_bugs, wanted) in [(false, Pass), (true, Fail)] {
+        let promise = PromiseRecord {
+            survive: "broker".parse().unwrap(),
+            ends: Vec::new(),
+            may_read_again: Vec::new(),
+            recovery: None,
+            weaknesses: Vec::new(),
+            kafka_bugs: Vec::new(),
+        };
+        let promised = RunRecord { promise: Some(promise), ..violating(&[own()]) };
+        assert_eq!(judged(&Expect { fail_on_kafka_bugs, ..Expect::default() }, promised), wanted);
     }
 }

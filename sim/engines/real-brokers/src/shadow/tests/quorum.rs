@@ -99,3 +99,20 @@ fn a_replaced_leader_writes_on() {
         stage.append_metadata(&[1], 1, &NoOp);
     });
 }
+
+#[test]
+fn only_a_start_on_a_full_disk_explains_an_empty_log() {
+    for (is_full, restarts) in [(true, true), (true, false), (false, true)] {
+        let mut stage = Stage::new();
+        let shadow = stage.shadows.get_mut(&2).unwrap();
+        shadow.bugs.is_disk_full = is_full;
+        if restarts {
+            shadow.restart().unwrap();
+        }
+
+        fs::write(stage.path(2, METADATA, "0.log"), "").unwrap();
+        stage.touched(2, METADATA, FileChange::Shortened);
+        stage.restart(2);
+        assert_eq!(stage.shadows[&2].bugs.damage.len(), usize::from(is_full && restarts));
+    }
+}

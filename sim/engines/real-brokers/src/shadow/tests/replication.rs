@@ -149,7 +149,7 @@ fn a_leader_that_lost_power_counts_only_once_it_has_registered() {
         stage.drop_last_batch(1, ORDERS);
         stage.fetch((1, 2), METADATA, i64::MAX);
         stage.append(&[1], STATE, &batch(0, 0, b"a").build());
-        assert!(stage.shadows[&1].early_writes.contains(name(STATE).as_str()));
+        assert_eq!(stage.shadows[&1].bugs.damage[0].topic.as_deref(), Some(name(STATE).as_str()));
         stage.send(
             1,
             Message::Request(request(1, BrokerHeartbeatRequest::default().with_want_fence(!is_wrong))),
