@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use trial_campaign::campaign::{
-    Campaign, CampaignSetup, CampaignSummary, FailureGroup, Inbox, Rehearsal, Shard, alerts_digest,
+    BEFORE, Campaign, CampaignSetup, CampaignSummary, FailureGroup, Inbox, Rehearsal, Shard, alerts_digest,
     with_random_faults,
 };
 use trial_campaign::command::absolute;
@@ -237,7 +237,7 @@ fn compare(
 ) -> Result<()> {
     let setup = change::before(named, campaign.setup())?;
     let seeds = args.seed_range();
-    let mut before = Campaign::open(&campaign.folder().join("before"), setup, seeds.last, None, args.fresh)?;
+    let mut before = Campaign::open(&campaign.folder().join(BEFORE), setup, seeds.last, None, args.fresh)?;
     search((seeds.last, args.time.map_or(Duration::MAX, |time| time / 2)), campaign, pool, status)?;
 
     status.announce(&format!("now the same plans on {named}"));

@@ -30,6 +30,9 @@ pub enum CampaignError {
     /// Another process has locked the folder.
     #[error("{0}: another campaign is running here; wait for it, or choose another folder with --report")]
     Busy(PathBuf),
+    /// The JUnit file has the name of another result.
+    #[error("--report and --junit would both write {0}; choose another file")]
+    JunitOverResult(PathBuf),
     /// A result cannot be written.
     #[error(transparent)]
     Output(#[from] trial_user_files::OutputError),

@@ -158,6 +158,8 @@ pub type JobResult = Result<Box<Completed>, Breakdown>;
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Reply {
     Progress,
+    /// The plan that a worker turns to, in case it cannot say so afterwards.
+    Trying(RealChoices),
     /// A red run's result, before the run is repeated for its causes. It is the job's answer if that repetition
     /// breaks down.
     Unexplained(JobOutput),

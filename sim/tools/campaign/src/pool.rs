@@ -12,6 +12,7 @@ use trial_sorted::SortedMap;
 
 use crate::CampaignError;
 use crate::job::{Breakdown, Completed, Job, JobOutput, JobResult, OUT_OF_MEMORY, Reply};
+use crate::real::RealChoices;
 
 /// The number of jobs per worker that may run ahead of a slow one.
 const LOOKAHEAD: usize = 8;
@@ -27,6 +28,8 @@ const WORKER_BYTES_MIN: u64 = 100_000_000;
 pub struct Pool {
     /// The time from which it gives no more answers.
     pub deadline: Option<Instant>,
+    /// The plan on real brokers that the last answer is about, even if its worker has crashed.
+    pub(crate) last_tried: RealChoices,
     command: Command,
     size: usize,
     hang_after: Duration,
@@ -59,10 +62,12 @@ struct Task {
     /// The run's result without its causes, while the worker looks for those.
     unexplained: Option<JobResult>,
     retried: bool,
+    tried: RealChoices,
 }
 
 enum Event {
     Progress,
+    Trying(RealChoices),
     Unexplained(JobResult),
     Answered(JobResult),
     Gone,
@@ -76,6 +81,7 @@ impl Pool {
         let size = size.get().min(trial_memory_budget::parallel_max(WORKER_BYTES_MIN));
         Pool {
             deadline: None,
+            last_tried: RealChoices::default(),
             command,
             size,
             hang_after,
@@ -107,7 +113,15 @@ impl Pool {
 
     /// Queues a job.
     pub fn submit(&mut self, job: Job) {
-        self.tasks.push_back(Task { job, worker: None, answer: None, unexplained: None, retried: false });
+        let tried = RealChoices::default();
+        self.tasks.push_back(Task {
+            job,
+            worker: None,
+            answer: None,
+            unexplained: None,
+            retried: false,
+            tried,
+        });
     }
 
     /// Waits for the answer to the oldest job.
@@ -141,6 +155,7 @@ impl Pool {
         while !stop.load(Ordering::Relaxed) && !self.is_overdue() {
             self.dispatch().map_err(CampaignError::Spawn)?;
             if let Some(answer) = self.tasks[0].answer.take() {
+                self.last_tried = self.tasks[0].tried;
                 self.tasks.pop_front();
                 return Ok(Some(answer));
             }
@@ -263,6 +278,10 @@ impl Pool {
                 worker.silence = Some(Duration::ZERO);
                 self.workers.insert(id, worker);
             }
+            Event::Trying(choices) => {
+                task.tried = choices;
+                self.workers.insert(id, worker);
+            }
             Event::Unexplained(answer) => {
                 task.unexplained = Some(answer);
                 worker.silence = Some(Duration::ZERO);
@@ -304,6 +323,7 @@ impl Pool {
 fn parse(line: &str) -> Option<Event> {
     Some(match serde_json::from_str(line).ok()? {
         Reply::Progress => Event::Progress,
+        Reply::Trying(choices) => Event::Trying(choices),
         Reply::Broke(breakdown) => Event::Answered(Err(breakdown)),
         Reply::Unexplained(output) => Event::Unexplained(completed(output)),
         Reply::Done(output) => Event::Answered(completed(output)),
@@ -417,6 +437,16 @@ mod tests {
         for (_, expected) in jobs {
             assert_eq!(pool.answer().unwrap().unwrap_err(), expected);
         }
+    }
+
+    #[test]
+    fn a_crash_keeps_the_plan_that_was_being_tried() {
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"read -r job; echo '{"Trying":{"plan":5,"earlier_runs":2}}'; exit 7"#]);
+        let mut pool = Pool::new(command, NonZeroUsize::MIN, Duration::MAX);
+
+        assert!(matches!(pool.run(job("")), Ok(Err(Breakdown::Died(_)))));
+        assert_eq!(pool.last_tried, RealChoices { plan: 5, earlier_runs: 2 });
     }
 
     #[test]

@@ -56,14 +56,16 @@ impl RealJob {
 /// The state that a worker keeps from one job of a chain to the next.
 pub(crate) struct RealWorker {
     keeper: Keeper,
+    /// Tells the pool which plan is to blame if the process crashes or hangs.
+    announce: fn(RealChoices),
     number: Option<u64>,
     chain: Chain,
     scout: Scout,
 }
 
 impl RealWorker {
-    pub fn new(keeper: Keeper) -> RealWorker {
-        RealWorker { keeper, number: None, chain: Chain::default(), scout: Scout::default() }
+    pub fn new(keeper: Keeper, announce: fn(RealChoices)) -> RealWorker {
+        RealWorker { keeper, announce, number: None, chain: Chain::default(), scout: Scout::default() }
     }
 
     /// Returns the real run, and the states that its simulation reached.
@@ -75,16 +77,21 @@ impl RealWorker {
         progress: &mut dyn FnMut(),
     ) -> Result<(RunRecord, Reached, RealChoices), JobError> {
         if job.chain.is_none() || job.chain != self.number {
-            *self = RealWorker { number: job.chain, ..RealWorker::new(self.keeper.clone()) };
+            *self = RealWorker { number: job.chain, ..RealWorker::new(self.keeper.clone(), self.announce) };
         }
 
         let plans = Vec::from_iter([own].into_iter().chain(&job.rivals));
-        let mut scouted = plans.iter().map(|plan| simulate(plan, progress)).collect::<Result<Vec<_>, _>>()?;
+        let mut scouted = Vec::new();
+        for (plan, spec) in plans.iter().enumerate() {
+            (self.announce)(RealChoices { plan, earlier_runs: 0 });
+            scouted.push(simulate(spec, progress)?);
+        }
         let plan = self.scout.choose(&scouted);
         if scouted[plan].is_red {
             self.chain = Chain::default();
         }
 
+        (self.announce)(RealChoices { plan, earlier_runs: self.chain.runs() });
         let chosen = experiment(plans[plan])?;
         let kafka = job.kafka.find(Some(&chosen.scenario), &mut |_| ())?;
         let launcher = Launcher::new(Software::Kafka(kafka), self.keeper.clone(), build.to_string());

@@ -35,7 +35,7 @@ pub fn work(build: &Build, keeper: Keeper) -> io::Result<()> {
     })?;
 
     let mut last = LastSpec::default();
-    let mut real_worker = RealWorker::new(keeper);
+    let mut real_worker = RealWorker::new(keeper, |choices| send(&Reply::Trying(choices)));
     for line in lines {
         let mut reported = Instant::now();
         let mut progress = || {

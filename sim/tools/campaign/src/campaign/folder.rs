@@ -9,7 +9,7 @@ use trial_runner::spec::Build;
 use trial_user_files::{OutputError, OutputFolder, named};
 
 use super::journal::{JOURNAL, Journal, Reader};
-use super::{CampaignSetup, EXAMPLE, JUNIT, PAGE, SETUP, SHRUNK, SUMMARY};
+use super::{BEFORE, CampaignSetup, EXAMPLE, JUNIT, PAGE, SETUP, SHRUNK, SUMMARY};
 use crate::CampaignError;
 use crate::error::at;
 use crate::json::{get_json, put_json};
@@ -72,7 +72,19 @@ pub(super) fn check(folder: &Path, junit: Option<&Path>) -> Result<bool, Campaig
     if let Some(file) = junit.filter(|file| file.exists() || folder.exists()) {
         named::check(file).map_err(at(file))?;
     }
-    Ok(is_junit_named)
+    match junit.filter(|file| is_result(folder, file)) {
+        Some(file) => Err(CampaignError::JunitOverResult(file.to_owned())),
+        None => Ok(is_junit_named),
+    }
+}
+
+/// Returns true if a campaign in `folder` may write something other than JUnit XML to `file`.
+fn is_result(folder: &Path, file: &Path) -> bool {
+    let is_among =
+        |path: &Path, names: &[&str]| names.iter().any(|it| named::is_same(path, &folder.join(it)));
+    let is_xml = file.extension().is_some_and(|it| it.eq_ignore_ascii_case("xml"));
+    is_among(file, &[SETUP, JOURNAL, SUMMARY, PAGE])
+        || (!is_xml && file.ancestors().any(|it| is_among(it, &["plans", FAILURES, BEFORE])))
 }
 
 /// Locks a folder for `setup`, and returns the build that began the campaign there.

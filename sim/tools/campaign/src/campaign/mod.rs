@@ -77,6 +77,8 @@ const SUMMARY: &str = "campaign.json";
 /// The name of the page in a campaign's folder.
 pub const PAGE: &str = "campaign.html";
 const JUNIT: &str = "junit.xml";
+/// The subfolder for the same plans on an earlier build.
+pub const BEFORE: &str = "before";
 
 /// The description of a group's folder, which is written last.
 const SHRUNK: &str = "shrunk.json";
@@ -218,7 +220,9 @@ impl Campaign {
                     ))?;
                     break;
                 }
-                answer => self.entry(seed, recent.plan_of(seed, candidates, &answer), answer),
+                answer => {
+                    self.entry(seed, recent.plan_of(seed, candidates, &answer, pool.last_tried), answer)
+                }
             };
 
             self.append(entry, self.build.clone())?;

@@ -15,6 +15,7 @@ use super::plans::SeedPlan;
 use super::words::{Total, total};
 use super::{AllowedHarm, Campaign, CampaignSummary};
 use crate::command::absolute;
+use crate::real::RealChoices;
 use crate::{Breakdown, JobResult, RealJob};
 
 /// The most plans on one cluster. A failure that needs its chain takes as many runs to repeat.
@@ -215,11 +216,17 @@ pub(super) struct Recent(Vec<(u64, SeedPlan)>);
 
 impl Recent {
     /// Returns the candidate that a worker has run, with its chain if anybody will want to repeat it exactly.
-    pub fn plan_of(&mut self, seed: u64, mut candidates: Vec<SeedPlan>, answer: &JobResult) -> SeedPlan {
+    pub fn plan_of(
+        &mut self,
+        seed: u64,
+        mut candidates: Vec<SeedPlan>,
+        answer: &JobResult,
+        last_tried: RealChoices,
+    ) -> SeedPlan {
         let choices = match answer {
             Ok(run) => run.output.real,
             Err(Breakdown::Undecided(_, choices)) => *choices,
-            Err(_) => Default::default(),
+            Err(_) => last_tried,
         };
         let plan = candidates.swap_remove(choices.plan);
         self.0.drain(..self.0.len().saturating_sub(choices.earlier_runs));
@@ -236,15 +243,21 @@ impl Recent {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::real::RealChoices;
 
     #[test]
     fn a_run_names_the_plans_since_its_cluster_was_started() {
         let mut recent = Recent::default();
         let chains = [(1, 0), (2, 1), (3, 0), (4, 1), (5, 2)].map(|(seed, earlier_runs)| {
-            let answer = Err(Breakdown::Undecided(String::new(), RealChoices { plan: 1, earlier_runs }));
+            let tried = RealChoices { plan: 1, earlier_runs };
+            let answer = Err(if seed < 3 {
+                Breakdown::Undecided(String::new(), tried)
+            } else {
+                Breakdown::Died(String::new())
+            });
             let candidates = vec![SeedPlan::default(), SeedPlan { seed, ..SeedPlan::default() }];
-            Vec::from_iter(recent.plan_of(seed, candidates, &answer).after.iter().map(|(_, plan)| plan.seed))
+            Vec::from_iter(
+                recent.plan_of(seed, candidates, &answer, tried).after.iter().map(|(_, plan)| plan.seed),
+            )
         });
         assert_eq!(chains, [&[][..], &[1], &[], &[3], &[3, 4]]);
     }

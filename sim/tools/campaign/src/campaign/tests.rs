@@ -155,3 +155,19 @@ fn a_job_is_not_collected_over_a_whole_result() {
     drop(Campaign::merge(&[shard.path().to_owned()], &build("0.5.0"), merged.path(), None).unwrap());
     assert!(matches!(Inbox::resume(merged.path(), None, "job"), Err(CampaignError::Collected(_))));
 }
+
+#[test]
+fn the_junit_file_may_not_replace_another_result() {
+    let parent = tempfile::tempdir().unwrap();
+    let new = parent.path().join("new");
+    let check = |name| folder::check(&new, Some(&new.join(name)));
+
+    for name in
+        [JOURNAL, SETUP, SUMMARY, PAGE, "plans/seed-1.toml", "failures/a/shrunk.json", "before/runs.ndjson"]
+    {
+        assert!(matches!(check(name), Err(CampaignError::JunitOverResult(_))), "{name}");
+    }
+    for name in [JUNIT, "mine", "failures/mine.xml"] {
+        check(name).unwrap();
+    }
+}
