@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use clap::Args;
 use trial_campaign::campaign::{Rehearsal, with_random_faults};
 use trial_runner::spec::{ScenarioSource, SpecError};
-use trial_runner::{Capture, Preloaded, PreparedRun, Run, RunError, RunSpec};
+use trial_runner::{Capture, Preloaded, PreparedRun, ReadScenario, Run, RunError, RunSpec};
 use trial_scenarios::{OUTSIDE, Scenario, ScenarioError};
 use trial_sorted::{Sort, SortedSet};
 use trial_text::format::counted;
@@ -78,7 +78,11 @@ fn check_file(named: &str, alerts: &[PathBuf]) -> u64 {
     let mut errors = if outline.has_app() {
         crate::test::check_settings(named, &file, &text)
     } else {
-        set_up_runs(named, alerts).map_or_else(|error| located(&error, &outline), |()| Vec::new())
+        match set_up_runs(named, alerts) {
+            Ok(()) => Vec::new(),
+            Err(_) if outline.awaits_app() => check_without_app(&file, &text),
+            Err(error) => located(&error, &outline),
+        }
     };
     errors.stable_sort();
     errors.dedup();
@@ -96,6 +100,16 @@ fn check_file(named: &str, alerts: &[PathBuf]) -> u64 {
         }
     }
     errors.len() as u64
+}
+
+/// Checks the settings of a test whose application will come from the command line.
+fn check_without_app(file: &str, text: &str) -> Vec<FileError> {
+    complain!(
+        "note: {file}: checked for `trial test`, since it has no workload; `trial run` needs a `duration` and a [[topic]]"
+    );
+    let read = Scenario::to_test(None, file, text, &|_| ());
+    read.iter().for_each(|scenario| print_reservations(file, scenario));
+    read.as_ref().map_or_else(FileError::all_of, |_| Vec::new())
 }
 
 /// Sets up each variant and a campaign's first run in the simulator, without starting them.

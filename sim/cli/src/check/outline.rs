@@ -19,6 +19,18 @@ impl<'a> Outline<'a> {
         self.line("app", None).is_some()
     }
 
+    /// Returns true if the file has no clients of its own, and lacks what only `trial test` can do without.
+    pub fn awaits_app(&self) -> bool {
+        const SURROUNDINGS: &str = "name about promise survive duration warmup settle cluster machine network topic acl \
+                                    share_group fault nemesis admin expect registry rest";
+        let is_passive = |key: &str| SURROUNDINGS.split(' ').any(|name| is_spelling(key, name));
+        let has = |table| self.line(table, None).is_some();
+
+        !self.root.is_empty()
+            && self.root.keys().all(|key| is_passive(key.get_ref()))
+            && !(has("duration") && has("topic"))
+    }
+
     /// Returns the line of the first key or value `word` in a top-level `table`, or else that of the table.
     pub fn line(&self, table: &str, word: Option<&str>) -> Option<usize> {
         let (key, value) = self.root.iter().find(|(key, _)| is_spelling(key.get_ref(), table))?;

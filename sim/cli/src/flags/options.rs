@@ -88,8 +88,12 @@ fn flag(option: &RunOption) -> Arg {
     let flag = if option.flag == MEND.flag { flag.visible_alias("mend") } else { flag };
     let set = option.set;
     let name = option.flag;
-    let checked =
-        move |text: &str| set(&mut RunSpec::default(), beside_real(name, text)).map(|()| text.to_owned());
+    let checked = move |text: &str| match set(&mut RunSpec::default(), beside_real(name, text)) {
+        Ok(()) => Ok(text.to_owned()),
+        // A flag's parser cannot see whether --real is given.
+        Err(why) if name == KAFKA.flag => Err(format!("{why}; --real runs releases from 3.6 on")),
+        Err(why) => Err(why),
+    };
 
     match option.takes {
         Takes::Nothing => flag.action(ArgAction::SetTrue),

@@ -112,3 +112,12 @@ fn a_missing_file_does_not_hide_the_notes_on_the_next() {
     assert_eq!((output.status.code(), text(&output.stdout).as_str()), (Some(2), "s.toml: ok\n"));
     assert!(said.starts_with("none.toml: cannot be read") && said.contains("note: s.toml: rate"), "{said}");
 }
+
+#[test]
+fn settings_without_an_app_need_neither_a_duration_nor_a_topic() {
+    assert_marked_lines("check-no-app", "[cluster]\nnodes = 3");
+    assert_marked_lines("check-no-app", "[cluster]\nnodes = 3\nrakcs = 3 # wrong");
+
+    let load = "workload = [{ kind = 'produce', topic = 'a', rate = '1/s' }] # wrong";
+    assert_marked_lines("check-no-app", &SOUND.replace("duration = '20s'", load));
+}

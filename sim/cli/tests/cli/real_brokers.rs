@@ -155,3 +155,10 @@ fn nothing_outlives_a_sigkill() {
     trial.kill().and_then(|()| trial.wait()).unwrap();
     crate::harness::wait_until("the broker and its files are gone", || !broker.exists() && !has_files());
 }
+
+#[test]
+fn a_release_that_is_too_old_is_told_the_oldest() {
+    let line = ["run", "leader-crash", "--kafka", "3.5", "--real"];
+    let output = trial_in(&folder("real-too-old")).args(line).output().unwrap();
+    assert!(text(&output.stderr).contains("from 3.6 on"));
+}
