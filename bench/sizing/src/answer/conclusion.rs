@@ -1,7 +1,9 @@
 //! Decides whether the goal is met, and says so in words.
 
 use trial_bench::topics::Retention;
-use trial_size_report::{ClusterHealth, GoalVerdict, SizeRecord, SizingRun, Spread, dollars, duration};
+use trial_size_report::{
+    ClusterHealth, GoalVerdict, Returning, SizeRecord, SizingRun, Spread, dollars, duration,
+};
 use trial_text::format::{bytes, counted, precise_span};
 use trial_wire::Compression;
 
@@ -71,6 +73,9 @@ fn headline(asked: &SizeQuestion, record: &SizeRecord, concession: Option<&str>,
         None if misses => format!("{name} misses the goal"),
         None if record.runs.is_empty() => format!("Not simulated: {name}{price}"),
         None if !record.met => format!("{name} has not had all its runs"),
+        None if asked.pins.is_one_cluster() && record.returning() == Some(Returning::Misses) => {
+            format!("{name} meets the goal{price}, except while failed brokers catch up")
+        }
         None if record.interrupted || asked.pins.is_one_cluster() => format!("{name} meets the goal{price}"),
 
         None => format!("Buy {name}{price}"),

@@ -134,6 +134,7 @@ fn a_recommendation_that_is_too_slow_while_a_broker_returns_is_not_met() {
             && !pasted["server.properties"].contains_key(THROTTLED_RATE)
     );
     let mut record = concluded(&question, &chosen, &[]);
+    record.restores.clone_from(&exam.restores);
     conclusion::draw(
         &question,
         &question,
@@ -142,6 +143,12 @@ fn a_recommendation_that_is_too_slow_while_a_broker_returns_is_not_met() {
         &mut record,
     );
     assert!(!record.met && record.answer.contains("even under a throttle"), "{}", record.answer);
+
+    // For a given cluster, the exam lets that pass.
+    question.pins.brokers = Some(3);
+    question.pins.machines.truncate(1);
+    conclusion::draw(&question, &question, &chosen, &examined(), &mut record);
+    assert!(record.headline.ends_with("except while failed brokers catch up."), "{}", record.headline);
 }
 
 #[test]

@@ -4,14 +4,15 @@ use std::path::PathBuf;
 
 use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum, value_parser};
-use trial_bench::amounts::{self, flow};
-pub(super) use trial_bench::amounts::{PerSecond, retention, time};
+use trial_bench::amounts;
+pub(super) use trial_bench::amounts::{PerSecond, time};
 use trial_node::Span;
 use trial_sizing::Sweep;
 use trial_text::quantity;
 
 use super::planning::{PlanningFlags, PriceFlags};
 use crate::bench::{setting, sweep};
+use crate::out::complain;
 use crate::remote::RemoteArgs;
 
 /// `trial size`.
@@ -286,7 +287,35 @@ fn gigabytes(text: &str) -> Result<u64, &'static str> {
     bytes.ok_or("expected a size from 1GB to 1000TB, such as 32GiB or 2TB")
 }
 
+fn flow(text: &str) -> Result<PerSecond, &'static str> {
+    note_bits_or_bytes(text);
+    amounts::flow(text)
+}
+
+/// Says how a rate is read if its letters all have one case, as in `mbps`. `MB/s` leaves no doubt.
+fn note_bits_or_bytes(text: &str) {
+    let is_lower = !text.contains(char::is_uppercase);
+    if quantity::parse_bandwidth(text).is_err() {
+        return;
+    }
+
+    if text.contains("BPS") || (is_lower && text.contains("bps")) {
+        complain!("note: {text} is read as bits; for bytes, write a unit such as MB/s");
+    } else if is_lower && text.contains("b/") {
+        complain!("note: {text} is read as bytes; for bits, write a unit such as Mbit/s");
+    }
+}
+
+pub(super) fn retention(text: &str) -> Result<Span, &'static str> {
+    let span = amounts::retention(text)?;
+    if let Some(count) = text.trim().strip_suffix(['m', 'M']).and_then(|it| it.trim().parse::<u16>().ok()) {
+        complain!("note: {text} is read as minutes; for months, write {count}mo");
+    }
+    Ok(span)
+}
+
 fn bandwidth(text: &str) -> Result<u64, &'static str> {
+    note_bits_or_bytes(text);
     let rate =
         quantity::parse_bandwidth(text).ok().filter(|rate| (10u64.pow(6)..=10u64.pow(12)).contains(rate));
     rate.ok_or("expected a rate from 1MB/s to 1TB/s, such as 250MB/s or 10Gbit/s")

@@ -233,3 +233,15 @@ fn bad_goals_get_one_message_each() {
         error: with a broker down, a partition has 0 of 1 replicas, but min.insync.replicas is 1; raise --brokers and --replication-factor, or ask for less with --survive"#]].assert_eq(&messages.join("\n"));
     assert!(!folder.join("trial-report").exists());
 }
+
+#[test]
+fn a_doubtful_unit_gets_a_note() {
+    let folder = folder("size-units");
+    let notes = |flags| text(&size(&folder, &format!("{flags} --simulate none --json")).stderr);
+
+    let said = notes("--rate 80mbps --average 5mb/s --retention 6m");
+    for note in ["80mbps is read as bits", "5mb/s is read as bytes", "6m is read as minutes"] {
+        assert_eq!(said.matches(note).count(), 1, "{said}");
+    }
+    assert!(!notes("--rate 80Mbps --average 5MB/s --retention 6min").contains("is read as"));
+}
