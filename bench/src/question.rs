@@ -2,8 +2,8 @@
 
 use trial_node::Span;
 use trial_remote_cluster::Remote;
-use trial_reports::BenchRun;
 use trial_reports::words::{self};
+use trial_reports::{BenchRun, RunState};
 use trial_runner::Member;
 use trial_sockets::engine::Driver;
 use trial_text::format::precise_span;
@@ -320,8 +320,13 @@ fn backlog(
                 let percent = (remote * 100 / piled.max(1)).min(100);
                 format!(" When they began, {percent} % of the backlog was only in the object store.")
             });
+            let but = if run.state == RunState::Overloaded {
+                " But the load was not sustained meanwhile."
+            } else {
+                ""
+            };
             format!(
-                "Consumers catch up within {}, at {}{effect}.{}",
+                "Consumers catch up within {}, at {}{effect}.{but}{}",
                 precise_span(took.0),
                 words::rate(per_s as f64),
                 stored.unwrap_or_default()

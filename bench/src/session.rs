@@ -423,7 +423,7 @@ impl<E: Engine<Member>> BenchSession<E> {
         let client_cpu_ns = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         let status = self.status(stage);
         let mut loads = self.meter.end(&status);
-        let mut state = judge(&mut loads, series, &paces, measured, warm_up.is_steady());
+        let mut state = judge(&mut loads, series, &paces, (end, measured), warm_up.is_steady());
         if self.excess.ends_stage() {
             state = RunState::Overloaded;
         }
@@ -652,14 +652,23 @@ fn judge(
     loads: &mut [LoadResult],
     series: Vec<Vec<BenchInterval>>,
     paces: &[Pace],
-    measured: Span,
+    (end, measured): (End, Span),
     is_steady: bool,
 ) -> RunState {
     let mut state = RunState::Sustained;
     for ((load, series), pace) in loads.iter_mut().zip(series).zip(paces) {
         let first = series.partition_point(|interval| !interval.measured);
         let paced = *pace != Pace::Unlimited;
-        state = worse(state, steady::judge(&series[first..], offered(pace, measured), paced, is_steady));
+        let offered = offered(pace, measured);
+        let own = match steady::judge(&series[first..], offered, paced, is_steady) {
+            RunState::Overloaded
+                if matches!(end, End::Read { .. }) && lacks_only_the_newest(&series[first..], offered) =>
+            {
+                RunState::Unsteady
+            }
+            own => own,
+        };
+        state = worse(state, own);
         load.series = series;
     }
     state
@@ -668,6 +677,17 @@ fn judge(
 /// Returns true if consumers are reading the newest records.
 fn has_caught_up(series: &[BenchInterval]) -> bool {
     series.last().is_some_and(|latest| latest.read_records > 0 && latest.lag <= latest.acked_records / 5)
+}
+
+/// Returns true if producers are as near their schedule as consumers must be to the end of the log. A catch-up can be so
+/// short that the records in flight look like an overload.
+fn lacks_only_the_newest(series: &[BenchInterval], offered: Option<u64>) -> bool {
+    let acked: u64 = series.iter().map(|it| it.acked_records).sum();
+    has_caught_up(series)
+        && series
+            .last()
+            .zip(offered)
+            .is_some_and(|(latest, offered)| offered <= acked + latest.acked_records / 5)
 }
 
 /// Returns the number of records offered in `within`; `None` unless the rate is constant.

@@ -136,3 +136,18 @@ fn a_pause_at_the_end_is_waited_out_and_an_overload_is_not() {
     assert_eq!(outcome(of(300, last..u64::MAX)), (RunState::Overloaded, 12), "it began late");
     assert_eq!(outcome(of(296, 0..0)), (RunState::Overloaded, 10), "it is slight");
 }
+
+#[test]
+fn the_records_in_flight_do_not_overload_a_short_catch_up() {
+    let state = |acked_records, end| {
+        let only =
+            BenchInterval { acked_records, read_records: 900, measured: true, ..BenchInterval::default() };
+        let paces = [Pace::Steady(Rate::per_second(300))];
+        judge(&mut [LoadResult::default()], vec![vec![only]], &paces, (end, TIMING.interval), true)
+    };
+    let catch_up = End::Read { most: TIMING.measured };
+
+    assert_eq!(state(290, catch_up), RunState::Unsteady);
+    assert_eq!(state(200, catch_up), RunState::Overloaded);
+    assert_eq!(state(290, End::After(TIMING.interval)), RunState::Overloaded);
+}
