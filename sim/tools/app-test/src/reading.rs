@@ -16,6 +16,8 @@ pub(crate) struct Reading<'a> {
     pub plan: &'a TestPlan,
     /// By application.
     pub conducts: &'a [Conduct],
+    /// Their conduct in the run without faults, if that is over.
+    pub usual: &'a [Conduct],
     /// The committed offsets, by application.
     pub commits: Vec<Offsets>,
     /// True if all input so far is written or answered.
@@ -54,7 +56,19 @@ impl Reading<'_> {
             let known = slowest.entry(partition.clone()).or_insert(offset);
             *known = offset.min(*known);
         }
+        slowest.retain(|partition, _| !(0..self.conducts.len()).any(|app| self.owes_commit(app, partition)));
         slowest
+    }
+
+    /// Returns true if an application is known to commit what it reads here, and its group has no offset yet.
+    fn owes_commit(&self, app: usize, partition @ (topic, _): &Partition) -> bool {
+        let mut known = self.conducts.get(app).into_iter().chain(self.usual.get(app));
+        let reader = known.find(|it| it.commit().is_some() && it.positions.contains_key(partition));
+        let Some(group) = reader.and_then(|it| it.groups.get(topic)) else { return false };
+
+        let is_member =
+            |other: &usize| *other == app || self.conducts[*other].groups.get(topic) == Some(group);
+        !(0..self.conducts.len()).filter(is_member).any(|it| self.commits[it].contains_key(partition))
     }
 
     /// Lists those of the inner sources in which records wait, as far as Trial has read them itself. A consumer fetches a

@@ -204,6 +204,7 @@ impl State {
         Reading {
             plan: &self.plan,
             conducts: &self.findings.conducts,
+            usual: self.baseline.as_ref().map_or(&[], |it| &it.conducts),
             commits: self.commits.clone(),
             is_fed: self.is_fed,
             last_fed: &self.last_fed,

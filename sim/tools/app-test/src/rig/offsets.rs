@@ -12,6 +12,7 @@ impl Rig<'_> {
         Reading {
             plan: self.plan,
             conducts: self.conducts(),
+            usual: self.baseline.map_or(&[], |it| &it.conducts),
             commits: self.conducts().iter().map(|conduct| self.committed_by(conduct)).collect(),
             is_fed: self.is_fed(),
             last_fed: &self.clients.feeder.last_offsets,
