@@ -54,6 +54,10 @@ fn an_earlier_fault_that_adds_a_third_gets_its_share() {
         expect.write_outage_max = "5s""#;
     let printed = says(&with_scenario("earlier-share", scenario), &["why", "my case.toml"]);
     assert!(printed.contains("Of the whole wait, fault 1 accounts for"), "{printed}");
+
+    let heavy = with_scenario("light-share", &scenario.replace("2/s", "200/s"));
+    let printed = says(&heavy, &["why", "my case.toml", "--details"]);
+    assert!(printed.contains("other runs. To save time, all those runs were made with 1/"), "{printed}");
 }
 
 #[test]

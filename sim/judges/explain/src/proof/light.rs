@@ -39,6 +39,11 @@ pub(super) struct Lightening {
 }
 
 impl Lightening {
+    /// Returns a sentence to append to one about runs in other seeds.
+    pub(super) fn remark(&self) -> String {
+        format!(" To save time, all those runs were made {}.", self.phrase)
+    }
+
     /// Returns true if `change` sets a key that this sets too, and so would mean something else in a light run.
     pub(super) fn collides_with(&self, change: &RunEdit) -> bool {
         change.set.iter().any(|it| self.edit.sets(&it.key))

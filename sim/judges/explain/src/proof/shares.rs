@@ -8,6 +8,7 @@ use trial_run_record::{CutShort, RunEdit, RunRecord};
 use super::causes::{Investigation, Tested};
 use super::harm::Relief;
 use super::lab::{Draw, Lab};
+use super::light::Lightening;
 use super::luck::{BATCH, FIRST_DRAWS, Family};
 use super::question::was_stopped;
 use super::suspect::{Change, Standing, Suspect};
@@ -99,10 +100,14 @@ impl Investigation<'_> {
         }
     }
 
+    /// Returns the lightening with which a change is tried in other draws.
+    pub(super) fn lightening_of_share(&self, change: &RunEdit) -> Option<&Lightening> {
+        self.light.as_ref().map(|it| &it.lightening).filter(|it| !it.collides_with(change))
+    }
+
     /// Returns the number of other draws in which the change shortens the wait, if that is beyond luck, and otherwise 0.
     fn witnesses(&self, lab: &mut Lab<'_>, family: Family, change: &RunEdit) -> Result<usize, CutShort> {
-        let light = self.light.as_ref().map(|it| &it.lightening).filter(|it| !it.collides_with(change));
-        let base = light.map(|it| it.edit.clone()).unwrap_or_default();
+        let base = self.lightening_of_share(change).map(|it| it.edit.clone()).unwrap_or_default();
         let draws = Vec::from_iter((1..=BATCH as u32).map(|number| family.draw(number)));
 
         // A change without effect makes the five shortest of ten waits 1 time in 252, and shortens all of eight 1 time in 256.

@@ -96,8 +96,26 @@ fn boldest(group: &[Suspect]) -> RunEdit {
 
 /// A new reservation means that a fault no longer struck, or that something went unjudged.
 fn has_new_reservation(before: &[Reservation], after: &[Reservation]) -> bool {
-    let count = |all: &[Reservation], one: &Reservation| all.iter().filter(|it| *it == one).count();
+    let count = |all: &[Reservation], one: &Reservation| {
+        all.iter().filter(|it| it.kind == one.kind && subject(it) == subject(one)).count()
+    };
     after.iter().any(|it| count(after, it) > count(before, it))
+}
+
+/// Returns the words of a reservation without its times and counts, which almost any change moves.
+fn subject(reservation: &Reservation) -> Vec<&str> {
+    let mut kept = Vec::new();
+    let mut words = reservation.what.split(' ');
+    while let Some(word) = words.next() {
+        let is_number = word.bytes().all(|byte| byte.is_ascii_digit() || b".,".contains(&byte));
+        if is_number && kept.last() != Some(&"workload") {
+            // Its unit or noun changes with it.
+            words.next();
+        } else {
+            kept.push(word);
+        }
+    }
+    kept
 }
 
 #[cfg(test)]
@@ -105,6 +123,19 @@ mod tests {
     use trial_run_record::ReservationKind::{FaultMissed, NotJudged};
 
     use super::*;
+
+    #[test]
+    fn a_reservation_whose_time_or_count_moves_is_not_new() {
+        for (before, after, is_new) in [
+            ("an admin step failed at 950 ms", "an admin step failed at 12.5 s", false),
+            ("could not decode 1 record", "could not decode 1,200 records", false),
+            ("pause broker-1 at 9 s", "pause broker-2 at 9 s", true),
+            ("workload 1 met no poison record", "workload 2 met no poison record", true),
+        ] {
+            let [old, new] = [before, after].map(|what| [FaultMissed.because(what.to_owned())]);
+            assert_eq!(has_new_reservation(&old, &new), is_new, "{after}");
+        }
+    }
 
     #[test]
     fn a_new_reservation_cannot_hide_behind_one_that_went_away() {

@@ -145,8 +145,9 @@ impl Investigation<'_> {
     fn cause_of_share(&self, share: &Share) -> ProvedCause {
         let suspect = &self.tested[share.suspect].suspect;
         let Share { change, witnesses, .. } = share;
+        let load = self.lightening_of_share(&change.edit).map(|it| it.remark()).unwrap_or_default();
         let evidence = format!(
-            "{}, it shrinks from {} to {}. It also got shorter in all of {witnesses} other runs.",
+            "{}, it shrinks from {} to {}. It also got shorter in all of {witnesses} other runs.{load}",
             change.in_words(),
             self.wait(share.whole_ns),
             self.wait(share.rest_ns)
@@ -259,9 +260,7 @@ impl Investigation<'_> {
                 let after = if after == 0 { "none".to_owned() } else { after.to_string() };
                 let presence = self.harm.presence();
                 let light = self.light.as_ref().filter(|_| is_light);
-                let load = light
-                    .map(|it| format!(" To save time, all those runs were made {}.", it.lightening.phrase))
-                    .unwrap_or_default();
+                let load = light.map(|it| it.lightening.remark()).unwrap_or_default();
                 format!(
                     "{presence} in {before} of {draws} {family} too, and in {after} of them with this change.{rest}{load}"
                 )
