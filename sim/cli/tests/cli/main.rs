@@ -8,6 +8,7 @@ mod bench_remote;
 mod bench_split;
 mod blame;
 mod campaign;
+mod chain_steps;
 mod check;
 mod commands;
 mod compare;

@@ -234,7 +234,7 @@ impl<'a> Debugger<'a> {
             (Term::Host(host), _) => *host == event.host,
             (Term::Id(id), Fact::Group(group)) => group.name == *id,
             (Term::Id(id), Fact::Shared(_, records)) => records.group == *id,
-            (Term::Id(id), Fact::Committed(_, group, _)) => group == id,
+            (Term::Id(id), Fact::Committed(_, group, _) | Fact::OffsetGone(_, group)) => group == id,
             (Term::Id(id), Fact::Transaction(transaction)) => transaction.id == *id,
             (Term::Id(id), Fact::Ownership(..)) => roster.group_of(event.host) == Some(id),
             (Term::Id(id), Fact::Member(member)) => member.group == *id,

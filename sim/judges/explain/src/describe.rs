@@ -80,6 +80,7 @@ impl Roster {
                 let members = counted(group.members as u64, "member");
                 format!("group {} is {state} in epoch {} with {members}", group.name, group.epoch)
             }
+            Fact::OffsetGone(_, group) => format!("group {group} no longer had a committed offset for {tp}"),
             Fact::Committed(_, group, offset) => format!("group {group} committed {tp} offset {offset}"),
             Fact::Transaction(it) => {
                 format!("transactional id {} is {} in epoch {}", it.id, it.state, it.producer.1)
@@ -234,7 +235,7 @@ impl Fact {
             },
             Fact::Ownership(..) | Fact::Member(_) => "assignment",
             Fact::Group(group) => group.state(),
-            Fact::Committed(..) => "commit",
+            Fact::Committed(..) | Fact::OffsetGone(..) => "commit",
             Fact::Transaction(_) => "transaction",
             Fact::Decided(..) => "decided",
             Fact::KafkaFault(..) => "kafka-fault",

@@ -69,6 +69,8 @@ pub enum Fact {
     Group(Box<Group>),
     /// The coordinator stored an offset for this group.
     Committed(PartitionIndex, String, Offset),
+    /// The coordinator no longer has an offset for this group. It expired, or was deleted or lost.
+    OffsetGone(PartitionIndex, String),
     /// A transactional id changed at its coordinator.
     Transaction(Box<Transaction>),
     /// A request of an external client on the host ended. One for several partitions has a fact for each.
@@ -480,6 +482,7 @@ impl Fact {
             | Fact::Copied(partition, ..)
             | Fact::Read(partition, ..)
             | Fact::Shared(partition, ..)
+            | Fact::OffsetGone(partition, ..)
             | Fact::Committed(partition, ..) => Some(*partition),
             Fact::Failed(partition, ..)
             | Fact::KafkaFault(partition, ..)
@@ -507,6 +510,7 @@ impl Fact {
                 | Fact::Read(..)
                 | Fact::Shared(..)
                 | Fact::Committed(..)
+                | Fact::OffsetGone(..)
                 | Fact::Transaction(..)
                 | Fact::Outside(..)
                 | Fact::Decided(..)

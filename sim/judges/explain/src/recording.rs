@@ -58,6 +58,10 @@ pub struct Host {
     pub is_probe: bool,
     /// The group of a workload's consumer.
     pub group: Option<String>,
+    /// The `start` of its workload.
+    pub start: Option<Time>,
+    /// The `stop` of its workload.
+    pub stop: Option<Time>,
     /// The client settings that explanations cite.
     pub settings: SortedMap<String, String>,
 }

@@ -122,6 +122,7 @@ impl State {
                     self.transactors.insert(id.clone(), host);
                 }
             }
+            Fact::OffsetGone(partition, group) => _ = self.committed.remove(&(group.clone(), *partition)),
             Fact::Committed(partition, group, to) => {
                 _ = self.committed.insert((group.clone(), *partition), *to)
             }

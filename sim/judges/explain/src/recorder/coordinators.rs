@@ -15,8 +15,18 @@ pub(super) struct Known {
     /// The leader epoch of each partition's newest coordinator, and the offset that it has applied.
     progress: SortedMap<TopicIdPartition, (LeaderEpoch, Offset)>,
     groups: SortedMap<String, (HostIndex, Group)>,
-    committed: SortedMap<String, SortedMap<PartitionIndex, Offset>>,
+    /// By the coordinator's partition.
+    committed: SortedMap<TopicIdPartition, GroupOffsets>,
     transactions: SortedMap<String, (HostIndex, Transaction)>,
+}
+
+type GroupOffsets = SortedMap<String, SortedMap<PartitionIndex, KnownOffset>>;
+
+#[derive(Clone)]
+struct KnownOffset {
+    offset: Offset,
+    /// True if the listing that is under way has had it.
+    is_listed: bool,
 }
 
 impl Recorder {
@@ -43,6 +53,8 @@ impl Recorder {
     }
 
     fn groups(&mut self, at: Time, host: HostIndex, broker: &dyn BrokerView, id: TopicIdPartition) {
+        let mut committed = std::mem::take(self.coordinators.committed.entry(id).or_default());
+
         // Only the entry after a group shows that it is a streams group.
         let mut held: Option<Group> = None;
         broker.coordinator_entries(id, &mut |entry| {
@@ -52,11 +64,21 @@ impl Recorder {
                 }
                 self.group(at, host, group);
             }
-            held = self.group_entry(at, host, entry);
+            held = self.group_entry(at, host, entry, &mut committed);
         });
         if let Some(group) = held {
             self.group(at, host, group);
         }
+
+        for (group, offsets) in committed.iter_mut() {
+            offsets.retain(|partition, known| {
+                if !known.is_listed {
+                    self.push(at, host, Fact::OffsetGone(*partition, group.clone()));
+                }
+                std::mem::take(&mut known.is_listed)
+            });
+        }
+        self.coordinators.committed.insert(id, committed);
     }
 
     fn group(&mut self, at: Time, host: HostIndex, mut group: Group) {
@@ -73,14 +95,23 @@ impl Recorder {
     }
 
     /// Records an offset, or returns a group.
-    fn group_entry(&mut self, at: Time, host: HostIndex, entry: CoordinatorEntry<'_>) -> Option<Group> {
+    fn group_entry(
+        &mut self,
+        at: Time,
+        host: HostIndex,
+        entry: CoordinatorEntry<'_>,
+        committed: &mut GroupOffsets,
+    ) -> Option<Group> {
         match entry {
             CoordinatorEntry::Offset { group, topic, partition, offset, .. } => {
                 let partition = self.partition_of(topic, partition);
-                let committed = &mut self.coordinators.committed;
-                if committed.get(group).and_then(|offsets| offsets.get(&partition)) != Some(&offset) {
-                    committed.entry(group.to_owned()).or_default().insert(partition, offset);
-                    self.push(at, host, Fact::Committed(partition, group.to_owned(), offset));
+                match committed.get_mut(group).and_then(|offsets| offsets.get_mut(&partition)) {
+                    Some(known) if known.offset == offset => known.is_listed = true,
+                    _ => {
+                        let known = KnownOffset { offset, is_listed: true };
+                        committed.entry(group.to_owned()).or_default().insert(partition, known);
+                        self.push(at, host, Fact::Committed(partition, group.to_owned(), offset));
+                    }
                 }
                 None
             }

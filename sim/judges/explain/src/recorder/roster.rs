@@ -2,7 +2,7 @@
 
 use crate::{Fact, Harm, Host, HostIndex, Injection, ProcessState};
 use trial_client::producer::ProducerConfig;
-use trial_faults::{DiskFault, Fault, RequestFault, ResolvedFault};
+use trial_faults::{DiskFault, Fault, Links, RequestFault, ResolvedFault};
 use trial_node::Time;
 use trial_scenarios::{Scenario, Workload, properties};
 use trial_sorted::SortedMap;
@@ -44,6 +44,8 @@ impl Recorder {
                     let workload = scenario.workloads[index].get_ref();
                     host.group = workload.consumer().and_then(|role| role.group).map(str::to_owned);
                     host.settings = settings(workload, scenario.behavior().kafka());
+                    host.start = workload.lifetime().start.map(|start| Time::ZERO + start);
+                    host.stop = workload.lifetime().stop.map(|stop| Time::ZERO + stop);
                     host.is_probe = matches!(workload, Workload::Probe(_));
                 }
                 Role::Operator | Role::Service(_) | Role::Auditor | Role::Outside | Role::App(_) => {}
@@ -81,13 +83,16 @@ impl Recorder {
         number: Option<usize>,
         span: usize,
         fault: &ResolvedFault,
-        what: String,
+        mut what: String,
     ) {
         let mut hosts = Vec::new();
         let mut links = Vec::new();
         if let Fault::Partition(on) | Fault::LinkDelay { on, .. } | Fault::LinkBandwidth { on, .. } = fault {
             let directed = on.directed(self.recording.roster.hosts.len() as u32, |name| self.find_host(name));
             links.extend(directed.into_iter().map(|(from, to)| (HostIndex(from), HostIndex(to))));
+            if matches!(on, Links::Between(_)) && fault.hosts().names().len() == 1 {
+                what.push_str(", to no effect,");
+            }
         } else if !fault.kind().is_of_addresses() {
             hosts.extend(fault.hosts().names().iter().filter_map(|name| self.find_host(name)).map(HostIndex));
         }

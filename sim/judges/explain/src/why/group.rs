@@ -6,6 +6,7 @@ use trial_sorted::Sort;
 
 use super::facts::{Facts, pick};
 use super::inquiry::Inquiry;
+use super::schedule::stopped;
 use crate::describe::when;
 use crate::{Event, Fact, HostIndex, Offsets, Ownership, PartitionIndex};
 
@@ -31,12 +32,17 @@ impl<'a> Facts<'a> {
         pick!(self.of_members(input), Fact::Copied(_, offsets, ..) => *offsets)
     }
 
-    fn commits(
+    /// Lists the changes of the committed offset. `None` means that it is gone.
+    pub(super) fn commits(
         &self,
         input: GroupInput<'a>,
         until: Time,
-    ) -> impl DoubleEndedIterator<Item = (&'a Event, Offset)> {
-        pick!(self.of(input.partition, until), Fact::Committed(_, group, offset) if group == input.group => *offset)
+    ) -> impl DoubleEndedIterator<Item = (&'a Event, Option<Offset>)> {
+        self.of(input.partition, until).filter_map(move |event| match &event.fact {
+            Fact::Committed(_, group, offset) if group == input.group => Some((event, Some(*offset))),
+            Fact::OffsetGone(_, group) if group == input.group => Some((event, None)),
+            _ => None,
+        })
     }
 
     /// The first offset for which the group wrote two outputs or, if there is none, that it read twice.
@@ -67,6 +73,18 @@ impl<'a> Facts<'a> {
         outputs.map(|(_, place)| place).collect()
     }
 
+    /// Finds the event with which a member lost a partition between a read and `until`.
+    fn end_of_work(&self, input: GroupInput<'a>, read: &Event, until: Time) -> Option<&'a Event> {
+        let mut own = self.rare(until).filter(|event| event.host == read.host && event.at >= read.at);
+        own.find(|event| match &event.fact {
+            Fact::Process(process) => process.is_down(),
+            Fact::Ownership(change, partitions) => {
+                *change != Ownership::Assigned && partitions.contains(&input.partition)
+            }
+            _ => false,
+        })
+    }
+
     /// The host of a group's coordinator.
     pub(super) fn coordinator(&self, group: &str, at: Time) -> HostIndex {
         let latest = pick!(self.rare(at), Fact::Group(it) if it.name == group => ()).next_back();
@@ -94,9 +112,11 @@ impl<'a> Inquiry<'a> {
 
         let record = format!("{} offset {offset}", roster.partition(input.partition));
         self.say(first.at, format!("{} read {record} at {}", roster.host(first.host), when(first.at)));
-        self.interruption(input, first, again.at);
+        let rewind = facts.rewind(input, offset, again.at).filter(|it| it.at >= first.at);
+        self.interruption(input, first, again.at, rewind.is_some());
+        let is_explained = rewind.is_some_and(|event| self.tell_rewind(group, event));
 
-        let committed = facts.commits(input, again.at).next_back().map(|(_, offset)| offset);
+        let committed = facts.commits(input, again.at).next_back().and_then(|(_, offset)| offset);
         let state =
             committed.map_or("had no committed offset".to_owned(), |it| format!("had committed offset {it}"));
         self.say(
@@ -113,7 +133,7 @@ impl<'a> Inquiry<'a> {
         }
 
         match facts.client_setting(first.host, "semantics") {
-            _ if self.blames_kafka() => {}
+            _ if is_explained || self.blames_kafka() => {}
             _ if committed > Some(offset) => {
                 self.dead_end(again.at, "the second read was below the committed offset")
             }
@@ -122,6 +142,10 @@ impl<'a> Inquiry<'a> {
                     "semantics=at-least-once".to_owned(),
                     "commits an offset only after the output is written",
                 );
+            }
+            _ if rewind.is_some() => self.reason("the commit of the first read was undone".to_owned()),
+            _ if first.host == again.host && facts.end_of_work(input, first, again.at).is_none() => {
+                self.reason(format!("{} went back to an earlier offset", roster.host(first.host)));
             }
             _ if facts.client_setting(first.host, "enable.auto.commit") == Some("true") => {
                 self.blame("enable.auto.commit=true".to_owned(), "had not committed the first read yet");
@@ -137,7 +161,7 @@ impl<'a> Inquiry<'a> {
         let roster = self.roster;
         let (read, _) = facts.reads(input).filter(|(_, it)| it.contains(offset)).last()?;
         let semantics = facts.client_setting(read.host, "semantics")?;
-        let (commit, _) = facts.commits(input, Time::MAX).find(|(_, committed)| *committed > offset)?;
+        let (commit, _) = facts.commits(input, Time::MAX).find(|(_, committed)| *committed > Some(offset))?;
         if facts.copies(input).any(|(_, it)| it.contains(offset)) {
             return None;
         }
@@ -157,7 +181,7 @@ impl<'a> Inquiry<'a> {
         match while_running.find(|event| matches!(event.fact, Fact::Failed(..))) {
             Some(event @ Event { fact: Fact::Failed(_, failure), .. }) => _ = self.failure(event, failure),
             _ => {
-                let ended = self.interruption(input, read, roster.end);
+                let ended = self.interruption(input, read, roster.end, false);
                 self.began_by(ended.max(commit.at));
             }
         }
@@ -238,28 +262,25 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Explains what ended a member's work on a partition between a read and `until`, and returns when.
-    fn interruption(&mut self, input: GroupInput<'a>, read: &Event, until: Time) -> Time {
+    fn interruption(&mut self, input: GroupInput<'a>, read: &Event, until: Time, was_done: bool) -> Time {
         let facts = self.facts;
         let member = read.host;
-        let mut own = facts.rare(until).filter(|event| event.host == member && event.at >= read.at);
-        let end = own.find(|event| match &event.fact {
-            Fact::Process(process) => process.is_down(),
-            Fact::Ownership(change, partitions) => {
-                *change != Ownership::Assigned && partitions.contains(&input.partition)
-            }
-            _ => false,
-        });
+        let end = facts.end_of_work(input, read, until);
 
         let at = end.map_or(until, |end| end.at);
         let cause = self.obstacle_between(member, facts.coordinator(input.group, read.at), read.at, at);
+        let stop = stopped(&self.roster.hosts[member.0 as usize]).filter(|(stop, _)| *stop <= at);
         match (end, cause) {
             (Some(Event { fact: Fact::Process(_), .. }) | None, Some(cause)) => {
-                self.say(at, format!("before it was done with the record, {cause}"))
-            }
-            (Some(end), cause) => {
-                self.because(at, &format!("at {}, {}", when(at), self.roster.describe(end)), cause)
+                let lead = if was_done { "" } else { "before it was done with the record, " };
+                self.say(at, format!("{lead}{cause}"))
             }
             (None, None) if self.late_poll(input.group, read) => {}
+            (_, None) if let Some((stop, clause)) = stop => self.say(stop, clause),
+            (Some(end), cause) => {
+                let cause = cause.or_else(|| facts.scheduled_change(input.group, at));
+                self.because(at, &format!("at {}, {}", when(at), self.roster.describe(end)), cause)
+            }
             (None, None) => {
                 self.dead_end(at, &format!("no recorded fault interrupted {}", self.roster.host(member)))
             }

@@ -1,7 +1,9 @@
 //! Explains why a group's lag went above its bound.
 
 use trial_node::Time;
-use trial_run_record::{Chain, Expectation, GroupLag, LagSample, Outage, OutageKind, Subject, Trouble};
+use trial_run_record::{
+    Chain, Expectation, GroupLag, LagBound, LagSample, Outage, OutageKind, Subject, Trouble,
+};
 use trial_text::format::{count, counted, span};
 
 use super::facts::Facts;
@@ -116,14 +118,17 @@ impl Inquiry<'_> {
         let peak = lag.peak();
         let at = Time(peak.at_ns);
         let waiting = counted(peak.records, "record");
-        self.say(
-            at,
-            format!(
-                "at {}, the lag peaked: {waiting} waited, the oldest for {}",
-                when(at),
-                span(peak.wait_ns)
-            ),
-        );
+        let wait = span(peak.wait_ns);
+        // The number of records and their age peak at different times.
+        let state = match lag.bound {
+            LagBound::Records(_) => {
+                format!("the lag peaked at {waiting}; the oldest had then waited for {wait}")
+            }
+            LagBound::WaitNs(_) => {
+                format!("the wait of the oldest record peaked at {wait}; {waiting} waited at that time")
+            }
+        };
+        self.say(at, format!("at {}, {state}", when(at)));
 
         if let [(partition, most), (_, next), ..] = &lag.partitions[..]
             && *most > next * 3

@@ -319,6 +319,11 @@ impl<'a> Inquiry<'a> {
         );
         let at_once = self.obstacle_between(leads.host, appended.host, from, from);
         let cause = at_once.or_else(|| self.obstacle_between(appended.host, leads.host, from, to));
+        if cause.is_none() && appended.at > leads.at {
+            return self
+                .say(appended.at, format!("{effect}, not knowing yet that it was no longer the leader"));
+        }
+
         let was_in_transit = to.since(from) <= super::MOMENT;
         let cause =
             cause.or_else(|| was_in_transit.then(|| "the leadership moved at that moment".to_owned()));
@@ -335,13 +340,13 @@ impl<'a> Inquiry<'a> {
         let appended: SortedSet<_> = facts.appends(partition).map(|(_, it)| it.batch).collect();
         missing.retain(|(_, it)| !appended.contains(&it.batch));
         let &(event, attempt) = missing.first()?;
-        self.dropped(event.host, attempt);
+        self.dropped(partition, event.host, attempt);
         let count = missing.iter().map(|(_, it)| u64::from(it.records)).sum();
         Some(format!("{} never reached {}", counted(count, "record"), self.roster.partition(partition)))
     }
 
     /// Explains a batch that was sent with `acks=0` and never appended.
-    pub(super) fn dropped(&mut self, client: HostIndex, attempt: &Attempt) {
+    pub(super) fn dropped(&mut self, partition: PartitionIndex, client: HostIndex, attempt: &Attempt) {
         let from = self.roster.host(client);
         let to = self.roster.host(attempt.to);
         let sent = attempt.sent;
@@ -349,11 +354,14 @@ impl<'a> Inquiry<'a> {
         self.began_by(sent + super::MOMENT);
 
         let cause = self.obstacle_between(attempt.to, client, sent, sent + super::MOMENT);
-        self.because(
-            sent,
-            &format!("{to} never appended the batch that {from} sent at {}", when(sent)),
-            cause,
-        );
+        let effect = format!("{to} never appended the batch that {from} sent at {}", when(sent));
+        let assignment = self.facts.assignments(partition, sent + super::MOMENT).pop();
+        if cause.is_none() && assignment.is_some_and(|(_, it)| it.leader != Some(attempt.to)) {
+            self.say(sent, format!("{effect}, because it was no longer the leader"));
+            self.leader_left(partition, sent + super::MOMENT);
+        } else {
+            self.because(sent, &effect, cause);
+        }
         self.blame("acks=0".to_owned(), "waits for no answer");
     }
 }

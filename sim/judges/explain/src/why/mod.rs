@@ -20,6 +20,8 @@ mod recovery;
 mod replication;
 mod restart;
 mod retry;
+mod rewind;
+mod schedule;
 mod search;
 mod service;
 mod session;

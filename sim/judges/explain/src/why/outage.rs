@@ -50,7 +50,9 @@ impl Inquiry<'_> {
 
         for reason in &outage.reasons {
             let from = Time(reason.from_ns);
-            self.say(from, format!("{}: {}", period(from, Time(reason.to_ns)), reason.what));
+            // Other steps tell a leader that is down from none at all.
+            let what = if reason.kind == ReasonKind::NoLeader { "no working leader" } else { &reason.what };
+            self.say(from, format!("{}: {what}", period(from, Time(reason.to_ns))));
         }
 
         if let Some(partition) = self.partition_of(outage, partition) {
@@ -206,7 +208,10 @@ impl Inquiry<'_> {
         if let Some(cause) = self.obstacle(leader, client, middle, middle) {
             self.say(
                 from,
-                format!("{cause}, and {} remained the leader of {tp} {period}", roster.host(leader)),
+                format!(
+                    "{cause}, but the metadata still named {} as the leader of {tp} {period}",
+                    roster.host(leader)
+                ),
             );
             hindered.push(leader);
         } else if needs_isr && (assignment.isr.len() as u64) < minimum.min(assignment.replicas.len() as u64) {

@@ -128,6 +128,9 @@ impl<'a> Facts<'a> {
                     }
                     commits.moves.push(event);
                 }
+                Fact::OffsetGone(_, group) => {
+                    commits.moves.extend(commits.passed.remove(&**group).map(|_| event))
+                }
                 Fact::Outside(call) => {
                     if let Intent::Commit { group, offset, .. } = &call.intent
                         && *offset > place.offset

@@ -56,7 +56,7 @@ impl<'a> Facts<'a> {
                 let attempt = self.attempt_of(&write)?;
                 let Some(appended) = self.append_of(&write, attempt) else {
                     let mut inquiry = Inquiry::new(self);
-                    inquiry.dropped(event.host, attempt);
+                    inquiry.dropped(*partition, event.host, attempt);
                     return Some(inquiry.conclude(&format!("{records} never reached the log")));
                 };
                 Some(self.fate(*partition, appended, appended.1.offsets.first.max(*first) + position))

@@ -167,8 +167,16 @@ impl Inquiry<'_> {
         if let Some((event, ())) = changes.next() {
             self.tell(event);
         }
+
+        let effect = format!("from {}, records waited and no member read them", when(from));
+        if let Some(absence) = id.and_then(|id| facts.scheduled_absence(id, from)) {
+            self.say(from, format!("{effect}, because {absence}"));
+            return self.reason(absence);
+        }
+
         let cause =
             members.find_map(|member| roster.servers().find_map(|it| self.obstacle(member, it, from, from)));
-        self.because(from, &format!("from {}, records waited and no member read them", when(from)), cause);
+        let cause = cause.or_else(|| facts.scheduled_change(id?, from).inspect(|it| self.reason(it.clone())));
+        self.because(from, &effect, cause);
     }
 }
