@@ -105,6 +105,16 @@ fn a_killed_workers_task_repeats_records_and_waits_unless_the_leader_died() {
 }
 
 #[test]
+fn a_task_that_never_starts_is_down_from_its_connectors_start() {
+    let rest = "[[fault]]\nat = '60s'\nkill = ['connect-0', 'connect-1']\n\
+                [[expect.connectors]]\nname = 'out'\ndown_max = '1s'";
+    let record = run_with(rest, &[]);
+
+    assert!(record.expectations.iter().any(|it| !it.met && it.what.contains("connector out is down")));
+    assert!(record.accounts.iter().flat_map(|it| &it.steps).any(|it| it.what.contains("never started")));
+}
+
+#[test]
 fn a_long_downtime_blames_the_delay_only_if_the_task_waited_for_it() {
     let mut blamed = ["connect-0", "connect-1"].map(|host| {
         let rest = format!("[[fault]]\nat = '12s'\nkill = '{host}'\n[[expect.connectors]]\ndown_max = '5s'");

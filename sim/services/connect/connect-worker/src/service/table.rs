@@ -104,7 +104,8 @@ pub struct ExpectedConnector {
     pub skipped_max: Option<u64>,
     /// The maximum number of times that it or a task fails.
     pub failures_max: Option<u64>,
-    /// The longest time for which a task may run on no worker, once it has started.
+    /// The longest time for which a task may run on no worker, once it has started. One that never starts counts
+    /// from its connector's `start`.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub down_max: Option<Span>,
     /// The longest time for which a task may be on two workers.

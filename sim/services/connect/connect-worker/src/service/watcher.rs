@@ -73,7 +73,9 @@ impl ConnectWatcher {
         for expected in &connectors.expected {
             let names = connectors.declared().iter().map(|declared| &declared.name);
             for name in names.filter(|name| expected.name.as_ref().is_none_or(|wanted| wanted == *name)) {
-                let unseen = ConnectorRecord { name: name.clone(), ..ConnectorRecord::default() };
+                let longest_down_ns = self.workers.unstarted_for(run, name).0;
+                let unseen =
+                    ConnectorRecord { name: name.clone(), longest_down_ns, ..ConnectorRecord::default() };
                 let found =
                     record.connectors.iter().find(|connector| connector.name == *name).unwrap_or(&unseen);
                 findings.expectations.extend(of_connector(expected, found));

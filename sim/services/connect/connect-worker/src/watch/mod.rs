@@ -18,7 +18,7 @@ pub use self::failures::{FAILED_TASK, LastingFailure};
 use self::placement::Placement;
 use self::real::RealWorkers;
 pub use self::record::{ConnectRecord, ConnectorRecord};
-use crate::store::{Job, State};
+use crate::store::{Job, State, TargetState};
 use crate::task::topics_of;
 use crate::{Counts, DeclaredConnector, Herder, HerderEvent, Worker, WorkerSettings};
 
@@ -27,6 +27,8 @@ use crate::{Counts, DeclaredConnector, Herder, HerderEvent, Worker, WorkerSettin
 pub struct WorkersWatch {
     hosts: Vec<String>,
     connectors: SortedMap<String, ConnectorRecord>,
+    /// The time at which the scenario starts each of its connectors.
+    starts: SortedMap<String, Time>,
     tasks: SortedMap<Job, Placement>,
     /// The workers whose processes are paused, by their numbers.
     frozen: SortedSet<usize>,
@@ -42,7 +44,10 @@ impl WorkersWatch {
         settings: &WorkerSettings,
         declared: &[DeclaredConnector],
     ) -> WorkersWatch {
+        let started =
+            declared.iter().filter(|it| it.initial_state.is_none_or(|it| it == TargetState::Started));
         WorkersWatch {
+            starts: started.map(|it| (it.name.clone(), it.at)).collect(),
             real: RealWorkers::new(settings, declared),
             record: ConnectRecord { workers: hosts.len() as u64, ..ConnectRecord::default() },
             hosts,
@@ -138,6 +143,10 @@ impl WorkersWatch {
             connector.tasks += u64::from(exists);
             connector.longest_down_ns = connector.longest_down_ns.max(down.0);
             connector.longest_twice_ns = connector.longest_twice_ns.max(twice.0);
+        }
+        for connector in connectors.values_mut() {
+            connector.longest_down_ns =
+                connector.longest_down_ns.max(self.unstarted_for(run, &connector.name).0);
         }
         ConnectRecord { connectors: connectors.into_values().collect(), ..self.record.clone() }
     }

@@ -7,6 +7,7 @@ use trial_sorted::SortedSet;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Placement {
     hosts: SortedSet<usize>,
+    pub has_run: bool,
     /// Those of them whose process is paused.
     frozen: SortedSet<usize>,
     /// The present period on no worker, which has no end yet.
@@ -35,6 +36,7 @@ impl Downtime {
 
 impl Placement {
     pub fn add(&mut self, at: Time, host: usize) {
+        self.has_run = true;
         if self.hosts.insert(host) && self.hosts.len() == 2 {
             self.twice_since = Some(at);
         }

@@ -42,7 +42,8 @@ pub struct ConnectorRecord {
     /// The error of the last failure; null if there was none.
     pub last_error: Option<String>,
     /// The longest time for which a task that had started ran on no worker. A worker's death counts up to 1 s late,
-    /// and its pause from the first timer that it misses.
+    /// and its pause from the first timer that it misses. A task that never started counts from the time at which
+    /// the scenario starts its connector.
     pub longest_down_ns: u64,
     /// The longest time for which a task was on two workers, even if one of them was paused or cut off.
     pub longest_twice_ns: u64,
