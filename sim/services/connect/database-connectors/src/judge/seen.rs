@@ -38,8 +38,6 @@ pub(super) struct Stream {
     pub attachments: Vec<Attachment>,
     /// The position after which it first followed the log.
     pub start: Option<u64>,
-    /// True if it followed the log on another connection than the last one that attached.
-    pub had_two_readers: bool,
 }
 
 impl Stream {
@@ -79,11 +77,9 @@ impl SeenDatabase {
                 Event::Attached { connector, attachment } => {
                     self.streams.entry(connector.clone()).or_default().attachments.push(*attachment);
                 }
-                Event::Followed { connector, after, conn } => {
+                Event::Followed { connector, after } => {
                     let stream = self.streams.entry(connector.clone()).or_default();
                     stream.start.get_or_insert(*after);
-                    stream.had_two_readers |=
-                        stream.attachments.last().is_some_and(|last| last.conn != *conn);
                 }
                 Event::TimedOut { connector } => {
                     self.impatient.insert(connector.clone());
