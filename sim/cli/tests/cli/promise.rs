@@ -219,3 +219,32 @@ fn a_second_stage_that_forgets_its_isolation_level_is_red() {
     design.expect(&format!("{CAMPAIGN} 5"), 1, &["has output in ledger"]);
     design.expect(&format!("{CAMPAIGN} 5 --set isolation.level=read_committed"), 0, &[]);
 }
+
+#[test]
+fn a_repeated_input_changes_only_the_aggregates_that_count_it() {
+    let scenario = r#"promise = "exactly-once"
+        duration = "15s"
+        cluster = { nodes = 3, config = { "offsets.topic.num.partitions" = 1, "transaction.state.log.num.partitions" = 1 } }
+        topic = [{ name = "orders", partitions = 1, replication_factor = 3 }]
+        fault = [{ at = "8s", close_connection = true, when = { after = "Produce", topic = "orders" } }]
+        [[workload]]
+        kind = "produce"
+        topic = "orders"
+        rate = "5/s"
+        records = { key = "id", fields = [{ name = "id", range = [1, 3], prefix = "c" }, { name = "n", range = [1, 100] }] }
+        config = { "enable.idempotence" = false }
+        [[query]]
+        config = { "processing.guarantee" = "exactly_once_v2" }
+        sql = """
+        CREATE STREAM orders (id VARCHAR KEY, n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');
+        CREATE TABLE totals AS SELECT id, AGGREGATE AS result FROM orders GROUP BY id;
+        """"#;
+
+    for (aggregate, is_changed) in
+        [("SUM(n)", true), ("LATEST_BY_OFFSET(n, 3)", true), ("MAX(n + LEN('SUM('))", false)]
+    {
+        let design = Design::new("repeats", &[&scenario.replace("AGGREGATE", aggregate)]);
+        let printed = design.expect("run s.toml --no-reruns --details", 1, &[]);
+        assert_eq!(printed.contains("counted records twice"), is_changed, "{aggregate}\n{printed}");
+    }
+}

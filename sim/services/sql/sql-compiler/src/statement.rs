@@ -168,6 +168,13 @@ pub struct Query {
     pub(crate) final_results: Option<FinalResults>,
 }
 
+impl Query {
+    /// Returns true if it has an aggregate that a repeated input changes, such as `SUM` but not `MAX`.
+    pub fn counts_repeats(&self) -> bool {
+        self.state.counts_repeats()
+    }
+}
+
 /// A reason why a valid query may not give what its author expects.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages describe the variants and their fields")]

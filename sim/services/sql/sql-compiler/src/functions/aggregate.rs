@@ -65,6 +65,16 @@ pub struct Aggregate {
 }
 
 impl Aggregate {
+    /// Returns true if an input that comes twice changes the result. A table's row only replaces itself.
+    pub fn counts_repeats(&self) -> bool {
+        match self.kind {
+            _ if self.over_table => false,
+            Average | CollectList | Correlation | Count | Deviation | Histogram | Sum | Variance => true,
+            Earliest | Latest | Top => self.limit > Some(1),
+            Attribute | CollectSet | CountDistinct | Max | Min | TopDistinct => false,
+        }
+    }
+
     pub fn bind(
         kind: AggregateKind,
         usage: &str,

@@ -19,7 +19,7 @@ use trial_streams_operators::{
 
 use crate::catalog::TimestampColumn;
 use crate::error::{Mistake, Result};
-use crate::expr::Expr;
+use crate::expr::{Expr, Op};
 use analysis::{Filter, Grouping, QueryShape};
 pub use analysis::{QueryAnalysis, check_key_type};
 pub use final_results::FinalResults;
@@ -68,6 +68,10 @@ pub struct StateLayout {
 }
 
 impl StateLayout {
+    pub fn counts_repeats(&self) -> bool {
+        self.values.iter().any(|value| matches!(&value.op, Op::Aggregate(it) if it.counts_repeats()))
+    }
+
     pub fn is_final(&self) -> bool {
         self.windows.as_ref().is_some_and(|windows| windows.is_final)
     }

@@ -107,8 +107,13 @@ impl Compiler<'_> {
                     None => {}
                 }
 
-                let application =
-                    Application { id: query.id, sql: query.sql, sink: Some(query.sink), ..application };
+                let application = Application {
+                    adds_up: query.counts_repeats(),
+                    id: query.id,
+                    sql: query.sql,
+                    sink: Some(query.sink),
+                    ..application
+                };
                 self.entry.program.applications.push(application);
             }
             Statement::Pull(pull) => self.entry.program.pulls.push(pull),
@@ -176,6 +181,7 @@ impl Compiler<'_> {
         Ok(Application {
             id: self.entry.name.clone(),
             sql: String::new(),
+            adds_up: false,
             plan: plan.clone(),
             settings,
             sink: None,

@@ -72,6 +72,8 @@ pub(crate) struct Application {
     pub id: String,
     /// Its statement; empty for a plan from the builder.
     pub sql: String,
+    /// True if a repeated input changes an aggregate of its statement.
+    pub adds_up: bool,
     /// Its plan.
     pub plan: Plan,
     /// Its settings.

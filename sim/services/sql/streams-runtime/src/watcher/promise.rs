@@ -16,7 +16,7 @@ pub(super) fn stage(
     outcome: &Outcome,
     run: &dyn RunView,
 ) -> Stage {
-    let Application { plan, settings, sql, .. } = application;
+    let Application { plan, settings, adds_up, .. } = application;
     let prefix = format!("query.{}.", query.name);
     let names = |topics: Vec<&str>| topics.into_iter().map(str::to_owned).collect();
     let mut stage = Stage {
@@ -27,7 +27,7 @@ pub(super) fn stage(
         delivered: outcome.outputs,
         reads_uncommitted: (!settings.consumer.read_committed)
             .then(|| Weakness::uncommitted(&prefix, "isolation.level")),
-        adds_up: adds_up(sql),
+        adds_up: *adds_up,
         group: Some(plan.application_id().to_owned()),
         unjudged: outcome.unchecked,
         ..Stage::default()
@@ -87,26 +87,6 @@ pub(super) fn stage(
 
 fn title(query: &QueryEntry) -> String {
     if query.name == "query" { "the query".to_owned() } else { format!("query {}", query.name) }
-}
-
-/// Returns true if a statement calls an aggregate whose result a repeat changes, unlike `MAX` or `LATEST_BY_OFFSET`.
-fn adds_up(sql: &str) -> bool {
-    const SUMS: [&str; 9] = [
-        "COUNT",
-        "SUM",
-        "AVG",
-        "COLLECT_LIST",
-        "HISTOGRAM",
-        "TOPK",
-        "STDDEV_SAMP",
-        "STDDEV_SAMPLE",
-        "CORRELATION",
-    ];
-    let mut called = sql
-        .rsplit('(')
-        .skip(1)
-        .filter_map(|it| it.trim_end().rsplit(|c: char| !c.is_alphanumeric() && c != '_').next());
-    called.any(|name| SUMS.iter().any(|sum| sum.eq_ignore_ascii_case(name)))
 }
 
 impl QueryWatcher {
