@@ -197,7 +197,7 @@ fn shrinking_gives_the_same_short_scenario_on_any_cores() {
     let shrunk = json(&folder, "shrink lone.toml --jobs 1", 0);
     expect![[r#"
         name = "lone"
-        about = "A shrunk failure (lost-write, matching power-loss)."
+        about = "A shrunk failure (violated: lost-write, matching power-loss)."
         warmup = "3s"
         duration = "5s"
 

@@ -160,6 +160,10 @@ impl RunFailure {
     pub(crate) fn group(&self) -> String {
         let text = match self {
             RunFailure::Violation { cause: Some(cause), .. } => cause.clone(),
+            RunFailure::Violation { property, symptom, .. } => {
+                let label = symptom.map(label::of_symptom).unwrap_or_default();
+                format!("{property} {label}").to_ascii_lowercase()
+            }
             _ => self.to_string().to_ascii_lowercase(),
         };
         slug(&text)
@@ -215,12 +219,12 @@ impl fmt::Display for RunFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             RunFailure::Violation { property, cause: Some(cause), .. } => {
-                write!(f, "{property}, matching {cause}")
+                write!(f, "violated: {property}, matching {cause}")
             }
             RunFailure::Violation { property, symptom: Some(symptom), .. } => {
-                write!(f, "{property} ({})", label::of_symptom(*symptom))
+                write!(f, "violated: {property} ({})", label::of_symptom(*symptom))
             }
-            RunFailure::Violation { property, .. } => f.write_str(property),
+            RunFailure::Violation { property, .. } => write!(f, "violated: {property}"),
             RunFailure::Expectation(unmet) => write!(f, "not met: {}", unmet.what),
             RunFailure::Crash(what) => write!(f, "crash: {what}"),
             RunFailure::Hang => f.write_str("hang"),

@@ -121,3 +121,11 @@ fn a_stored_expectation_keeps_its_form_and_its_group() {
         assert_eq!(failure.group(), "not-met-fails-to-send-at-most-0-records");
     }
 }
+
+#[test]
+fn a_violation_reads_as_a_failure_and_keeps_the_name_of_its_folder() {
+    let failure = not_recovered(Symptom::NoLeader, "orders-0 has no leader", None);
+
+    assert!(failure.to_string().starts_with("violated: liveness ("), "{failure}");
+    assert!(failure.group().starts_with("liveness-"), "{}", failure.group());
+}
