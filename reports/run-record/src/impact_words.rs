@@ -343,7 +343,11 @@ impl RunRecord {
         let names_suspects = self.outages.iter().any(|outage| !outage.faults.is_empty())
             || self.anomalies.iter().any(|anomaly| !anomaly.faults.is_empty())
             || self.causes.iter().any(|cause| cause.violations > 0);
-        names_suspects && self.why.is_none() && !self.in_real_time() && self.outside.is_none()
+        names_suspects
+            && self.why.is_none()
+            && self.real.is_none()
+            && !self.in_real_time()
+            && self.outside.is_none()
     }
 
     /// Describes the failed records by error, each with the errors that the broker had given.

@@ -613,9 +613,10 @@ impl RunRecord {
         self.notes.iter().filter(|note| note.unread).map(|note| note.count).sum()
     }
 
-    /// Returns true if the run used real time and so cannot be reproduced.
+    /// Returns true if the run followed the real clock. Real brokers whose clock is held follow the simulated one.
     pub fn in_real_time(&self) -> bool {
         matches!(self.engine.as_str(), "tcp" | "remote" | crate::REAL_ENGINE)
+            && !self.real.as_ref().is_some_and(|real| real.held_clock)
     }
 
     /// Returns the label for this run's times: `simulated` or `real`.

@@ -62,7 +62,11 @@ pub fn from_run(record: &RunRecord) -> BenchRecord {
         }
     });
 
-    let kind = if record.in_real_time() { TargetKind::Served } else { TargetKind::Simulated };
+    let kind = if record.real.is_some() || record.in_real_time() {
+        TargetKind::Served
+    } else {
+        TargetKind::Simulated
+    };
     let brokers = record.timeline.lanes.iter().filter(|lane| lane.broker).count();
     let settings = [("scenario", &record.scenario), ("variant", &record.variant), ("engine", &record.engine)];
     let end_to_end = histogram(&record.latency_ns.end_to_end);

@@ -373,11 +373,13 @@ fn checkpoints(record: &RunRecord) -> Block {
 
 fn footer(record: &RunRecord) -> String {
     let wall = if record.wall_ns == 0 { "not measured".to_owned() } else { span(record.wall_ns) };
-    if record.in_real_time() {
-        return format!(
-            "<footer>\n<h2>Run it again</h2>\n{}<p>Real-time runs cannot be reproduced exactly.</p>\n</footer>\n",
-            command(record)
-        );
+    if record.real.is_some() || record.in_real_time() {
+        let outlook = match (record.in_real_time(), record.trace_hash.is_empty()) {
+            (true, _) => "Real-time runs cannot be reproduced exactly.",
+            (false, true) => "This run cannot be reproduced exactly.",
+            (false, false) => "The run has repeated exactly if it has the same trace hash.",
+        };
+        return format!("<footer>\n<h2>Run it again</h2>\n{}<p>{outlook}</p>\n</footer>\n", command(record));
     }
     format!(
         "<footer>\n<h2>Repeat it</h2>\n{}<p>The same binary, scenario and seed give the same trace hash, on every machine.</p>\n\

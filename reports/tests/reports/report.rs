@@ -38,6 +38,17 @@ fn junit_has_a_suite_per_scenario_and_a_case_per_seed() {
     expect_file!["../golden/junit.xml"].assert_eq(&xml(&mut junit));
 }
 
+#[test]
+fn real_brokers_run_in_real_time_only_if_their_clock_is_not_held() {
+    for (held_clock, label) in [(true, "of simulated time"), (false, "of real time")] {
+        let mut record = RunRecord { engine: "real".into(), ..records::small() };
+        record.real.get_or_insert_default().held_clock = held_clock;
+
+        assert!(xml(&mut junit(&[&record])).contains(label), "{label}");
+        assert_eq!(to_html(&record).contains("Real-time runs"), !held_clock);
+    }
+}
+
 fn junit(records: &[&RunRecord]) -> Junit {
     let mut junit = Junit::default();
     for record in records {

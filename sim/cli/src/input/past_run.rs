@@ -224,6 +224,11 @@ fn of_report(folder: &Path) -> Result<Recipe> {
         _ if record.in_real_time() => {
             bail!("{folder}: a run in real time cannot be repeated; pass its scenario instead")
         }
+        _ if record.real.is_some() => {
+            bail!(
+                "{folder}: a run on real brokers cannot be repeated from its report; pass its scenario instead"
+            )
+        }
         _ if record.outside.is_some() => {
             bail!("{folder}: this needs the clients' input; pass a session from `trial serve --record`")
         }
