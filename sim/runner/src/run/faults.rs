@@ -1,6 +1,6 @@
 //! Injects and heals the faults of a run.
 
-use trial_faults::{Fault, FaultAction, FaultEntry, Leadership, Moment, ResolveError, ResolvedFault};
+use trial_faults::{Fault, FaultAction, FaultEntry, Leadership, Links, Moment, ResolveError, ResolvedFault};
 use trial_node::{KafkaFault, Span, Time};
 use trial_run_record::FaultSpan;
 use trial_sorted::{SortedMap, SortedSet};
@@ -79,13 +79,17 @@ impl AnyRun {
             None if matches!(fault, Fault::Restart(_)) => moment.at,
             None => Time::MAX,
         };
+        // A nemesis may draw one host for both ends. A written fault gets its mark at the end of the run.
+        let is_idle = injection.is_none() && has_one_end(&fault);
+        let remark = if is_idle { " (no effect: both ends are the same host)" } else { "" };
+
         let span = self.spans.len();
         self.spans.push(FaultSpan {
             had_no_effect: false,
             from_ns: moment.at.0,
             to_ns: to.0,
             hosts: fault.hosts().names().to_vec(),
-            what: fault.in_words(),
+            what: fault.in_words() + remark,
         });
         self.turns.insert(span, Turn { entry: moment.entry, injection });
         let injected = self.injected.entries.len();
@@ -210,4 +214,11 @@ impl AnyRun {
 
 pub(super) fn without_effect(at: Time, what: String) -> FaultSpan {
     FaultSpan { had_no_effect: true, from_ns: at.0, to_ns: at.0, hosts: Vec::new(), what }
+}
+
+fn has_one_end(fault: &ResolvedFault) -> bool {
+    let (Fault::Partition(on) | Fault::LinkDelay { on, .. } | Fault::LinkBandwidth { on, .. }) = fault else {
+        return false;
+    };
+    matches!(on, Links::Between(_)) && fault.hosts().names().len() == 1
 }

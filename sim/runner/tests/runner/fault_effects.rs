@@ -191,3 +191,13 @@ fn a_fault_on_a_broker_is_marked_only_if_it_meets_nothing() {
         assert!(!blamed.is_empty() && blamed.iter().all(|index| !faults[*index].had_no_effect), "{fault}");
     }
 }
+
+#[test]
+fn a_drawn_link_from_a_host_to_itself_says_that_it_has_no_effect() {
+    let record = small::run("nemesis = { kinds = ['link_delay'], every = '1s' }", &["duration=120s"]);
+    let is_loop =
+        |what: &&String| (1..=3).any(|n| what.contains(&format!("between broker-{n} and broker-{n} ")));
+    let loops = Vec::from_iter(record.timeline.faults.iter().map(|it| &it.what).filter(is_loop));
+
+    assert!(!loops.is_empty() && loops.iter().all(|what| what.contains("no effect")), "{loops:?}");
+}
