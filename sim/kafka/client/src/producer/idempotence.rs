@@ -52,6 +52,8 @@ enum FirstBatch {
     Anew,
     /// The new topic has acknowledged this batch before any other, so it refuses those that precede it.
     Began(Sequence),
+    /// The same, once it has refused one.
+    Overtook(Sequence),
 }
 
 impl Default for PartitionSequences {
@@ -96,6 +98,11 @@ impl PartitionSequences {
             && self.recent[0].is_some_and(|cached| sequence.precedes(cached))
     }
 
+    /// Returns true if a topic that was created again refuses this batch, because it began with a later one.
+    pub fn is_overtaken_in_new_topic(&self, sequence: Sequence) -> bool {
+        matches!(self.first, FirstBatch::Overtook(first) if sequence.precedes(first))
+    }
+
     /// The unfinished batches after the oldest.
     pub fn later_batches(&self) -> impl Iterator<Item = BatchId> {
         self.tracked.iter().skip(1).map(|(_, id)| *id)
@@ -128,13 +135,13 @@ impl PartitionSequences {
                 && (sequence.id, sequence.epoch) == (first.id, first.epoch)
                 && sequence.precedes(first);
             if is_overtaken {
-                self.first = FirstBatch::Judged;
+                self.first = FirstBatch::Overtook(first);
             }
             return is_overtaken;
         }
 
         let is_first = sequence.base == 0 && (sequence.id, sequence.epoch) == self.producer;
-        if !is_first || self.first == FirstBatch::Judged {
+        if !is_first || matches!(self.first, FirstBatch::Judged | FirstBatch::Overtook(_)) {
             return false;
         }
         if error == ErrorCode::OutOfOrderSequenceNumber {

@@ -469,6 +469,7 @@ impl Producer {
         } else if error == ErrorCode::OutOfOrderSequenceNumber
             && maybe_written
             && sequences.is_evicted(sequence)
+            && !sequences.is_overtaken_in_new_topic(sequence)
         {
             (
                 KafkaFault::SixthBatch,
@@ -478,7 +479,9 @@ impl Producer {
         } else {
             return;
         };
-        if self.config.network.behavior.has(fault) {
+
+        // The fix cannot help a producer that does not know yet that its topic is new.
+        if self.config.network.behavior.has(fault) || sequences.is_overtaken_in_new_topic(sequence) {
             let topic = self.network.metadata().topic(slot.topic).name.clone();
             let tp = TopicPartition { topic, partition: slot.partition as i32 };
             let producer = self.network.client_id();
