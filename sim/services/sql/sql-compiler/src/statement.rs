@@ -170,8 +170,8 @@ pub struct Query {
 
 impl Query {
     /// Returns true if it has an aggregate that a repeated input changes, such as `SUM` but not `MAX`.
-    pub fn counts_repeats(&self) -> bool {
-        self.state.counts_repeats()
+    pub fn counts_repeats(&self, is_exactly_once: bool) -> bool {
+        self.state.counts_repeats(is_exactly_once)
     }
 }
 

@@ -65,10 +65,11 @@ pub struct Aggregate {
 }
 
 impl Aggregate {
-    /// Returns true if an input that comes twice changes the result. A table's row only replaces itself.
-    pub fn counts_repeats(&self) -> bool {
+    /// Returns true if an input that comes twice changes the result. A table's row only replaces itself, but
+    /// without transactions the query may apply that change twice.
+    pub fn counts_repeats(&self, is_exactly_once: bool) -> bool {
         match self.kind {
-            _ if self.over_table => false,
+            _ if self.over_table && is_exactly_once => false,
             Average | CollectList | Correlation | Count | Deviation | Histogram | Sum | Variance => true,
             Earliest | Latest | Top => self.limit > Some(1),
             Attribute | CollectSet | CountDistinct | Max | Min | TopDistinct => false,

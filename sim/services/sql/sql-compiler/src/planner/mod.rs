@@ -68,8 +68,10 @@ pub struct StateLayout {
 }
 
 impl StateLayout {
-    pub fn counts_repeats(&self) -> bool {
-        self.values.iter().any(|value| matches!(&value.op, Op::Aggregate(it) if it.counts_repeats()))
+    pub fn counts_repeats(&self, is_exactly_once: bool) -> bool {
+        self.values
+            .iter()
+            .any(|value| matches!(&value.op, Op::Aggregate(it) if it.counts_repeats(is_exactly_once)))
     }
 
     pub fn is_final(&self) -> bool {

@@ -108,7 +108,7 @@ impl Compiler<'_> {
                 }
 
                 let application = Application {
-                    adds_up: query.counts_repeats(),
+                    adds_up: query.counts_repeats(application.settings.exactly_once),
                     id: query.id,
                     sql: query.sql,
                     sink: Some(query.sink),
