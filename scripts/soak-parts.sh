@@ -90,7 +90,7 @@ part_nemesis() {
   local blackout=(run scenarios/regressions/transactions-lose-all-power.toml --seeds "1-$(amount 200 3)" --every-variant --no-reruns)
   "$TRIAL" "${blackout[@]}" --allow power-loss
   "$TRIAL" "${blackout[@]}" --set log.flush.interval.messages=1
-  scripts/check/nemesis "$(amount 5000 400)"
+  sampled scripts/check/nemesis -- 100 1000 --no-shrink
 }
 
 part_promises() {
@@ -126,7 +126,7 @@ part_known-bugs() {
 
 part_fault-versions() {
   tools python
-  sampled scripts/check/faults-by-version "$(amount 1-20 2-2)" -- last-epoch sixth-batch zombie-rejoins share-reset-ignored
+  sampled scripts/check/faults-by-version "$(amount 1-20 2-2)" -- last-epoch sixth-batch zombie-rejoins latest-not-stored
 }
 
 part_instructions() {
