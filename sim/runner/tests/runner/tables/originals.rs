@@ -126,23 +126,3 @@ fn a_known_difference_is_a_reservation_only_in_a_run_that_meets_it() {
     run(&[POLLING, SINK, narrow], &[]).says("which a real table refuses");
     assert_eq!(run(&[POLLING, SINK, narrow], &["out.auto.evolve=true"]).record().reservations, []);
 }
-
-#[test]
-fn a_paused_task_hands_its_slot_over_without_a_loss_or_a_reservation() {
-    for (host, lasts) in
-        [("connect-0", "30s"), ("connect-1", "30s"), ("connect-0", "75s"), ("connect-1", "75s")]
-    {
-        let pause = fault("8s", "pause = 'connect-0'", lasts);
-        let outcome = run(
-            &[DEBEZIUM, &pause],
-            &["connect.workers=2", "duration=90s", &format!("fault.1.pause={host}")],
-        );
-        assert_eq!(outcome.has(&[], &["source.missed"], &[]).record().reservations, []);
-    }
-}
-
-#[test]
-fn a_worker_that_is_back_from_a_power_failure_soon_gets_its_slot() {
-    let outcome = run(&[DEBEZIUM, &fault("8s", "power_off = 'connect-0'", "2s")], &[]);
-    assert!(outcome.has(&[], &["source.missed"], &[]).record().simulated_ns < 60_000_000_000);
-}

@@ -4,13 +4,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;
-use trial_wire::http::StatusCode;
 
 use crate::row::Row;
 
 pub(crate) const PORT: u16 = 5432;
-/// The status of a message from the database that answers no query.
-pub(crate) const KEEPALIVE: StatusCode = StatusCode::NO_CONTENT;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Request {
@@ -158,8 +155,6 @@ pub(crate) enum Answer {
 pub(crate) enum Refusal {
     /// The slot is gone, or the log has dropped changes after the position.
     PositionLost,
-    /// Another connection reads the slot.
-    SlotInUse,
     /// The data breaks a rule, or the transaction was ended.
     Sql(String),
     /// The table is missing or cannot take such a statement.

@@ -38,7 +38,8 @@ impl TableWatcher {
         let Reader::Log(settings) = &route.reader else { return None };
         let stream = self.source(route).stream()?;
         if settings.slot.is_some() {
-            return None;
+            let what = "two of its tasks read one replication slot, where PostgreSQL refuses the second";
+            return stream.had_two_readers.then_some(what);
         }
 
         let pipeline = &self.deployment.pipeline;

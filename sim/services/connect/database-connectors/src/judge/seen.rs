@@ -38,6 +38,8 @@ pub(super) struct Stream {
     pub attachments: Vec<Attachment>,
     /// The position after which it first followed the log.
     pub start: Option<u64>,
+    /// True if it followed the log on another connection than the last one that attached.
+    pub had_two_readers: bool,
 }
 
 impl Stream {
@@ -77,9 +79,11 @@ impl SeenDatabase {
                 Event::Attached { connector, attachment } => {
                     self.streams.entry(connector.clone()).or_default().attachments.push(*attachment);
                 }
-                Event::Followed { connector, after } => {
+                Event::Followed { connector, after, conn } => {
                     let stream = self.streams.entry(connector.clone()).or_default();
                     stream.start.get_or_insert(*after);
+                    stream.had_two_readers |=
+                        stream.attachments.last().is_some_and(|last| last.conn != *conn);
                 }
                 Event::TimedOut { connector } => {
                     self.impatient.insert(connector.clone());

@@ -4,7 +4,7 @@ use trial_connect_api::{Context, Settings};
 use trial_node::{ConnId, Endpoint, Input, Io, Now, Span, Time};
 use trial_wire::http::{HttpRequest, Method};
 
-use crate::protocol::{Answer, KEEPALIVE, PORT, Query, Request, Session};
+use crate::protocol::{Answer, PORT, Query, Request, Session};
 use crate::table::Database;
 
 const CONNECT_TIMEOUT: Span = Span::from_secs(10);
@@ -131,7 +131,7 @@ impl Link {
                 io.http_request(conn, *request);
                 State::Waiting { until: now.mono + QUERY_TIMEOUT }
             }
-            (State::Waiting { .. }, Input::HttpResponse { response, .. }) if response.status != KEEPALIVE => {
+            (State::Waiting { .. }, Input::HttpResponse { response, .. }) => {
                 let answer = serde_json::from_slice(&response.body);
                 State::Ended(answer.map_err(|error| LinkError::Broken(error.to_string())))
             }

@@ -2,7 +2,6 @@
 
 mod load;
 mod queries;
-mod slots;
 mod slow_writes;
 mod store;
 mod targets;
@@ -19,12 +18,11 @@ use trial_wire::http::{HttpResponse, StatusCode};
 
 pub(crate) use self::load::CHANGES_MAX;
 use self::load::Load;
-use self::slots::SlotReaders;
 use self::slow_writes::{HeldCommit, SlowWrites};
 pub(crate) use self::store::{Entry, Store};
 pub(crate) use self::targets::{TargetRow, taken};
 use self::wal::Wal;
-use crate::protocol::{Answer, Batch, ChangeKind, Cursor, Query, Refusal, Request, Session};
+use crate::protocol::{Answer, Batch, ChangeKind, Cursor, Query, Request, Session};
 use crate::row::Row;
 use crate::table::Catalog;
 
@@ -49,7 +47,6 @@ pub(crate) struct Server {
     /// The open transaction of each sink task. With only one, a write that was given up cannot overtake later ones.
     staged: SortedMap<Session, (ConnId, Batch)>,
     slow_writes: SlowWrites,
-    slot_readers: SlotReaders,
     /// The connections that wait to hear of a shutdown.
     listeners: Vec<ConnId>,
     is_set_up: bool,
@@ -72,6 +69,7 @@ pub(crate) enum Event {
     Followed {
         connector: String,
         after: u64,
+        conn: ConnId,
     },
     TimedOut {
         connector: String,
@@ -82,6 +80,7 @@ pub(crate) enum Event {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Attachment {
     pub at: Time,
+    pub conn: ConnId,
     pub position: u64,
     /// The number of rows in its snapshot, if it took one.
     pub snapshot: Option<usize>,
@@ -106,7 +105,6 @@ impl Node for Server {
             load,
             staged: SortedMap::new(),
             slow_writes: SlowWrites::default(),
-            slot_readers: SlotReaders::default(),
             listeners: Vec::new(),
             is_set_up: false,
         })
@@ -149,16 +147,12 @@ impl Server {
             Input::Closed { conn, .. } => {
                 self.listeners.retain(|other| *other != conn);
                 self.slow_writes.closed(conn);
-                self.slot_readers.closed(conn);
             }
             Input::Timeout => self.answer_held(now, io)?,
             Input::HttpRequest { conn, request } => match serde_json::from_slice(&request.body) {
                 Ok(Request { query: Query::AwaitShutdown, .. }) => self.listeners.push(conn),
                 Ok(request) if self.slow_writes.is_early(now.mono, &request) => {
                     self.slow_writes.hold(now.mono, conn, request)
-                }
-                Ok(request) if !self.slot_readers.admit(now.mono, conn, &request.query, io) => {
-                    io.http_respond(conn, response(&Answer::Refused(Refusal::SlotInUse)))
                 }
                 Ok(request) => {
                     let answer = self.answer(now, conn, request, io.disk)?;

@@ -25,14 +25,14 @@ impl Server {
             Query::Select { table, order, after } => {
                 Ok(self.select(now, session.connector, table, order, after))
             }
-            Query::Attach(attach) => self.attach(now, session.connector, &attach, disk),
+            Query::Attach(attach) => self.attach(now, conn, session.connector, &attach, disk),
             Query::Follow { tables, after, limit, confirmed } => {
                 if let Some((name, position)) = confirmed
                     && self.store.slots.get(&name).is_some_and(|old| *old < position)
                 {
                     self.log(Entry::Slot { name, position: Some(position) }, disk)?;
                 }
-                self.events.push(Event::Followed { connector: session.connector, after });
+                self.events.push(Event::Followed { connector: session.connector, after, conn });
                 Ok(self.follow(now, &tables, after, limit))
             }
             Query::DropSlot(name) => {
@@ -74,6 +74,7 @@ impl Server {
     fn attach(
         &mut self,
         now: Now,
+        conn: ConnId,
         connector: String,
         attach: &Attach,
         disk: &mut dyn Disk,
@@ -103,6 +104,7 @@ impl Server {
 
         let attachment = Attachment {
             at: now.mono,
+            conn,
             position,
             snapshot: snapshot.as_ref().map(Vec::len),
             stored: attach.stored,

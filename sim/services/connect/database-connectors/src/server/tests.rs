@@ -155,22 +155,6 @@ fn a_slot_only_moves_forward_and_outlives_the_process() {
 }
 
 #[test]
-fn a_slot_is_refused_until_its_reader_has_been_silent_for_a_minute() {
-    let mut database = Database::after_load(json!({}));
-    database.attach(None, Snapshot::No).unwrap();
-    database.rig.advance(SECOND.times(30));
-    database.follow(3).unwrap();
-
-    database.conn = database.rig.connect(HOST);
-    database.rig.advance(SECOND.times(59));
-    assert_eq!(database.attach(Some(3), Snapshot::No), Err(Refusal::SlotInUse));
-    assert_eq!(refusal(database.ask(Query::DropSlot("s".to_owned()))), Refusal::SlotInUse);
-
-    database.rig.advance(SECOND.times(2));
-    assert_eq!(database.attach(Some(3), Snapshot::No), Ok((3, None)));
-}
-
-#[test]
 fn an_offset_without_its_slot_needs_a_snapshot() {
     let mut database = Database::after_load(json!({}));
     database.attach(None, Snapshot::No).unwrap();

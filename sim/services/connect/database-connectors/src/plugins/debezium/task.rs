@@ -11,7 +11,7 @@ use trial_workloads::conn_of;
 use super::events::{CapturedTable, Moment, heartbeat};
 use super::{Engine, LogSettings, SnapshotMode};
 use crate::plugins::link::{Attempts, Link, LinkError};
-use crate::protocol::{Answer, Attach, Change, Query, Refusal, Snapshot};
+use crate::protocol::{Answer, Attach, Change, Query, Snapshot};
 use crate::row::Row;
 use crate::table::Catalog;
 
@@ -117,7 +117,6 @@ impl LogTask {
                 }
                 self.hand_over_heartbeat(now, position, records);
             }
-            Answer::Refused(Refusal::SlotInUse) => self.retry(now, "the replication slot is active")?,
             _ if self.is_streaming_slot() && self.settings.snapshot_mode == SnapshotMode::WhenNeeded => {
                 self.attached_at = None;
             }
