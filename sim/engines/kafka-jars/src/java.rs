@@ -61,7 +61,8 @@ fn describe(java: &Path, environment: Environment) -> Result<Java, String> {
     };
 
     let build = lines.find_map(|line| line.split("(build ").nth(1)?.split([',', ')']).next());
-    let options = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"].map(|name| environment(name).unwrap_or_default());
+    let options = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"]
+        .map(|name| environment(name).unwrap_or_default());
     Ok(Java {
         path: java.to_owned(),
         version: version.to_owned(),

@@ -121,7 +121,10 @@ impl Cluster {
         let tools = [
             (TRIAL, self.launcher.build.clone()),
             ("Java", kafka.java.build.clone()),
-            ("the checksum of JAVA_TOOL_OPTIONS and JDK_JAVA_OPTIONS", format!("{:04x}", kafka.java.options)),
+            (
+                "the checksum of JAVA_TOOL_OPTIONS, _JAVA_OPTIONS and JDK_JAVA_OPTIONS",
+                format!("{:04x}", kafka.java.options),
+            ),
             ("the jars' checksum", format!("{jars:08x}")),
             ("the class archive", if has_archive { "present" } else { "missing" }.to_owned()),
         ];

@@ -33,7 +33,7 @@ static void fix_addresses(const char *path, char **arguments) {
 
 /* Java copies all variables to its heap. This also keeps the library out of child processes. */
 static void fix_variables(void) {
-  static const char *const passed[] = {"CLASSPATH", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"};
+  static const char *const passed[] = {"CLASSPATH", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"};
   static char *variables[COUNT(passed) + 3] = {"LC_ALL=C.UTF-8", "TZ=UTC"};
 
   char **next = variables + 2;
