@@ -24,6 +24,9 @@ class SixthBatch extends Fault {
         await("broker 2 is in sync", () -> old.view(ORDERS).isrNodes().contains(2));
         var producer = cluster.producer("metadata.max.age.ms=1000", "request.timeout.ms=100000");
         producer.send(new ProducerRecord<>("orders", "order 1")).get();
+        // Without an idle connection to broker 2, a Metadata request could take one of the five places at broker 1.
+        cluster.createTopic("other", List.of(2));
+        producer.send(new ProducerRecord<>("other", "hello")).get();
 
         var losses = List.of(toOld.holdResponses(Proxy.all(ApiKeys.PRODUCE)), toNext.holdResponses(Proxy.all(ApiKeys.PRODUCE)));
         var unanswered = new ArrayList<Future<RecordMetadata>>();
