@@ -52,7 +52,7 @@ mutants         only if named: the share of random mistakes in the broker that r
 # These compile a variant of Trial, or examples of its crates, so --quick leaves them out.
 with_own_build='tests known-bugs web packages streams schemas mutants'
 
-tools() { needs "one of: $*" . scripts/setup "$@"; }
+tools() { needs "the tools of scripts/setup $*" . scripts/setup "$@"; }
 
 from_conda() { # FOLDER PROGRAM ARGUMENT...
   [ -x "$1/bin/$2" ] || needs "micromamba, to install ${*: -1}" micromamba create -q -y -p "$(realpath -m "$1")" -c conda-forge "${@:3}"

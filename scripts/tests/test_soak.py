@@ -72,6 +72,12 @@ def test_a_pass_counts_only_for_the_same_files_binary_and_mode(soak):
     assert soak.run(binary="false")[1] == ["good"]
 
 
+def test_a_pass_on_files_that_changed_meanwhile_is_none(soak):
+    soak.define(edits="touch new.rs")
+    code, _, table = soak.run()
+    assert (code, table["edits"][:11]) == (1, "NOT COUNTED")
+
+
 def test_only_quick_takes_the_sample_and_leaves_out_other_builds(soak):
     soak.define(some='sampled echo "$(amount 50 2)" -- sample >>target/said', web="true", mutants="true")
     assert soak.run()[1] == ["some", "web"]
