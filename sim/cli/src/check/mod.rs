@@ -80,7 +80,7 @@ fn check_file(named: &str, alerts: &[PathBuf]) -> u64 {
     } else {
         match set_up_runs(named, alerts) {
             Ok(()) => Vec::new(),
-            Err(_) if outline.awaits_app() => check_without_app(&file, &text),
+            Err(_) if outline.awaits_app() && alerts.is_empty() => check_without_app(&file, &text),
             Err(error) => located(&error, &outline),
         }
     };
