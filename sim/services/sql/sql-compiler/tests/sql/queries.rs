@@ -21,6 +21,13 @@ fn queries_have_their_results() {
 }
 
 #[test]
+fn a_count_over_a_table_ignores_repeats_only_with_transactions() {
+    let script = "CREATE TABLE t AS SELECT city, COUNT(*) FROM customers GROUP BY city;";
+    let Statement::Persistent { query, .. } = last(script) else { panic!("no query") };
+    assert!(query.counts_repeats(false) && !query.counts_repeats(true));
+}
+
+#[test]
 fn a_pull_query_looks_up_only_keys_that_can_match() {
     let keys = |filter: &str| {
         let table = "CREATE TABLE t WITH (KEY_FORMAT='JSON') AS SELECT id, customer, COUNT(*) n FROM orders GROUP BY id, customer";
