@@ -117,7 +117,8 @@ impl Outbound {
 
     /// Saves two system calls per request: a send would wake the runtime, although each pass runs the tasks anyway.
     fn forget_waker(&self) {
-        let _ = pin!(self.tasks.run_until(async {})).poll(&mut Context::from_waker(Waker::noop()));
+        let polled = pin!(self.tasks.run_until(async {})).poll(&mut Context::from_waker(Waker::noop()));
+        debug_assert!(polled.is_ready(), "no task may run outside the runtime");
     }
 }
 
