@@ -78,6 +78,13 @@ def test_a_pass_on_files_that_changed_meanwhile_is_none(soak):
     assert (code, table["edits"][:11]) == (1, "NOT COUNTED")
 
 
+def test_an_untracked_file_is_not_copied_into_the_repository(soak):
+    soak.define(good="true")
+    (soak.root / ".env").write_text("PASSWORD=secret")
+    assert soak.run()[0] == 0
+    assert subprocess.check_output(["git", "-C", soak.root, "count-objects"], text=True).startswith("0 objects")
+
+
 def test_only_quick_takes_the_sample_and_leaves_out_other_builds(soak):
     soak.define(some='sampled echo "$(amount 50 2)" -- sample >>target/said', web="true", mutants="true")
     assert soak.run()[1] == ["some", "web"]
