@@ -55,6 +55,8 @@ pub(crate) struct Conduct {
     pub group: Option<String>,
     /// The group in which it reads each topic. A member asks for its offsets long before it commits any.
     pub groups: SortedMap<String, String>,
+    /// The topics for which it has committed offsets.
+    pub committed_topics: SortedSet<String>,
     /// The topics from which it got work, in the order of their first records.
     pub sources: Vec<String>,
     pub transactional_id: Option<String>,
@@ -343,6 +345,7 @@ impl Conduct {
         for name in &names {
             self.group = Some(group.to_owned());
             self.groups.insert(name.clone(), group.to_owned());
+            self.committed_topics.insert(name.clone());
         }
         !names.is_empty()
     }

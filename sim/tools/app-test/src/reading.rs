@@ -63,7 +63,8 @@ impl Reading<'_> {
     /// Returns true if an application is known to commit what it reads here, and its group has no offset yet.
     fn owes_commit(&self, app: usize, partition @ (topic, _): &Partition) -> bool {
         let mut known = self.conducts.get(app).into_iter().chain(self.usual.get(app));
-        let reader = known.find(|it| it.commit().is_some() && it.positions.contains_key(partition));
+        let commits = |it: &Conduct| it.is_in_share_group() || it.committed_topics.contains(topic);
+        let reader = known.find(|it| commits(it) && it.positions.contains_key(partition));
         let Some(group) = reader.and_then(|it| it.groups.get(topic)) else { return false };
 
         let is_member =

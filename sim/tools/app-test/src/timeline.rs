@@ -337,6 +337,7 @@ impl State {
             Fact::Fetched(offset) => fetch(conduct, "in", offset),
             Fact::Committed(offset) => {
                 committed.insert(partition("in"), offset);
+                conduct.committed_topics.insert("in".to_owned());
                 send(conduct, ApiKey::OffsetCommit, None);
             }
             Fact::AtEnd => {
@@ -350,6 +351,7 @@ impl State {
             }
             Fact::Finishes(topic) => {
                 *committed.entry(partition(topic)).or_default() += 1;
+                conduct.committed_topics.insert(topic.to_owned());
                 send(conduct, ApiKey::OffsetCommit, None);
             }
             Fact::Sends(api) => send(conduct, api, None),

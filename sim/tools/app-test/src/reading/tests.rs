@@ -102,19 +102,20 @@ fn a_topic_is_unfed_if_it_is_absent_or_read_in_vain() {
 
 #[test]
 fn an_application_that_has_yet_to_commit_is_the_slowest() {
-    let has_committed_all = |usually: Fact, groups: [&str; 2]| {
+    let has_committed_all = |usually: &[Fact], groups: [&str; 2]| {
         let in_groups = |second| {
-            let mut state = State::new(&[AtEnd, NextApp, second]);
+            let mut state = State::new(&[&[AtEnd, NextApp], second].concat());
             for (conduct, group) in state.findings.conducts.iter_mut().zip(groups) {
                 conduct.groups.insert("in".to_owned(), group.to_owned());
             }
             state
         };
-        let [usual, stuck] = [usually, Fetched(0)].map(in_groups);
+        let [usual, stuck] = [usually, &[Fetched(0)]].map(in_groups);
         Reading { usual: &usual.findings.conducts, ..stuck.reading() }.has_committed_all()
     };
 
-    assert!(!has_committed_all(AtEnd, ["a", "b"]));
-    assert!(has_committed_all(AtEnd, ["a", "a"]), "the other member did the work");
-    assert!(has_committed_all(Fetched(4), ["a", "b"]), "it keeps its offsets elsewhere");
+    assert!(!has_committed_all(&[AtEnd], ["a", "b"]));
+    assert!(has_committed_all(&[AtEnd], ["a", "a"]), "the other member did the work");
+    assert!(has_committed_all(&[Fetched(4)], ["a", "b"]), "it keeps its offsets elsewhere");
+    assert!(has_committed_all(&[Fetched(4), Finishes("other")], ["a", "b"]), "it commits only another topic");
 }
