@@ -57,6 +57,10 @@ pub(crate) fn match_causes(simulated: &[&RunRecord], real: &mut RunRecord) -> Ve
 pub(crate) fn decide(status: &ClusterStatus, real: &mut RunRecord) {
     let holds = real.violations.iter().all(|it| it.expected) && real.expectations.iter().all(|it| it.met);
     real.verdict = if holds { Verdict::Pass } else { Verdict::Fail };
+    if !holds && let Some(promise) = &mut real.promise {
+        // They are not the only reason, then.
+        promise.kafka_bugs.clear();
+    }
 
     if !holds && let Some(why) = why_undecided(status, real) {
         real.stopped = Some(why);

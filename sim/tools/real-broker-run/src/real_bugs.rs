@@ -8,19 +8,24 @@ use trial_scenarios::Expect;
 pub(crate) fn match_real_bugs(all: &[BugDamage], expect: &Expect, record: &mut RunRecord) {
     // These bugs have no names of their own in `allow`, where "kafka-bugs" has become a list by now.
     let is_allowed = KafkaFault::ALL.iter().all(|it| expect.allow.contains(&CauseKind::Kafka(*it)));
+    // No rerun could hide a weakness of the design here, because only the bug's own violation is excused.
     let is_excused = is_allowed || (record.promise.is_some() && !expect.fail_on_kafka_bugs);
+    let hint = if is_excused || expect.fail_on_kafka_bugs { "" } else { "; --allow kafka-bugs accepts it" };
 
     for damage in all {
         let Some(index) = record.violations.iter().position(|it| is_explained(it, damage)) else { continue };
+        let name = damage.bug.name().to_owned();
+        let remark = format!("the run met Kafka's bug {name}, in docs/found-in-kafka.md{hint}");
+
         if is_excused && are_all_listed(damage.property.name(), record) {
             excuse(index, damage.bug, record);
+            if let Some(promise) = &mut record.promise
+                && !is_allowed
+                && !promise.kafka_bugs.contains(&name)
+            {
+                promise.kafka_bugs.push(name);
+            }
         }
-
-        let remark = format!(
-            "the run met Kafka's bug {}, in docs/found-in-kafka.md{}",
-            damage.bug.name(),
-            if is_excused { "" } else { "; --allow kafka-bugs accepts it" }
-        );
         if !record.remarks.contains(&remark) {
             record.remarks.push(remark);
         }

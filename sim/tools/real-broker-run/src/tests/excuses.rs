@@ -176,17 +176,16 @@ fn a_simulated_power_loss_is_no_excuse_where_a_real_one_would_be_seen() {
     }
 }
 
+fn diverged_log() -> BugDamage {
+    let topic = Some("a".to_owned());
+    BugDamage { bug: RealBug::UnregisteredLeader, at: Time::ZERO, property: Property::LogMatching, topic }
+}
+
 #[test]
 fn a_bug_of_real_kafka_excuses_only_its_own_damage() {
     let property = Property::LogMatching;
-    let damage = [BugDamage {
-        bug: RealBug::UnregisteredLeader,
-        at: Time::ZERO,
-        property,
-        topic: Some("a".to_owned()),
-    }];
     let judged = |expect: &Expect, mut real| {
-        match_real_bugs(&damage, expect, &mut real);
+        match_real_bugs(&[diverged_log()], expect, &mut real);
         verdict(&[], real)
     };
     let own = || violation(property, Some("a"));
@@ -209,8 +208,16 @@ fn a_bug_of_real_kafka_excuses_only_its_own_damage() {
     unlisted.violation_counts[0].count = 2;
     assert_eq!(judged(&allowing, unlisted), Fail);
     assert_eq!(judged(&Expect::default(), violating(&[own()])), Fail);
+}
 
-    for (fail_on_kafka_bugs, wanted) in [(false, Pass), (true, Fail)] {
+#[test]
+fn a_promise_names_the_bug_of_real_kafka_that_alone_broke_it() {
+    let own = || violation(Property::LogMatching, Some("a"));
+    for (fail_on_kafka_bugs, violations, wanted) in [
+        (false, vec![own()], (Pass, "unregistered-leader")),
+        (false, vec![own(), lost("a")], (Fail, "")),
+        (true, vec![own()], (Fail, "")),
+    ] {
         let promise = PromiseRecord {
             survive: "broker".parse().unwrap(),
             ends: Vec::new(),
@@ -219,7 +226,11 @@ fn a_bug_of_real_kafka_excuses_only_its_own_damage() {
             weaknesses: Vec::new(),
             kafka_bugs: Vec::new(),
         };
-        let promised = RunRecord { promise: Some(promise), ..violating(&[own()]) };
-        assert_eq!(judged(&Expect { fail_on_kafka_bugs, ..Expect::default() }, promised), wanted);
+        let mut real = RunRecord { promise: Some(promise), ..violating(&violations) };
+        match_real_bugs(&[diverged_log()], &Expect { fail_on_kafka_bugs, ..Expect::default() }, &mut real);
+        decide(&ClusterStatus::default(), &mut real);
+
+        assert_eq!((real.verdict, &*real.promise.unwrap().kafka_bugs.join(" ")), wanted);
+        assert!(real.remarks.iter().all(|it| !it.contains("--allow")), "{:?}", real.remarks);
     }
 }
