@@ -521,6 +521,7 @@ fn an_interruption_keeps_the_nearest_goal_that_was_met() {
     question.candidates_max = 1;
     let record = answer(&question, &until("searching for the easier goal")).unwrap();
     assert!(record.answer.starts_with("Interrupted. So far: The goal of a p99"), "{}", record.answer);
+    assert!(record.answer.contains("between this one and your goal was not tried"), "{}", record.answer);
 }
 
 #[test]

@@ -28,9 +28,12 @@ pub(crate) fn draw(
 ) {
     let concession = concession(asked, question, search.gave_up, record);
     let miss = search.exam.as_ref().and_then(|exam| exam.miss.as_ref());
+    let is_limit_to_blame = match record.runs.is_empty() {
+        true => is_too_small(question, chosen) || !is_too_slow(question, chosen),
+        false => !matches!(miss, Some(Miss::Return(_))),
+    };
     let overload = shortfall(question, chosen, miss, record).map(|how| {
-        match (out_of_reach(record), record.limits.first().filter(|_| !matches!(miss, Some(Miss::Return(_)))))
-        {
+        match (out_of_reach(record), record.limits.first().filter(|_| is_limit_to_blame)) {
             (Some(best), _) => format!(
                 "{how}; no remedy reaches the goal, and with all that help it {}",
                 record.outcome(best)
@@ -51,14 +54,20 @@ pub(crate) fn draw(
     record.headline = headline(asked, record, concession.as_deref(), shortfall.is_some());
     record.reason = shortfall.as_ref().map(|how| format!("{how}."));
     if concession.is_some() && shortfall.is_none() {
-        let nearest =
-            format!("{} carries {}{}.", record.cluster.name, record.load(record.rate), conditions(question));
-        record.reason = Some(format!("the nearest: {nearest}"));
+        let how = if record.runs.is_empty() { " by arithmetic".to_owned() } else { conditions(question) };
+        let load = record.load(record.rate);
+        record.reason = Some(format!("the nearest: {} carries {load}{how}.", record.cluster.name));
     }
 
     record.answer = sentence(question, chosen, record, concession, shortfall, search.exam.is_some());
     record.chance = record.chance.filter(|_| record.met);
     record.warnings = remarks::warnings(question, chosen, record);
+    if question.goal.p99 != asked.goal.p99 {
+        // The eased goal comes from a few strong clusters, and others may have batches that suit the load better.
+        let untried =
+            "A p99 between this one and your goal was not tried, and may be met. Ask for it with --p99.";
+        record.warnings.insert(0, untried.to_owned());
+    }
     record.answer.extend(record.warnings.iter().map(|warning| format!(" {warning}")));
     record.warnings.extend(remarks::unknown_ratio(question, chosen));
     record.warnings.extend(basis::doubts(question, chosen, search));
@@ -126,6 +135,14 @@ fn out_of_reach(record: &SizeRecord) -> Option<&SizingRun> {
         .filter(|best| is_hopeless && best.verdict == GoalVerdict::TooSlow && best.rate <= record.rate)
 }
 
+fn is_too_small(question: &SizeQuestion, chosen: &Candidate) -> bool {
+    Strain::of(question, chosen).load.max(question.target_rate() / producers_ceiling(chosen)) > 1.0
+}
+
+fn is_too_slow(question: &SizeQuestion, chosen: &Candidate) -> bool {
+    Strain::of(question, chosen).delay > Bar::FIRST.delay
+}
+
 /// The way in which the cluster misses the goal.
 fn shortfall(
     question: &SizeQuestion,
@@ -137,13 +154,11 @@ fn shortfall(
         return Some(format!("with {} it {}", run.state.describe(), record.outcome(run)));
     }
 
-    if record.runs.is_empty()
-        && Strain::of(question, chosen).load.max(question.target_rate() / producers_ceiling(chosen)) > 1.0
-    {
+    if record.runs.is_empty() && is_too_small(question, chosen) {
         return Some("by arithmetic, it is too small for the load".to_owned());
     }
 
-    if record.runs.is_empty() && Strain::of(question, chosen).delay > Bar::FIRST.delay {
+    if record.runs.is_empty() && is_too_slow(question, chosen) {
         return Some("by arithmetic, its batches and stalls leave no room for the goal".to_owned());
     }
 

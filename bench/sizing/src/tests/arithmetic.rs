@@ -10,12 +10,13 @@ use trial_node::{Rng, Span};
 use trial_scenarios::write::ClusterSpec;
 use trial_size_report::{ClusterHealth, Simulated};
 
-use crate::answer::conclusion;
 use crate::answer::settings::settings;
+use crate::answer::{answer, conclusion};
 use crate::arithmetic::tuning::LARGE_BATCH;
 use crate::arithmetic::usage::Usage;
 use crate::choice::market::{Bar, cost};
 use crate::question::pins::set;
+use crate::question::{Goal, SizeQuestion};
 use crate::runs::exam;
 use crate::runs::exam::{Miss, Rigor};
 use crate::runs::experiment::{Detail, Experiment};
@@ -100,6 +101,18 @@ fn a_margin_is_bought_only_if_it_costs_little_and_fits_the_budget() {
 fn consumers_read_nearby_only_for_more_than_two_percent() {
     let reads_nearest = |rate| first_choice(&records(rate, 1_000)).tuning.reads_nearest();
     assert_eq!([50.0, 5_000.0].map(reads_nearest), [false, true]);
+}
+
+#[test]
+fn a_goal_that_arithmetic_misses_gets_no_claim_of_latency_and_blames_no_capacity() {
+    let reason = |p99_us, budget| {
+        let mut question = SizeQuestion { simulated: Simulated::Nothing, ..records(5_000.0, 1_000) };
+        question.goal = Goal { p99: Some(Span::from_micros(p99_us)), budget, ..question.goal };
+        answer(&question, &until("the end")).unwrap().reason.unwrap()
+    };
+
+    assert!(reason(500_000, Some(1.0)).ends_with("(5,000/s) by arithmetic."));
+    assert_eq!(reason(100, None), "by arithmetic, its batches and stalls leave no room for the goal.");
 }
 
 #[test]
