@@ -107,7 +107,8 @@ fn few_zones(cluster: &Cluster, zone: &String) -> Option<Suspect> {
 
     let edit = racks_edit(cluster, "racks", racks.cloned().collect());
     let change = Change::new(edit, format!("with brokers in {ENOUGH} zones"))
-        .costing("traffic between zones costs money");
+        .costing("traffic between zones costs money")
+        .costing("another zone may still hold too much, so confirm this fix with a campaign");
     let clause =
         format!("the brokers were in only {}, so zone {zone} held too much", counted(count as u64, "zone"));
     Some(suspect("racks", clause, change))
