@@ -49,6 +49,12 @@ impl Design {
 }
 
 #[test]
+fn a_promise_of_order_is_weakened_by_removing_idempotence() {
+    let design = Design::new("order", &["promise = 'at-least-once, ordered'", CLUSTER]);
+    design.expect(&format!("{CAMPAIGN} 20"), 0, &["no idempotence: caught"]);
+}
+
+#[test]
 fn a_sound_design_passes_and_shows_why_that_counts() {
     let design = Design::new("sound", &["name = '<b>'\npromise = 'exactly-once'", CLUSTER, PIPELINE]);
     let margins = [

@@ -4,7 +4,7 @@
 
 use serde::Serialize;
 use trial_reports::SettingEdit;
-use trial_reports::promise::Survive;
+use trial_reports::promise::{HarmKind, Survive};
 use trial_scenarios::Setting;
 use trial_service_api::{Safeguard, SafeguardKind};
 use trial_sorted::SortedMap;
@@ -48,7 +48,12 @@ impl Campaign {
         removals.insert(SafeguardKind::Replicas, one_replica.map(|key| SettingEdit::new(key, 1)).collect());
 
         let promises = scenario.promises();
-        removals.retain(|kind, _| promises.iter().any(|terms| terms.forbid(kind.prevents())));
+        let is_forbidden = |harm| promises.iter().any(|terms| terms.forbid(harm));
+        removals.retain(|kind, _| {
+            // A retry without idempotence may also land behind a later batch.
+            is_forbidden(kind.prevents())
+                || (*kind == SafeguardKind::Idempotence && is_forbidden(HarmKind::OutOfOrder))
+        });
         for (kind, settings) in removals {
             let at = match kind {
                 SafeguardKind::Acks | SafeguardKind::Replicas => AimedAt::Servers,
