@@ -8,9 +8,9 @@ nemesis         800 runs in which all brokers lose power, and 5,000 runs under r
 promises        each sound design keeps its promise in 300 seeds, and each of its mistakes is red and named; the files of trial init pass, and fail with their mistakes; actionlint accepts all workflows
 tiered-seeds    1,000 runs with tiered storage under random faults
 groups-seeds    5,000 runs with share groups and streams groups under random faults
-causes          proved causes and cures of every red scenario, and of 200 red seeds
+causes          proved causes and fixes of every red scenario, and of 200 red seeds
 known-bugs      a campaign must find each old bug of Kafka that Trial can put back
-fault-versions  under each version of Kafka, the catalog meets exactly the faults of that version, for seeds 1 to 20
+fault-versions  under each version of Kafka, the catalog meets exactly the bugs of that version, for seeds 1 to 20
 instructions    three runs take less than 3 % more instructions than are pinned
 sizing          the machine model against published measurements, nine questions of planners, 20 random ones and 20 lists of topics
 prometheus      trial import reads a known load, and weeks of history, from a real Prometheus
@@ -41,7 +41,7 @@ real-repeats    twelve scenarios with every kind of fault, Connect and a mirror 
 real-bugs       campaigns find four fixed bugs on old releases of Apache Kafka, and not on 4.4.0
 real-catalog    the catalog in the simulator and on Apache Kafka; PART="K N" runs the Kth of N parts
 incidents       trial import finds the faults of ten plans in the files of Kafka 3.9, 4.1 and 4.4, in three layouts
-kafka-faults    the reproductions of the known faults, on Apache Kafka 4.1.1
+kafka-faults    the reproductions of the known bugs, on Apache Kafka 4.1.1
 streams-groups  Kafka Streams with group.protocol=streams while brokers lose power, and under trial test
 streams         random stream plans against Kafka Streams
 schemas         random pairs of Avro schemas against the checker of Apache Avro

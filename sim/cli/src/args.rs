@@ -21,7 +21,7 @@ Start here:
   trial why                               explain what went wrong in the newest report
   trial test --in a --out b -- ./app      put your own application on trial
   trial serve                             a cluster for your own clients, at 127.0.0.1:9092
-  trial size --rate 200MB/s --p99 50ms    find the cheapest cluster for a load
+  trial size --rate 200MB/s --p99 50ms    find the cluster to buy for a load
   trial COMMAND -h                        a command's main flags and examples; --help has all flags
 
 Exit codes:

@@ -21,7 +21,7 @@ use crate::remote::RemoteArgs;
 Examples:
   trial size --rate 200MB/s --retention 7d --p99 50ms --survive zone  find the cluster to buy
   trial size topics.csv --p99 50ms                                    the same for a list of topics
-  trial size --rate 60k/s --brokers 6 --machine m6i.xlarge            find a cluster's headroom and limit
+  trial size --rate 60k/s --brokers 6 --machine m6i.xlarge            find a cluster's headroom
   trial size --bootstrap broker:9092 --machine m6i.xlarge             the same for a running cluster
 
 The search varies whatever you leave out. Ctrl-C gives the best answer so far.
