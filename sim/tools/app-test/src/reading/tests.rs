@@ -103,7 +103,7 @@ fn a_topic_is_unfed_if_it_is_absent_or_read_in_vain() {
 #[test]
 fn an_application_that_has_yet_to_commit_is_the_slowest() {
     let has_committed_all = |usually: &[Fact], groups: [&str; 2]| {
-        let in_groups = |second| {
+        let in_groups = |second: &[Fact]| {
             let mut state = State::new(&[&[AtEnd, NextApp], second].concat());
             for (conduct, group) in state.findings.conducts.iter_mut().zip(groups) {
                 conduct.groups.insert("in".to_owned(), group.to_owned());
