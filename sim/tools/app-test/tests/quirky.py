@@ -8,6 +8,7 @@ import socket
 import sys
 import threading
 import time
+from contextlib import nullcontext, suppress
 
 from confluent_kafka import OFFSET_END, Consumer, KafkaException, Producer, TopicPartition
 
@@ -85,4 +86,6 @@ while True:
             producer.produce("elsewhere" if QUIRK == "other-output" else "out", json.dumps(output), message.key())
     if batch:
         producer.flush()
-        consumer.commit(asynchronous=False)
+        # Whether a pause makes a commit fail is chance, so "forgets" must not be restarted for that.
+        with suppress(KafkaException) if QUIRK == "forgets" else nullcontext():
+            consumer.commit(asynchronous=False)
