@@ -162,12 +162,7 @@ fn ask(
             let run = match cycle {
                 None => session.run(&base_stage, progress)?,
                 Some(cycle) => {
-                    // A varying rate is measured from start to end, so let consumers join their groups first.
-                    let calm = vec![Pace::Steady(Rate::per_second(100)); base_stage.paces.len()];
-                    let before =
-                        BenchStage { name: "consumers join".to_owned(), paces: calm, ..base_stage.clone() };
-                    session.run_stage(&before, Span::ZERO, End::After(JOIN_TIME), progress)?;
-                    session.await_assignment(progress)?;
+                    settle(session, &base_stage, progress)?;
                     session.run_stage(&base_stage, Span::ZERO, End::After(cycle), progress)?
                 }
             };
@@ -245,6 +240,26 @@ fn highest_rate(
 
 /// Time allowed for consumers to join their groups.
 const JOIN_TIME: Span = Span::from_secs(8);
+
+/// Sends a trickle until the cluster and the consumers are ready, since a varying rate is measured from start to end.
+fn settle(
+    session: &mut dyn StageRunner,
+    base_stage: &BenchStage,
+    progress: &mut dyn ProgressListener,
+) -> Result<(), SessionError> {
+    let interval = session.timing().interval;
+    let (name, warmup_max, length) = if session.loads().iter().all(|load| load.groups.is_empty()) {
+        // Any warm-up lasts until the first acknowledgement, which is all that producers need.
+        ("producers start", interval, interval)
+    } else {
+        ("consumers join", Span::ZERO, JOIN_TIME)
+    };
+
+    let paces = vec![Pace::Steady(Rate::per_second(100)); base_stage.paces.len()];
+    let trickle = BenchStage { name: name.to_owned(), paces, ..base_stage.clone() };
+    session.run_stage(&trickle, warmup_max, End::After(length), progress)?;
+    session.await_assignment(progress)
+}
 
 /// The time to measure if the rate changes. A cycle runs on through its first stage again, so that the
 /// recovery from a burst counts.

@@ -4,6 +4,7 @@ use trial_workloads::{Pace, Rate};
 
 use super::*;
 use crate::plan::{BenchPlan, BenchRequest};
+use crate::question::BenchQuestion;
 use crate::session::{Tick, Unattended};
 
 const TIMING: Timing =
@@ -150,4 +151,26 @@ fn the_records_in_flight_do_not_overload_a_short_catch_up() {
     assert_eq!(state(290, catch_up), RunState::Unsteady);
     assert_eq!(state(200, catch_up), RunState::Overloaded);
     assert_eq!(state(290, End::After(TIMING.interval)), RunState::Overloaded);
+}
+
+#[test]
+fn a_ramp_waits_for_consumers_only_if_it_has_some() {
+    let intervals = |consumers| {
+        let request = BenchRequest {
+            partitions: Some(1),
+            size: Some(10),
+            consumers: Some(consumers),
+            ramp: Some((Rate::per_second(300), Rate::per_second(300))),
+            duration: Some(TIMING.measured),
+            ..BenchRequest::default()
+        };
+        let loads = BenchPlan::of_flags(&request).unwrap().loads;
+        let mut parts = Scripted { written: [200, 100], read: 300, ..Scripted::default() };
+        Conductor::new(&mut parts, &loads, TIMING)
+            .ask(&BenchQuestion::Latency, true, &mut Unattended)
+            .unwrap();
+        parts.ticks[0]
+    };
+
+    assert_eq!([0, 1].map(intervals), [2 + 10, 8 + 10]);
 }
