@@ -478,4 +478,13 @@ mod tests {
             assert_eq!(conduct.hang(), expected, "{events}");
         }
     }
+
+    #[test]
+    fn the_commit_of_a_table_is_not_that_of_an_input() {
+        let names = ["in", "table"].map(|name| TopicName(StrBytes::from_static_str(name)));
+        let mut conduct = Conduct { tables: vec!["table".to_owned()], ..Conduct::default() };
+
+        conduct.committed("group", names.iter().map(|name| (name, Uuid::nil())));
+        assert_eq!(Vec::from_iter(conduct.committed_topics), ["in"]);
+    }
 }
