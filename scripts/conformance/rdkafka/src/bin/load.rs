@@ -54,6 +54,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         }
         "consume" => {
             config.set("group.id", "load").set("fetch.message.max.bytes", "4194304");
+            // The answer to a commit would end a poll without a record.
+            config.set("enable.auto.commit", "false");
             // By default, librdkafka stops fetching a partition once it has buffered 100,000 records or 64 MiB. It resumes only
             // after an empty Fetch for the other partitions has waited half a second.
             config.set("queued.min.messages", "10000000").set("queued.max.messages.kbytes", "1048576");
