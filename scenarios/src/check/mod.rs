@@ -142,9 +142,7 @@ impl Scenario {
     /// Checks the clients, the faults and the admin steps.
     fn check_entries(&self, problems: &mut Problems) {
         self.check_acls(problems);
-        problems.of_each(&self.workloads, |index, workload, problems| {
-            self.check_workload(index, workload, problems)
-        });
+        self.check_workloads(problems);
         self.check_share_groups(problems);
         self.check_regions(problems);
         if self.hosts_are_known() {

@@ -167,7 +167,8 @@ fn conflicting_group<'a>(
     mut before: impl Iterator<Item = &'a Workload>,
 ) -> Option<InvalidField> {
     let own = group(workload)?;
-    before.find(|other| group(other) == Some(own) && other.pipeline() != workload.pipeline())?;
+    // The others have been compared with the first one too.
+    before.find(|other| group(other) == Some(own)).filter(|first| first.pipeline() != workload.pipeline())?;
     misfit(
         "group",
         format!(

@@ -65,7 +65,22 @@ impl Scenario {
         self.workloads.iter().map(|w| u128::from(w.get_ref().scheduled(self.warmup, self.duration))).sum()
     }
 
-    pub(crate) fn check_workload(&self, index: usize, workload: &Workload, problems: &mut Problems) {
+    pub(crate) fn check_workloads(&self, problems: &mut Problems) {
+        // A benchmark has a workload for each of thousands of topics, so no check may visit all for each one.
+        let declared = SortedSet::from_iter(self.topics.iter().map(|it| it.get_ref().name.as_str()));
+        let hosts_are_known = self.hosts_are_known();
+
+        problems.of_each(&self.workloads, |index, workload, problems| {
+            self.check_workload(index, &declared, problems);
+            if hosts_are_known {
+                problems.extend(self.wrong_skipped_record(index));
+                problems.extend(self.wrong_bootstrap(workload));
+            }
+        });
+    }
+
+    fn check_workload(&self, index: usize, declared: &SortedSet<&str>, problems: &mut Problems) {
+        let workload = self.workloads[index].get_ref();
         let clients = workload.clients();
         if (1..=CLIENTS_MAX).contains(&clients) {
             problems.extend(self.wrong_client(index));
@@ -78,7 +93,7 @@ impl Scenario {
         let of_services = of_services.flat_map(|it| &it.internal_topics).map(|(name, _)| name.as_str());
         let names = || self.topics.iter().map(|it| it.get_ref().name.as_str()).chain(of_services.clone());
         let dead_letters = workload.poison().and_then(|it| it.dead_letter_topic.as_deref());
-        for topic in workload.topics().into_iter().chain(dead_letters) {
+        for topic in workload.topics().into_iter().chain(dead_letters).filter(|it| !declared.contains(it)) {
             let unknown = unknown_topic(topic, names);
             problems
                 .extend(unknown.map(|what| Mistake::based_on(Basis::Topics, format!("\"{topic}\""), what)));
@@ -90,10 +105,6 @@ impl Scenario {
         problems.extend(self.wrong_schemas(workload));
         problems.extend(workload.check().err().map(|InvalidField { needle, what }| (needle, what)));
         problems.extend(self.misfits(index));
-        if self.hosts_are_known() {
-            problems.extend(self.wrong_skipped_record(index));
-            problems.extend(self.wrong_bootstrap(workload));
-        }
     }
 
     /// A probe deletes records and forces elections, so what another workload keeps in its topics would be lost.
