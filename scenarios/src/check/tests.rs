@@ -404,3 +404,17 @@ fn rejects_settings_that_have_no_effect() {
         ]],
     );
 }
+
+#[test]
+fn a_pipeline_shares_its_group_only_with_its_own_instances() {
+    let reader = "[[workload]]\nkind = 'consume'\ntopic = 'orders'\ngroup = 'g'\n";
+    let pipeline = "[[workload]]\nkind = 'pipeline'\nfrom = 'orders'\nto = 'out'\ngroup = 'g'\n";
+    let is_refused = |workloads: [&str; 3]| {
+        let out = "[[topic]]\nname = 'out'\npartitions = 6\nreplication_factor = 3\n";
+        let error = Scenario::from_toml("s.toml", &format!("{GOOD}{out}{}", workloads.concat())).err();
+        error.map(|it| it.to_string().contains("a pipeline can only share its group"))
+    };
+
+    assert_eq!([[reader; 3], [pipeline; 3]].map(is_refused), [None; 2]);
+    assert_eq!([[reader, reader, pipeline], [pipeline, pipeline, reader]].map(is_refused), [Some(true); 2]);
+}
