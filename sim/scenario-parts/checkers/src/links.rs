@@ -120,8 +120,8 @@ impl Links {
     /// Lists a host of a service. If it uses no topic itself, like a database, its callers follow.
     pub fn agents(&self, service: u32) -> impl Iterator<Item = u32> {
         let is_passive = self.hosts.get(&service).is_none_or(|usage| usage.topics.is_empty());
-        let callers =
-            self.hosts.iter().filter(move |(_, usage)| is_passive && usage.services.contains(&service));
+        let candidates = is_passive.then(|| self.hosts.iter()).into_iter().flatten();
+        let callers = candidates.filter(move |(_, usage)| usage.services.contains(&service));
         [service].into_iter().chain(callers.map(|(host, _)| *host))
     }
 
