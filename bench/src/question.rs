@@ -241,7 +241,8 @@ fn highest_rate(
 /// Time allowed for consumers to join their groups.
 const JOIN_TIME: Span = Span::from_secs(8);
 
-/// Sends a trickle until the cluster and the consumers are ready, since a varying rate is measured from start to end.
+/// Sends a trickle until some record is acknowledged and the consumers have joined, since a varying rate is
+/// measured from start to end.
 fn settle(
     session: &mut dyn StageRunner,
     base_stage: &BenchStage,
@@ -249,7 +250,7 @@ fn settle(
 ) -> Result<(), SessionError> {
     let interval = session.timing().interval;
     let (name, warmup_max, length) = if session.loads().iter().all(|load| load.groups.is_empty()) {
-        // Any warm-up lasts until the first acknowledgement, which is all that producers need.
+        // Any warm-up lasts until the first acknowledgement, however late that comes.
         ("producers start", interval, interval)
     } else {
         ("consumers join", Span::ZERO, JOIN_TIME)

@@ -17,6 +17,8 @@ struct Scripted {
     read: u64,
     /// The intervals in which the reader stands still. It catches up in the next one.
     pause: std::ops::Range<u64>,
+    /// The number of intervals before the first acknowledgement.
+    silence: u64,
     /// The second part is lost at this interval.
     lost_at: Option<u64>,
     has_successor: bool,
@@ -62,8 +64,8 @@ impl Parts for Scripted {
             lag: 0,
             end_to_end: Default::default(),
         };
-        let mut load =
-            LoadResult { acked_records: self.written[part], groups: vec![group], ..LoadResult::default() };
+        let acked_records = if self.ticks[part] > self.silence { self.written[part] } else { 0 };
+        let mut load = LoadResult { acked_records, groups: vec![group], ..LoadResult::default() };
         load.produce.record_n(1_000_000, load.acked_records);
         Some(PartReport::Tick(Tick { loads: vec![load], state, ..Tick::default() }))
     }
@@ -154,8 +156,8 @@ fn the_records_in_flight_do_not_overload_a_short_catch_up() {
 }
 
 #[test]
-fn a_ramp_waits_for_consumers_only_if_it_has_some() {
-    let intervals = |consumers| {
+fn a_ramp_waits_for_an_acknowledgement_and_for_consumers_if_it_has_some() {
+    let intervals = |(consumers, silence)| {
         let request = BenchRequest {
             partitions: Some(1),
             size: Some(10),
@@ -165,12 +167,12 @@ fn a_ramp_waits_for_consumers_only_if_it_has_some() {
             ..BenchRequest::default()
         };
         let loads = BenchPlan::of_flags(&request).unwrap().loads;
-        let mut parts = Scripted { written: [200, 100], read: 300, ..Scripted::default() };
+        let mut parts = Scripted { written: [200, 100], read: 300, silence, ..Scripted::default() };
         Conductor::new(&mut parts, &loads, TIMING)
             .ask(&BenchQuestion::Latency, true, &mut Unattended)
             .unwrap();
         parts.ticks[0]
     };
 
-    assert_eq!([0, 1].map(intervals), [2 + 10, 8 + 10]);
+    assert_eq!([(0, 0), (0, 3), (1, 0)].map(intervals), [2 + 10, 5 + 10, 8 + 10]);
 }

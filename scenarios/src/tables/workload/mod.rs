@@ -66,7 +66,7 @@ impl Scenario {
     }
 
     pub(crate) fn check_workloads(&self, problems: &mut Problems) {
-        // A benchmark has a workload for each of thousands of topics, so no check may visit all for each one.
+        // A benchmark has a workload for each of thousands of topics, so these are worked out only once.
         let declared = SortedSet::from_iter(self.topics.iter().map(|it| it.get_ref().name.as_str()));
         let hosts_are_known = self.hosts_are_known();
 
