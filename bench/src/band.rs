@@ -7,6 +7,7 @@
 use trial_client::producer::ProducerConfig;
 use trial_reports::{Bands, BenchRun, Histogram, LatencyBand, LoadResult, RunBands, Spread, words};
 use trial_scenarios::machines::Fleet;
+use trial_workloads::Pace;
 use trial_world::Resource;
 
 use crate::answer::{merged, throughput, was_reached};
@@ -241,12 +242,15 @@ pub fn bands(question: &BenchQuestion, answer: &BenchAnswer, loads: &[Load], set
 }
 
 /// Says what a real cluster is expected to show in place of a simulated answer.
-pub fn note(question: &BenchQuestion, answer: &BenchAnswer, bands: &Bands) -> String {
+pub fn note(question: &BenchQuestion, answer: &BenchAnswer, loads: &[Load], bands: &Bands) -> String {
     let Some(run) = answer.runs.get(answer.best.unwrap_or(0)) else { return format!("{MODELED} {MORE}") };
     let is_paced = run.loads.iter().all(|load| load.offered_per_1000_s.is_some());
+    let is_uneven = loads.iter().any(|load| matches!(load.pace, Pace::Stages(_) | Pace::Cycle(_)));
     let expected = match question {
         BenchQuestion::HighestRate { .. } if answer.best.is_some() => Some(expected_rate(run, bands)),
-        _ if is_paced && was_reached(run) => expected_latencies(run, bands),
+        _ if (is_paced || is_uneven) && was_reached(run) => expected_latencies(run, bands),
+        // The mean of a ramp or a burst is not the cluster's limit.
+        _ if is_uneven => None,
         _ => Some(expected_rate(run, bands)),
     };
     let tested = ERRORS.lines().next_back().unwrap_or_default();

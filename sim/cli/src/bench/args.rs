@@ -97,7 +97,7 @@ pub struct Bench {
     /// Change the rate linearly during the measurement: `--ramp 10k/s..100k/s`.
     #[arg(long, value_name = "RATE..RATE", value_parser = ramp, conflicts_with = "rate", help_heading = "Load")]
     pub ramp: Option<(Rate, Rate)>,
-    /// With --rate: every ten seconds, send at this rate for one second.
+    /// With --rate: send at this rate for one second, between two calm spells of nine seconds.
     #[arg(long, value_name = "RATE", value_parser = amounts::pace, requires = "rate", help_heading = "Load")]
     pub burst: Option<Rate>,
     /// Size of each record value. [default: 1KiB, or the size of each record in --payload]

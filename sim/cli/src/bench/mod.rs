@@ -167,7 +167,7 @@ fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     progress.done();
 
     let bands = band::bands(&plan.question, &answer, &plan.loads, &setup);
-    let band_note = band::note(&plan.question, &answer, &bands);
+    let band_note = band::note(&plan.question, &answer, &plan.loads, &bands);
     let target = BenchTarget {
         kind: TargetKind::Simulated,
         name: format!("a simulated cluster of {} x {}", plan.cluster.nodes, fleet.name),
