@@ -53,7 +53,7 @@ topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
 workload = [{ kind = "produce", topic = "orders", rate = "10/s" }]
 nemesis = { kinds = ["power_off", "pause"], lasts_max = "1s", vary = [] }"#;
     fs::write(folder.join("lone.toml"), scenario).unwrap();
-    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/campaign/src/campaign/release-0.2.0");
+    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../runner/campaign/src/campaign/release-0.2.0");
     fs::create_dir(folder.join("old")).unwrap();
     for file in ["setup.json", "runs.ndjson"] {
         fs::copy(old.join(file), folder.join("old").join(file)).unwrap();

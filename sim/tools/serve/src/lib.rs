@@ -24,7 +24,7 @@
 //!
 //! **Recent records are fetched without a copy.** A log chunk becomes the records of a Fetch response. It is hashed in
 //! place and written straight to the socket with the rest of the frame (`encode_response_frame_vectored` in
-//! `sim/base/wire`, and the edge of `sim/engines/sockets`). Only small chunks are merged first, into buffers recycled from
+//! `sim/base/wire`, and the edge of `sim/real/sockets`). Only small chunks are merged first, into buffers recycled from
 //! earlier reads (`sim/engines/disk/src/buffer_pool.rs`).
 //!
 //! **Any panic ends the session, even one caused by client input.** The decoder of requests checks each

@@ -211,7 +211,7 @@ fn security_protocol_mismatch_is_diagnosed() {
     let (server, trusting) = secured(folder.path(), TlsOptions::default());
     let to = server.addresses[0];
     assert_eq!(cause(to, ""), ConnectFailure::TlsRequired);
-    let nobody = include_str!("../../../../engines/remote-cluster/src/store/samples/client.pem")
+    let nobody = include_str!("../../../../real/remote-cluster/src/store/samples/client.pem")
         .replace('\r', "")
         .replace('\n', " ");
     let untrusting = format!("security.protocol=SSL\nssl.ca.pem={nobody}\n");
