@@ -10,9 +10,9 @@ use std::ops::ControlFlow;
 use trial_node::{Effect, HaltReason, Input, Intended, Measure, Span, Time, TopicPartition};
 use trial_observer::Member;
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
-use trial_sockets::pushback::{Pushback, Throttles};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
+use trial_world::pushback::{Pushback, Throttles};
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
 pub use parts::PartitionOffsets;

@@ -139,7 +139,7 @@ pub enum RunError {
     },
     /// The real servers cannot go on.
     #[error("{0}")]
-    Servers(trial_sockets::servers::ServerError),
+    Servers(trial_world::servers::ServerError),
     /// The scenario only works with `trial serve`.
     #[error(
         "scenario {scenario} has a fault on \"outside\", the external clients' host; run it with `trial serve`"

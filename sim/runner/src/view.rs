@@ -7,8 +7,8 @@ use trial_node::{NodeId, Offset, TopicPartition};
 use trial_observer::ClusterWatch;
 use trial_observer::lag::add_log_ends;
 use trial_service_api::LogEnds;
-use trial_sockets::servers::{LogOffsets, Survey};
 use trial_sorted::SortedMap;
+use trial_world::servers::{LogOffsets, Survey};
 use trial_world::{ClusterId, HostId, HostRow, ServerRole};
 
 use crate::run::{AnyRun, Run};

@@ -6,7 +6,8 @@
 //! 3. [`Engine::run_until`] an instant, with an [`Observer`] that sees every step; between two calls [`Engine::apply`] and
 //!    [`Engine::heal`] faults, look at nodes, or [`Clone`] the world to come back to this instant.
 //!
-//! External clients join through [`World::add_outside`].
+//! External clients join through [`World::add_outside`]. Real brokers join through [`servers`], and [`pushback`] reads
+//! what a real cluster refuses or throttles.
 //!
 //! The same binary, configuration, seed and calls always give the same [`Engine::hash`]. Observers cannot
 //! affect it.
@@ -36,7 +37,9 @@ mod net;
 mod observer;
 mod outside;
 mod platform;
+pub mod pushback;
 mod queue;
+pub mod servers;
 mod sim;
 mod step;
 mod trace;

@@ -8,10 +8,10 @@ use trial_faults::Fault;
 use trial_metadata::MetadataImage;
 use trial_node::{Effect, Input, NodeId, Signal, Span, Time, TopicPartition};
 use trial_process::{Launch, Process, TurnFolder};
-use trial_sockets::servers::{Network, RealProgram, RealServers, ServerError, Survey};
 use trial_sorted::SortedMap;
 use trial_wire::Header;
 use trial_world::Lifecycle;
+use trial_world::servers::{Network, RealProgram, RealServers, ServerError, Survey};
 
 use crate::clock::{Clock, RealClock, SeededClock};
 use crate::error::{BrokersError, Result};

@@ -60,7 +60,7 @@ pub enum BrokersError {
     )]
     Unlinkable { host: String, line: String },
     #[error("{0}")]
-    Network(trial_sockets::servers::ServerError),
+    Network(trial_world::servers::ServerError),
 }
 
 impl BrokersError {

@@ -1,8 +1,8 @@
 //! Lets a cluster form before time zero, so that the start of its JVMs is no part of the run.
 
 use trial_node::{CloseReason, ConnId, Effect, Input, Message, NodeId, Span, Time};
-use trial_sockets::servers::{Network, RealServers, ServerError};
 use trial_wire::{ApiKey, RequestKind};
+use trial_world::servers::{Network, RealServers, ServerError};
 
 use crate::Cluster;
 use crate::error::{BrokersError, Result};

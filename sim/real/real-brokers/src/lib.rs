@@ -58,4 +58,4 @@ pub use shadow::{BugDamage, RealBug};
 pub use trail::{Parting, Trail};
 pub use trial_kafka_jars::{Parts, numbers};
 pub use trial_process::{CAN_PRELOAD, Keeper};
-pub use trial_sockets::servers::RealServers;
+pub use trial_world::servers::RealServers;

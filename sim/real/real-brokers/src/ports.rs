@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use mio::net::TcpListener;
-use trial_sockets::servers::REPLICATION_PORT;
+use trial_world::servers::REPLICATION_PORT;
 
 use crate::error::{BrokersError, Result};
 

@@ -9,12 +9,12 @@ use bytes::Bytes;
 use mio::Token;
 use trial_node::{ConnId, Effect, Input, Message, NodeId, Request, Response};
 use trial_sockets::edge;
-use trial_sockets::servers::Network;
 use trial_sorted::SortedMap;
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::message::request_api;
 use trial_wire::messages::{EnvelopeRequest, EnvelopeResponse};
 use trial_wire::{ApiKey, RequestKind, ResponseKind, api};
+use trial_world::servers::Network;
 
 use crate::error::{BrokersError, Result};
 use crate::placement::{Placement, place};

@@ -6,7 +6,7 @@ use trial_coordinator::CONSUMER_OFFSETS;
 use trial_metadata::MetadataImage;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Span, Time};
-use trial_sockets::servers::Survey;
+use trial_world::servers::Survey;
 
 use crate::error::Result;
 use crate::exceptions::Exceptions;

@@ -6,7 +6,6 @@ use std::collections::VecDeque;
 
 use mio::Token;
 use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time, TopicPartition};
-use trial_sockets::servers::{LogOffsets, PartitionState, Survey};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::frame::encode_request_frame;
 use trial_wire::list_offsets::{EARLIEST, LATEST};
@@ -19,6 +18,7 @@ use trial_wire::messages::{
     MetadataRequest, MetadataResponse, OffsetFetchRequest, OffsetFetchResponse, UpdateFeaturesRequest,
 };
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName, Uuid, older};
+use trial_world::servers::{LogOffsets, PartitionState, Survey};
 
 use crate::error::Result;
 use crate::kafka::QuorumState;

@@ -66,4 +66,4 @@ pub use software::Software;
 pub use space::{BrokerSpace, FreeSpace};
 pub use survey::{GroupInfo, QuotaInfo, Survey};
 pub use tls::ClientTls;
-pub use trial_sockets::pushback::{Pushback, Refusal, Throttles};
+pub use trial_world::pushback::{Pushback, Refusal, Throttles};

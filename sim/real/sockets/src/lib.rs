@@ -2,8 +2,6 @@
 //!
 //! - [`engine`] drives a scenario's nodes over turmoil or loopback sockets.
 //! - [`edge`] turns frames from a socket into requests, and serves the sockets of `trial serve`.
-//! - [`pushback`] reads refusals and throttles from responses.
-//! - [`servers`] is the interface to real brokers that Trial starts. A browser has only these two parts.
 //!
 //! Each host has a *kernel*: asynchronous tasks that listen, connect, and read and write frames, with a
 //! window of 1 MiB per connection. The *fabric* is the sockets under them. The synchronous `Driver` decodes
@@ -25,7 +23,5 @@
 pub mod edge;
 #[cfg(not(target_family = "wasm"))]
 pub mod engine;
-pub mod pushback;
-pub mod servers;
 #[cfg(not(target_family = "wasm"))]
 pub mod stream;

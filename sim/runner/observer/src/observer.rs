@@ -4,9 +4,9 @@ use std::ops::ControlFlow;
 
 use trial_explain::Recorder;
 use trial_node::{DiskError, HaltReason, Input, Signal, Time};
-use trial_sockets::pushback::Pushback;
 use trial_sorted::SortedMap;
 use trial_wire::ApiKey;
+use trial_world::pushback::Pushback;
 use trial_world::{
     ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Observer, Role, Step, StepInput,
 };

@@ -7,8 +7,8 @@ use trial_node::view::BrokerView;
 use trial_node::{ConnId, Effect, Endpoint, Message, NodeId, Time};
 use trial_observer::{Member, RunObserver};
 use trial_service_api::OriginalEvent;
-use trial_sockets::servers::{Network, RealProgram, RealServers, ServerError, Sighting, Uplink};
 use trial_wire::StrBytes;
+use trial_world::servers::{Network, RealProgram, RealServers, ServerError, Sighting, Uplink};
 use trial_world::{ClusterId, Engine, HostControl, HostId, HostRow, Platform, Role, RunEnd, World};
 
 type Servers<'a> = MutexGuard<'a, dyn RealServers + 'static>;

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use trial_faults::{Fault, ResolvedFault};
 use trial_node::{NodeId, Time};
-use trial_sockets::servers::{REPLICATION_PORT, RealServers};
+use trial_world::servers::{REPLICATION_PORT, RealServers};
 use trial_world::{Abilities, ClusterId, RunEnd};
 
 use self::bridge::Bridge;

@@ -3,13 +3,13 @@
 
 use bytes::Buf;
 use trial_node::Span;
-use trial_sockets::pushback::for_each_error;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::request_api;
 use trial_wire::messages::{
     FetchRequest, ListOffsetsRequest, OffsetFetchRequest, ProduceRequest, ShareFetchResponse,
 };
 use trial_wire::{ApiKey, Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
+use trial_world::pushback::for_each_error;
 
 use crate::client_bugs::{self, Hang, Library};
 use crate::{Input, Sink, TestPlan};

@@ -16,10 +16,10 @@ use trial_process::{
     Keeper, Launch, Line, Patience, Process, Scheduler, SharedCore, TurnError, TurnFolder, Turns,
 };
 use trial_sockets::edge;
-use trial_sockets::servers::{ServerError, Uplink};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::frame::encode_response_frame;
 use trial_wire::http::{HttpRequest, HttpResponse, header};
+use trial_world::servers::{ServerError, Uplink};
 
 pub(crate) use self::program::Program;
 pub use self::program::ProgramPlan;

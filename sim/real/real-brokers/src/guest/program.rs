@@ -5,10 +5,10 @@ use std::path::Path;
 
 use trial_node::{Input, Signal, Span, Time};
 use trial_process::{Exit, Keeper, Launch, Process};
-use trial_sockets::servers::{RealProgram, ServerError, TurnReport, Uplink};
 use trial_sorted::SortedMap;
 use trial_wire::ResponseKind;
 use trial_world::Lifecycle;
+use trial_world::servers::{RealProgram, ServerError, TurnReport, Uplink};
 
 use super::Guest;
 use crate::clock::BOOT;

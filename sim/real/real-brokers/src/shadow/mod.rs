@@ -29,8 +29,8 @@ use trial_metadata::{LeaderRecoveryState, MetadataImage, StaticConfig};
 use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, NodeId, Offset, TopicIdPartition, TopicPartition, TraceEvent};
 use trial_process::{FileChange, FileEvent};
-use trial_sockets::servers::{Network, Sighting};
 use trial_sorted::SortedMap;
+use trial_world::servers::{Network, Sighting};
 
 use crate::error::{BrokersError, Result};
 use bugs::BugWatch;

@@ -8,10 +8,10 @@ use trial_node::{
     ConnId, Disk, Effect, Input, NodeId, Offset, Response, Signal, Span, Time, TopicPartition, TraceEvent,
 };
 use trial_service_api::{OriginalEvent, WatchedStep};
-use trial_sockets::servers::{RealServers, ServerError, Sighting, Survey};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::list_offsets::EARLIEST;
 use trial_wire::{RequestKind, ResponseKind, TopicName, Uuid};
+use trial_world::servers::{RealServers, ServerError, Sighting, Survey};
 use trial_world::{Arrival, HostId, HostRow, HostTable, Lifecycle, Role};
 
 use crate::{ClusterWatch, RunObserver};

@@ -3,9 +3,9 @@
 use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigTarget, ElectionType, OffsetCall};
 use trial_node::{Offset, Span, TopicPartition};
 use trial_serve::FaultId;
-use trial_sockets::pushback::for_each_error;
 use trial_wire::{ResponseKind, StrBytes};
 use trial_workloads::topic_name;
+use trial_world::pushback::for_each_error;
 
 use super::clients::{FEEDER_ID, READER_ID};
 use super::{Reader, Rig};

@@ -2,10 +2,10 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use trial_sockets::pushback::for_each_error;
 use trial_sorted::SortedSet;
 use trial_wire::message::response_api;
 use trial_wire::{ApiKey, ResponseKind};
+use trial_world::pushback::for_each_error;
 
 /// The number of words by which a printed line is known.
 const WORDS: usize = 8;

@@ -6,11 +6,11 @@ use trial_reports::live::Live;
 use trial_runner::{OutsideHost, Run, RunError};
 use trial_serve::session::{Recorded, RecordedCheckpoint, RecordingError};
 use trial_serve::{ControlCommand, ListenerState, Scrape, ServedCluster, ServedRun};
-use trial_sockets::pushback::for_each_error;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::{MessageError, request_api};
 use trial_wire::{ApiKey, ResponseKind};
 use trial_workloads::conn_of;
+use trial_world::pushback::for_each_error;
 
 use super::Reaction;
 use super::traffic::Traffic;

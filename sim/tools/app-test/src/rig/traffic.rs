@@ -4,11 +4,11 @@ use bytes::Bytes;
 use trial_client::errors;
 use trial_node::{ConnId, Request, Response, Time};
 use trial_reports::app::RequestRecord;
-use trial_sockets::pushback::for_each_error;
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, listed};
 use trial_wire::message::request_api;
 use trial_wire::{Batches, ErrorCode, RequestKind, ResponseKind};
+use trial_world::pushback::for_each_error;
 
 use crate::conduct::Conduct;
 

@@ -5,9 +5,9 @@ use trial_node::{ConnId, Endpoint, Message, Span, Time};
 use trial_runner::OutsideHost;
 use trial_scenarios::app_host;
 use trial_serve::ServedCluster;
-use trial_sockets::servers::{ServerError, Uplink};
 use trial_workloads::conn_of;
 use trial_world::Engine;
+use trial_world::servers::{ServerError, Uplink};
 
 use super::Rig;
 use super::tap::Tap;

@@ -18,10 +18,10 @@ use bytes::BytesMut;
 use trial_checkers::{Checkers, Insight};
 use trial_metadata::{BrokerRegistration, MetadataRecord, PartitionChange, PartitionRegistration};
 use trial_node::{ConnId, Message, Property, Request, Response, Span, Time};
-use trial_sockets::servers::ServerError;
 use trial_wire::frame::{encode_request_frame, encode_response_frame};
 use trial_wire::messages::*;
 use trial_wire::{Batch, BatchBuilder, Batches, Compression, Uuid};
+use trial_world::servers::ServerError;
 
 use super::*;
 

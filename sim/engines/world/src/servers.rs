@@ -14,7 +14,8 @@ use trial_node::{
 };
 use trial_sorted::SortedMap;
 use trial_wire::{Header, Uuid};
-use trial_world::Lifecycle;
+
+use crate::Lifecycle;
 
 /// The port in the world on which real brokers reach each other.
 pub const REPLICATION_PORT: u16 = 9091;
