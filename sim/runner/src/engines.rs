@@ -4,19 +4,23 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_node::Time;
+use trial_observer::CONTRACTS;
 use trial_run_record::Verdict;
 use trial_scenarios::Scenario;
-#[cfg(not(target_family = "wasm"))]
-use trial_sockets::engine::{Driver, Tcp, Turmoil};
-use trial_world::Engine;
+use trial_slot::Slot;
+use trial_world::{Engine, WorldConfig};
 
-use crate::spec::{AlertSpec, EngineKind, RunSpec, SpecError};
+use crate::monitoring::{LoadedExporter, MONITORING};
+use crate::spec::{EngineKind, RunSpec, SpecError};
 use crate::{Detail, Finished, Member, Run, RunError, RunOptions};
-use trial_monitoring::alerts::{Rules, check_expected};
-use trial_monitoring::prometheus::{Exporter, Monitoring, SCRAPE_INTERVAL};
 
-/// The most scrapes in a run with alerts. promtool loads at most 10,000 samples per query.
-const SCRAPES_MAX: u64 = 9_000;
+/// Makes one run on the socket engine that it names, with [`PreparedRun::run_on`].
+pub type RunOnSockets = fn(PreparedRun, &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError>;
+
+/// The turmoil and TCP engines.
+pub static SOCKET_ENGINES: Slot<RunOnSockets> = Slot::new("the socket engines");
+
+const HAS_SOCKETS: bool = cfg!(not(target_family = "wasm"));
 
 /// The results to keep besides the record. None of them changes the run.
 #[derive(Clone, Copy, Debug, Default)]
@@ -40,8 +44,8 @@ pub struct Capture {
 pub struct Preloaded {
     /// The text of [`RunSpec::corpus`]. It is required if the spec names one.
     pub corpus: Option<Bytes>,
-    /// The parsed form of [`AlertSpec::exporter`]. Without it, the exporter is read.
-    pub exporter: Option<Arc<Exporter>>,
+    /// The parsed form of [`AlertSpec::exporter`](crate::spec::AlertSpec::exporter). Without it, the exporter is read.
+    pub exporter: Option<Arc<dyn LoadedExporter>>,
 }
 
 /// A spec whose scenario is parsed and whose files are read and checked.
@@ -76,11 +80,20 @@ impl PreparedRun {
             .map(|file| (file.display().to_string(), files.corpus.expect("the caller reads the corpus")));
 
         // A stored run is repeated without its rules, even if its scenario expects alerts.
-        let monitoring = if spec.source.is_stored() && spec.alerts.rules.is_empty() && !metrics {
-            None
+        let skips_alerts = spec.source.is_stored() && spec.alerts.rules.is_empty();
+        let monitoring = if metrics || (!skips_alerts && spec.alerts.has_effect(&scenario.expect)) {
+            (MONITORING.get().load)(&spec.alerts, &scenario, files.exporter, metrics)?
         } else {
-            spec.alerts.load(&scenario, files.exporter, metrics)?
+            None
         };
+
+        // A program that lacks a part must find out before the run begins.
+        if HAS_SOCKETS && matches!(spec.engine, EngineKind::Turmoil | EngineKind::Tcp) {
+            SOCKET_ENGINES.get();
+        }
+        if scenario.each_cluster().any(Scenario::has_probe) {
+            CONTRACTS.get();
+        }
 
         let options = RunOptions {
             seed: spec.seed,
@@ -120,26 +133,26 @@ impl PreparedRun {
     }
 
     pub(crate) fn run_once(self, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
-        let PreparedRun { scenario, engine, options } = self;
-        let refused = |what| RunError::Refused { engine: engine.name(), what };
+        let refused = |what: &str| RunError::Refused { engine: self.engine.name(), what: what.to_owned() };
 
-        match engine {
-            EngineKind::World => finish(Run::new(scenario, options)?, progress),
-            #[cfg(target_family = "wasm")]
-            EngineKind::Turmoil | EngineKind::Tcp => Err(refused("a browser has no sockets".to_owned())),
-            #[cfg(not(target_family = "wasm"))]
-            EngineKind::Turmoil => {
-                let run = Run::on(scenario, options, |config| Driver::new(&config, Turmoil::new(&config)))?;
-                finish(run, progress)
-            }
-            #[cfg(not(target_family = "wasm"))]
-            EngineKind::Tcp => {
-                let sockets =
-                    Tcp::new().map_err(|error| refused(format!("cannot set up sockets: {error}")))?;
-                finish(Run::on(scenario, options, |config| Driver::new(&config, sockets))?, progress)
-            }
-            EngineKind::Real(_) => Err(refused("only `trial run` reaches a real cluster".to_owned())),
+        match self.engine {
+            EngineKind::World => finish(Run::new(self.scenario, self.options)?, progress),
+            EngineKind::Turmoil | EngineKind::Tcp if HAS_SOCKETS => SOCKET_ENGINES.get()(self, progress),
+            EngineKind::Turmoil | EngineKind::Tcp => Err(refused("a browser has no sockets")),
+            EngineKind::Real(_) => Err(refused("only `trial run` reaches a real cluster")),
         }
+    }
+
+    /// Makes one run on the engine that `make` returns. This is for [`SOCKET_ENGINES`]; others call [`PreparedRun::run`].
+    ///
+    /// # Errors
+    /// [`RunError`].
+    pub fn run_on<E: Engine<Member> + 'static>(
+        self,
+        make: impl FnOnce(WorldConfig) -> E,
+        progress: &mut dyn FnMut(Time, Time),
+    ) -> Result<Finished, RunError> {
+        finish(Run::on(self.scenario, self.options, make)?, progress)
     }
 
     /// Sets up the run in the simulated world, for external clients that the caller drives. The cluster's clock
@@ -158,60 +171,4 @@ fn finish(
 ) -> Result<Finished, RunError> {
     let planned = run.planned();
     run.run_to_end(&mut |now| progress(now, planned))
-}
-
-impl AlertSpec {
-    /// Reads and checks the rules. Returns `None` if there are none and no samples are wanted for `export`.
-    fn load(
-        &self,
-        scenario: &Scenario,
-        exporter: Option<Arc<Exporter>>,
-        export: bool,
-    ) -> Result<Option<Monitoring>, SpecError> {
-        let rules = (!self.rules.is_empty()).then(|| Rules::read(&self.rules));
-        let rules = rules.transpose().map_err(SpecError::of("--alerts"))?;
-        check_expected(&scenario.expect, rules.as_ref()).map_err(SpecError::ExpectedAlert)?;
-        let mut monitoring = self.monitoring(scenario, exporter)?;
-
-        if let Some(rules) = rules {
-            let scrapes = scenario.planned_end().0 / self.scrape_interval.unwrap_or(SCRAPE_INTERVAL).0;
-            if scrapes > SCRAPES_MAX {
-                return Err(SpecError::TooManyScrapes { scrapes, limit: SCRAPES_MAX });
-            }
-            if rules.need_kubernetes() {
-                monitoring.kubernetes.get_or_insert_default();
-            }
-            monitoring.rules = Some(Arc::new(rules));
-        } else if !export {
-            return if *self == AlertSpec::default() { Ok(None) } else { Err(SpecError::UnusedMetrics) };
-        }
-
-        Ok(Some(Monitoring { export, ..monitoring }))
-    }
-
-    /// Returns the settings of a Prometheus without rules. `exporter` is as in [`Preloaded`].
-    ///
-    /// # Errors
-    /// [`SpecError::Setting`] if an exporter is unusable.
-    pub fn monitoring(
-        &self,
-        scenario: &Scenario,
-        exporter: Option<Arc<Exporter>>,
-    ) -> Result<Monitoring, SpecError> {
-        let of_scenario = scenario.expect.exporter.as_deref().map(Exporter::named);
-        let of_scenario = of_scenario.transpose().map_err(SpecError::of("[expect] exporter"))?;
-        let exporter = match (exporter, &self.exporter) {
-            (Some(loaded), _) => Some(loaded),
-            (None, Some(named)) => Some(Arc::new(named.parse().map_err(SpecError::of("--exporter"))?)),
-            (None, None) => of_scenario.map(Arc::new),
-        };
-
-        Ok(Monitoring {
-            interval: self.scrape_interval,
-            kubernetes: self.kubernetes.clone(),
-            labels: self.labels.iter().cloned().collect(),
-            exporter,
-            ..Monitoring::default()
-        })
-    }
 }

@@ -1,13 +1,64 @@
-//! Lets Prometheus scrape a run's clusters, in simulated time and for real.
+//! The interface to metrics and alerts, and the periodic scrapes of a run that has them.
 
-use trial_monitoring::prometheus::{Monitor, Probe, ScrapeTarget, Unanswered, WorkerProbe};
+use std::any::Any;
+use std::error::Error;
+use std::fmt::Debug;
+use std::sync::Arc;
+
 use trial_node::Time;
-use trial_observer::Member;
-use trial_world::{ClusterId, HostId, HostState};
+use trial_observer::{ClusterWatch, Monitor, Scene};
+use trial_scenarios::Scenario;
+use trial_slot::Slot;
+use trial_world::{ClusterId, HostState, HostTable};
 
-use crate::run::{AnyRun, Run};
+use crate::run::AnyRun;
+use crate::spec::{AlertSpec, SpecError};
+
+/// Metrics and alerts. A run needs them only if a flag or an `[expect]` key is about them.
+pub static MONITORING: Slot<MonitoringPart> = Slot::new("metrics and alerts");
+
+/// The functions that read the inputs for metrics and alerts.
+pub struct MonitoringPart {
+    /// Reads and checks the rules.
+    pub load: LoadSettings,
+    /// Reads the value of `--exporter`.
+    pub read_exporter: ReadExporter,
+}
+
+/// Takes the exporter as in [`Preloaded`](crate::Preloaded), and true to keep every sample for an export. Returns `None`
+/// if there are neither rules nor an export.
+pub type LoadSettings = fn(
+    &AlertSpec,
+    &Scenario,
+    Option<Arc<dyn LoadedExporter>>,
+    bool,
+) -> Result<Option<Arc<dyn MonitorSettings>>, SpecError>;
+
+/// Takes a name or a file, with options after commas.
+pub type ReadExporter = fn(&str) -> Result<Arc<dyn LoadedExporter>, Box<dyn Error + Send + Sync>>;
+
+/// The settings of the Prometheus that watches a run. Campaigns store a digest of their `Debug` text.
+pub trait MonitorSettings: Debug + Send + Sync {
+    /// Creates the monitor of one cluster, whose wall clock starts at `wall_start_ms`.
+    fn monitor(&self, watch: &ClusterWatch, table: &HostTable, wall_start_ms: i64) -> Box<dyn Monitor>;
+}
+
+/// The exporter inside each broker and controller, with its config file read.
+pub trait LoadedExporter: Any + Debug + Send + Sync {
+    /// Returns the text that names the same exporter from any folder.
+    fn argument(&self) -> String;
+
+    /// Returns a note if the real exporter would refuse one of the file's patterns.
+    fn note(&self) -> Option<String>;
+}
 
 impl AnyRun {
+    /// Returns the parts of the run that a scrape of `cluster` looks at. `states` has that of each host.
+    pub fn scene(&self, cluster: ClusterId, states: Vec<HostState>) -> Scene<'_> {
+        let faults = self.active.iter().map(|active| &active.fault).collect();
+        Scene { cluster, engine: &self.world, hosts: &self.watch.hosts, states, faults }
+    }
+
     /// Returns the time of the next periodic scrape, or [`Time::MAX`] if nobody watches.
     pub(crate) fn next_scrape(&self) -> Time {
         self.watch.first().monitor.as_deref().map_or(Time::MAX, Monitor::next_scrape)
@@ -23,70 +74,19 @@ impl AnyRun {
 
     /// Takes the monitors out of the run, after one more scrape that shows the current state. The one that it
     /// returns has the samples of all.
-    pub(crate) fn last_scrape(&mut self) -> Option<Box<Monitor>> {
+    pub(crate) fn last_scrape(&mut self) -> Option<Box<dyn Monitor>> {
         self.watch.cluster_ids().filter_map(|cluster| self.take_and_scrape(cluster)).reduce(
             |mut all, next| {
-                all.samples.absorb(next.samples);
+                all.absorb(next);
                 all
             },
         )
     }
 
-    fn take_and_scrape(&mut self, cluster: ClusterId) -> Option<Box<Monitor>> {
+    fn take_and_scrape(&mut self, cluster: ClusterId) -> Option<Box<dyn Monitor>> {
         let mut monitor = self.watch.of_mut(cluster).monitor.take()?;
         let states = Vec::from_iter(self.watch.hosts.all().map(|(host, _)| self.world.core(host).state));
-        let state = |host: HostId| states[host.0 as usize];
-        let workers = self.worker_probes(&monitor, &state);
-        monitor.tick(self.world.now(), &self.probes(cluster, &state), &workers);
+        monitor.scrape(&self.scene(cluster, states));
         Some(monitor)
-    }
-
-    /// Looks at each server of a cluster, in the order of their node ids.
-    pub(crate) fn probes(&self, cluster: ClusterId, state: &dyn Fn(HostId) -> HostState) -> Vec<Probe<'_>> {
-        let probes = self.cluster(cluster).servers().map(|(host, server)| {
-            let node = self.world.node(host).and_then(Member::broker);
-            let faults = self.active.iter().map(|active| &active.fault);
-            Probe::new(&self.world, (host, server), node, state(host), faults)
-        });
-        probes.collect()
-    }
-
-    /// Looks at the workers that a monitor knows.
-    fn worker_probes(&self, monitor: &Monitor, state: &dyn Fn(HostId) -> HostState) -> Vec<WorkerProbe<'_>> {
-        let probes = monitor.worker_hosts().map(|name| {
-            let mut hosts = self.watch.hosts.all();
-            let (host, _) = hosts.find(|(_, row)| row.name == name).expect("a service names its own hosts");
-            let node = self.world.node(host).and_then(Member::service);
-            WorkerProbe::new(name, node, state(host), self.active.iter().map(|active| &active.fault))
-        });
-        probes.collect()
-    }
-}
-
-/// The interface for a real Prometheus. Requires [`RunOptions::monitoring`](crate::RunOptions::monitoring).
-impl Run {
-    /// Lists for each cluster the exporter, the nodes, the kubelet if there is one, and the workers.
-    pub fn scrape_targets(&self) -> Vec<&ScrapeTarget> {
-        self.monitors().flat_map(|(_, monitor)| monitor.targets()).collect()
-    }
-
-    fn monitors(&self) -> impl Iterator<Item = (ClusterId, &Monitor)> {
-        self.watch.clusters.iter().filter_map(|cluster| Some((cluster.id, cluster.monitor.as_deref()?)))
-    }
-
-    /// Returns the current metrics of one of [`Run::scrape_targets`] in Prometheus's text format.
-    ///
-    /// # Errors
-    /// [`Unanswered`] if a fault keeps the target from answering.
-    pub fn scrape(&self, target: usize) -> Result<String, Unanswered> {
-        let mut targets = self.monitors().flat_map(|it| (0..it.1.targets().len()).map(move |own| (it, own)));
-        let ((cluster, monitor), target) = targets.nth(target).ok_or(Unanswered::Refused)?;
-        let state = |host| self.world.state(host);
-        monitor.exposition(
-            target,
-            self.now(),
-            &self.probes(cluster, &state),
-            &self.worker_probes(monitor, &state),
-        )
     }
 }

@@ -16,8 +16,10 @@ mod samples;
 mod setup;
 mod supervisor;
 
+use std::any::Any;
 use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_explain::{Detail, RerunNeeds};
@@ -25,10 +27,8 @@ use trial_faults::{FaultPlan, Hosts, Moment, ResolvedFault};
 use trial_impact::Traffic;
 use trial_impact::coverage::Reached;
 use trial_memory_budget::{OutOfMemory, TooLarge};
-use trial_monitoring::alerts::{self, AlertError};
-use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_node::{ClientEvent, ConnId, Span, Time};
-use trial_observer::{Member, RunObserver};
+use trial_observer::{Member, Monitor, RunObserver};
 use trial_run_record::{FaultSpan, GuestRecord, LinkTraffic, Reservation, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
@@ -36,6 +36,7 @@ use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_world::{Abilities, ClusterId, Engine, HostId, RunEnd, Wire, World, WorldError};
 
 use crate::hosts;
+use crate::monitoring::MonitorSettings;
 use crate::nemesis::Drawing;
 use crate::real::RealRun;
 
@@ -63,7 +64,7 @@ pub struct RunOptions {
     /// often never recovers. It applies only while allowed causes explain everything that is pending.
     pub gives_up_after_loss: bool,
     /// Enables metrics and alerts.
-    pub monitoring: Option<Monitoring>,
+    pub monitoring: Option<Arc<dyn MonitorSettings>>,
     /// Keeps the client history if true.
     pub history: bool,
     /// Keeps every row of the services' results in the record, and not just the first few.
@@ -88,8 +89,8 @@ pub struct Finished {
     pub reached: Reached,
     /// The `settle` with which the scenario gives this run, if [`RunOptions::gives_up_after_loss`] has shortened it.
     pub shortened_settle: Option<Span>,
-    /// The metrics, with [`RunOptions::monitoring`].
-    pub samples: Option<Samples>,
+    /// The metrics, with [`RunOptions::monitoring`]. `Samples::of_run` in `trial-monitoring` unpacks them.
+    pub samples: Option<Box<dyn Any + Send>>,
     /// The requested events, one per line.
     pub recorded: Vec<String>,
     /// The recording, with [`Detail::Full`], unless the run was stopped.
@@ -105,7 +106,7 @@ pub struct Finished {
 pub enum RunError {
     /// The alert rules could not be evaluated.
     #[error(transparent)]
-    Alerts(#[from] AlertError),
+    Alerts(Box<dyn std::error::Error + Send + Sync>),
     /// The corpus is unusable.
     #[error(transparent)]
     Corpus(#[from] CorpusError),
@@ -235,7 +236,7 @@ pub struct Run<E: ?Sized = World<Member>> {
     /// The faults that are not yet healed.
     pub active: Vec<Active>,
     /// Traffic from external clients.
-    pub(crate) traffic: Traffic,
+    pub traffic: Traffic,
     /// Set when running against a real cluster, in which case no host is a broker.
     pub guest: Option<GuestRecord>,
     /// Set if the servers are real processes.
@@ -271,8 +272,9 @@ impl<E: Engine<Member> + 'static> DerefMut for Run<E> {
 #[derive(Clone)]
 pub struct Active {
     /// The schedule entry that injected the fault.
-    pub(crate) moment: Moment,
-    pub(crate) fault: ResolvedFault,
+    pub moment: Moment,
+    /// The fault, with its hosts.
+    pub fault: ResolvedFault,
     /// Index into [`Run::spans`].
     pub(crate) span: usize,
     /// Index into [`Run::injected`].
@@ -359,7 +361,10 @@ impl AnyRun {
     }
 
     /// Runs the drain and the audit, and makes the checks at the end. Returns the metrics, if any.
-    fn drain_and_check(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Option<Box<Monitor>>, RunError> {
+    fn drain_and_check(
+        &mut self,
+        progress: &mut dyn FnMut(Time),
+    ) -> Result<Option<Box<dyn Monitor>>, RunError> {
         let pending = self.drain(progress)?;
         // The audit's reads are no part of the incident.
         let monitor = self.last_scrape();
@@ -379,7 +384,7 @@ impl AnyRun {
         Ok(monitor)
     }
 
-    fn finished(&mut self, monitor: Option<Box<Monitor>>) -> Result<Finished, RunError> {
+    fn finished(&mut self, monitor: Option<Box<dyn Monitor>>) -> Result<Finished, RunError> {
         self.mark_faults_without_effect();
 
         // The recorder must hear of the last violations before it is taken out.
@@ -404,7 +409,7 @@ impl AnyRun {
         let mut recording = None;
         for ((cluster, record), recorder) in self.watch.cluster_ids().zip(&mut records).zip(recorders) {
             if let Some(monitor) = monitor.as_ref().filter(|_| !self.scenario.has_several_clusters()) {
-                alerts::judge(monitor, &self.scenario.expect, record)?;
+                monitor.judge(&self.scenario.expect, record).map_err(RunError::Alerts)?;
             }
             let own = recorder.and_then(|recorder| recorder.finish(record));
             recording = if cluster == chosen { own } else { recording };
@@ -412,9 +417,9 @@ impl AnyRun {
 
         let mut record = self.whole_record(records);
         if let Some(monitor) = monitor.as_ref().filter(|_| self.scenario.has_several_clusters()) {
-            alerts::judge(monitor, &self.scenario.expect, &mut record)?;
+            monitor.judge(&self.scenario.expect, &mut record).map_err(RunError::Alerts)?;
         }
-        let samples = monitor.map(|monitor| monitor.samples);
+        let samples = monitor.map(Monitor::into_samples);
         let shortened_settle = self.shortened_settle;
         Ok(Finished {
             record,

@@ -25,7 +25,7 @@ use trial_node::KafkaVersion;
 use trial_scenarios::{ChangeError, NoSuchVariant, RemovedFaults, Scenario, ScenarioError, Variant, catalog};
 use trial_world::Wire;
 
-pub use alerts::AlertSpec;
+pub use alerts::{AlertSpec, Kubernetes};
 pub use build::Build;
 pub use changes::Changes;
 
@@ -166,7 +166,7 @@ pub enum SpecError {
     RegionsInRealCluster,
     /// The scenario expects an alert that the rules lack.
     #[error(transparent)]
-    ExpectedAlert(trial_monitoring::alerts::AlertError),
+    ExpectedAlert(Box<dyn std::error::Error + Send + Sync>),
     /// There are settings for metrics, but nothing that reads them.
     #[error(
         "--scrape-interval, --exporter, --kubernetes and --metrics-label need --alerts FILE or --metrics FILE"
@@ -337,7 +337,7 @@ impl EngineKind {
 
 impl SpecError {
     /// Returns a function that blames an error on the flag or key `name`.
-    pub(crate) fn of<E>(name: &'static str) -> impl Fn(E) -> SpecError
+    pub fn of<E>(name: &'static str) -> impl Fn(E) -> SpecError
     where
         E: Into<Box<dyn std::error::Error + Send + Sync>>,
     {

@@ -10,6 +10,7 @@ pub mod properties;
 pub mod quantity;
 pub mod sieve;
 mod span;
+pub mod version;
 pub mod wildcard;
 pub mod yaml;
 

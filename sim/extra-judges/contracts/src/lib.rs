@@ -29,19 +29,9 @@ mod transactions;
 
 use trial_broker::Broker;
 use trial_disk::SimDisk;
-use trial_node::{Effect, Input, NodeId, Now, Property, Time};
+use trial_node::{Effect, Input, NodeId, Property, Time};
+use trial_observer::{Contracts, Moment};
 use trial_world::{StepFacts, StepInput};
-
-/// The circumstances of an input.
-#[derive(Clone, Copy, Debug)]
-pub struct Moment {
-    /// The true time.
-    pub at: Time,
-    /// The broker's own clocks, which its timers go by.
-    pub now: Now,
-    /// True once a fault has destroyed flushed data anywhere in the cluster.
-    pub damaged: bool,
-}
 
 /// The outcome of one input to a broker, or of its start.
 pub struct Step<'a> {
@@ -75,29 +65,28 @@ trait Contract: Send {
 }
 
 /// The contracts of one cluster.
-pub struct Contracts {
+struct Areas {
     areas: Vec<(Property, Box<dyn Contract>)>,
     /// That of the input which is being handled.
     moment: Option<Moment>,
     tally: tally::Tally,
 }
 
-impl Contracts {
-    /// Enables the contracts among these properties. `probe` is the probe's `client.id`.
-    pub fn new(properties: &[Property], probe: &str) -> Contracts {
-        let mut areas: Vec<(Property, Box<dyn Contract>)> = vec![
-            (Property::ControllerRules, Box::<controller::ControllerRules>::default()),
-            (Property::GroupRules, Box::<groups::GroupRules>::default()),
-            (Property::LogRules, Box::<log::LogRules>::default()),
-            (Property::PartitionRules, Box::<partitions::PartitionRules>::default()),
-            (Property::TransactionRules, Box::<transactions::TransactionRules>::default()),
-        ];
-        areas.retain(|(property, _)| properties.contains(property));
-        Contracts { areas, moment: None, tally: tally::Tally::new(probe) }
-    }
+/// Enables the contracts among these properties. `probe` is the probe's `client.id`.
+pub fn enable(properties: &[Property], probe: &str) -> Box<dyn Contracts> {
+    let mut areas: Vec<(Property, Box<dyn Contract>)> = vec![
+        (Property::ControllerRules, Box::<controller::ControllerRules>::default()),
+        (Property::GroupRules, Box::<groups::GroupRules>::default()),
+        (Property::LogRules, Box::<log::LogRules>::default()),
+        (Property::PartitionRules, Box::<partitions::PartitionRules>::default()),
+        (Property::TransactionRules, Box::<transactions::TransactionRules>::default()),
+    ];
+    areas.retain(|(property, _)| properties.contains(property));
+    Box::new(Areas { areas, moment: None, tally: tally::Tally::new(probe) })
+}
 
-    /// Sees an input just before a broker does.
-    pub fn before(&mut self, moment: Moment, broker: &Broker, input: &Input) {
+impl Contracts for Areas {
+    fn before(&mut self, moment: Moment, broker: &Broker, input: &Input) {
         self.moment = Some(moment);
         if let Input::Request { request, .. } = input {
             self.tally.count(&request.client_id, &request.body);
@@ -107,8 +96,7 @@ impl Contracts {
         }
     }
 
-    /// Sees a step of a broker, its start included. Returns the rules that it broke.
-    pub fn after(
+    fn after(
         &mut self,
         facts: &StepFacts<'_>,
         broker: &Broker,
@@ -127,13 +115,11 @@ impl Contracts {
         broken
     }
 
-    /// Says how many of the probe's requests each contract has seen, since one that has seen none is green too.
-    pub fn seen_in_words(&self) -> Option<String> {
+    fn seen_in_words(&self) -> Option<String> {
         self.tally.in_words(self.areas.iter().map(|(property, _)| *property))
     }
 
-    /// Learns that a broker has stopped. If it lost power, what it had not flushed may be gone.
-    pub fn down(&mut self, node: NodeId, lost_power: bool) {
+    fn down(&mut self, node: NodeId, lost_power: bool) {
         for (_, contract) in &mut self.areas {
             contract.down(node, lost_power);
         }

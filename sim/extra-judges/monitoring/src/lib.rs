@@ -2,8 +2,15 @@
 //!
 //! - [`prometheus`] has the metrics, under the names of the usual exporters.
 //! - [`alerts`] evaluates alert rules on them.
-//! - [`live`] describes the cluster for the live page.
+//! - [`Monitored`] describes a served run for the live page and for a real Prometheus.
+//! - [`PART`] passes all this into the runner.
 
 pub mod alerts;
-pub mod live;
+mod live;
 pub mod prometheus;
+mod run;
+mod settings;
+
+pub use live::LIVE_SAMPLING;
+pub use run::Monitored;
+pub use settings::PART;

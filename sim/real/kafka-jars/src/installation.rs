@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use trial_sorted::{Sort, SortedSet};
+use trial_text::version::numbers;
 
-use crate::{Jars, JarsError, Parts, numbers};
+use crate::{Jars, JarsError, Parts};
 
 /// Homebrew keeps Apache's layout below `libexec`.
 const FOLDERS: [&str; 6] =

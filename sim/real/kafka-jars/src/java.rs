@@ -4,7 +4,9 @@ use std::env::{consts::EXE_SUFFIX, split_paths};
 use std::path::{Path, PathBuf, absolute};
 use std::process::Command;
 
-use crate::{Environment, JarsError, numbers};
+use trial_text::version::numbers;
+
+use crate::{Environment, JarsError};
 
 /// Kafka 4 needs this version. So does the library that holds a broker's clock, which an older JVM would get around.
 pub const NEEDED: u32 = 17;

@@ -23,6 +23,8 @@ mod xml;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use trial_text::version::numbers;
+
 pub use archive::CachedArchive;
 pub use error::JarsError;
 pub use java::Java;
@@ -88,11 +90,6 @@ type Environment<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 fn variable(name: &str) -> Option<OsString> {
     let value = if name == "HOME" { std::env::home_dir().map(Into::into) } else { std::env::var_os(name) };
     value.filter(|value| !value.is_empty())
-}
-
-/// Returns the leading numbers of a version. They compare as versions do.
-pub fn numbers(version: &str) -> Vec<u32> {
-    version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
 }
 
 fn is_before_kafka_4(release: &str) -> bool {

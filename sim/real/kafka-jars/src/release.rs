@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf, absolute};
 use std::sync::mpsc;
 
 use trial_sorted::Sort;
+use trial_text::version::numbers;
 
 use crate::pom::{Artifact, closure, is_plain};
 use crate::repository::{Repository, in_parallel, write};
 use crate::settings::Settings;
 use crate::xml::Element;
-use crate::{Environment, Jars, JarsError, Parts, is_before_kafka_4, numbers};
+use crate::{Environment, Jars, JarsError, Parts, is_before_kafka_4};
 
 const KAFKA: &str = "org.apache.kafka:kafka_2.13";
 const RELEASES: &str = "org/apache/kafka/kafka_2.13/maven-metadata.xml";

@@ -26,6 +26,17 @@ pub struct Keeper {
 }
 
 impl Keeper {
+    /// The argument with which Trial's own binary is a keeper.
+    pub const COMMAND: &str = "keeper";
+
+    /// Returns the running program, which must call [`keep`] when it is given [`Keeper::COMMAND`].
+    ///
+    /// # Errors
+    /// If the program's file is unknown.
+    pub fn of_this_program() -> std::io::Result<Keeper> {
+        Ok(Keeper::new(std::env::current_exe()?, vec![Keeper::COMMAND.into()]))
+    }
+
     /// `program` must call [`keep`] when it is given `args`.
     pub fn new(program: PathBuf, args: Vec<OsString>) -> Keeper {
         Keeper { program, args }

@@ -130,7 +130,7 @@ impl Kafka {
 
     /// Returns true if it is older than any version that the simulator has.
     pub fn is_before_3_9(&self) -> bool {
-        trial_kafka_jars::numbers(self.release()) < vec![3, 9]
+        trial_text::version::numbers(self.release()) < vec![3, 9]
     }
 
     /// The release, such as `4.1.1`.

@@ -56,6 +56,6 @@ pub use plan::{ClusterPlan, Launcher, ServerPlan, Software};
 pub use reuse::NEXT_RUN;
 pub use shadow::{BugDamage, RealBug};
 pub use trail::{Parting, Trail};
-pub use trial_kafka_jars::{Parts, numbers};
+pub use trial_kafka_jars::Parts;
 pub use trial_process::{CAN_PRELOAD, Keeper};
 pub use trial_world::servers::RealServers;

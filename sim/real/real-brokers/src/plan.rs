@@ -1,7 +1,5 @@
 //! The description of a cluster to start.
 
-use trial_disk::DiskFault;
-use trial_faults::{Commands, Fault, Leadership};
 use trial_metadata::StaticConfig;
 use trial_node::{Endpoint, NodeId, Span};
 use trial_process::{CAN_PRELOAD, Keeper};
@@ -96,36 +94,6 @@ impl Software {
     /// Returns true for Apache Kafka.
     pub fn is_kafka(&self) -> bool {
         matches!(self, Software::Kafka(_))
-    }
-
-    /// Returns the reason if a fault cannot strike a server. `is_kafka` stands for the software, so that nothing has
-    /// to be downloaded for the answer.
-    pub fn refusal(is_kafka: bool, servers: u32, fault: &Fault<()>) -> Option<&'static str> {
-        match fault {
-            Fault::Exec(_) => Some(Commands::REFUSED),
-            Fault::Address(_) => Some("only the simulator models names and addresses; run without --real"),
-            Fault::SlowDisk { .. } => Some("it multiplies the times of a simulated disk; try fsync_stall"),
-            Fault::Disk { what: DiskFault::MisdirectedWrite, .. } => {
-                Some("Trial cannot misdirect a real write; try bit_rot")
-            }
-            Fault::TransferLeadership(Leadership::Quorum(_)) => {
-                Some("Kafka has no request that makes a controller resign; try restart")
-            }
-            Fault::Disk { what: DiskFault::FileLost { .. } | DiskFault::BitRot { .. }, .. } => None,
-            Fault::PowerOff(_) | Fault::Disk { .. } | Fault::FsyncStall(_) | Fault::ClockSkew { .. } => {
-                (!is_kafka || !CAN_PRELOAD).then_some(
-                    "Trial controls the disk and the clock only of Apache Kafka on Linux; try kill",
-                )
-            }
-            Fault::Partition(_) | Fault::LinkDelay { .. } | Fault::LinkBandwidth { .. } => (!is_kafka
-                && servers > 1)
-                .then_some("Trial does not carry the traffic between these brokers; aim it at a client"),
-            Fault::Kill(_)
-            | Fault::Restart(_)
-            | Fault::Pause(_)
-            | Fault::Request { .. }
-            | Fault::TransferLeadership(Leadership::Partition(_)) => None,
-        }
     }
 }
 

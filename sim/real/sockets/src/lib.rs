@@ -19,9 +19,6 @@
 
 #![allow(clippy::disallowed_types, reason = "engines and servers may read the real clock; nodes may not")]
 
-#[cfg(not(target_family = "wasm"))]
 pub mod edge;
-#[cfg(not(target_family = "wasm"))]
 pub mod engine;
-#[cfg(not(target_family = "wasm"))]
 pub mod stream;

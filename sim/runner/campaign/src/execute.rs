@@ -1,24 +1,24 @@
 //! Carries out a job inside a worker.
 
 use std::error::Error;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Instant;
 
-use serde::Deserialize;
-use trial_real_broker_run::RealError;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Build, SpecError};
-use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError, RunSpec, json_line};
-use trial_serve::session::{
-    Journal, Password, Recorded, RecordingError, SessionEntry, SessionFile, SessionHeader, SessionOpenError,
-    SessionOutcome, replay_excerpt,
-};
-use trial_serve::{ServedCluster, ServedRun};
+use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec, json_line};
+use trial_slot::Slot;
 
 use crate::Abort;
 use crate::job::{Breakdown, Extent, Job, JobOutput, TopicShape};
-use crate::real::{RealChoices, RealJob, RealWorker};
+use crate::real::{RealJob, RealWorker};
+
+/// Replays a job's excerpt of the session in this file. Returns the finished run, and its topics unless it was recorded.
+pub type ReplayJob =
+    fn(&Job, &Path, PreparedRun, &Build, &mut dyn FnMut()) -> Result<(Finished, Vec<TopicShape>), Breakdown>;
+
+/// Jobs that replay a session.
+pub static SESSION_JOBS: Slot<ReplayJob> = Slot::new("the replay of sessions");
 
 /// Runs a job. `progress` is called whenever simulated time advances. `unexplained` gets a red run before it is
 /// repeated for its causes.
@@ -28,7 +28,7 @@ pub(crate) fn execute(
     build: &Build,
     progress: &mut dyn FnMut(),
     unexplained: &dyn Fn(JobOutput),
-) -> Result<JobOutput, JobError> {
+) -> Result<JobOutput, Breakdown> {
     let began = Instant::now();
     let prepared = last.prepare(job)?;
     let repeat = job.explain.then(|| prepared.clone());
@@ -63,10 +63,10 @@ pub(crate) fn execute(
 /// Runs a job on Apache Kafka.
 pub(crate) fn execute_real(
     (job, real): (&Job, &RealJob),
-    worker: &mut RealWorker,
+    worker: &mut dyn RealWorker,
     build: &Build,
     progress: &mut dyn FnMut(),
-) -> Result<JobOutput, JobError> {
+) -> Result<JobOutput, Breakdown> {
     let began = Instant::now();
     let (mut record, reached, real) = worker.run(&job.spec, real, build, progress)?;
 
@@ -88,7 +88,7 @@ fn judge(
     prepared: PreparedRun,
     build: &Build,
     progress: &mut dyn FnMut(),
-) -> Result<(Finished, Vec<TopicShape>), JobError> {
+) -> Result<(Finished, Vec<TopicShape>), Breakdown> {
     if job.gives_up_after_loss {
         let mut hasty = prepared.clone();
         hasty.options.gives_up_after_loss = true;
@@ -111,45 +111,27 @@ fn cut_down(record: &mut RunRecord, extent: Extent) {
     }
 }
 
-/// The reason why a worker could not carry out a job.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum JobError {
-    #[error(transparent)]
-    Spec(#[from] SpecError),
-    #[error(transparent)]
-    Run(#[from] RunError),
-    #[error("--payload")]
-    Corpus(#[source] io::Error),
-    #[error(transparent)]
-    Session(#[from] SessionOpenError),
-    #[error(transparent)]
-    Record(#[from] RecordingError<RunError>),
-    #[error("{0}: cannot be written")]
-    Unwritten(PathBuf, #[source] io::Error),
-    #[error("{0}")]
-    Uncancelled(String),
-    #[error(transparent)]
-    Real(#[from] RealError),
-    #[error("{0}")]
-    Undecided(String, RealChoices),
+impl From<SpecError> for Breakdown {
+    fn from(error: SpecError) -> Breakdown {
+        Breakdown::Refused(with_causes(&error))
+    }
 }
 
-impl From<JobError> for Breakdown {
-    fn from(error: JobError) -> Breakdown {
-        let chain = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
-        let message = chain.map(ToString::to_string).collect::<Vec<_>>().join(": ");
+impl From<RunError> for Breakdown {
+    fn from(error: RunError) -> Breakdown {
+        let message = with_causes(&error);
         match error {
-            JobError::Run(error) if let Some(abort) = Abort::of(&error, message.clone()) => {
-                Breakdown::Aborted(abort)
-            }
-            JobError::Run(RunError::TooLarge(_) | RunError::OutOfMemory(_)) => {
-                Breakdown::OutOfMemory(message)
-            }
-            JobError::Real(RealError::TooLarge(_)) => Breakdown::OutOfMemory(message),
-            JobError::Undecided(why, choices) => Breakdown::Undecided(why, choices),
+            _ if let Some(abort) = Abort::of(&error, message.clone()) => Breakdown::Aborted(abort),
+            RunError::TooLarge(_) | RunError::OutOfMemory(_) => Breakdown::OutOfMemory(message),
             _ => Breakdown::Refused(message),
         }
     }
+}
+
+/// Returns an error and its sources as the message of a [`Breakdown`].
+pub fn with_causes(error: &dyn Error) -> String {
+    let chain = std::iter::successors(Some(error), |error| (*error).source());
+    chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
 /// The spec of a worker's last repetition, without its seed. Reading a scenario can take a fifth of a short run, and
@@ -158,7 +140,7 @@ impl From<JobError> for Breakdown {
 pub(crate) struct LastSpec(Option<(RunSpec, PreparedRun)>);
 
 impl LastSpec {
-    fn prepare(&mut self, job: &Job) -> Result<PreparedRun, JobError> {
+    fn prepare(&mut self, job: &Job) -> Result<PreparedRun, Breakdown> {
         let spec = RunSpec { seed: 0, ..job.spec.clone() };
         let known = self.0.take().filter(|(last, _)| job.rerun.is_some() && *last == spec);
         let mut prepared = known.map_or_else(|| prepare(job), |(_, prepared)| Ok(prepared))?;
@@ -171,9 +153,9 @@ impl LastSpec {
     }
 }
 
-fn prepare(job: &Job) -> Result<PreparedRun, JobError> {
+fn prepare(job: &Job) -> Result<PreparedRun, Breakdown> {
     let corpus = job.corpus_copy.as_ref().or(job.spec.corpus.as_ref()).map(std::fs::read);
-    let corpus = corpus.transpose().map_err(JobError::Corpus)?;
+    let corpus = corpus.transpose().map_err(|error| Breakdown::Refused(format!("--payload: {error}")))?;
 
     let files = Preloaded { corpus: corpus.map(Into::into), exporter: None };
     let capture = Capture { coverage: job.coverage, all_rows: job.all_rows, ..Capture::default() };
@@ -186,13 +168,10 @@ fn run(
     prepared: PreparedRun,
     build: &Build,
     progress: &mut dyn FnMut(),
-) -> Result<(Finished, Vec<TopicShape>), JobError> {
-    let (finished, topics) = match (&job.spec.session, &job.excerpt.record_to) {
-        (None, _) => (prepared.run(&mut |_, _| progress())?, Vec::new()),
-        (Some(session), None) => replay(job, SessionFile::open(session)?, prepared, progress)?,
-        (Some(session), Some(file)) => {
-            (record(job, SessionFile::open(session)?, prepared, build, file, progress)?, Vec::new())
-        }
+) -> Result<(Finished, Vec<TopicShape>), Breakdown> {
+    let (finished, topics) = match &job.spec.session {
+        None => (prepared.run(&mut |_, _| progress())?, Vec::new()),
+        Some(session) => SESSION_JOBS.get()(job, session, prepared, build, progress)?,
     };
 
     // Part of a run is of no use to a pool, which repeats it with more memory.
@@ -200,65 +179,4 @@ fn run(
         Some(reason) => Err(RunError::from(reason).into()),
         None => Ok((finished, topics)),
     }
-}
-
-fn replay(
-    job: &Job,
-    session: SessionFile,
-    prepared: PreparedRun,
-    progress: &mut dyn FnMut(),
-) -> Result<(Finished, Vec<TopicShape>), JobError> {
-    let mut served = ServedRun::new(prepared, session.header.wall_start_ms)?;
-    let brokers = served.run.destinations();
-
-    replay_excerpt(session.entries, &job.excerpt.inputs, &mut served, &brokers, progress)?;
-    served.cancel_manual_faults().map_err(JobError::Uncancelled)?;
-
-    let topics = topics(&served.run);
-    Ok((served.run.finish(&mut |_| progress())?, topics))
-}
-
-/// Replays the excerpt, and writes it to `file` as a session of its own.
-fn record(
-    job: &Job,
-    session: SessionFile,
-    prepared: PreparedRun,
-    build: &Build,
-    file: &Path,
-    progress: &mut dyn FnMut(),
-) -> Result<Finished, JobError> {
-    let unwritten = |error| JobError::Unwritten(file.to_owned(), error);
-    // The session already has stand-ins for its passwords.
-    let users = Password::pair(&prepared.scenario.cluster.users, &prepared.scenario.cluster.users);
-    let header = SessionHeader::new(&job.spec, build, session.header.wall_start_ms);
-    let served = ServedRun::new(prepared, header.wall_start_ms)?;
-    let brokers = served.run.destinations();
-    let journal = Journal::create(file, header.to_json()).map_err(unwritten)?;
-
-    let mut recorded = Recorded::new(served, journal, brokers.clone(), users);
-    replay_excerpt(session.entries, &job.excerpt.inputs, &mut recorded, &brokers, progress)?;
-    recorded.cancel_manual_faults().map_err(JobError::Uncancelled)?;
-
-    let (served, journal) = recorded.end();
-    let finished = served.run.finish(&mut |_| progress())?;
-    // `close` reports any write error.
-    let _written = journal.put(vec![SessionEntry::Outcome(SessionOutcome::of(&finished.record))]);
-    journal.close().map_err(unwritten)?;
-    Ok(finished)
-}
-
-fn topics(run: &Run) -> Vec<TopicShape> {
-    #[derive(Deserialize)]
-    struct Partition {
-        topic: String,
-        replicas: Vec<i32>,
-    }
-
-    let partitions: Vec<Partition> =
-        serde_json::from_value(run.state()["partitions"].take()).expect("a run's state lists its partitions");
-    let shape = |partitions: &[Partition]| TopicShape {
-        name: partitions[0].topic.clone(),
-        replicas: partitions.iter().map(|partition| partition.replicas.clone()).collect(),
-    };
-    partitions.chunk_by(|a, b| a.topic == b.topic).map(shape).collect()
 }

@@ -8,7 +8,7 @@ use trial_impact::coverage::Reached;
 use trial_node::Span;
 use trial_reports::{RunRecord, TypedFacts};
 use trial_runner::RunSpec;
-use trial_serve::session::InputRef;
+use trial_runner::session::InputRef;
 
 use crate::real::{RealChoices, RealJob};
 

@@ -29,10 +29,11 @@ pub mod shrink;
 mod worker;
 
 pub use error::CampaignError;
+pub use execute::{ReplayJob, SESSION_JOBS, with_causes};
 pub use failure::{Abort, RunFailure};
 pub use finding::Finding;
 pub use job::{Breakdown, Completed, Excerpt, Extent, Job, JobOutput, JobResult, OUT_OF_MEMORY, TopicShape};
 pub use junit::{JunitFile, is_expendable};
 pub use pool::Pool;
-pub use real::RealJob;
+pub use real::{NewRealWorker, REAL_JOBS, RealChoices, RealJob, RealWorker};
 pub use worker::work;

@@ -5,12 +5,11 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use std::{panic, process, thread};
 
-use trial_real_broker_run::Keeper;
 use trial_runner::spec::Build;
 
 use crate::execute::{LastSpec, execute, execute_real};
 use crate::job::{Breakdown, Job, Reply};
-use crate::real::RealWorker;
+use crate::real::REAL_JOBS;
 
 /// The shortest time between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
@@ -19,7 +18,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 ///
 /// # Errors
 /// If a thread cannot be started or a line is not a job.
-pub fn work(build: &Build, keeper: Keeper) -> io::Result<()> {
+pub fn work(build: &Build) -> io::Result<()> {
     panic::set_hook(Box::new(|about| {
         let location = about.location().map(ToString::to_string).unwrap_or_default();
         let message = about.payload_as_str().unwrap_or_default().to_owned();
@@ -35,7 +34,7 @@ pub fn work(build: &Build, keeper: Keeper) -> io::Result<()> {
     })?;
 
     let mut last = LastSpec::default();
-    let mut real_worker = RealWorker::new(keeper, |choices| send(&Reply::Trying(choices)));
+    let mut real_worker = None;
     for line in lines {
         let mut reported = Instant::now();
         let mut progress = || {
@@ -48,12 +47,15 @@ pub fn work(build: &Build, keeper: Keeper) -> io::Result<()> {
 
         let job: Job = serde_json::from_str(&line)?;
         let result = match &job.real {
-            Some(real) => execute_real((&job, real), &mut real_worker, build, &mut progress),
+            Some(real) => {
+                let new = || REAL_JOBS.get()(|choices| send(&Reply::Trying(choices)));
+                execute_real((&job, real), &mut **real_worker.get_or_insert_with(new), build, &mut progress)
+            }
             None => execute(&job, &mut last, build, &mut progress, &unexplained),
         };
         send(&match result {
             Ok(output) => Reply::Done(output),
-            Err(error) => Reply::Broke(error.into()),
+            Err(breakdown) => Reply::Broke(breakdown),
         });
     }
     Ok(())

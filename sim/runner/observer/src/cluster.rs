@@ -4,12 +4,10 @@ use std::collections::VecDeque;
 
 use trial_broker::Broker;
 use trial_checkers::{Checkers, Occasion, Violation};
-use trial_contracts::{Contracts, Moment};
 use trial_disk::SimDisk;
 use trial_explain::Recorder;
 use trial_impact::coverage::Coverage;
 use trial_impact::{Impact, LoadFigures, OutsideCoordination, Story, TimelineBuilder};
-use trial_monitoring::prometheus::Monitor;
 use trial_node::{
     ClientEvent, Disk, DiskError, Effect, Input, KafkaFault, Message, NodeId, Pending, Time, TraceEvent,
 };
@@ -21,8 +19,10 @@ use trial_workloads::Workload;
 use trial_world::{ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Role, StepFacts, StepInput};
 
 use crate::announce::tell_checkers;
+use crate::contracts::{CONTRACTS, Contracts, Moment};
 use crate::lag::LagSamples;
 use crate::member::Member;
+use crate::monitor::Monitor;
 use crate::poison::PoisonLog;
 use crate::producer_ids::ProducerIdSamples;
 use crate::real::RealWatch;
@@ -43,7 +43,7 @@ pub struct ClusterWatch {
     /// The checkers.
     pub checkers: Checkers,
     /// Set if the scenario has a probe.
-    pub contracts: Option<Box<Contracts>>,
+    pub contracts: Option<Box<dyn Contracts>>,
     /// The figures of the workloads' records.
     pub load: LoadFigures,
     /// The outages and latencies.
@@ -66,7 +66,7 @@ pub struct ClusterWatch {
     pub services: Vec<Box<dyn Watcher>>,
 
     /// Set if anybody wants metrics.
-    pub monitor: Option<Box<Monitor>>,
+    pub monitor: Option<Box<dyn Monitor>>,
     /// Set if a live page may be watching.
     pub story: Option<Story>,
     /// The protocol states reached, if requested.
@@ -106,8 +106,7 @@ impl ClusterWatch {
         ClusterWatch {
             id,
             checkers,
-            contracts: probe
-                .map(|(_, row)| Box::new(Contracts::new(&scenario.checked_properties(), &row.name))),
+            contracts: probe.map(|(_, row)| CONTRACTS.get()(&scenario.checked_properties(), &row.name)),
             load: LoadFigures::default(),
             impact: Impact::new(&scenario, table, id),
             outside: OutsideCoordination::default(),

@@ -2,8 +2,12 @@
 //!
 //! The world still runs the clients, the network and the faults, but only as fast as the servers' clock. A survey tells
 //! the state of the cluster, and only [some properties](trial_checkers::Insight) are judged.
+//!
+//! [`fit`] says beforehand whether a scenario can run there, which needs no process and no download.
 
 mod bridge;
+mod choice;
+mod fit;
 mod gates;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,6 +18,8 @@ use trial_world::servers::{REPLICATION_PORT, RealServers};
 use trial_world::{Abilities, ClusterId, RunEnd};
 
 use self::bridge::Bridge;
+pub use self::choice::{KafkaChoice, simulated_version};
+pub use self::fit::{CAN_PRELOAD, CLIENT_FAULTS, Fitting, Unfit, fit, insight, is_passed_on};
 pub use self::gates::{Gates, Layout, Rehearsal};
 use crate::run::{AnyRun, RunError};
 

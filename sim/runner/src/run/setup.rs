@@ -6,7 +6,6 @@ use trial_disk::Volumes;
 use trial_explain::Recorder;
 use trial_faults::{Fault, FaultPlan, Target};
 use trial_impact::{Story, Traffic};
-use trial_monitoring::prometheus::Monitor;
 use trial_observer::{ClusterWatch, Member, RunObserver};
 use trial_scenarios::corpus::{self, CorpusError};
 use trial_scenarios::footprint::Footprint;
@@ -248,13 +247,8 @@ fn add_optional_judges(
     watch.history = (options.history && watch.id.0 as usize == options.cluster).then(Vec::new);
     watch.coverage = options.coverage.then(Box::default);
 
-    if let Some(settings) = options.monitoring.clone() {
-        let exporters = watch.scenario.services.iter().filter_map(|it| it.deployment.exporter()).collect();
-        let servers = Vec::from_iter(
-            table.servers(watch.id).map(|(host, server)| (server.node, table[host].name.as_str())),
-        );
-        watch.monitor =
-            Some(Box::new(Monitor::new(settings, &watch.scenario, &servers, exporters, wall_start_ms)));
+    if let Some(settings) = &options.monitoring {
+        watch.monitor = Some(settings.monitor(watch, table, wall_start_ms));
         watch.story = options.outside.map(|_| Story::default());
     }
 }

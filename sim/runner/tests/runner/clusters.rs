@@ -1,5 +1,9 @@
 //! Several clusters in one file, and regions. The clusters have the same node ids and topics.
 
+use std::sync::Arc;
+
+use trial_monitoring::Monitored;
+use trial_monitoring::prometheus::Monitoring;
 use trial_reports::layout::ToHtml;
 use trial_reports::{LaneState, RunRecord, Verdict};
 use trial_runner::{Detail, ReadScenario, Run, RunOptions};
@@ -205,8 +209,11 @@ fn each_cluster_can_have_a_registry() {
 
 #[test]
 fn a_served_run_shows_and_scrapes_every_cluster() {
-    let options =
-        RunOptions { outside: Some(0), monitoring: Some(Default::default()), ..RunOptions::default() };
+    let options = RunOptions {
+        outside: Some(0),
+        monitoring: Some(Arc::new(Monitoring::default())),
+        ..RunOptions::default()
+    };
     let mut run = Run::new(scenario(&format!("{PAIR}registry.cluster = 'B'"), &[]), options).unwrap();
     run.run_until(run.warm()).unwrap();
     run.inject_by_hand(r#"{"cluster": "B", "kill": {"leader_of": "orders-0"}}"#).unwrap();

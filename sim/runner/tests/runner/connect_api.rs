@@ -1,6 +1,9 @@
 //! Connect's REST API on three workers, through HTTP.
 
+use std::sync::Arc;
+
 use serde_json::{Value, json};
+use trial_monitoring::Monitored;
 use trial_monitoring::prometheus::{Monitoring, Unanswered};
 use trial_node::Span;
 use trial_runner::{ReadScenario, RunOptions};
@@ -32,8 +35,12 @@ impl Client {
     fn new() -> Client {
         let scenario = Scenario::to_serve("s.toml", FILE).unwrap();
         let workers = scenario.ports_of("connect");
-        let monitoring = Some(Monitoring { interval: Some(Span::from_secs(1)), ..Monitoring::default() });
-        let options = RunOptions { outside: Some(1_700_000_000_000), monitoring, ..RunOptions::default() };
+        let monitoring = Arc::new(Monitoring { interval: Some(Span::from_secs(1)), ..Monitoring::default() });
+        let options = RunOptions {
+            outside: Some(1_700_000_000_000),
+            monitoring: Some(monitoring),
+            ..RunOptions::default()
+        };
         Client { http: HttpClient::new(workers, scenario, options) }
     }
 

@@ -1,5 +1,8 @@
 //! Share groups in whole runs: the workers against the brokers, and the judges on both.
 
+use std::sync::Arc;
+
+use trial_monitoring::Monitored;
 use trial_monitoring::prometheus::Monitoring;
 use trial_node::{Span, Time};
 use trial_reports::{OutageKind, RunRecord, Verdict};
@@ -73,7 +76,7 @@ fn a_worker_that_shuts_down_finishes_its_poll_and_leaves_the_rest() {
 #[test]
 fn the_exporter_counts_the_unfinished_records_as_lag() {
     let scenario = Scenario::from_toml("share.toml", &format!("{FILE}stop = '10s'")).unwrap();
-    let options = RunOptions { monitoring: Some(Monitoring::default()), ..RunOptions::default() };
+    let options = RunOptions { monitoring: Some(Arc::new(Monitoring::default())), ..RunOptions::default() };
     let mut run = Run::new(scenario, options).unwrap();
     run.run_until(Time::ZERO + Span::from_millis(14_950)).unwrap();
 

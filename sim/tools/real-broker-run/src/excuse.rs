@@ -11,8 +11,7 @@ use trial_run_record::{Demand, Expectation, RunRecord, Verdict, ViolationRecord}
 use trial_sorted::SortedSet;
 use trial_text::format::listed;
 
-use crate::Failure;
-use crate::fit::CLIENT_FAULTS;
+use crate::{CLIENT_FAULTS, Failure};
 
 /// The reason for giving no verdict on overloaded brokers.
 pub const TOO_SLOW: &str = "this machine was too slow: a broker computed for seconds without rest; lower the load, or end other work";

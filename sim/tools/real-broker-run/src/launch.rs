@@ -13,14 +13,14 @@ use trial_real_brokers::{
     Trail,
 };
 use trial_run_record::{Reservation, ReservationKind};
+use trial_runner::real::is_passed_on;
 use trial_runner::{Gates, Layout, RealRun, hosts};
 use trial_scenarios::{CheckerSelection, Scenario};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::Role;
 
 use crate::failure::is_judged;
-use crate::fit::{insight, is_passed_on};
-use crate::{Fitting, RealError, fit};
+use crate::{Fitting, RealError, Unfit, fit, insight};
 
 /// A server that is killed before this time has not joined a simulated cluster.
 const BEFORE_JOINING: Span = Span::from_millis(500);
@@ -106,9 +106,10 @@ pub fn start_for_application(
     seed: u64,
 ) -> Result<Started, RealError> {
     if scenario.nemesis.is_some() {
-        return Err(RealError::Unfit(vec![
+        return Err(Unfit(vec![
             "[nemesis] with an application: write its faults as [[fault]] tables".to_owned(),
-        ]));
+        ])
+        .into());
     }
     fit(
         scenario,
@@ -135,9 +136,7 @@ pub(crate) fn start(
 ) -> Result<Started, RealError> {
     admit(scenario)?;
     if scenario.has_several_clusters() && launcher.upgrade.is_some() {
-        return Err(RealError::Unfit(vec![
-            "several [[cluster]] tables: an upgrade rolls only one".to_owned(),
-        ]));
+        return Err(Unfit(vec!["several [[cluster]] tables: an upgrade rolls only one".to_owned()]).into());
     }
 
     let mut parts = scenario.split();

@@ -10,12 +10,12 @@
 //!
 //! Architecture invariant: nothing is downloaded or started before the scenario has been found fit.
 
-mod choice;
 mod excerpt;
 mod excuse;
 mod experiment;
 mod failure;
-mod fit;
+mod find;
+mod job;
 mod launch;
 mod likeness;
 mod real_bugs;
@@ -24,22 +24,26 @@ mod roll;
 mod tests;
 mod verdict;
 
-pub use choice::{KafkaChoice, simulated_version};
 pub use excuse::TOO_SLOW;
 pub use experiment::{Experiment, Progress};
 pub use failure::Failure;
-pub use fit::{CLIENT_FAULTS, Fitting, fit, insight};
+pub use find::find_kafka;
+pub use job::worker;
 pub use launch::{Chain, Started, start_for_application};
 pub use roll::rolling;
 pub use trial_checkers::Insight;
 pub use trial_real_brokers::{Guest, Kafka, Keeper, Launcher, OtherBroker, Parts, Software, Trail};
+pub use trial_runner::real::{CLIENT_FAULTS, Fitting, KafkaChoice, Unfit, fit, insight, simulated_version};
+
+// The runner decides which scenarios fit without seeing the library.
+const _: () = assert!(trial_runner::real::CAN_PRELOAD == trial_real_brokers::CAN_PRELOAD);
 
 /// The reason why a scenario has no result on real brokers.
 #[derive(Debug, thiserror::Error)]
 pub enum RealError {
-    /// It has these parts, which cannot be carried over.
-    #[error("this scenario cannot run on real brokers:\n  {}", .0.join("\n  "))]
-    Unfit(Vec<String>),
+    /// It has parts that cannot be carried over.
+    #[error(transparent)]
+    Unfit(#[from] Unfit),
     /// The brokers would not fit into memory.
     #[error(transparent)]
     TooLarge(#[from] trial_memory_budget::TooLarge),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use trial_event_loops as _;
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_remote_cluster::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Refusal, Remote};

@@ -1,6 +1,7 @@
 //! Lets the server drive a scenario's run.
 
 use bytes::Bytes;
+use trial_monitoring::Monitored;
 use trial_monitoring::prometheus::Unanswered;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_reports::live::Live;

@@ -1,12 +1,14 @@
 //! A running cluster, behind the live page of `trial serve` and the prompt of `trial sql`.
 
 use std::any::Any;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use trial_monitoring::prometheus::Monitoring;
+use trial_monitoring::{LIVE_SAMPLING, Monitored};
 use trial_node::Span;
 use trial_reports::layout::ToHtml;
-use trial_runner::{Detail, LIVE_SAMPLING, Run, RunOptions};
+use trial_runner::{Detail, Run, RunOptions};
 use trial_scenarios::footprint::Footprint;
 use trial_sql_repl::attach::Simulated;
 use trial_sql_repl::{OutputFormat, PromptOptions, SqlSession, Terminal};
@@ -42,9 +44,13 @@ impl LiveCluster {
         admit(&scenario)?;
         Footprint::of(&scenario, None).admit()?;
 
-        let monitoring = Some(Monitoring { interval: Some(LIVE_SAMPLING), ..Monitoring::default() });
-        let run =
-            RunOptions { seed: spec.seed, detail: Detail::Samples, monitoring, ..RunOptions::default() };
+        let monitoring = Arc::new(Monitoring { interval: Some(LIVE_SAMPLING), ..Monitoring::default() });
+        let run = RunOptions {
+            seed: spec.seed,
+            detail: Detail::Samples,
+            monitoring: Some(monitoring),
+            ..RunOptions::default()
+        };
         let (lines, printed) = channel();
         let prompt = PromptOptions {
             terminal: Box::new(Lines(lines)),

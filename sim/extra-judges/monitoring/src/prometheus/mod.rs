@@ -38,6 +38,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use trial_node::Span;
+use trial_runner::spec::Kubernetes;
 use trial_sorted::SortedMap;
 
 pub use catalog::Metric;
@@ -47,7 +48,7 @@ pub(crate) use naming::{Advice, Naming};
 pub use naming::{Exporter, ExporterError};
 pub use probe::{Probe, Unanswered};
 pub use store::Samples;
-pub use targets::{Kubernetes, ScrapeTarget};
+pub use targets::ScrapeTarget;
 pub use text::Exported;
 pub use workers::WorkerProbe;
 

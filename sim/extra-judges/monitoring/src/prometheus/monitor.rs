@@ -11,7 +11,7 @@ use trial_world::{StepFacts, StepInput};
 use super::kubelet::{Pod, Volume};
 use super::lag::OffsetHistory;
 use super::node::NodeMetrics;
-use super::targets::{Source, targets};
+use super::targets::{Source, node_pod, place_of_cluster, targets, worker_pod};
 use super::workers::{WorkerExporter, WorkerProbe};
 use super::{Metric, Monitoring, Naming, Probe, SCRAPE_INTERVAL, Samples, Unanswered, exporter};
 
@@ -55,7 +55,7 @@ impl Monitor {
     ) -> Monitor {
         if let Some(name) = scenario.cluster.name.as_ref().filter(|_| scenario.has_several_clusters()) {
             settings.labels.insert("cluster".to_owned(), name.clone());
-            settings.kubernetes = settings.kubernetes.map(|kubernetes| kubernetes.of_cluster(name));
+            settings.kubernetes = settings.kubernetes.map(|kubernetes| place_of_cluster(&kubernetes, name));
         }
 
         let naming = Naming::new(settings.exporter.clone(), settings.rules.as_deref());
@@ -90,12 +90,12 @@ impl Monitor {
     }
 
     /// Counts an input that `broker` is about to handle, and that has waited since it `arrived`.
-    pub fn input(&mut self, arrived: Time, at: Time, input: &Input, broker: &Broker) {
+    pub(crate) fn count_input(&mut self, arrived: Time, at: Time, input: &Input, broker: &Broker) {
         self.exporters.node_mut(broker).metrics.counters.input(arrived, at, input, broker);
     }
 
     /// Counts a step of `broker`.
-    pub fn step(&mut self, step: &StepFacts<'_>, broker: &Broker) {
+    pub(crate) fn count_step(&mut self, step: &StepFacts<'_>, broker: &Broker) {
         let metrics = &mut self.exporters.node_mut(broker).metrics;
         if matches!(step.input, StepInput::Open) {
             metrics.restart(step.at);
@@ -118,11 +118,6 @@ impl Monitor {
                 _ => {}
             }
         }
-    }
-
-    /// Returns the time of the next periodic scrape.
-    pub fn next_scrape(&self) -> Time {
-        self.samples.time_of(self.samples.scrapes)
     }
 
     /// Lists the hosts of the workers, in the order in which scrapes expect their probes.
@@ -231,7 +226,7 @@ impl Exporters {
                     let serves =
                         |node: &Broker| !probe.server.is_broker || node.gauges().broker_state == RUNNING;
                     let pod = Pod {
-                        name: kubernetes.pod(probe.server.node),
+                        name: node_pod(kubernetes, probe.server.node),
                         state: probe.state,
                         is_ready: probe.answer().is_ok_and(serves),
                         starts: metrics.starts,
@@ -242,7 +237,7 @@ impl Exporters {
                     pod.scrape(now, out);
                 }
                 for (worker, probe) in self.workers.iter().zip(workers) {
-                    worker.scrape_pod(&kubernetes.worker_pod(worker), now, probe, out);
+                    worker.scrape_pod(&worker_pod(kubernetes, worker), now, probe, out);
                 }
             }
         }

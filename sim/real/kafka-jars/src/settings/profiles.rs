@@ -3,8 +3,9 @@
 use std::cmp::Ordering;
 use std::path::Path;
 
+use trial_text::version::numbers;
+
 use super::{Entry, Files};
-use crate::numbers;
 use crate::xml::expand;
 
 /// The depth to which properties may use each other. It ends a cycle.

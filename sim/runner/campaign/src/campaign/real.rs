@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use trial_node::Rng;
-use trial_real_broker_run::KafkaChoice;
 use trial_reports::{RealRecord, Verdict};
 use trial_runner::RunSpec;
+use trial_runner::real::KafkaChoice;
 use trial_runner::spec::ScenarioSource;
 use trial_scenarios::Branch;
 use trial_sorted::{Sort, SortedMap, SortedSet};

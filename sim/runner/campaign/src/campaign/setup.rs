@@ -7,8 +7,8 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use trial_faults::FaultPlan;
-use trial_monitoring::prometheus::Monitoring;
 use trial_runner::ReadScenario;
+use trial_runner::monitoring::MonitorSettings;
 use trial_runner::spec::{AlertSpec, Build};
 use trial_scenarios::{Scenario, Variant};
 
@@ -62,7 +62,7 @@ pub fn with_random_faults(scenario: Scenario, variant: Variant) -> (String, Vec<
 }
 
 /// Returns a digest of the loaded rules and their settings, which changes when a file of rules is edited.
-pub fn alerts_digest(monitoring: Option<&Monitoring>) -> u64 {
+pub fn alerts_digest(monitoring: Option<&dyn MonitorSettings>) -> u64 {
     let mut digest = DefaultHasher::new();
     format!("{monitoring:?}").hash(&mut digest);
     digest.finish()

@@ -9,10 +9,10 @@ use toml::{Table, Value};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_node::Span;
 use trial_reports::RunRecord;
+use trial_runner::session::InputRef;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_runner::{ReadScenario, RunSpec, built_in};
 use trial_scenarios::{RemovedFaults, Scenario, ScenarioError};
-use trial_serve::session::InputRef;
 use trial_text::format::counted;
 use trial_text::quantity::{format_span, parse_span};
 

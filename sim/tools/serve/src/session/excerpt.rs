@@ -2,24 +2,13 @@
 
 use std::io::Read;
 
-use serde::{Deserialize, Serialize};
-use trial_node::{Endpoint, Time};
+use trial_node::Endpoint;
+use trial_runner::session::InputRef;
 
 use super::entry::SessionEntry;
 use super::reader::SessionReader;
 use super::replay::RecordedClients;
 use crate::cluster::ServedCluster;
-
-/// Refers to one input of a session file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct InputRef {
-    /// The entry's position in the file.
-    pub index: usize,
-    /// The time at which to apply it.
-    pub at: Time,
-    /// The recorded connection; `None` for the operator's commands.
-    pub connection: Option<u64>,
-}
 
 /// Lists the inputs up to the end of the file or the first corrupt entry.
 pub fn list_inputs<R: Read>(session: SessionReader<R>) -> Vec<InputRef> {

@@ -1,13 +1,12 @@
 //! Opens a session on disk, and replays it into a run.
 
 use std::fs::File;
-use std::io::{self, BufReader, Read};
+use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 
 use trial_runner::spec::Build;
 use trial_runner::{RunError, RunSpec};
 
-use super::MAGIC;
 use super::header::{HeaderError, SessionHeader};
 use super::reader::{SessionReadError, SessionReader};
 use super::replay::{OnMismatch, ReplayError, Replayed, SessionEnding, replay};
@@ -53,14 +52,6 @@ impl SessionFile {
         let header = serde_json::from_str(entries.header())
             .map_err(|error| SessionOpenError::Fields(path.into(), error))?;
         Ok(SessionFile { path: path.to_owned(), header, entries })
-    }
-
-    /// Returns true if `path` is a regular file that begins as a session does.
-    pub fn is_at(path: &Path) -> bool {
-        let mut start = [0; MAGIC.len()];
-        path.is_file()
-            && File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok()
-            && start == *MAGIC
     }
 
     /// Describes the recorded run.

@@ -32,6 +32,7 @@ mod entry;
 mod excerpt;
 mod file;
 mod header;
+mod job;
 mod mask;
 mod reader;
 mod recorded;
@@ -42,16 +43,16 @@ mod writer;
 
 pub use difference::ReplayDifference;
 pub use entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
-pub use excerpt::{InputRef, list_inputs, replay_excerpt};
+pub use excerpt::{list_inputs, replay_excerpt};
 pub use file::{SessionFile, SessionOpenError};
 pub use header::{HeaderError, SessionHeader};
+pub use job::replay_job;
 pub use mask::Password;
 pub use reader::{SessionReadError, SessionReader};
 pub use recorded::{Recorded, RecordingError};
 pub use replay::{Mismatch, OnMismatch, ReplayError, Replayed, SessionEnding, replay};
+pub use trial_runner::session::{InputRef, MAGIC};
 pub use writer::Journal;
 
-/// The first bytes of a session file.
-pub const MAGIC: &[u8; 8] = b"TRIALSES";
 /// The file format version.
 pub const VERSION: u32 = 1;

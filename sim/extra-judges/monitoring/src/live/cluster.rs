@@ -13,7 +13,7 @@ use trial_world::HostState;
 use crate::prometheus::{Monitor, Probe, Survey};
 
 /// A cluster at one moment.
-pub struct ClusterNow<'a> {
+pub(super) struct ClusterNow<'a> {
     probes: &'a [Probe<'a>],
     /// `None` while no node exists.
     survey: Option<Survey<'a>>,

@@ -4,10 +4,8 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use trial_node::KafkaVersion;
-use trial_real_brokers::{Kafka, Parts, numbers};
 use trial_scenarios::Scenario;
-
-use crate::RealError;
+use trial_text::version::numbers;
 
 /// The last release of each version that runs, although the simulator lacks it.
 const OLDER: [&str; 3] = ["3.6.2", "3.7.2", "3.8.1"];
@@ -34,36 +32,6 @@ pub fn simulated_version(release: &str) -> Option<KafkaVersion> {
 }
 
 impl KafkaChoice {
-    /// Finds or downloads the build. `progress` gets a line before each slow step.
-    ///
-    /// # Errors
-    /// [`RealError::Brokers`].
-    pub fn find(
-        &self,
-        scenario: Option<&Scenario>,
-        progress: &mut dyn FnMut(&str),
-    ) -> Result<Kafka, RealError> {
-        let has = |table| {
-            scenario
-                .iter()
-                .flat_map(|it| it.each_cluster())
-                .flat_map(|it| &it.services)
-                .any(|it| it.manifest.table == table)
-        };
-        let parts = match (has("mirror"), has("connect")) {
-            (true, _) => Parts::WithMirror,
-            (false, true) => Parts::WithConnect,
-            (false, false) => Parts::Broker,
-        };
-
-        let mut kafka = match &self.home {
-            Some(home) => Kafka::of_installation(home, parts)?,
-            None => Kafka::of_release(&self.exact_release(scenario), parts, progress)?,
-        };
-        self.patches.iter().rev().try_for_each(|patch| kafka.patch(patch))?;
-        Ok(kafka)
-    }
-
     /// Returns its flags.
     pub fn words(&self) -> Vec<String> {
         let with_path = |flag: &str, path: &Path| [flag.to_owned(), path.display().to_string()];
@@ -72,7 +40,8 @@ impl KafkaChoice {
         release.chain(home).chain(self.patches.iter().flat_map(|it| with_path("--patch", it))).collect()
     }
 
-    fn exact_release(&self, scenario: Option<&Scenario>) -> String {
+    /// Returns the release to download, with all three of its numbers.
+    pub fn exact_release(&self, scenario: Option<&Scenario>) -> String {
         let version = scenario.map(|it| it.behavior().kafka());
         let typed =
             self.release.clone().or_else(|| scenario?.values_in(&["cluster"]).remove("cluster.kafka"));

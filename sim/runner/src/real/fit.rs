@@ -2,17 +2,18 @@
 
 use trial_broker::BrokerConfig;
 use trial_checkers::Insight;
-use trial_faults::{Fault, FaultEntry, Target};
+use trial_disk::DiskFault;
+use trial_faults::{Commands, Fault, FaultEntry, Leadership, Target};
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::KafkaFault;
-use trial_real_brokers::{CAN_PRELOAD, Software};
 use trial_scenarios::plan::{broker_properties, workload_host_names};
 use trial_scenarios::{Machine, Scenario};
 use trial_text::format::listed;
 use trial_workloads::Workload;
 
-use crate::RealError;
-use crate::launch::programs;
+/// True on the platforms for which `trial-process` builds the library that controls a broker's disk and clock.
+pub const CAN_PRELOAD: bool =
+    cfg!(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")));
 
 /// The faults of Kafka that are in its Java client. Trial's clients have them, with any broker.
 pub const CLIENT_FAULTS: [KafkaFault; 7] = [
@@ -34,6 +35,11 @@ pub struct Fitting {
     pub may_trim: bool,
 }
 
+/// All parts of a scenario that cannot be carried over.
+#[derive(Debug, thiserror::Error)]
+#[error("this scenario cannot run on real brokers:\n  {}", .0.join("\n  "))]
+pub struct Unfit(pub Vec<String>);
+
 /// Returns the part of such brokers that Trial can see.
 pub fn insight(is_kafka: bool, has_real_clock: bool) -> Insight {
     match is_kafka {
@@ -46,8 +52,8 @@ pub fn insight(is_kafka: bool, has_real_clock: bool) -> Insight {
 /// Makes a scenario fit for real brokers. Returns the parts that were taken out, each with the reason.
 ///
 /// # Errors
-/// [`RealError::Unfit`] with all parts that stand in the way.
-pub fn fit(scenario: &mut Scenario, fitting: Fitting) -> Result<Vec<String>, RealError> {
+/// [`Unfit`].
+pub fn fit(scenario: &mut Scenario, fitting: Fitting) -> Result<Vec<String>, Unfit> {
     let mut clusters = scenario.split();
     // Each cluster has all faults.
     let once = |all: Vec<String>| {
@@ -62,21 +68,23 @@ pub fn fit(scenario: &mut Scenario, fitting: Fitting) -> Result<Vec<String>, Rea
     if !fitting.may_trim {
         refused.append(&mut trimmed);
     }
-    if refused.is_empty() { Ok(trimmed) } else { Err(RealError::Unfit(refused)) }
+    if refused.is_empty() { Ok(trimmed) } else { Err(Unfit(refused)) }
 }
 
 /// Returns true for a broker config that the simulator obeys. Any other could name a class, a file or a host, and the
 /// scenario may be a stranger's.
-pub(crate) fn is_passed_on(name: &str) -> bool {
+pub fn is_passed_on(name: &str) -> bool {
     ConfigDef::find(broker_configs(), name).is_ok() && !name.starts_with("sasl.")
 }
 
 fn obstacles(scenario: &Scenario, fitting: Fitting) -> Vec<String> {
     let cluster = &scenario.cluster;
+    let mut originals = scenario.services.iter().flat_map(|service| service.deployment.originals(scenario));
+    let has_programs = originals.any(|programs| !programs.is_empty());
+
     let all = [
         (
-            (scenario.has_several_clusters() || !programs(scenario).is_empty())
-                && fitting.insight < Insight::Steps,
+            (scenario.has_several_clusters() || has_programs) && fitting.insight < Insight::Steps,
             "several [[cluster]] tables, or Connect: they need Apache Kafka on Linux, without --real-clock",
         ),
         (
@@ -170,10 +178,35 @@ fn refusal(scenario: &Scenario, entry: &FaultEntry, fitting: Fitting) -> Option<
             other => !matches!(other, Target::Sender | Target::AllClients),
         }
     });
-    Software::refusal(
-        fitting.insight > Insight::Answers,
-        scenario.cluster.servers(),
-        &entry.fault.untargeted(),
-    )
-    .filter(|_| may_hit_server)
+    server_refusal(fitting.insight > Insight::Answers, scenario.cluster.servers(), &entry.fault.untargeted())
+        .filter(|_| may_hit_server)
+}
+
+/// Returns the reason if a fault cannot strike a server. `is_kafka` stands for the software, so that nothing has
+/// to be downloaded for the answer.
+fn server_refusal(is_kafka: bool, servers: u32, fault: &Fault<()>) -> Option<&'static str> {
+    match fault {
+        Fault::Exec(_) => Some(Commands::REFUSED),
+        Fault::Address(_) => Some("only the simulator models names and addresses; run without --real"),
+        Fault::SlowDisk { .. } => Some("it multiplies the times of a simulated disk; try fsync_stall"),
+        Fault::Disk { what: DiskFault::MisdirectedWrite, .. } => {
+            Some("Trial cannot misdirect a real write; try bit_rot")
+        }
+        Fault::TransferLeadership(Leadership::Quorum(_)) => {
+            Some("Kafka has no request that makes a controller resign; try restart")
+        }
+        Fault::Disk { what: DiskFault::FileLost { .. } | DiskFault::BitRot { .. }, .. } => None,
+        Fault::PowerOff(_) | Fault::Disk { .. } | Fault::FsyncStall(_) | Fault::ClockSkew { .. } => {
+            (!is_kafka || !CAN_PRELOAD)
+                .then_some("Trial controls the disk and the clock only of Apache Kafka on Linux; try kill")
+        }
+        Fault::Partition(_) | Fault::LinkDelay { .. } | Fault::LinkBandwidth { .. } => (!is_kafka
+            && servers > 1)
+            .then_some("Trial does not carry the traffic between these brokers; aim it at a client"),
+        Fault::Kill(_)
+        | Fault::Restart(_)
+        | Fault::Pause(_)
+        | Fault::Request { .. }
+        | Fault::TransferLeadership(Leadership::Partition(_)) => None,
+    }
 }
