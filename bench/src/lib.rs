@@ -2,16 +2,12 @@
 //!
 //! - [`Load`](load::Load) describes the topics, producers and consumers.
 //! - [`topics`] reads and writes lists of topics.
-//! - [`history`] fits the model to the past CPU use of real brokers.
 //! - [`plan`] takes the loads and the question from flags, a scenario, such a list or OpenMessaging files.
 //! - [`BenchSession`](session::BenchSession) runs the clients on any engine, one stage at a time.
-//! - [`Conductor`](session::Conductor) does the same with the sessions of several threads or machines.
 //! - [`question`] plans the stages needed to answer a question.
 //! - [`queue`] gives the same jobs to a share group, a consumer group and RabbitMQ.
-//! - [`real`] puts the loads on a real cluster.
-//! - [`calibrate`] fits a simulated machine to a real cluster.
 //!
-//! The meter, sizing and RabbitMQ have crates of their own, in the folders beside this one.
+//! The meter, real clusters, sizing and RabbitMQ have crates of their own, in the folders beside this one.
 //!
 //! A *load* is the topics and clients of a benchmark, and a *stage* is one measured run of them. Clients
 //! report each batch, and the meter matches acknowledged batches with those that were read. Records need no
@@ -34,20 +30,16 @@
 pub mod amounts;
 pub mod answer;
 pub mod band;
-pub mod calibrate;
 mod formats;
 pub mod highest_rate;
-pub mod history;
 pub mod limits;
 pub mod load;
 mod memory;
-
 pub mod miniature;
 pub mod openmessaging;
 pub mod plan;
 pub mod question;
 pub mod queue;
-pub mod real;
 pub mod scenario;
 pub mod search;
 pub mod session;

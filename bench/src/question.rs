@@ -1,11 +1,9 @@
 //! Answers benchmark questions: picks the stages to run and interprets their results.
 
 use trial_node::Span;
-use trial_remote_cluster::Remote;
 use trial_reports::words::{self};
 use trial_reports::{BenchRun, RunState};
 use trial_runner::Member;
-use trial_sockets::engine::Driver;
 use trial_text::format::precise_span;
 use trial_workloads::{Pace, Rate};
 use trial_world::World;
@@ -13,7 +11,7 @@ use trial_world::World;
 use crate::answer::{Terms, best_codec, best_of, latencies, merged, peak};
 use crate::highest_rate::{HighestRate, is_over_quota};
 use crate::load::Properties;
-use crate::session::{BenchSession, BenchStage, Conductor, End, ProgressListener, SessionError, StageRunner};
+use crate::session::{BenchSession, BenchStage, End, ProgressListener, SessionError, StageRunner};
 
 /// The question that a benchmark should answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -110,41 +108,11 @@ impl BenchSession<World<Member>> {
     }
 }
 
-impl BenchSession<Driver<Member, Remote>> {
-    /// Runs the stages needed to answer `question` on a real cluster, then stops the clients.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn ask(
-        &mut self,
-        question: &BenchQuestion,
-        reuse: bool,
-        progress: &mut dyn ProgressListener,
-    ) -> Result<BenchAnswer, SessionError> {
-        self.meter.pushback = Some(Default::default());
-        let answer = ask(self, question, reuse, progress);
-        // A group can only be deleted once its members have left, so they stop after an error too.
-        let stopped = self.end();
-        answer.and_then(|answer| stopped.map(|()| answer))
-    }
-}
-
-impl Conductor<'_> {
-    /// Has the parts run the stages needed to answer `question`.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn ask(
-        &mut self,
-        question: &BenchQuestion,
-        reuse: bool,
-        progress: &mut dyn ProgressListener,
-    ) -> Result<BenchAnswer, SessionError> {
-        ask(self, question, reuse, progress)
-    }
-}
-
-fn ask(
+/// Runs the stages needed to answer `question`.
+///
+/// # Errors
+/// [`SessionError`].
+pub fn ask(
     session: &mut dyn StageRunner,
     question: &BenchQuestion,
     reuse: bool,

@@ -2,11 +2,10 @@
 
 mod bystanders;
 mod clients;
-mod conductor;
 mod part;
 mod queue;
 mod stepwise;
-mod warm_up;
+pub mod warm_up;
 
 use serde::{Deserialize, Serialize};
 use trial_faults::ResolvedFault;
@@ -24,8 +23,8 @@ use crate::simulated::Site;
 use crate::{limits, steady};
 use warm_up::{Assignment, JOIN_MAX, Join, WarmUp};
 
-pub use conductor::{Conductor, Parts};
-pub use part::{Leader, LoadPart, Order, PartReport, PartState, ThreadTime, Tick};
+pub use clients::STOP_TIMEOUT;
+pub use part::{LoadPart, PartState};
 
 /// A stage without a single acknowledgement in this time has failed.
 const SILENCE_MAX: Span = Span::from_secs(15);
@@ -63,7 +62,7 @@ pub enum SessionError {
     PartLost(usize),
     /// The cluster does not allow what the clients do.
     #[error(transparent)]
-    Refused(#[from] trial_remote_cluster::Refusal),
+    Refused(#[from] trial_world::pushback::Refusal),
     /// A coordinator keeps failing to store a group's assignment.
     #[error(
         "a consumer group cannot form: its coordinator answers UNKNOWN_SERVER_ERROR, as Kafka does when a group's assignment exceeds message.max.bytes; use fewer topics or consumers, or raise message.max.bytes on the brokers"
@@ -187,12 +186,14 @@ pub enum Phase {
 
 /// The condition that ends a measurement.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum End {
+pub enum End {
+    /// This time has passed.
     After(Span),
     /// This time has passed, and so has a pause that it would end in.
     AtLeast(Span),
     /// Consumers have nearly caught up, or `most` has passed.
     Read {
+        /// The longest time to measure.
         most: Span,
     },
 }
@@ -203,25 +204,30 @@ impl End {
         length
     }
 
-    fn left(self, measured: Span) -> Span {
+    /// Returns the planned time that remains.
+    pub fn left(self, measured: Span) -> Span {
         Span(self.planned().0.saturating_sub(measured.0))
     }
 
-    fn has_come(self, measured: Span, series: &[Vec<BenchInterval>], paces: &[Pace]) -> bool {
+    /// Returns true if the time is up.
+    pub fn has_come(self, measured: Span, series: &[Vec<BenchInterval>], paces: &[Pace]) -> bool {
         let may_go_on = matches!(self, End::AtLeast(length) if measured < length + steady::OVERTIME_MAX);
         let is_paused = || series.iter().zip(paces).any(|(load, pace)| steady::ends_in_pause(load, pace));
         measured >= self.planned() && !(may_go_on && is_paused())
     }
 
-    fn comes_early(self, series: &[Vec<BenchInterval>]) -> bool {
+    /// Returns true if the measurement is over before its time.
+    pub fn comes_early(self, series: &[Vec<BenchInterval>]) -> bool {
         matches!(self, End::Read { .. }) && series.iter().all(|load| has_caught_up(load))
     }
 }
 
 /// Runs stages, with clients of its own or with those of several parts.
-pub(crate) trait StageRunner {
+pub trait StageRunner {
+    /// Returns the loads being measured.
     fn loads(&self) -> &[Load];
 
+    /// Returns the durations of a stage.
     fn timing(&self) -> Timing;
 
     /// Starts a stage's clients, waits for a steady state, measures, and stops its producers. Consumers keep
@@ -328,8 +334,16 @@ impl<E: Engine<Member>> BenchSession<E> {
         BenchSession { site: Some(site), ..self }
     }
 
+    /// Makes the session count the delays that quotas cause, and fail if the cluster refuses a client.
+    pub fn heed_pushback(&mut self) {
+        self.meter.pushback = Some(Default::default());
+    }
+
     /// Lets time pass without measuring.
-    pub(crate) fn wait(&mut self, length: Span) -> Result<(), WorldError> {
+    ///
+    /// # Errors
+    /// The engine failed.
+    pub fn wait(&mut self, length: Span) -> Result<(), WorldError> {
         self.engine.run_until(self.engine.now() + length, &mut self.meter).map(drop)
     }
 
@@ -352,7 +366,10 @@ impl<E: Engine<Member>> BenchSession<E> {
     }
 
     /// Measures the stage that [`BenchSession::begin`] started, for `length`. Its clients keep running.
-    pub(crate) fn measure_for(
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn measure_for(
         &mut self,
         stage: &BenchStage,
         length: Span,
@@ -366,7 +383,7 @@ impl<E: Engine<Member>> BenchSession<E> {
     }
 
     /// The error for a stage that has `waited` in vain for an acknowledgement.
-    pub(crate) fn silence(&self, waited: Span) -> SessionError {
+    pub fn silence(&self, waited: Span) -> SessionError {
         silence(waited, self.meter.client_errors().last())
     }
 
@@ -617,7 +634,8 @@ struct MeasurementStart {
     clients: Vec<(HostId, Usage)>,
 }
 
-fn meter_of(loads: &[Load]) -> Meter {
+/// Creates a meter that knows the topics and groups of `loads`.
+pub fn meter_of(loads: &[Load]) -> Meter {
     let names = |load: &Load| LoadNames {
         name: load.name.clone(),
         topics: load.topics.iter().map(|topic| topic_name(&topic.name)).collect(),
@@ -631,7 +649,10 @@ fn is_silent(series: &[Vec<BenchInterval>]) -> bool {
 }
 
 /// Fails once a stage has gone without any acknowledgement for too long.
-fn check_silence(
+///
+/// # Errors
+/// [`SessionError::Silent`].
+pub fn check_silence(
     elapsed: Span,
     series: &[Vec<BenchInterval>],
     last_error: Option<&str>,
@@ -648,7 +669,7 @@ fn silence(waited: Span, last_error: Option<&str>) -> SessionError {
 }
 
 /// Gives each load its series, and returns the state of the worst.
-fn judge(
+pub fn judge(
     loads: &mut [LoadResult],
     series: Vec<Vec<BenchInterval>>,
     paces: &[Pace],
@@ -691,7 +712,7 @@ fn lacks_only_the_newest(series: &[BenchInterval], offered: Option<u64>) -> bool
 }
 
 /// Returns the number of records offered in `within`; `None` unless the rate is constant.
-fn offered(pace: &Pace, within: Span) -> Option<u64> {
+pub fn offered(pace: &Pace, within: Span) -> Option<u64> {
     let Pace::Steady(rate) = pace else { return None };
     Some(rate.records_in(within))
 }

@@ -14,7 +14,7 @@ use super::{BenchSession, BenchStage, Client, Join, SessionError};
 use crate::load::Properties;
 
 /// Time allowed for a stage's clients to stop.
-pub(super) const STOP_TIMEOUT: Span = Span::from_secs(20);
+pub const STOP_TIMEOUT: Span = Span::from_secs(20);
 
 impl<E: Engine<Member>> BenchSession<E> {
     /// The records that consumers could read only from the object store. Those of a real cluster do not count.
@@ -32,7 +32,10 @@ impl<E: Engine<Member>> BenchSession<E> {
     }
 
     /// Starts a stage's clients. Producers that are still running are killed.
-    pub(crate) fn begin(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn begin(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let earlier = std::mem::take(&mut self.producers);
         if !earlier.is_empty() {
             self.apply(&Fault::Kill(self.hosts(&earlier)))?;
@@ -107,7 +110,11 @@ impl<E: Engine<Member>> BenchSession<E> {
         }
     }
 
-    pub(super) fn consume(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
+    /// Starts, replaces or stops the consumers, as the stage asks.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn consume(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let wanted = stage.consumes.then(|| stage.consumer.clone());
         if self.consuming == wanted {
             return Ok(());

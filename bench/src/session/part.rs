@@ -1,21 +1,16 @@
-//! One part of a split load, and the messages between it and its leader.
+//! One part of a split load, and the steps in which its leader drives it.
 
 use serde::{Deserialize, Serialize};
 use trial_meter::PartitionOffsets;
-use trial_node::Span;
-use trial_remote_cluster::Remote;
+use trial_node::Time;
 use trial_reports::{LoadResult, Throttled};
 use trial_runner::Member;
-use trial_sockets::engine::Driver;
 use trial_workloads::{Pace, PaceStep, Rate};
-use trial_world::{Engine, Platform};
+use trial_world::Engine;
 
 use super::warm_up::Assignment;
 use super::{BenchSession, BenchStage, SessionError, Unattended};
 use crate::load::Load;
-
-/// The time between looks for an order while no producer runs. Parts start within about this time of each other.
-const IDLE_STEP: Span = Span::from_millis(2);
 
 /// The part of a load that one session runs. Indexes count from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,138 +50,51 @@ impl LoadPart {
     }
 }
 
-/// A leader's order. A part answers each but [`Order::Start`] with one [`PartReport::Done`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Order {
-    /// Start the stage's consumers.
-    Prepare(BenchStage),
-    /// Start its producers, and send a [`PartReport::Tick`] after each interval.
-    Start,
-    /// Stop the producers.
-    Stop,
-    /// Only answer, after this time.
-    Wait(Span),
-    /// Stop all clients, for good.
-    End,
-}
-
-/// A part's message to its leader.
-#[derive(Debug, Serialize, Deserialize)]
-pub enum PartReport {
-    /// The order was carried out.
-    Done(PartState),
-    /// An interval has ended.
-    Tick(Tick),
-    /// The part has stopped its clients because of this error.
-    Failed(String),
-}
-
 /// The state of a part's clients.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct PartState {
-    pub(super) offsets: Vec<PartitionOffsets>,
-    pub(super) assignment: Assignment,
-    pub(super) throttled: Option<Throttled>,
-    pub(super) last_error: Option<String>,
+    /// The offsets that it has written and read.
+    pub offsets: Vec<PartitionOffsets>,
+    /// The partitions of its consumers.
+    pub assignment: Assignment,
+    /// The delays that quotas have caused.
+    pub throttled: Option<Throttled>,
+    /// The latest error of a client.
+    pub last_error: Option<String>,
 }
 
-/// A part's figures of one interval.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Tick {
-    pub(super) loads: Vec<LoadResult>,
-    pub(super) used: ThreadTime,
-    pub(super) state: PartState,
-}
+impl<E: Engine<Member>> BenchSession<E> {
+    /// Starts a stage's producers.
+    pub fn start_producers(&mut self, stage: &BenchStage) {
+        self.meter.begin_stage(self.engine.now());
+        self.produce(stage);
+    }
 
-/// The time that a thread has needed a core, in ns.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct ThreadTime {
-    /// The time for which it had one.
-    pub running_ns: u64,
-    /// The time for which it waited for one.
-    pub waiting_ns: u64,
-}
-
-/// A part's way to its leader.
-pub trait Leader {
-    /// Takes the next order, without waiting. Once the leader is gone, that is [`Order::End`].
-    fn take_order(&mut self) -> Option<Order>;
-    /// Sends a report, without waiting.
-    fn report(&mut self, report: PartReport);
-    /// Returns the time that the calling thread has used since the last call.
-    fn take_thread_time(&mut self) -> ThreadTime;
-}
-
-impl BenchSession<Driver<Member, Remote>> {
-    /// Carries out orders until [`Order::End`], and leaves the answer to that one to the caller.
+    /// Stops the producers, without waiting for the consumers to read their records.
     ///
     /// # Errors
     /// [`SessionError`].
-    pub fn follow(&mut self, leader: &mut dyn Leader) -> Result<(), SessionError> {
-        self.meter.pushback = Some(Default::default());
-        let followed = self.take_orders(leader);
-        // A group can only be deleted once its members have left, so they stop after an error too.
-        followed.and(self.end())
+    pub fn halt_producers(&mut self) -> Result<(), SessionError> {
+        let stopping = std::mem::take(&mut self.producers);
+        self.stop(&stopping)
     }
 
-    fn take_orders(&mut self, leader: &mut dyn Leader) -> Result<(), SessionError> {
-        let mut stage = BenchStage::default();
-        let mut pending = None;
-        loop {
-            let Some(order) = pending.take().or_else(|| leader.take_order()) else {
-                self.wait(IDLE_STEP)?;
-                continue;
-            };
+    /// Measures the running stage until `end`, and returns the figures of each load.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn tick(&mut self, stage: &BenchStage, end: Time) -> Result<Vec<LoadResult>, SessionError> {
+        self.meter.begin();
+        self.engine.run_until(end, &mut self.meter)?;
+        self.check_clients(&Unattended)?;
 
-            match order {
-                Order::Prepare(next) => {
-                    stage = next;
-                    self.consume(&stage)?;
-                }
-                Order::Start => {
-                    pending = Some(self.produce_until_ordered(&stage, leader)?);
-                    continue;
-                }
-                Order::Stop => {
-                    let stopping = std::mem::take(&mut self.producers);
-                    self.stop(&stopping)?;
-                }
-                Order::Wait(length) => self.wait(length)?,
-                Order::End => return Ok(()),
-            }
-            leader.report(PartReport::Done(self.state()));
-        }
+        self.meter.forget_unmatched_reads(end);
+        let status = self.status(stage);
+        Ok(self.meter.end(&status))
     }
 
-    fn produce_until_ordered(
-        &mut self,
-        stage: &BenchStage,
-        leader: &mut dyn Leader,
-    ) -> Result<Order, SessionError> {
-        let mut tick_at = self.engine.now();
-        self.meter.begin_stage(tick_at);
-        self.produce(stage);
-        leader.take_thread_time();
-
-        loop {
-            // A late tick must not delay the next, or the parts' intervals would drift apart.
-            tick_at += self.timing.interval;
-            self.meter.begin();
-            self.engine.run_until(tick_at, &mut self.meter)?;
-            self.check_clients(&Unattended)?;
-
-            self.meter.forget_unmatched_reads(tick_at);
-            let status = self.status(stage);
-            let tick =
-                Tick { loads: self.meter.end(&status), used: leader.take_thread_time(), state: self.state() };
-            leader.report(PartReport::Tick(tick));
-            if let Some(order) = leader.take_order() {
-                return Ok(order);
-            }
-        }
-    }
-
-    fn state(&self) -> PartState {
+    /// Returns the state of the clients.
+    pub fn state(&self) -> PartState {
         PartState {
             offsets: self.meter.offsets(),
             assignment: self.assignment(),

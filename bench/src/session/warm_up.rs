@@ -12,19 +12,21 @@ use crate::load::Load;
 use crate::steady;
 
 /// A join that takes longer is no longer a start-up cost, so the measurement may show it.
-pub(super) const JOIN_MAX: Span = Span::from_secs(60);
+pub const JOIN_MAX: Span = Span::from_secs(60);
 
 /// The progress of the running consumers' first join.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Join {
+pub enum Join {
+    /// Some partitions have no reader yet.
     Assigning,
     /// Every partition has its reader, but records from before that are still unread.
     CatchingUp,
+    /// The consumers keep up, or there are none.
     Over,
 }
 
 /// A stage's warm-up. After each interval, call [`WarmUp::follow`] and then [`WarmUp::outlast`].
-pub(super) struct WarmUp {
+pub struct WarmUp {
     interval: Span,
     elapsed: Span,
     longest: Span,
@@ -33,10 +35,12 @@ pub(super) struct WarmUp {
 }
 
 impl WarmUp {
+    /// Begins a warm-up that ends after `longest`, even if the figures are not steady.
     pub fn new(longest: Span, interval: Span) -> WarmUp {
         WarmUp { interval, elapsed: Span::ZERO, longest, is_steady: longest == Span::ZERO, is_silent: true }
     }
 
+    /// Returns true if the latest figures were steady.
     pub fn is_steady(&self) -> bool {
         self.is_steady
     }
@@ -83,7 +87,7 @@ impl WarmUp {
 
 /// The partitions that some consumers have been given.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Assignment {
+pub struct Assignment {
     epochs: SortedMap<String, i32>,
     /// True unless each group's members agree on the epoch and know where to read their partitions.
     is_changing: bool,
@@ -91,6 +95,7 @@ pub(super) struct Assignment {
 }
 
 impl Assignment {
+    /// Adds up the partitions of these consumers.
     pub fn of(consumers: &[ConsumerView]) -> Assignment {
         let mut all = Assignment::default();
         for consumer in consumers {

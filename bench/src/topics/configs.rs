@@ -13,20 +13,25 @@ const SEGMENT_BYTES: f64 = 1_073_741_824.0;
 const CENTURY_S: f64 = 100.0 * 365.0 * 86_400.0;
 
 /// The configs that apply to a topic.
-pub(super) struct TopicConfigs<'a> {
+pub struct TopicConfigs<'a> {
+    /// Those of the topic.
     pub own: Option<&'a Properties>,
+    /// Those of a broker, which give the defaults.
     pub broker: Option<&'a Properties>,
 }
 
 impl TopicConfigs<'_> {
+    /// Returns `min.insync.replicas`, if it is set.
     pub fn min_insync(&self) -> Option<u32> {
         self.get("min.insync.replicas")?.parse().ok()
     }
 
+    /// Returns true if the cleanup policy has `compact`.
     pub fn is_compacted(&self) -> bool {
         self.policy().contains("compact")
     }
 
+    /// Returns the size at which a segment is closed.
     pub fn segment_bytes(&self) -> f64 {
         self.first_of(&[("segment.bytes", 1.0), ("log.segment.bytes", 1.0)]).unwrap_or(SEGMENT_BYTES)
     }

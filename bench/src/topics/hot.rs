@@ -7,7 +7,7 @@ use trial_sorted::SortedMap;
 use trial_workloads::ProduceEntry;
 
 /// A partition is hot if it gets more than this many even shares.
-pub(super) const UNEVEN: f64 = 1.2;
+pub const UNEVEN: f64 = 1.2;
 /// More keys than this for each partition spread evenly, if they are equally likely.
 const KEYS_PER_PARTITION_MAX: u64 = 300;
 /// The number of structured records whose keys are counted.

@@ -1,7 +1,6 @@
 //! A workload as a list of topics, which `trial size` and `trial bench` read and `trial import` writes.
 
 mod blend;
-mod cluster;
 mod configs;
 mod dropped;
 mod figure;
@@ -18,13 +17,14 @@ use trial_node::Span;
 use trial_scenarios::corpus::RECORD_BYTES_MAX;
 
 pub use blend::Blend;
-pub use cluster::{of_cluster, refit_retention};
+pub use configs::TopicConfigs;
+pub use hot::UNEVEN;
 pub use scenario::{ScenarioLoadError, of_scenario};
 pub use table::{TableError, is_table, read};
 pub use write::to_csv;
 
 /// The size of records of which nothing is known.
-const RECORD_BYTES: u64 = 1_000;
+pub const RECORD_BYTES: u64 = 1_000;
 /// The most records in a batch of a list. A higher number is more likely a `batch.size` in bytes.
 const BATCH_RECORDS_MAX: f64 = 10_000.0;
 /// The most topics that a note names.
@@ -126,7 +126,7 @@ fn seconds(span: Span) -> f64 {
 }
 
 /// The mean size of groups with these numbers of members, rounded up.
-fn mean_members(members: &[u32]) -> Option<u32> {
+pub fn mean_members(members: &[u32]) -> Option<u32> {
     let all = members.iter().copied().fold(0, u32::saturating_add);
     (all > 0).then(|| all.div_ceil(members.len() as u32))
 }

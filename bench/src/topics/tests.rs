@@ -1,12 +1,10 @@
 //! Tests of reading and writing lists of topics.
 
+use trial_node::Rng;
 use trial_node::partitioning::partition_for_key;
-use trial_node::{Offset, Rng, TopicPartition};
-use trial_remote_cluster::{ClusterInfo, GroupInfo, LogExtent, LogExtents, Software, Survey, TopicInfo};
-use trial_workloads::{Keys, topic_name};
+use trial_workloads::Keys;
 
 use super::*;
-use crate::load::Properties;
 
 const DAY: Span = Span::from_secs(86_400);
 
@@ -174,63 +172,6 @@ fn a_load_that_shows_only_in_a_run_is_refused() {
         { kind = "pipeline", from = "a", to = "b", group = "g", semantics = "at_least_once" }"#,
     );
     assert!(read.unwrap_err().to_string().starts_with("the load of a pipeline workload is not known"));
-}
-
-#[test]
-fn a_cluster_is_measured_topic_by_topic() {
-    let topics = [
-        ("aged", "min.insync.replicas", "2"),
-        ("capped", "retention.bytes", "300000"),
-        ("state", "cleanup.policy", "compact"),
-        ("ledger", "retention.ms", "-1"),
-        ("unseen", "retention.bytes", "1"),
-        ("windows", "cleanup.policy", "compact,delete"),
-        ("__internal", "retention.ms", "1"),
-    ];
-    let config = |name: &str, value: &str| Properties::from([(name.to_owned(), value.to_owned())]);
-    let info = |name: &str| TopicInfo {
-        name: name.to_owned(),
-        partitions: 1,
-        replicas: 3,
-        leaderless: 0,
-        internal: name.starts_with("__"),
-    };
-    let group = |members| GroupInfo { members, topics: ["aged".to_owned()].into(), ..GroupInfo::default() };
-    let survey = Survey {
-        info: ClusterInfo {
-            cluster_id: String::new(),
-            software: Software { release: None, or_newer: false, zookeeper: false },
-            brokers: Vec::new(),
-            topics: topics.map(|(topic, ..)| info(topic)).into(),
-        },
-        assignments: [].into(),
-        broker_configs: [(0, config("log.retention.hours", "48"))].into(),
-        topic_configs: topics.map(|(topic, name, value)| (topic.to_owned(), config(name, value))).into(),
-        voters: Vec::new(),
-        features: [].into(),
-        quotas: Vec::new(),
-        groups: [0, 1, 4].map(group).into(),
-        unread: Vec::new(),
-    };
-    let logs = |end, bytes| -> LogExtents {
-        let log = LogExtent { start: Offset(0), end: Offset(end), bytes };
-        topics[..4]
-            .iter()
-            .map(|(name, ..)| (TopicPartition { topic: topic_name(name), partition: 0 }, log))
-            .collect()
-    };
-
-    assert_eq!(
-        lines(&of_cluster(&survey, [&logs(100, 5_000), &logs(120, 15_000)], Span::from_secs(2))),
-        [
-            "aged,10/s,10/s,500B,stored,3,2,1,2d,,2,,no,,,3",
-            "capped,10/s,10/s,500B,stored,3,1,1,1min,,0,,no,,,",
-            "state,10/s,10/s,500B,stored,3,1,1,compact,15000B,0,,yes,,,",
-            "ledger,10/s,10/s,500B,stored,3,1,1,forever,15000B,0,,no,,,",
-            "unseen,0/s,0/s,1000B,,3,1,1,2d,,0,,no,,,",
-            "windows,0/s,0/s,1000B,,3,1,1,2d,,0,,yes,,both,",
-        ]
-    );
 }
 
 #[test]

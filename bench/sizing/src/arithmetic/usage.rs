@@ -1,6 +1,6 @@
 //! Computes the busiest broker's use of each resource, from the table of costs that the simulator charges.
 
-use trial_bench::history::BrokerTraffic;
+use trial_bench_real::history::BrokerTraffic;
 use trial_scenarios::machines::Fleet;
 use trial_size_report::ClusterHealth;
 use trial_world::costs::Cost;

@@ -8,10 +8,10 @@
 
 use std::sync::Arc;
 
-use trial_bench::history::BrokerHistory;
 use trial_bench::load::Properties;
 use trial_bench::topics;
 use trial_bench::topics::TopicLoad;
+use trial_bench_real::history::BrokerHistory;
 use trial_node::Span;
 use trial_remote_cluster::{LogDir, LogExtents, Survey};
 use trial_reports::words::rate;

@@ -12,7 +12,7 @@ pub mod topic;
 use std::sync::Arc;
 
 use trial_bench::band::Figure;
-use trial_bench::history::CpuFit;
+use trial_bench_real::history::CpuFit;
 use trial_node::Span;
 use trial_scenarios::machines::MachineType;
 use trial_size_report::{ClusterHealth, Simulated, SizingRun, latency_words};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use trial_bench::history::{BrokerHistory, Column, HistoryRow};
 use trial_bench::topics::{Shrinking, TopicLoad};
+use trial_bench_real::history::{BrokerHistory, Column, HistoryRow};
 use trial_size_report::{ResizeAdvice, Simulated, SizeRecord};
 
 use crate::answer::answer;

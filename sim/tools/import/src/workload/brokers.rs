@@ -1,6 +1,6 @@
 //! Collects each broker's CPU use and traffic over time, and makes the rows of a history from them.
 
-use trial_bench::history::{Column, HistoryRow};
+use trial_bench_real::history::{Column, HistoryRow};
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::gauges::falls_like_gauge;

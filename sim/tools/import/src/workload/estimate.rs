@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use trial_bench::history::{Column, HistoryRow};
 use trial_bench::topics::{Retention, Shrinking, TopicLoad};
+use trial_bench_real::history::{Column, HistoryRow};
 use trial_node::Span;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::rate;

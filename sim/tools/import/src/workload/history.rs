@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use trial_bench::history::HistoryRow;
+use trial_bench_real::history::HistoryRow;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::dots::flattened;

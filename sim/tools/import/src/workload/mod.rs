@@ -22,8 +22,8 @@ mod shape;
 
 use std::path::PathBuf;
 
-use trial_bench::history::HistoryRow;
 use trial_bench::topics::TopicLoad;
+use trial_bench_real::history::HistoryRow;
 use trial_node::Span;
 use trial_remote_cluster::HttpApi;
 

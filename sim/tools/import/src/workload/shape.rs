@@ -1,7 +1,7 @@
 //! Estimates how a topic's records are spread over batches and partitions.
 
-use trial_bench::history::Column;
 use trial_bench::topics::TopicLoad;
+use trial_bench_real::history::Column;
 
 use super::history::{Day, History};
 

@@ -1,6 +1,6 @@
 //! The brokers' history, batches and hot partitions from saved exports.
 
-use trial_bench::history::{BrokerHistory, Column, to_csv};
+use trial_bench_real::history::{BrokerHistory, Column, to_csv};
 
 use super::prometheus::{HOUR, OFFSETS, RECORDS, import, series};
 

@@ -1,6 +1,6 @@
 //! Queries the history of the brokers. The list of topics does not need it, so a failure gives only a note.
 
-use trial_bench::history::Column;
+use trial_bench_real::history::Column;
 use trial_sorted::SortedMap;
 
 use super::{RAW_WINDOWS, Server, only};

@@ -1,12 +1,12 @@
 //! Measures the topics of a running cluster.
 
+use trial_bench::topics::{
+    RECORD_BYTES, Retention, Shrinking, TopicConfigs, TopicLoad, UNEVEN, mean_members,
+};
 use trial_node::Span;
 use trial_remote_cluster::{LogExtent, LogExtents, Survey, TopicInfo};
+use trial_scenarios::corpus::RECORD_BYTES_MAX;
 use trial_sorted::SortedMap;
-
-use super::configs::TopicConfigs;
-use super::hot::UNEVEN;
-use super::{RECORD_BYTES, RECORD_BYTES_MAX, Retention, Shrinking, TopicLoad, mean_members, seconds};
 
 /// A producer without keys stays with a partition for one batch, which can be this large.
 const STICKY_BYTES: f64 = 1e6;
@@ -66,7 +66,7 @@ fn measured(survey: &Survey, info: &TopicInfo, logs: Logs, apart: Span) -> Topic
     let size = logs.record_bytes();
     // A record above the limit counts as several, which keeps its bytes.
     let pieces = size.map_or(1.0, |bytes| (bytes / RECORD_BYTES_MAX as f64).max(1.0));
-    let rate = logs.written_records * pieces / seconds(apart.max(Span(1)));
+    let rate = logs.written_records * pieces / (apart.0.max(1) as f64 / 1e9);
 
     let topic = TopicLoad {
         name: info.name.clone(),
@@ -140,7 +140,11 @@ impl Logs {
 
 #[cfg(test)]
 mod tests {
-    use trial_node::Offset;
+    use trial_bench::load::Properties;
+    use trial_bench::topics::to_csv;
+    use trial_node::{Offset, TopicPartition};
+    use trial_remote_cluster::{ClusterInfo, GroupInfo, Software};
+    use trial_workloads::topic_name;
 
     use super::*;
 
@@ -156,6 +160,65 @@ mod tests {
             logs.add(&log(kept - written), &log(kept));
         }
         logs.hot_share(1e9)
+    }
+
+    #[test]
+    fn a_cluster_is_measured_topic_by_topic() {
+        let topics = [
+            ("aged", "min.insync.replicas", "2"),
+            ("capped", "retention.bytes", "300000"),
+            ("state", "cleanup.policy", "compact"),
+            ("ledger", "retention.ms", "-1"),
+            ("unseen", "retention.bytes", "1"),
+            ("windows", "cleanup.policy", "compact,delete"),
+            ("__internal", "retention.ms", "1"),
+        ];
+        let config = |name: &str, value: &str| Properties::from([(name.to_owned(), value.to_owned())]);
+        let info = |name: &str| TopicInfo {
+            name: name.to_owned(),
+            partitions: 1,
+            replicas: 3,
+            leaderless: 0,
+            internal: name.starts_with("__"),
+        };
+        let group =
+            |members| GroupInfo { members, topics: ["aged".to_owned()].into(), ..GroupInfo::default() };
+        let survey = Survey {
+            info: ClusterInfo {
+                cluster_id: String::new(),
+                software: Software { release: None, or_newer: false, zookeeper: false },
+                brokers: Vec::new(),
+                topics: topics.map(|(topic, ..)| info(topic)).into(),
+            },
+            assignments: [].into(),
+            broker_configs: [(0, config("log.retention.hours", "48"))].into(),
+            topic_configs: topics.map(|(topic, name, value)| (topic.to_owned(), config(name, value))).into(),
+            voters: Vec::new(),
+            features: [].into(),
+            quotas: Vec::new(),
+            groups: [0, 1, 4].map(group).into(),
+            unread: Vec::new(),
+        };
+        let logs = |end, bytes| -> LogExtents {
+            let log = LogExtent { start: Offset(0), end: Offset(end), bytes };
+            topics[..4]
+                .iter()
+                .map(|(name, ..)| (TopicPartition { topic: topic_name(name), partition: 0 }, log))
+                .collect()
+        };
+
+        let measured = of_cluster(&survey, [&logs(100, 5_000), &logs(120, 15_000)], Span::from_secs(2));
+        assert_eq!(
+            Vec::from_iter(to_csv(&measured).lines().skip(1)),
+            [
+                "aged,10/s,10/s,500B,stored,3,2,1,2d,,2,,no,,,3",
+                "capped,10/s,10/s,500B,stored,3,1,1,1min,,0,,no,,,",
+                "state,10/s,10/s,500B,stored,3,1,1,compact,15000B,0,,yes,,,",
+                "ledger,10/s,10/s,500B,stored,3,1,1,forever,15000B,0,,no,,,",
+                "unseen,0/s,0/s,1000B,,3,1,1,2d,,0,,no,,,",
+                "windows,0/s,0/s,1000B,,3,1,1,2d,,0,,yes,,both,",
+            ]
+        );
     }
 
     #[test]

@@ -1,9 +1,9 @@
 //! Tells when a benchmark's figures show the limit of its clients, and not that of the cluster.
 
-use crate::question::{BenchAnswer, BenchQuestion};
+use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_reports::{BenchRun, PartUse, RunState};
 
-use crate::real::split::named_parts;
+use crate::split::named_parts;
 
 /// Warns if a quota or a load machine limited the results.
 pub fn client_notes(question: &BenchQuestion, answer: &BenchAnswer) -> Vec<String> {

@@ -5,13 +5,13 @@
 mod calibration;
 mod caveats;
 mod disk_guard;
-pub mod split;
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::load::{Load, Properties};
-use crate::session::{BenchSession, LoadPart, SessionError, Timing};
+use trial_bench::load::{Load, Properties};
+use trial_bench::question::{self, BenchAnswer, BenchQuestion};
+use trial_bench::session::{BenchSession, LoadPart, ProgressListener, SessionError, Timing};
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_node::{Behavior, Span};
 use trial_remote_cluster::{
@@ -26,9 +26,10 @@ use trial_text::format::{bytes, counted};
 pub use caveats::client_notes;
 pub use disk_guard::DiskGuard;
 
-type Result<T, E = BenchClusterError> = std::result::Result<T, E>;
+pub(crate) type Result<T, E = BenchClusterError> = std::result::Result<T, E>;
 
-type Session = BenchSession<Driver<Member, Remote>>;
+/// A session whose clients talk to a real cluster.
+pub type Session = BenchSession<Driver<Member, Remote>>;
 
 /// Throughput assumed when estimating disk space for a load without a fixed rate. The cluster's limit is not
 /// known in advance, and most runs are slower.
@@ -68,7 +69,7 @@ pub enum BenchClusterError {
     TopicConfig(#[from] ConfigError),
     /// The parts of a split load cannot work together.
     #[error(transparent)]
-    Split(#[from] split::SplitError),
+    Split(#[from] crate::split::SplitError),
     /// The clients could not continue.
     #[error(transparent)]
     Session(SessionError),
@@ -271,7 +272,7 @@ impl BenchCluster {
     }
 }
 
-fn drive<T>(
+pub(crate) fn drive<T>(
     address: &ClusterAddress,
     loads: &[Load],
     timing: Timing,
@@ -286,6 +287,23 @@ fn drive<T>(
         Some(cause) => BenchClusterError::Connection(Box::new(cause), error),
         None => BenchClusterError::Session(error),
     })
+}
+
+/// Runs the stages needed to answer `question` on a real cluster, then stops the clients.
+///
+/// # Errors
+/// [`SessionError`].
+pub fn ask(
+    session: &mut Session,
+    question: &BenchQuestion,
+    reuse: bool,
+    progress: &mut dyn ProgressListener,
+) -> Result<BenchAnswer, SessionError> {
+    session.heed_pushback();
+    let answer = question::ask(session, question, reuse, progress);
+    // A group can only be deleted once its members have left, so they stop after an error too.
+    let stopped = session.end();
+    answer.and_then(|answer| stopped.map(|()| answer))
 }
 
 /// Lists what the loads' clients use.

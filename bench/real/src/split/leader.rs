@@ -6,13 +6,16 @@ use std::sync::mpsc::TryRecvError;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::load::Load;
-use crate::session::{LoadPart, Order, PartReport, Parts, ProgressListener, Timing, Unattended};
+use trial_bench::load::Load;
+use trial_bench::session::{LoadPart, ProgressListener, Timing, Unattended};
 use trial_text::format::precise_span;
 
 use super::link::{Connection, Link};
-use super::{Call, Follower, Hello, RETRY_INTERVAL, Rendezvous, SplitError, named_parts, wall_ms};
-use crate::real::BenchCluster;
+use super::{
+    Call, Follower, Hello, Order, PartReport, Parts, RETRY_INTERVAL, Rendezvous, SplitError, named_parts,
+    wall_ms,
+};
+use crate::cluster::BenchCluster;
 
 /// The longest wait for a report. A part may take 20 s to stop its clients.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(60);

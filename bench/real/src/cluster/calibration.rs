@@ -1,16 +1,16 @@
 //! Runs the probes of a calibration on a real cluster.
 
-use crate::calibrate::{self, Budget, CostProbe, Latencies, Measurement, PacedProbe};
-use crate::load::{Load, Properties};
-use crate::session::{LoadPart, ProgressListener};
-use crate::simulated::Setup;
+use trial_bench::load::{Load, Properties};
+use trial_bench::session::{LoadPart, ProgressListener};
+use trial_bench::simulated::Setup;
 use trial_node::Span;
 use trial_scenarios::machines::Fleet;
 use trial_scenarios::write::ClusterSpec;
 use trial_sorted::SortedSet;
 use trial_text::format::bytes;
 
-use crate::real::{BenchCluster, BenchClusterError, Result, prefix};
+use crate::calibrate::{self, Budget, CostProbe, Latencies, Measurement, PacedProbe};
+use crate::cluster::{BenchCluster, BenchClusterError, Result, prefix};
 
 /// A probe produces as much as fits into half of the free space, within these bounds.
 const PROBE_BYTES_MIN: u64 = 256 << 20;
@@ -61,7 +61,7 @@ impl BenchCluster {
         budget: Budget,
         progress: &mut dyn ProgressListener,
     ) -> Result<Measurement> {
-        let loads = self.set_up(probe.load(&prefix(crate::real::STEM), self.brokers()))?;
+        let loads = self.set_up(probe.load(&prefix(crate::cluster::STEM), self.brokers()))?;
         let measurement = self.measure(&loads, calibrate::TIMING, LoadPart::Whole, |session| {
             calibrate::measure(session, budget, progress)
         });
@@ -76,7 +76,7 @@ impl BenchCluster {
         step: Span,
         progress: &mut dyn ProgressListener,
     ) -> Result<Vec<Latencies>> {
-        let loads = self.set_up(probe.load(&prefix(crate::real::STEM), self.brokers()))?;
+        let loads = self.set_up(probe.load(&prefix(crate::cluster::STEM), self.brokers()))?;
         let latencies = self.measure(&loads, calibrate::TIMING, LoadPart::Whole, |session| {
             probe.measure(session, step, progress)
         });

@@ -6,14 +6,15 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::sync::mpsc::TryRecvError;
 use std::time::{Duration, Instant};
 
-use crate::load::Load;
-use crate::session::{Leader, LoadPart, Order, PartReport, PartState, ProgressListener, ThreadTime, Timing};
 use rustix::time::{ClockId, clock_gettime};
+use trial_bench::load::Load;
+use trial_bench::session::{LoadPart, PartState, ProgressListener, Timing};
 use trial_remote_cluster::ClusterAddress;
 
 use super::link::{Connection, Link};
+use super::orders::{Leader, Order, PartReport, ThreadTime, follow};
 use super::{Call, Hello, RETRY_INTERVAL, Rendezvous, SplitError, wall_ms};
-use crate::real::{Result, drive};
+use crate::cluster::{Result, drive};
 
 /// The longest time of one try to join. An interruption is noticed only between tries.
 const TRY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -64,7 +65,7 @@ impl<'a> Follower<'a> {
     /// Runs this part's clients until the leader ends the benchmark.
     pub fn run(mut self, cluster: &ClusterAddress, loads: &[Load], timing: Timing) -> Result<()> {
         self.progress.status("following part 1");
-        if let Err(error) = drive(cluster, loads, timing, self.part, |session| session.follow(&mut self)) {
+        if let Err(error) = drive(cluster, loads, timing, self.part, |session| follow(session, &mut self)) {
             let cause = error.source().map_or(String::new(), |cause| format!(": {cause}"));
             self.link.send(PartReport::Failed(format!("{error}{cause}")));
             return Err(error);

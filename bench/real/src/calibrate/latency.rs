@@ -3,13 +3,13 @@
 //! [`shorten`] takes out of the model what the measurements rule out, and [`delays`] adds what it then lacks.
 //! The clients are those of `trial bench`, so that a simulated benchmark agrees with a real one.
 
+use trial_bench::session::{BenchSession, BenchStage, Unattended};
+use trial_bench::simulated::{self, Setup};
 use trial_node::Span;
 use trial_runner::Member;
 use trial_world::{DelayPoint, Delays, Engine, Hardware, HostId, StallKind, World};
 
 use super::{CostProbe, FitError, Latencies, PacedProbe, TIMING, paced};
-use crate::session::{BenchSession, BenchStage, Unattended};
-use crate::simulated::{self, Setup};
 
 /// The first producers of a cluster wait about 200 ms for their ids.
 const WARM_UP: Span = Span::from_millis(500);

@@ -1,5 +1,7 @@
 //! The loads that measure latency, on the real cluster and on its simulation.
 
+use trial_bench::load::{Group, Load};
+use trial_bench::session::{BenchSession, BenchStage, ProgressListener, SessionError};
 use trial_node::Span;
 use trial_remote_cluster::Remote;
 use trial_runner::Member;
@@ -9,8 +11,6 @@ use trial_workloads::{Pace, Rate};
 use trial_world::Engine;
 
 use super::probe::{Budget, CostProbe, PATIENCE, properties};
-use crate::load::{Group, Load};
-use crate::session::{BenchSession, BenchStage, ProgressListener, SessionError};
 
 /// The followers of a new topic may wait this long before they fetch.
 const FOLLOWER_BACK_OFF: Span = Span::from_millis(1_200);

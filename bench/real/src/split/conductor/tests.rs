@@ -1,11 +1,11 @@
 use serde_json::json;
+use trial_bench::plan::{BenchPlan, BenchRequest};
+use trial_bench::session::Unattended;
 use trial_reports::{GroupResult, LoadResult};
 use trial_workloads::{Pace, Rate};
 
 use super::*;
-use crate::plan::{BenchPlan, BenchRequest};
-use crate::question::BenchQuestion;
-use crate::session::{Tick, Unattended};
+use crate::split::orders::Tick;
 
 const TIMING: Timing =
     Timing { interval: Span::from_secs(1), warmup_max: Span::from_secs(20), measured: Span::from_secs(10) };

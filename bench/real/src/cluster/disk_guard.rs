@@ -1,7 +1,7 @@
 //! Stops a load before it fills the brokers' disks. No estimate can tell in advance how much many machines will write.
 
-use crate::load::Load;
-use crate::session::{BenchStage, Phase, ProgressListener};
+use trial_bench::load::Load;
+use trial_bench::session::{BenchStage, Phase, ProgressListener};
 use trial_reports::BenchInterval;
 
 /// The load stops when one part in this many of the first room is left.
@@ -68,8 +68,8 @@ impl ProgressListener for DiskGuard<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::plan::{BenchPlan, BenchRequest};
-    use crate::session::Unattended;
+    use trial_bench::plan::{BenchPlan, BenchRequest};
+    use trial_bench::session::Unattended;
 
     use super::*;
 

@@ -1,5 +1,7 @@
 //! The loads that measure throughput, on the real cluster and on its simulation.
 
+use trial_bench::load::{BenchTopic, Load, Properties};
+use trial_bench::session::{BenchSession, BenchStage, ProgressListener, SessionError, Timing};
 use trial_node::Span;
 use trial_remote_cluster::Remote;
 use trial_reports::BenchRun;
@@ -8,9 +10,6 @@ use trial_scenarios::corpus;
 use trial_sockets::engine::Driver;
 use trial_workloads::{Keys, Pace};
 use trial_world::Engine;
-
-use crate::load::{BenchTopic, Load, Properties};
-use crate::session::{BenchSession, BenchStage, ProgressListener, SessionError, Timing};
 
 /// A probe checks its budget at this interval.
 const SLICE: Span = Span::from_millis(100);

@@ -7,18 +7,18 @@
 #[cfg(test)]
 mod tests;
 
+use trial_bench::load::{Load, Properties};
+use trial_bench::question::{self, BenchAnswer, BenchQuestion};
+use trial_bench::session::warm_up::{Assignment, JOIN_MAX, Join, WarmUp};
+use trial_bench::session::{
+    BenchStage, End, PartState, Phase, ProgressListener, STOP_TIMEOUT, SessionError, StageRunner, Timing,
+    check_silence, judge, meter_of, offered,
+};
 use trial_meter::{LoadStatus, Meter};
 use trial_node::{Span, Time};
 use trial_reports::{BenchInterval, BenchRun, PartUse, RunState, Throttled};
 
-use super::clients::STOP_TIMEOUT;
-use super::part::{Order, PartReport, PartState};
-use super::warm_up::{Assignment, JOIN_MAX, Join, WarmUp};
-use super::{
-    BenchStage, End, Phase, ProgressListener, SessionError, StageRunner, Timing, check_silence, judge,
-    meter_of, offered,
-};
-use crate::load::{Load, Properties};
+use super::orders::{Order, PartReport};
 
 /// The most times that one stage is repeated because a part was lost.
 const REPEATS_MAX: u32 = 3;
@@ -61,10 +61,23 @@ struct Tally {
 }
 
 impl<'a> Conductor<'a> {
-    /// Takes over parts that run `loads` as [`LoadPart::Dealt`](super::LoadPart::Dealt).
+    /// Takes over parts that run `loads` as [`LoadPart::Dealt`](trial_bench::session::LoadPart::Dealt).
     pub fn new(parts: &'a mut dyn Parts, loads: &'a [Load], timing: Timing) -> Conductor<'a> {
         let states = (0..parts.count()).map(|_| PartState::default()).collect();
         Conductor { parts, loads, timing, meter: meter_of(loads), states, consuming: None, join: Join::Over }
+    }
+
+    /// Has the parts run the stages needed to answer `question`.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn ask(
+        &mut self,
+        question: &BenchQuestion,
+        reuse: bool,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchAnswer, SessionError> {
+        question::ask(self, question, reuse, progress)
     }
 
     /// Gives an order, and waits for all answers. It does so even after an error, since a late answer would be taken

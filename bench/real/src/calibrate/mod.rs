@@ -15,12 +15,11 @@ mod rounds;
 
 use std::ops::RangeInclusive;
 
+use trial_bench::session::{SessionError, Unattended};
+use trial_bench::simulated::{self, Setup, SimulatedError};
 use trial_node::Span;
 use trial_scenarios::machines::MachineType;
 use trial_world::{Allowance, Delays, Hardware};
-
-use crate::session::{SessionError, Unattended};
-use crate::simulated::{self, Setup, SimulatedError};
 
 pub use check::CheckFigures;
 pub use paced::{Latencies, PacedProbe};
@@ -196,7 +195,7 @@ mod tests {
     use trial_world::DelayPoint;
 
     use super::*;
-    use crate::load::Properties;
+    use trial_bench::load::Properties;
     use trial_scenarios::write::ClusterSpec;
 
     fn assumed(machine: &str) -> Setup {

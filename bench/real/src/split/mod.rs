@@ -1,16 +1,22 @@
 //! Connects the parts of a load, on threads or on several machines.
 //!
 //! The process of the first part is the leader. It owns the topics, and its [`PartLinks`] carry the orders of a
-//! [`Conductor`](crate::session::Conductor). Each other process is a [`Follower`], which plans the same
+//! [`Conductor`](trial_bench::session::Conductor). Each other process is a [`Follower`], which plans the same
 //! benchmark from its own flags and has its own login. Only names, rates and figures cross the network.
 //!
 //! Orders do not travel through Kafka, because a benchmark overloads it on purpose.
 
-#![allow(clippy::disallowed_methods, reason = "parts are threads that wait in real time")]
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "parts are threads that wait in real time"
+)]
 
+mod conductor;
 mod follower;
 mod leader;
 mod link;
+mod orders;
 #[cfg(test)]
 mod tests;
 
@@ -18,15 +24,17 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::load::Load;
-use crate::session::{Order, Timing};
 use serde::{Deserialize, Serialize};
+use trial_bench::load::Load;
+use trial_bench::session::Timing;
 use trial_remote_cluster::RemoteCluster;
 use trial_scenarios::secret::is_secret;
 use trial_text::format::listed;
 
+pub use conductor::{Conductor, Parts};
 pub use follower::Follower;
 pub use leader::PartLinks;
+pub use orders::{Order, PartReport, Tick};
 
 /// The time between two tries to find the other side.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -105,7 +113,7 @@ pub fn fingerprint(loads: &[Load], timing: Timing, topic: Option<&str>, cluster:
     }
 
     // These are without secrets.
-    text += &format!("{:?}", crate::settings::of(loads, &Default::default(), None));
+    text += &format!("{:?}", trial_bench::settings::of(loads, &Default::default(), None));
     BuildHasherDefault::<DefaultHasher>::new().hash_one(text)
 }
 

@@ -2,7 +2,7 @@ use std::io::Write;
 use std::net::{TcpListener, TcpStream};
 use std::thread;
 
-use crate::session::Unattended;
+use trial_bench::session::Unattended;
 
 use super::link::Connection;
 use super::*;
