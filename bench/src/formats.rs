@@ -5,9 +5,9 @@
 
 use serde_json::Value;
 use trial_scenarios::corpus::Contents;
-use trial_schema_formats::{Codec, Schema, SchemaType};
 use trial_text::format::{bytes, counted};
 use trial_wire::Compression;
+use trial_workloads::{SCHEMA_FORMATS, SchemaFormat};
 
 /// The sample ends with the record that reaches this many bytes.
 const SAMPLE_BYTES: usize = 2 << 20;
@@ -17,16 +17,28 @@ const BATCH_BYTES: usize = 16 << 10;
 
 /// Returns notes for the report, or none if the records are made up or not all JSON.
 pub(crate) fn notes(contents: &Contents) -> Vec<String> {
-    let Some((json, values)) = sample(contents).filter(|_| !contents.made_up) else { return Vec::new() };
+    if contents.made_up {
+        return Vec::new();
+    }
+    let Some((json, values)) = sample(contents) else { return Vec::new() };
+    weigh(&json, values.len(), &|format| SCHEMA_FORMATS.get().encode_inferred(format, &values))
+}
+
+/// Describes the size of some `records` as `json`, and as `encode` writes them.
+fn weigh(
+    json: &[u8],
+    records: usize,
+    encode: &dyn Fn(SchemaFormat) -> Result<Vec<u8>, String>,
+) -> Vec<String> {
     let weight = |all: &[u8]| {
-        let mean = |total: usize| bytes(total.div_ceil(values.len()) as u64);
+        let mean = |total: usize| bytes(total.div_ceil(records) as u64);
         format!("{}, or {} with zstd", mean(all.len()), mean(compressed_size(all)))
     };
 
-    let count = counted(values.len() as u64, "record");
-    let mut notes = vec![format!("As JSON, a record takes {} (the mean of {count}).", weight(&json))];
-    for (name, schema_type) in [("Avro", SchemaType::Avro), ("Protobuf", SchemaType::Protobuf)] {
-        notes.push(match encode(schema_type, &values) {
+    let count = counted(records as u64, "record");
+    let mut notes = vec![format!("As JSON, a record takes {} (the mean of {count}).", weight(json))];
+    for (name, format) in [("Avro", SchemaFormat::Avro), ("Protobuf", SchemaFormat::Protobuf)] {
+        notes.push(match encode(format) {
             Ok(all) => format!("As {name}, it would take {}.", weight(&all)),
             Err(error) => format!("The size as {name} is unknown: {error}."),
         });
@@ -47,15 +59,6 @@ fn sample(contents: &Contents) -> Option<(Vec<u8>, Vec<Value>)> {
     Some((json, values))
 }
 
-fn encode(schema_type: SchemaType, values: &[Value]) -> Result<Vec<u8>, Box<dyn std::error::Error>> {
-    let codec = Codec::new(&Schema::infer(schema_type, values)?, 1, None)?;
-    let mut all = Vec::new();
-    for value in values {
-        codec.encode(value, &mut all)?;
-    }
-    Ok(all)
-}
-
 fn compressed_size(all: &[u8]) -> usize {
     let size = |batch| {
         let mut compressed = Vec::new();
@@ -71,30 +74,31 @@ mod tests {
 
     use super::*;
 
-    fn notes_for(records: &[&'static str]) -> Vec<String> {
+    fn contents(records: &[&'static str]) -> Contents {
         let corpus = Corpus::new(records.repeat(100).into_iter().map(Into::into).collect());
-        notes(&Contents { corpus, about: String::new(), made_up: false })
+        Contents { corpus, about: String::new(), made_up: false }
     }
 
     #[test]
-    fn json_is_weighed_in_both_formats_with_their_headers() {
+    fn each_format_gets_its_weight_or_its_error() {
+        let (json, values) = sample(&contents(&[r#"{"id":1,"name":"abc"}"#])).unwrap();
+        let encode = |format| match format {
+            SchemaFormat::Avro => Ok(b"0123456789".repeat(100)),
+            _ => Err("it has no form for them".to_owned()),
+        };
         assert_eq!(
-            notes_for(&[r#"{"id":1,"name":"abc"}"#]),
+            weigh(&json, values.len(), &encode),
             [
                 "As JSON, a record takes 21 B, or 1 B with zstd (the mean of 100 records).",
                 "As Avro, it would take 10 B, or 1 B with zstd.",
-                "As Protobuf, it would take 13 B, or 1 B with zstd.",
+                "The size as Protobuf is unknown: it has no form for them.",
             ]
         );
     }
 
     #[test]
-    fn records_without_a_form_get_no_figure() {
-        assert_eq!(
-            notes_for(&[r#"{"id":1}"#, r#"{"id":"a"}"#])[2],
-            "The size as Protobuf is unknown: `id`: Protobuf has no form for a field with several types."
-        );
-        assert_eq!(notes_for(&["{}", "plain text"]), [""; 0]);
+    fn only_the_users_json_needs_the_formats() {
+        assert_eq!(notes(&contents(&["{}", "plain text"])), [""; 0]);
         assert_eq!(notes(&Contents::built_in(100)), [""; 0]);
     }
 }

@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use trial_schema_formats::SchemaType;
 use trial_sorted::{Sort, SortedMap};
-use trial_workloads::{SchemaFile, UserSchema};
+use trial_workloads::{SCHEMA_FORMATS, SchemaFile, SchemaFormat, UserSchema};
 
 use super::files::{read, read_for_scenario};
 use super::lenient::ReadError;
@@ -62,23 +61,23 @@ fn gather(
     let own_path = Path::new(file.path.as_deref().unwrap_or("."));
     let above = own_path.ancestors().skip(1).map(|parent| folder.join(parent));
     let mut folders = Vec::from_iter(above.chain([folder.to_owned()]));
-    file.gather(&mut |schema_type, name| {
-        let path = folders.iter().find_map(|folder| find(schema_type, name, folder))?;
+    SCHEMA_FORMATS.get().gather(file, &mut |format, name| {
+        let path = folders.iter().find_map(|folder| find(format, name, folder))?;
         folders.extend(path.parent().map(Path::to_owned));
         text_of(&path)
     })
 }
 
 /// Finds the file in `folder` that defines a name. A URL is never fetched: only its last part counts.
-fn find(schema_type: SchemaType, name: &str, folder: &Path) -> Option<PathBuf> {
+fn find(format: SchemaFormat, name: &str, folder: &Path) -> Option<PathBuf> {
     crate::sealed::admit(Path::new(name)).ok()?;
-    let names = match schema_type {
-        SchemaType::Avro => [name, name.rsplit('.').next()?].map(|name| format!("{name}.avsc")),
-        SchemaType::Json | SchemaType::Protobuf => [name, name.rsplit('/').next()?].map(str::to_owned),
+    let names = match format {
+        SchemaFormat::Avro => [name, name.rsplit('.').next()?].map(|name| format!("{name}.avsc")),
+        SchemaFormat::Json | SchemaFormat::Protobuf => [name, name.rsplit('/').next()?].map(str::to_owned),
     };
     let by_name = names.iter().filter(|name| Path::new(name).is_relative()).map(|name| folder.join(name));
 
-    let by_content = (schema_type == SchemaType::Avro).then(|| avro_file_of(name, folder)).flatten();
+    let by_content = (format == SchemaFormat::Avro).then(|| avro_file_of(name, folder)).flatten();
     by_content.into_iter().chain(by_name).find(|path| path.is_file())
 }
 

@@ -82,8 +82,9 @@ fn check(scenario: &Scenario) {
 
 #[test]
 fn the_catalog_and_its_variations_are_read_back() {
-    // This crate knows no services. The runner tests their scenarios.
-    let scenarios = catalog::FILES.iter().filter_map(|(_, text)| Scenario::from_toml("s.toml", text).ok());
+    // This crate knows no services and no schema formats. The runner tests their scenarios.
+    let files = catalog::FILES.iter().filter(|(_, text)| !text.contains("[registry]"));
+    let scenarios = files.filter_map(|(_, text)| Scenario::from_toml("s.toml", text).ok());
     for (scenario, seed) in scenarios.zip(1..) {
         check(&scenario);
         check(&scenario.under_nemesis().varied(seed, true));

@@ -8,6 +8,7 @@ mod sockets;
 pub fn install() {
     trial_observer::CONTRACTS.fill(trial_contracts::enable);
     trial_runner::monitoring::MONITORING.fill(trial_monitoring::PART);
+    trial_serdes::install();
 
     #[cfg(not(target_family = "wasm"))]
     {

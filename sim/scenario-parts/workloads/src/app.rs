@@ -1,9 +1,10 @@
 //! The interface between a client process and the workload clients it runs.
 
+use std::any::Any;
+
 use dyn_clone::DynClone;
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
 
-use super::schemas::SchemaLog;
 use super::view::ClientView;
 
 /// A running workload client. Its process passes it connection inputs and timeouts.
@@ -34,7 +35,7 @@ pub trait App: DynClone + Send + Sync {
     fn show(&self, view: &mut ClientView);
 
     /// Returns its dealings with schemas, if it uses a registry.
-    fn schema_log(&self) -> Option<&SchemaLog> {
+    fn schema_log(&self) -> Option<&dyn Any> {
         None
     }
 }

@@ -1,5 +1,6 @@
 //! The consume workload: each client reads its share of a topic's partitions.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -17,10 +18,9 @@ use super::clients::ClientSet;
 use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number};
 use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, topic_name, yes};
 use super::namespace::Namespace;
-use super::node::past_registry;
 use super::poison::{ErrorHandler, Poison};
 use super::processing::{ProcessingTime, ProcessingTimeChange};
-use super::schemas::{Deserializer, KeyAndValue, ReaderSchemas, SchemaLog, UserSchema};
+use super::schemas::{Deserializer, KeyAndValue, ReaderSchemas, SCHEMA_FORMATS, UserSchema, past_registry};
 use super::source::{PollLoop, Signal, Source};
 use super::view::{ClientView, ConsumerView};
 
@@ -105,6 +105,10 @@ impl Kind for ConsumeEntry {
         if self.decode == Some(false) && (self.schema.is_some() || self.key_schema.is_some()) {
             let what = "decode = false: leaves the reader's schema unused; remove one of them".to_owned();
             return Err(InvalidField { needle: "decode", what });
+        }
+        if self.decode == Some(true) {
+            // It may have no schema to parse, and the formats must not be missed once the run has begun.
+            SCHEMA_FORMATS.get();
         }
         if self.group.is_none() && !self.more_topics.is_empty() {
             let what = "more_topics: needs a `group`; add one, or write a workload for each topic".to_owned();
@@ -192,7 +196,7 @@ impl WorkloadConfig for ConsumeWorkload {
         _io: &mut Io<'_>,
     ) -> Result<Box<dyn App>, OpenError> {
         let deserializer =
-            self.schemas.as_ref().map(|it| Box::new(Deserializer::new(it, process.mark, from)));
+            self.schemas.as_ref().map(|it| SCHEMA_FORMATS.get().deserializer(it, process.mark, from));
         Ok(Box::new(Reader { deserializer, ..Reader::new(process, self, client)? }))
     }
 }
@@ -226,7 +230,7 @@ impl ConsumeWorkload {
 pub(super) struct Reader {
     source: Source,
     role: Role,
-    deserializer: Option<Box<Deserializer>>,
+    deserializer: Option<Box<dyn Deserializer>>,
     error_handler: Option<Box<ErrorHandler>>,
     /// SIGTERM was received.
     closing: bool,
@@ -309,7 +313,7 @@ impl Reader {
 impl App for Reader {
     fn owns(&self, conn: ConnId) -> bool {
         self.source.owns(conn)
-            || self.deserializer.as_ref().is_some_and(|it| it.client.owns(conn))
+            || self.deserializer.as_ref().is_some_and(|it| it.owns(conn))
             || self.error_handler.as_ref().is_some_and(|it| it.owns(conn))
     }
 
@@ -329,7 +333,7 @@ impl App for Reader {
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
         let was_processing = self.source.is_processing();
-        let mut input = past_registry(self.deserializer.as_mut().map(|it| &mut it.client), now, input, io);
+        let mut input = past_registry(self.deserializer.as_deref_mut(), now, input, io);
         if let Some(handler) = &mut self.error_handler {
             input = handler.offer(now, input, io);
         }
@@ -362,7 +366,7 @@ impl App for Reader {
         self.source.poll(now, io);
         self.report(now, io);
         if let Some(deserializer) = &mut self.deserializer {
-            deserializer.client.poll(now, io);
+            deserializer.poll(now, io);
         }
     }
 
@@ -396,8 +400,8 @@ impl App for Reader {
         view.consumers.push(ConsumerView { awaited, ..own });
     }
 
-    fn schema_log(&self) -> Option<&SchemaLog> {
-        self.deserializer.as_ref().map(|deserializer| &deserializer.log)
+    fn schema_log(&self) -> Option<&dyn Any> {
+        self.deserializer.as_ref().map(|deserializer| deserializer.log())
     }
 }
 

@@ -60,11 +60,12 @@ pub use poison::{Poison, PoisonFailure, PoisonHandling};
 pub use probe::ProbeEntry;
 pub use processing::{ProcessingTime, ProcessingTimeChange};
 pub use produce::{ProduceEntry, ProduceWorkload};
-pub use records::{RecordGenerator, StructuredRecords};
+pub use records::{Field as RecordField, RecordGenerator, StructuredRecords};
 pub use schedule::{RateChange, rate_or_pause};
 pub use schemas::{
-    AwaitedSchema, KeyAndValue, ReaderSchemas, RecordPlace, SchemaChange, SchemaEvent, SchemaFile, SchemaLog,
-    Unreadable, UserSchema, WriterSchemas, serializer_failure,
+    Deserializer, FindSchema, KeyAndValue, ReaderSchemas, RegistryUser, SCHEMA_FORMATS, SchemaChange,
+    SchemaFile, SchemaFormat, SchemaFormats, Serializer, SerializerError, UserSchema, WriterSchemas,
+    serializer_failure,
 };
 pub use setup::SetupWorkload;
 pub use share::{Job, OnFailure, ShareEntry, ShareWorkload};

@@ -1,12 +1,12 @@
 //! The node that hosts workload clients and routes inputs and timeouts to them.
 
+use std::any::Any;
+
 use trial_node::{ClientEvent, ConnId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time};
-use trial_registry_client::RegistryClient;
 use trial_sorted::SortedMap;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, WorkloadConfig};
-use super::schemas::SchemaLog;
 use super::view::ClientView;
 
 /// A marker file that distinguishes a restart from the first start.
@@ -134,7 +134,7 @@ impl ClientNode {
     }
 
     /// Returns the dealings with schemas of its first client that uses a registry.
-    pub fn schema_log(&self) -> Option<&SchemaLog> {
+    pub fn schema_log(&self) -> Option<&dyn Any> {
         self.apps.iter().find_map(|app| app.schema_log())
     }
 
@@ -204,15 +204,4 @@ fn note_start(io: &mut Io<'_>) -> Result<bool, OpenError> {
         io.disk.sync_folder("")?;
     }
     Ok(restarted)
-}
-
-/// Lets a client's registry connection, if it has one, take an input or a timeout. Returns what it leaves.
-pub(crate) fn past_registry(
-    registry: Option<&mut RegistryClient>,
-    now: Now,
-    input: Option<Input>,
-    io: &mut Io<'_>,
-) -> Option<Input> {
-    let Some(registry) = registry else { return input };
-    registry.offer(now, input.unwrap_or(Input::Timeout), io).filter(|input| conn_of(input).is_some())
 }

@@ -1,5 +1,6 @@
 //! The produce workload: sends records at a steady rate and logs each outcome in the history.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -18,10 +19,9 @@ use super::clients::ClientSet;
 use super::config::{ClientConfig, Corpus, HostedClients, Keys, Rate, Share, WorkloadConfig};
 use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, topic_name};
 use super::namespace::Namespace;
-use super::node::past_registry;
 use super::records::{RecordGenerator, StructuredRecords};
 use super::schedule::{RateChange, Schedule};
-use super::schemas::{KeyAndValue, SchemaChange, SchemaLog, Serializer, UserSchema, WriterSchemas};
+use super::schemas::{KeyAndValue, SchemaChange, Serializer, UserSchema, WriterSchemas, past_registry};
 use super::skipped::SkippedRecord;
 use super::value_size::ValueSize;
 use super::view::{ClientView, ProducerView};
@@ -65,7 +65,7 @@ pub struct ProduceEntry {
     pub schema_changes: Vec<SchemaChange>,
     /// Stands before the subjects of references on a shared cluster.
     #[serde(skip)]
-    pub(crate) subject_prefix: String,
+    pub subject_prefix: String,
     /// Records to leave out, by the numbers that `trial why --record` takes: `[7]`, or `["2:7"]` with several
     /// clients. The other records keep their numbers, values and times.
     #[serde(default)]
@@ -201,7 +201,7 @@ pub struct ProduceWorkload {
     /// Structured records, which take the place of `keys` and `corpus`.
     pub records: Option<RecordGenerator>,
     /// The schemas in which the records are encoded, if they have any.
-    pub schemas: Option<WriterSchemas>,
+    pub schemas: Option<Arc<dyn WriterSchemas>>,
     /// The numbers of the records that the hosted producers leave out.
     pub skipped: SortedSet<u64>,
     /// The number of records after which a client replaces its producer.
@@ -270,7 +270,7 @@ pub(super) struct ProduceApp {
     stop_at: Option<Time>,
     producer: Producer,
     renewal: Option<Box<Renewal>>,
-    serializer: Option<Box<Serializer>>,
+    serializer: Option<Box<dyn Serializer>>,
     topic: TopicSlot,
     mark: RunMark,
     /// The number of the next record to generate.
@@ -334,10 +334,7 @@ impl ProduceApp {
             stop_at: process.stop_at,
             producer,
             renewal,
-            serializer: plan
-                .schemas
-                .as_ref()
-                .map(|it| Box::new(Serializer::new(it, &plan.topic, number, from))),
+            serializer: plan.schemas.as_ref().map(|it| it.serializer(&plan.topic, number, from)),
             topic,
             mark: process.mark,
             next,
@@ -356,7 +353,7 @@ impl App for ProduceApp {
     }
 
     fn owns(&self, conn: ConnId) -> bool {
-        self.producer.owns(conn) || self.serializer.as_ref().is_some_and(|it| it.client.owns(conn))
+        self.producer.owns(conn) || self.serializer.as_ref().is_some_and(|it| it.owns(conn))
     }
 
     fn poll_timeout(&self) -> Option<Time> {
@@ -364,7 +361,7 @@ impl App for ProduceApp {
         let is_waiting =
             self.blocked.is_some() || self.is_closing() || serializer.is_some_and(Serializer::is_waiting);
         let next = (!self.stopped && !is_waiting).then_some(self.next_intended);
-        let registry = serializer.and_then(|it| it.client.poll_timeout());
+        let registry = serializer.and_then(|it| it.poll_timeout());
         let stop = self.stop_at.filter(|_| !self.stopped);
         let blocked = self.blocked.map(|blocked| blocked.until);
         timeout::first([
@@ -377,7 +374,7 @@ impl App for ProduceApp {
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
-        let input = past_registry(self.serializer.as_mut().map(|it| &mut it.client), now, input, io);
+        let input = past_registry(self.serializer.as_deref_mut(), now, input, io);
         if let Some(input) = input.filter(|_| self.has_producer()) {
             self.producer.handle(now, input, io);
             self.report(io);
@@ -396,7 +393,7 @@ impl App for ProduceApp {
             }
         }
         if let Some(serializer) = &mut self.serializer {
-            serializer.client.poll(now, io);
+            serializer.poll(now, io);
         }
     }
 
@@ -422,8 +419,8 @@ impl App for ProduceApp {
         });
     }
 
-    fn schema_log(&self) -> Option<&SchemaLog> {
-        self.serializer.as_ref().map(|serializer| &serializer.log)
+    fn schema_log(&self) -> Option<&dyn Any> {
+        self.serializer.as_ref().map(|serializer| serializer.log())
     }
 }
 
@@ -563,7 +560,7 @@ impl ProduceApp {
             content: Content::Plain,
         });
         if let Some(error) = failure {
-            self.refused(io, made, error);
+            self.refused(io, made, error.name());
             return None;
         }
         Some(made)

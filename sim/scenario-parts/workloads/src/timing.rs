@@ -1,5 +1,6 @@
 //! Starts and stops a workload's clients in the middle of a run.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use trial_client::timeout;
@@ -7,7 +8,6 @@ use trial_node::{ConnId, Input, Io, Now, OpenError, Span, Time};
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, WorkloadConfig};
-use super::schemas::SchemaLog;
 use super::view::ClientView;
 
 /// The part of a run in which a workload's clients exist. Both times count from the start of the run.
@@ -141,7 +141,7 @@ impl App for TimedApp {
         }
     }
 
-    fn schema_log(&self) -> Option<&SchemaLog> {
+    fn schema_log(&self) -> Option<&dyn Any> {
         self.app.schema_log()
     }
 }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use serde_json::Value as Json;
 use trial_node::Rng;
 use trial_schema_formats::{Codec, Datum, Frame, RecordError, SchemaType};
+use trial_serdes::ParsedSchema;
 use trial_workloads::UserSchema;
 
 /// The first id of a registry, so that a key usually lands where Kafka's partitioner would put it.

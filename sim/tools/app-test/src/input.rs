@@ -8,6 +8,7 @@ use trial_client::producer::partition_for_key;
 use trial_node::Rng;
 use trial_promises::{Comparison, IdSource};
 use trial_scenarios::Scenario;
+use trial_serdes::ParsedSchema;
 use trial_workloads::{ProduceEntry, UserSchema, Workload};
 
 use crate::encoding::{Encoder, PROVISIONAL_ID, is_uuid};
@@ -226,7 +227,7 @@ fn of_workload(plan: &TestPlan, input: &Input, count: usize) -> Result<Option<Ve
             .map(Some);
     }
 
-    let sample = produce.encoded_sample(count, PROVISIONAL_ID).map_err(Obstacle::new)?;
+    let sample = trial_serdes::encoded_sample(produce, count, PROVISIONAL_ID).map_err(Obstacle::new)?;
     Ok(Some(
         sample.into_iter().map(|it| record((it.key.map(Bytes::from), it.value.map(Bytes::from)))).collect(),
     ))

@@ -23,7 +23,11 @@ fn names_one_of(needle: &'static str, name: Option<&str>, fields: &[Field]) -> R
 }
 
 impl StructuredRecords {
-    pub(crate) fn check(&self) -> Result<(), InvalidField> {
+    /// Checks the description.
+    ///
+    /// # Errors
+    /// The first mistake.
+    pub fn check(&self) -> Result<(), InvalidField> {
         let StructuredRecords { fields, rows, .. } = self;
         require(fields.is_empty() != rows.is_empty(), "records", "records: give either `fields` or `rows`")?;
         require(

@@ -11,7 +11,7 @@ use super::cell::Cell;
 #[derive(Clone, Debug, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Field {
+pub struct Field {
     /// The field's name.
     pub(super) name: String,
     /// A constant: any TOML value, tables included.

@@ -39,7 +39,8 @@ impl Nullable {
 }
 
 impl RecordGenerator {
-    pub(crate) fn new(mut records: StructuredRecords, topic: &str) -> RecordGenerator {
+    /// Creates the generator of the records for `topic`.
+    pub fn new(mut records: StructuredRecords, topic: &str) -> RecordGenerator {
         // Mixed, or neighboring seeds would give the same records, one position apart.
         let seed = Rng::named(records.seed_from(topic), "records").next_u64();
         let (key, value) = Default::default();
@@ -62,7 +63,7 @@ impl RecordGenerator {
     }
 
     /// Generates record `number`, which is scheduled for `intended`, and returns its timestamp.
-    pub(crate) fn generate(&mut self, number: u64, intended: Time) -> i64 {
+    pub fn generate(&mut self, number: u64, intended: Time) -> i64 {
         let records = &*self.records;
         let mut rng = Rng::named(self.seed.wrapping_add(number), "");
         let late = records.late.filter(|late| late.percent.strikes(&mut rng));
@@ -89,7 +90,7 @@ impl RecordGenerator {
     }
 
     /// Returns the key and value of the record generated last.
-    pub(crate) fn record(&self) -> (Option<&[u8]>, Option<&[u8]>) {
+    pub fn record(&self) -> (Option<&[u8]>, Option<&[u8]>) {
         (self.key.get(), self.value.get())
     }
 }

@@ -7,7 +7,7 @@ mod cell;
 mod check;
 mod field;
 mod generator;
-mod shape;
+mod outline;
 
 use bytes::Bytes;
 use serde::Deserialize;
@@ -15,7 +15,7 @@ use serde_json::Value as Json;
 use trial_node::{Rng, Span, Time};
 use trial_text::quantity;
 
-pub(crate) use field::Field;
+pub use field::Field;
 pub use generator::RecordGenerator;
 
 /// The `[workload.records]` table of a produce workload.

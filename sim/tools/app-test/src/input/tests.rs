@@ -9,6 +9,7 @@ const JSON: &str = r#"{"type": "object", "required": ["order"], "properties": {"
     {"type": "object", "required": ["id"], "properties": {"id": {"type": "integer"}}}}}"#;
 
 fn schema(text: &str) -> UserSchema {
+    trial_serdes::install();
     SchemaFile { path: Some("a.file".to_owned()), text: text.to_owned(), ..SchemaFile::default() }
         .try_into()
         .unwrap()

@@ -12,6 +12,7 @@ use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec, built_in};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::write::tables;
 use trial_scenarios::{RemovedFaults, Scenario};
+use trial_serdes::ParsedSchema;
 use trial_serve::session::{Journal, Password, Recorded, SessionHeader};
 use trial_serve::{ServedCluster, ServedRun};
 use trial_workloads::UserSchema;

@@ -1,10 +1,12 @@
 //! Starts and stops one client as its workload comes to its cluster and leaves it.
 
+use std::any::Any;
+
 use trial_client::network::Holdup;
 use trial_client::timeout;
 use trial_node::{ClientEvent, ConnId, HaltReason, Input, Io, Now, OpenError, Span, Time};
 use trial_wire::StrBytes;
-use trial_workloads::{App, ClientConfig, ClientView, ConsumerView, SchemaLog, conn_of};
+use trial_workloads::{App, ClientConfig, ClientView, ConsumerView, conn_of};
 
 use super::MoverConfig;
 use super::lookup::Lookup;
@@ -238,7 +240,7 @@ impl App for Mover {
         }
     }
 
-    fn schema_log(&self) -> Option<&SchemaLog> {
+    fn schema_log(&self) -> Option<&dyn Any> {
         self.app()?.schema_log()
     }
 }

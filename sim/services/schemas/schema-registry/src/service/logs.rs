@@ -2,8 +2,8 @@
 
 use trial_node::Time;
 use trial_schema_formats::SchemaId;
+use trial_serdes::{ParsedSchema, SchemaEvent, SchemaLog};
 use trial_sorted::SortedMap;
-use trial_workloads::{SchemaEvent, SchemaLog};
 
 use super::record::{Refusal, RegistryRecord};
 

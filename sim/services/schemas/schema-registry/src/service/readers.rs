@@ -2,9 +2,10 @@
 
 use trial_node::Time;
 use trial_schema_formats::{Schema, SchemaId};
+use trial_serdes::{ParsedSchema, RecordPlace, SchemaEvent, Unreadable};
 use trial_service_api::CauseScope;
 use trial_sorted::SortedSet;
-use trial_workloads::{RecordPlace, SchemaEvent, Unreadable, UserSchema};
+use trial_workloads::UserSchema;
 
 use super::logs::{ClientLogs, LoggedEvent};
 use super::promises::{Promise, Promises};

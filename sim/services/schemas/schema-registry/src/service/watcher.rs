@@ -5,8 +5,9 @@ use std::sync::Arc;
 use trial_node::{Pending, Span, Symptom, Time, TopicPartition};
 use trial_run_record::{Account, ServiceRecord};
 use trial_schema_formats::SchemaId;
+use trial_serdes::{AwaitedSchema, SchemaLog};
 use trial_service_api::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
-use trial_workloads::{AwaitedSchema, ClientNode};
+use trial_workloads::ClientNode;
 
 use super::logs::ClientLogs;
 use super::promises::Promises;
@@ -86,7 +87,7 @@ impl Watcher for RegistryWatcher {
     }
 
     fn client_stepped(&mut self, step: &WatchedStep<'_>, workload: Option<&ClientNode>) {
-        if let Some(log) = workload.and_then(ClientNode::schema_log) {
+        if let Some(log) = workload.and_then(SchemaLog::of) {
             self.logs.follow(step.at, step.host, log);
         }
     }
@@ -166,7 +167,7 @@ fn has(instance: &Instance, id: u32) -> bool {
 /// Lists the schemas that consumers are asking for, each with the consumer's host.
 fn awaited_schemas(run: &dyn RunView) -> impl Iterator<Item = (&str, SchemaId, &AwaitedSchema)> {
     run.healthy_clients().into_iter().flat_map(|(host, client)| {
-        let awaited = client.schema_log().into_iter().flat_map(|log| &log.awaited);
+        let awaited = SchemaLog::of(client).into_iter().flat_map(|log| &log.awaited);
         awaited.map(move |(id, awaited)| (host, *id, awaited))
     })
 }

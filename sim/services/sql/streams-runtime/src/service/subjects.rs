@@ -1,5 +1,6 @@
 //! Stands in for the registry while a scenario is read, since the registry does not run yet.
 
+use trial_serdes::ParsedSchema;
 use trial_service_api::ScenarioView;
 use trial_sorted::SortedMap;
 use trial_sql_compiler::{SchemaAnswer, SchemaRequest, StoredSchema};

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use serde_json::{Map, Value as Json};
 use trial_node::Rng;
 use trial_schema_formats::{Codec, Datum, Frame, RecordError, Shape};
+use trial_workloads::{KeyAndValue, StructuredRecords, UserSchema};
 
-use super::plan::Stage;
-use super::{KeyAndValue, UserSchema};
-use crate::StructuredRecords;
+use crate::ParsedSchema;
+use crate::plan::Stage;
 
 /// A finished record.
-pub(super) type Encoded = KeyAndValue<Option<Vec<u8>>>;
+pub(crate) type Encoded = KeyAndValue<Option<Vec<u8>>>;
 
 /// The codecs of one [`Stage`]. As with structured records, the contents depend on a record's number alone.
 #[derive(Clone, Debug)]
-pub(super) struct Encoder {
+pub(crate) struct Encoder {
     parts: KeyAndValue<Option<Part>>,
     records: Option<Arc<StructuredRecords>>,
     topic: String,

@@ -1,37 +1,30 @@
 //! Decodes a consumer's records with their writers' schemas, which it fetches by id.
 
+use std::any::Any;
 use std::task::Poll;
 
-use trial_node::{Endpoint, Offset, RecordId, RunMark, Span, Time, TopicPartition};
+use trial_node::{ConnId, Input, Io, Now, Offset, RecordId, RunMark, Span, Time, TopicPartition};
 use trial_registry_client::{RegistryClient, RegistryConfig, subject_of};
 use trial_schema_formats::{
     Codec, Frame, KEY_SCHEMA_HEADER, RecordError, Schema, SchemaId, VALUE_SCHEMA_HEADER,
 };
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::RecordRef;
+use trial_workloads::{Deserializer, KeyAndValue, ReaderSchemas, RegistryUser, UserSchema};
 
-use super::{AwaitedSchema, KeyAndValue, RecordPlace, SchemaEvent, SchemaLog, Unreadable, UserSchema};
+use crate::{AwaitedSchema, ParsedSchema, RecordPlace, SchemaEvent, SchemaLog, Unreadable};
 
 /// The pause before it asks again for a schema that it did not get.
 const RETRY: Span = Span::from_secs(1);
 /// The most records that it keeps for one id. Later ones are only counted.
 const HELD_MAX: usize = 10_000;
 
-/// The parts of its records that a consume workload decodes, and the registry that it asks.
-#[derive(Clone, Debug)]
-pub struct ReaderSchemas {
-    pub(crate) registry: Vec<Endpoint>,
-    pub(crate) decodes: KeyAndValue<bool>,
-    /// Without a schema of its own, it reads a part as that was written.
-    pub(crate) own: KeyAndValue<Option<UserSchema>>,
-}
-
 /// Like an application's deserializer, it holds up the consumer until the registry answers. If the answer is that
 /// there is no such id, it sets those records aside and keeps asking, since a follower may only be behind.
 #[derive(Clone, Debug)]
-pub(crate) struct Deserializer {
-    pub client: RegistryClient,
-    pub log: SchemaLog,
+pub(crate) struct RegistryDeserializer {
+    client: RegistryClient,
+    log: SchemaLog,
     decodes: KeyAndValue<bool>,
     own: KeyAndValue<Option<(UserSchema, Codec)>>,
     mark: RunMark,
@@ -76,10 +69,10 @@ impl<B: AsRef<[u8]>> RecordPart<B> {
     }
 }
 
-impl Deserializer {
-    pub fn new(schemas: &ReaderSchemas, mark: RunMark, started: Time) -> Deserializer {
+impl RegistryDeserializer {
+    pub fn new(schemas: &ReaderSchemas, mark: RunMark, started: Time) -> RegistryDeserializer {
         let with_codec = |own: &Option<UserSchema>| own.as_ref().map(|own| (own.clone(), own.codec(0)));
-        Deserializer {
+        RegistryDeserializer {
             client: RegistryClient::new(RegistryConfig::new(schemas.registry.clone())),
             log: SchemaLog { started, ..SchemaLog::default() },
             decodes: schemas.decodes,
@@ -89,43 +82,6 @@ impl Deserializer {
             held: SortedMap::new(),
             resolved: SortedSet::new(),
             reported: SortedSet::new(),
-        }
-    }
-
-    /// Returns true while the consumer must not poll.
-    pub fn is_blocked(&self) -> bool {
-        self.log.awaited.values().any(|awaited| awaited.denied_at.is_none())
-    }
-
-    pub fn poll_timeout(&self) -> Option<Time> {
-        self.held.values().filter_map(|held| held.ask_at).chain(self.client.poll_timeout()).min()
-    }
-
-    /// Gives up the records that wait, as the application shuts down.
-    pub fn close(&mut self) {
-        self.held.clear();
-        self.log.awaited.clear();
-    }
-
-    /// Decodes a record, or keeps it until [`Deserializer::fetch`] has its schema.
-    pub fn take(&mut self, tp: &TopicPartition, record: &RecordRef<'_>) {
-        let header = |name: &str| record.headers.find(name.as_bytes()).flatten();
-        let producer = header(RecordId::HEADER)
-            .and_then(|id| RecordId::from_header(id, self.mark))
-            .map(|id| id.producer);
-
-        let parts = [
-            (true, record.key.filter(|_| self.decodes.key), KEY_SCHEMA_HEADER),
-            (false, record.value.filter(|_| self.decodes.value), VALUE_SCHEMA_HEADER),
-        ];
-        let parts = parts.into_iter().filter_map(|(is_key, bytes, name)| {
-            let place = RecordPlace { tp: tp.clone(), offset: Offset(record.offset), is_key, producer };
-            Some(RecordPart { place, bytes: bytes?, header: header(name) })
-        });
-
-        let parts = Vec::from_iter(parts);
-        if !parts.is_empty() {
-            self.read(&parts);
         }
     }
 
@@ -173,17 +129,6 @@ impl Deserializer {
         false
     }
 
-    /// Asks for the schemas that records wait for, and decodes those whose schema has come.
-    pub fn fetch(&mut self, now: Time) {
-        while let Some(held) = self.next_answered(now) {
-            // A record's key may have its schema now, and its value wait for another.
-            for parts in held.records {
-                self.log.undecoded -= 1;
-                self.read(&parts);
-            }
-        }
-    }
-
     fn next_answered(&mut self, now: Time) -> Option<Held> {
         for (&id, held) in self.held.iter_mut().filter(|(_, held)| held.ask_at.is_none_or(|at| at <= now)) {
             held.ask_at = None;
@@ -211,5 +156,69 @@ impl Deserializer {
             }
         }
         None
+    }
+}
+
+impl Deserializer for RegistryDeserializer {
+    fn is_blocked(&self) -> bool {
+        self.log.awaited.values().any(|awaited| awaited.denied_at.is_none())
+    }
+
+    fn close(&mut self) {
+        self.held.clear();
+        self.log.awaited.clear();
+    }
+
+    fn take(&mut self, tp: &TopicPartition, record: &RecordRef<'_>) {
+        let header = |name: &str| record.headers.find(name.as_bytes()).flatten();
+        let producer = header(RecordId::HEADER)
+            .and_then(|id| RecordId::from_header(id, self.mark))
+            .map(|id| id.producer);
+
+        let parts = [
+            (true, record.key.filter(|_| self.decodes.key), KEY_SCHEMA_HEADER),
+            (false, record.value.filter(|_| self.decodes.value), VALUE_SCHEMA_HEADER),
+        ];
+        let parts = parts.into_iter().filter_map(|(is_key, bytes, name)| {
+            let place = RecordPlace { tp: tp.clone(), offset: Offset(record.offset), is_key, producer };
+            Some(RecordPart { place, bytes: bytes?, header: header(name) })
+        });
+
+        let parts = Vec::from_iter(parts);
+        if !parts.is_empty() {
+            self.read(&parts);
+        }
+    }
+
+    fn fetch(&mut self, now: Time) {
+        while let Some(held) = self.next_answered(now) {
+            // A record's key may have its schema now, and its value wait for another.
+            for parts in held.records {
+                self.log.undecoded -= 1;
+                self.read(&parts);
+            }
+        }
+    }
+}
+
+impl RegistryUser for RegistryDeserializer {
+    fn owns(&self, conn: ConnId) -> bool {
+        self.client.owns(conn)
+    }
+
+    fn poll_timeout(&self) -> Option<Time> {
+        self.held.values().filter_map(|held| held.ask_at).chain(self.client.poll_timeout()).min()
+    }
+
+    fn offer(&mut self, now: Now, input: Input, io: &mut Io<'_>) -> Option<Input> {
+        self.client.offer(now, input, io)
+    }
+
+    fn poll(&mut self, now: Now, io: &mut Io<'_>) {
+        self.client.poll(now, io);
+    }
+
+    fn log(&self) -> &dyn Any {
+        &self.log
     }
 }

@@ -5,8 +5,7 @@ use std::fmt;
 use trial_node::{Offset, Time, TopicPartition};
 use trial_schema_formats::{Schema, SchemaId};
 use trial_sorted::SortedMap;
-
-use super::UserSchema;
+use trial_workloads::{ClientNode, UserSchema};
 
 /// Everything that a client has done with schemas since its process started. It only grows, and only by rare events.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +24,13 @@ pub struct SchemaLog {
     pub undecoded: u64,
     /// The schemas that it is asking for.
     pub awaited: SortedMap<SchemaId, AwaitedSchema>,
+}
+
+impl SchemaLog {
+    /// Returns the log of a process's first client that uses a registry.
+    pub fn of(process: &ClientNode) -> Option<&SchemaLog> {
+        process.schema_log()?.downcast_ref()
+    }
 }
 
 /// A schema that a consumer needs and does not have.
