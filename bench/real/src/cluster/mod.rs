@@ -12,6 +12,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use trial_bench::load::{Load, Properties};
 use trial_bench::question::{self, BenchAnswer, BenchQuestion};
 use trial_bench::session::{BenchSession, LoadPart, ProgressListener, SessionError, Timing};
+use trial_event_loops as _;
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_node::{Behavior, Span};
 use trial_remote_cluster::{
