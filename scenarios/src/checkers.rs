@@ -8,15 +8,26 @@ use crate::{CheckerSelection, Scenario, Services};
 impl Services {
     /// Finds one of [`Services::properties`] by its exact name.
     pub fn property_named(&self, name: &str) -> Option<Property> {
-        self.properties().into_iter().map(|info| info.property).find(|property| property.name() == name)
+        if self.own_property_names().any(|own| own == name) {
+            self.require_all();
+        }
+        self.linked_properties().map(|info| info.property).find(|property| property.name() == name)
     }
 
-    /// Lists the properties of Kafka, and then those of these services.
+    /// Lists the properties of Kafka, and then those of these services. Stand-ins cannot answer this.
     pub fn properties(&self) -> Vec<&'static PropertyInfo> {
-        trial_checkers::PROPERTIES
-            .iter()
-            .chain(self.manifests().flat_map(|service| service.properties))
-            .collect()
+        self.require_all();
+        self.linked_properties().collect()
+    }
+
+    /// Lists the names of [`Services::properties`], which stand-ins know too.
+    pub fn property_names(&self) -> Vec<&'static str> {
+        trial_checkers::PROPERTIES.iter().map(PropertyInfo::name).chain(self.own_property_names()).collect()
+    }
+
+    /// Leaves out the properties of stand-ins. Only a deployed service can violate those, so no run misses them.
+    fn linked_properties(&self) -> impl Iterator<Item = &'static PropertyInfo> {
+        trial_checkers::PROPERTIES.iter().chain(self.manifests().flat_map(|service| service.properties))
     }
 }
 
@@ -55,7 +66,7 @@ impl Scenario {
 
     /// Lists the properties that `expect.checkers` selects. Their violations count, whichever service finds them.
     pub fn selected_properties(&self) -> Vec<Property> {
-        let mut all = Vec::from_iter(self.known_services.properties().iter().map(|info| info.property));
+        let mut all = Vec::from_iter(self.known_services.linked_properties().map(|info| info.property));
 
         // The contracts know only today's behavior.
         let has_contracts = self.has_probe() && !self.legacy;

@@ -4,7 +4,7 @@
 //! - [`catalog`]: the built-in scenarios.
 //! - [`corpus`]: record payloads.
 //! - [`footprint`]: the memory that a run would take.
-//! - [`Services`]: the services that a file may use. This crate knows none; the runner has the list.
+//! - [`Services`]: the services that a file may use. This crate knows none; they are passed in from the top.
 //! - [`plan`]: host names and client configs derived from a scenario.
 //! - [`secret`]: keeps passwords, keys and tokens out of files and messages.
 //! - [`write`]: builds scenarios in code, and writes their files.

@@ -44,6 +44,18 @@ pub enum Placement {
     WithCluster,
 }
 
+/// A figure of one run, of which less is better.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct Cost {
+    /// Its name, which is the same in every run.
+    pub name: String,
+    /// Its size; null if it could not be measured.
+    pub size: Option<u64>,
+    /// The size with its unit, or the reason why there is none.
+    pub found: String,
+}
+
 /// The figures of one service. This crate knows no service, so it keeps them as JSON.
 #[derive(Clone, Debug)]
 pub struct ServiceRecord {

@@ -13,6 +13,12 @@ pub(crate) struct ServiceTables<'a> {
 }
 
 impl ServiceTables<'_> {
+    /// Returns true if there is anything but an empty list at `path`.
+    pub(crate) fn has_entries(&mut self, path: &[&str]) -> bool {
+        let node = path.iter().try_fold(&mut *self.root, |table, key| entry(table, key));
+        node.is_some_and(|node| !matches!(&node.content, Content::List(items) if items.is_empty()))
+    }
+
     /// Reads the list at `path` for a service. A missing list is empty.
     pub(crate) fn read<T>(
         &mut self,

@@ -25,6 +25,7 @@ impl HttpService {
 impl Services {
     /// Lists those that have a port.
     pub fn with_ports(&self) -> Vec<HttpService> {
+        self.require_all();
         self.manifests().filter_map(|it| Some(HttpService { name: it.table, port: it.port? })).collect()
     }
 }

@@ -2,6 +2,7 @@
 
 mod http;
 mod placement;
+mod stand_in;
 mod view;
 
 use std::fmt;
@@ -34,6 +35,11 @@ impl Services {
     /// Lists their manifests.
     pub fn manifests(&self) -> impl Iterator<Item = Manifest> {
         self.0.iter().map(|service| service.manifest())
+    }
+
+    /// Lists the names of the properties that they check.
+    pub(crate) fn own_property_names(&self) -> impl Iterator<Item = &'static str> {
+        self.0.iter().flat_map(|service| service.property_names())
     }
 
     /// Reads the entries of each service that the file uses.
@@ -92,6 +98,8 @@ type Deploy = dyn FnOnce(&dyn ScenarioView) -> Result<DeployedService, Problem>;
 /// A [`Service`] without the types of its entries.
 trait AnyService: Send + Sync {
     fn manifest(&self) -> Manifest;
+    fn is_stand_in(&self) -> bool;
+    fn property_names(&self) -> Vec<&'static str>;
     fn without_entries(self: Arc<Self>) -> Undeployed;
     fn read(self: Arc<Self>, file: &mut ServiceTables<'_>) -> Result<Option<Undeployed>, ReadError>;
 }
@@ -99,6 +107,14 @@ trait AnyService: Send + Sync {
 impl<S: Service> AnyService for S {
     fn manifest(&self) -> Manifest {
         S::MANIFEST
+    }
+
+    fn is_stand_in(&self) -> bool {
+        false
+    }
+
+    fn property_names(&self) -> Vec<&'static str> {
+        S::MANIFEST.properties.iter().map(|info| info.name()).collect()
     }
 
     fn without_entries(self: Arc<Self>) -> Undeployed {

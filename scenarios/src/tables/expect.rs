@@ -158,8 +158,8 @@ fn milliseconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Opt
 impl Scenario {
     pub(crate) fn check_expect(&self, problems: &mut Problems) {
         let expect = &self.expect;
-        let known = self.known_services.properties();
-        let properties = || known.iter().map(|info| info.name());
+        let known = self.known_services.property_names();
+        let properties = || known.iter().copied();
         let named = match &expect.checkers {
             CheckerSelection::All => &[][..],
             CheckerSelection::Named(names) => names,

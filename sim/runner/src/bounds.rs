@@ -3,7 +3,6 @@
 use trial_node::Span;
 use trial_run_record::{Expectation, ExpectationId, RunRecord, Subject, Unavailability};
 use trial_scenarios::Expect;
-use trial_streams_runtime::QueryRecord;
 use trial_text::format::{count, counted, precise_span, span};
 
 /// The longest time of some kind that a run had.
@@ -107,7 +106,7 @@ fn records(
 /// Counts the records that queries processed again too, since their groups read those twice.
 fn read_again(max: Option<u64>, record: &RunRecord) -> Option<Expectation> {
     let max = max?;
-    let queries: Option<Vec<QueryRecord>> = record.services.get("queries").and_then(|it| it.figures());
+    let queries = record.services.queries();
     let by_queries: u64 = queries.iter().flatten().map(|query| query.processed_again).sum();
 
     // Only the reads of workloads can be traced.

@@ -1,43 +1,21 @@
-//! The list of services, and the reading of scenarios that may use them.
+//! The services that are passed in from the top, and the reading of scenarios that may use them.
 
+mod stand_ins;
 #[cfg(test)]
 mod tests;
 
-use std::sync::Arc;
-
-use trial_connect_api::Plugins;
 use trial_node::KafkaVersion;
 use trial_scenarios::{AppEntry, Purpose, Scenario, ScenarioError, Services, catalog};
-use trial_service_api::ScenarioView;
+use trial_slot::Slot;
 
-/// Returns the services of the `trial` binary. A new one goes last: the order is that of the hosts, and so it is part
-/// of every trace.
+pub use stand_ins::stand_ins;
+
+/// The services of the `trial` binary.
+pub static SERVICES: Slot<Services> = Slot::new(Services::PART);
+
+/// Returns the [`SERVICES`], or else their [`stand_ins`].
 pub fn services() -> Services {
-    Services::default()
-        .with(trial_streams_runtime::Queries::default())
-        .with(trial_schema_registry::Registry)
-        .with(trial_rest_proxy::RestProxy)
-        .with(trial_ksql_server::Ksql)
-        .with(trial_connect_worker::ConnectFiles)
-        .with(trial_connect_worker::ConnectorEntries)
-        .with(trial_connect_worker::Connect::new(plugins))
-        .with(trial_database_connectors::Tables)
-        .with(trial_mirror_maker::Mirrors)
-        .with(trial_failover::Directory)
-        .with(trial_failover::Failovers)
-        .with(trial_object_store::ObjectStore)
-}
-
-/// Returns the connector classes of `[connect]`'s workers.
-fn plugins(scenario: &dyn ScenarioView) -> Plugins {
-    let plugins =
-        trial_mirror_maker::plugins().into_iter().chain(trial_connect_worker::file_plugins(scenario));
-    let plugins = plugins.chain(trial_database_connectors::plugins(scenario));
-    let generator = trial_connect_worker::Generator::of(scenario);
-    plugins
-        .collect::<Plugins>()
-        .with_stand_ins(trial_connect_worker::stand_ins(&generator))
-        .with(Arc::new(generator))
+    SERVICES.filled().cloned().unwrap_or_else(stand_ins)
 }
 
 /// Reads a [`Scenario`] with the built-in [`services`]. [`Services::read_for`] explains the arguments.

@@ -127,12 +127,7 @@ pub(crate) fn operator(scenario: &Scenario) -> HostPlan {
     if !calls.is_empty() {
         workloads.push(Arc::new(OperateWorkload { calls, config: SortedMap::new() }));
     }
-    workloads.extend(
-        scenario
-            .services
-            .iter()
-            .filter_map(|service| trial_streams_runtime::initial_rows(&*service.deployment)),
-    );
+    workloads.extend(scenario.services.iter().filter_map(|service| service.deployment.operator_workload()));
 
     let name = scenario.cluster.own_name("operator");
     let config = client_config(scenario, &name, trusted_bootstrap(scenario), workloads);

@@ -1,6 +1,5 @@
 //! Builds the record of a finished run.
 
-use trial_failover::Failovers;
 use trial_faults::FaultPlan;
 use trial_memory_budget::OutOfMemory;
 use trial_node::view::BrokerView;
@@ -12,7 +11,6 @@ use trial_run_record::{
     ViolationFacts, ViolationRecord,
 };
 use trial_scenarios::Expect;
-use trial_service_api::Service;
 use trial_world::{ClusterId, Engine};
 
 use crate::run::{AnyRun, Run, RunError};
@@ -90,7 +88,7 @@ impl AnyRun {
         let all_findings = self.ask_services(cluster, |watcher, run| watcher.findings(run));
         for (findings, service) in all_findings.into_iter().zip(&self.watch.of(cluster).scenario.services) {
             // A failover that goes wrong fails the run, but none of its clusters.
-            if service.manifest.table == Failovers::MANIFEST.table && self.scenario.has_several_clusters() {
+            if service.manifest.is_between_clusters && self.scenario.has_several_clusters() {
                 let properties = service.manifest.properties.iter().map(|it| it.property.name().to_owned());
                 let bounds = findings.expectations.iter().map(|it| it.what.clone());
                 record.between_clusters.extend(properties.chain(bounds));

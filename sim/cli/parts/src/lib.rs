@@ -1,11 +1,14 @@
 //! Passes the parts that stand beside the core into it. The whole binary and the web page call [`install`] first,
 //! and so does a test that needs such a part.
 
+mod services;
 #[cfg(not(target_family = "wasm"))]
 mod sockets;
 
 /// Fills the core's slots. Later calls change nothing.
 pub fn install() {
+    trial_runner::built_in::SERVICES.fill(services::all());
+    trial_connect_api::TABLES_OF.fill(trial_database_connectors::tables_of);
     trial_observer::CONTRACTS.fill(trial_contracts::enable);
     trial_runner::monitoring::MONITORING.fill(trial_monitoring::PART);
     trial_serdes::install();

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use toml::Spanned;
 use trial_node::config::Value;
-use trial_node::{Endpoint, Span};
+use trial_node::{Endpoint, Property, Span};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_workloads::Workload;
+use trial_workloads::{Workload, WorkloadConfig};
 
 use crate::{
     Findings, JmxExporter, Lookup, Problem, Process, Reservation, RunView, ScenarioView, ServiceSuspect,
@@ -33,6 +33,21 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
 
     /// Returns the process of each host of the inventory.
     fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process>;
+
+    /// Returns work for the client that creates the topics, such as writing the first rows.
+    fn operator_workload(&self) -> Option<Arc<dyn WorkloadConfig>> {
+        None
+    }
+
+    /// Returns true if one of its groups has `group.protocol=streams`.
+    fn has_streams_group(&self) -> bool {
+        false
+    }
+
+    /// Returns what applies of it under `--bootstrap`, if it is a schema registry. Other services are refused there.
+    fn real_registry(&self) -> Option<RealRegistry> {
+        None
+    }
 
     /// Lists the programs that run in place of its nodes beside real brokers. Its other nodes stay simulated.
     ///
@@ -67,6 +82,12 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
     /// Fits the scenario's `file` to random faults, and names what it took out.
     fn fit_to_random_faults(&self, _file: &mut toml::Table) -> Vec<String> {
         Vec::new()
+    }
+
+    /// Returns `Some` if a campaign should keep the scenario's own faults. Each seed then puts off those, and the `at`
+    /// of this service's entries, by up to this time.
+    fn rehearsal_spread(&self) -> Option<Span> {
+        None
     }
 
     /// Creates the watcher for one run. The default finds nothing.
@@ -137,6 +158,19 @@ pub struct Inventory {
     pub reservations: Vec<Reservation>,
     /// Sentences to show before a run.
     pub notes: Vec<String>,
+}
+
+/// The parts of a schema registry's entry that apply to someone else's registry.
+#[derive(Debug)]
+pub struct RealRegistry {
+    /// The deployment whose watcher judges the workloads. None of its hosts is to be started.
+    pub deployment: Arc<dyn Deployment>,
+    /// The only property that needs no look at an instance.
+    pub property: Property,
+    /// The level of compatibility for the run's subjects, as a registry spells it.
+    pub level: &'static str,
+    /// The settings and expectations that were left out.
+    pub skipped: Vec<&'static str>,
 }
 
 /// A workload that replaces one of the file, or stands by for it in another cluster.

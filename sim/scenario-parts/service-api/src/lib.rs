@@ -1,6 +1,6 @@
 //! The interface between a scenario's run and a service that runs beside its cluster.
 //!
-//! A service is one crate and one line in `trial_runner::built_in::services`. It has three stages:
+//! A service is one crate and one line in the list in `trial_parts`. It has three stages:
 //!
 //! 1. [`Service`] names its table in the scenario file, and turns the entries into a [`Deployment`].
 //! 2. The [`Deployment`] checks them, declares its hosts and topics, and gives each host a [`Process`].
@@ -22,6 +22,7 @@ mod scenario;
 pub mod secret;
 pub mod stream;
 mod suspect;
+mod tiered;
 mod watcher;
 
 use serde::de::DeserializeOwned;
@@ -32,7 +33,7 @@ pub use trial_workloads::{NamedFile, UserSchema};
 
 pub use actor::{Actor, Safeguard, SafeguardKind};
 pub use config_file::ConfigFile;
-pub use deployment::{Deployment, Inventory, PlacedWorkload, ScenarioTopic, ServiceHost};
+pub use deployment::{Deployment, Inventory, PlacedWorkload, RealRegistry, ScenarioTopic, ServiceHost};
 pub use exporter::{JmxExporter, ReadBeans, Reading, ReadingValue};
 pub use lag::{GroupProgress, Processors};
 pub use manifest::{ConfigNames, HttpPort, Manifest, ServiceKind};
@@ -41,6 +42,7 @@ pub use original::{Original, OriginalEvent};
 pub use process::{Process, ServiceConfig, ServiceNode};
 pub use scenario::{Problem, ScenarioView};
 pub use suspect::{Lookup, Remedy, ServiceSuspect, SettingTable};
+pub use tiered::{REMOTE_STORAGE_ENABLE, uses_tiered_storage};
 pub use watcher::{
     CauseScope, Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, WatchedStep,
     Watcher, out_of_service,

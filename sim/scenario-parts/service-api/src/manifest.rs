@@ -1,6 +1,7 @@
 //! The facts about a service that hold in every scenario.
 
 use trial_node::{Property, PropertyInfo};
+use trial_run_record::{Cost, ServiceRecord};
 
 use crate::ScenarioView;
 use crate::secret::{Script, SettingsReader};
@@ -29,6 +30,10 @@ pub struct Manifest {
     /// True if every cluster of a file gets all of its entries and expectations, and picks its own. Otherwise each
     /// goes to the cluster that its key `cluster` names, which the service never sees, or else to the first.
     pub in_every_cluster: bool,
+    /// True if it works between clusters. Its findings then fail a run with several clusters, but none of those.
+    pub is_between_clusters: bool,
+    /// Lists the figures in its results of which a campaign keeps the worst case.
+    pub costs: fn(&ServiceRecord) -> Vec<Cost>,
     /// The end of the message that refuses it under `--bootstrap`, after the table's name.
     pub on_a_real_cluster: &'static str,
 }
@@ -47,6 +52,8 @@ impl Manifest {
             reader: None,
             script: None,
             in_every_cluster: false,
+            is_between_clusters: false,
+            costs: |_| Vec::new(),
             on_a_real_cluster: "only runs beside a simulated cluster; remove it",
         }
     }

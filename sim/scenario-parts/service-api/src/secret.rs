@@ -49,6 +49,12 @@ pub fn needed(config: &SortedMap<String, String>, is_needed: &dyn Fn(&str, &str)
     config.iter().filter(|(name, value)| is_needed(name, value)).map(|(name, _)| name.clone()).collect()
 }
 
+/// Masks the value of a variable, which has an effect only if `script`, in upper case, refers to it.
+pub fn variable(name: &str, value: &str, script: &str, secrets: &dyn Secrets) -> String {
+    let is_used = script.contains(&format!("${{{}}}", name.to_uppercase()));
+    if is_used { secrets.masked(name, value) } else { HIDDEN.to_owned() }
+}
+
 /// Drops the comments of SQL. Keeps the lines and columns of all that remains, which messages give.
 pub fn without_comments(script: &str) -> String {
     let blanked = SQL_TOKEN.replace_all(script, |token: &Captures<'_>| match &token[0] {

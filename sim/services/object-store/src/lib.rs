@@ -15,8 +15,8 @@ use trial_broker::OBJECT_STORE_PORT;
 use trial_node::{Property, Span};
 use trial_run_record::SettingEdit;
 use trial_service_api::{
-    Deployment, Inventory, Manifest, Problem, Process, Remedy, ScenarioTopic, ScenarioView, Service,
-    ServiceHost, ServiceKind, ServiceSuspect, Spanned, WatchOptions, Watcher,
+    Deployment, Inventory, Manifest, Problem, Process, REMOTE_STORAGE_ENABLE, Remedy, ScenarioView, Service,
+    ServiceHost, ServiceKind, ServiceSuspect, Spanned, WatchOptions, Watcher, uses_tiered_storage,
 };
 use trial_sorted::SortedMap;
 
@@ -25,7 +25,6 @@ pub use record::StoreRecord;
 use table::{ExpectedStore, StoreTable};
 use watcher::StoreWatcher;
 
-const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";
 const TASK_INTERVAL: &str = "remote.log.manager.task.interval.ms";
 /// The shortest interval of the brokers' tasks that is worth a suspicion.
 const TASK_INTERVAL_LONG_MS: u64 = 10_000;
@@ -36,20 +35,6 @@ const TASK_INTERVAL_MAX_MS: u64 = 600_000;
 #[derive(Clone, Copy, Debug)]
 pub struct ObjectStore;
 
-/// Returns true if the cluster needs a store, whether or not its scenario has a table for one.
-fn is_needed(scenario: &dyn ScenarioView) -> bool {
-    scenario.broker_config(SYSTEM_ENABLE).is_some_and(|on| is_true(&on))
-        || scenario.topics().iter().any(is_tiered)
-}
-
-fn is_true(text: &str) -> bool {
-    text.trim().eq_ignore_ascii_case("true")
-}
-
-fn is_tiered(topic: &ScenarioTopic) -> bool {
-    topic.config.get("remote.storage.enable").is_some_and(|on| is_true(&on.text()))
-}
-
 impl Service for ObjectStore {
     type Entry = StoreTable;
     type Expected = ExpectedStore;
@@ -57,7 +42,7 @@ impl Service for ObjectStore {
     const MANIFEST: Manifest = Manifest {
         properties: ledger::PROPERTIES,
         on_a_real_cluster: "and its tiered topics only run on a simulated cluster; remove them",
-        kind: ServiceKind::Implied { is_needed },
+        kind: ServiceKind::Implied { is_needed: uses_tiered_storage },
         ..Manifest::new("object_store", "object_store")
     };
 
@@ -103,7 +88,7 @@ struct StoreDeployment {
 impl Deployment for StoreDeployment {
     fn inventory(&self) -> Inventory {
         let configs = [
-            (SYSTEM_ENABLE, "true".to_owned()),
+            (REMOTE_STORAGE_ENABLE, "true".to_owned()),
             ("rsm.config.host", self.host.clone()),
             (
                 "rlmm.config.remote.log.metadata.topic.replication.factor",

@@ -2,11 +2,10 @@
 
 use serde::Deserialize;
 use trial_node::Span;
-use trial_service_api::ScenarioView;
+use trial_service_api::{REMOTE_STORAGE_ENABLE, ScenarioView};
 use trial_text::quantity;
 
 use crate::node::Speed;
-use crate::{SYSTEM_ENABLE, is_true};
 
 const LATENCY: Span = Span::from_millis(30);
 const LATENCY_MAX: Span = Span::from_secs(3_600);
@@ -71,8 +70,10 @@ impl StoreTable {
             (is_wrong(self.get_price), "get_price", "must be from 0 to 1,000,000"),
             (lacks_brokers, replicas, "must not exceed the number of brokers"),
             (
-                scenario.broker_config(SYSTEM_ENABLE).is_some_and(|on| !is_true(&on)),
-                SYSTEM_ENABLE,
+                scenario
+                    .broker_config(REMOTE_STORAGE_ENABLE)
+                    .is_some_and(|on| !on.trim().eq_ignore_ascii_case("true")),
+                REMOTE_STORAGE_ENABLE,
                 "must be true for tiered storage",
             ),
             (scenario.behavior().is_legacy(), "legacy", "has no tiered storage"),

@@ -244,7 +244,7 @@ fn prepare_subjects(
 
     let mut subjects =
         plan.topics.iter().flat_map(|topic| [true, false].map(|is_key| subject_of(&topic.name, is_key)));
-    subjects.try_for_each(|subject| registry.set_compatibility(&subject, level.into()))
+    subjects.try_for_each(|subject| registry.set_compatibility(&subject, level))
 }
 
 /// Refuses a topic that may drop records before they are checked.

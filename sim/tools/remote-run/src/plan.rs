@@ -9,7 +9,6 @@ use trial_reports::ReservationKind::{FaultSkipped, NotJudged, SettingIgnored};
 use trial_reports::{Reservation, ReservationKind};
 use trial_runner::built_in;
 use trial_scenarios::{CheckerSelection, Expect, Network, Scenario, Topic, plan};
-use trial_schema_registry::{Level, RealRegistry};
 use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_text::quantity::format_span;
@@ -34,7 +33,7 @@ pub(crate) struct GuestPlan {
     /// The groups that read the topics.
     pub groups: Vec<Subscription>,
     /// The level of compatibility for their subjects, if the scenario has a registry.
-    pub level: Option<Level>,
+    pub level: Option<&'static str>,
     /// Skipped parts of the scenario, with reasons.
     pub skipped: Skipped,
     /// Checkers skipped because they need broker internals.
@@ -161,10 +160,13 @@ impl GuestPlan {
 }
 
 /// Leaves only the judge of the scenario's registry, and returns its level. Any other service is refused.
-fn leave_out_registry(scenario: &mut Scenario, skipped: &mut Skipped) -> Result<Option<Level>, String> {
+fn leave_out_registry(
+    scenario: &mut Scenario,
+    skipped: &mut Skipped,
+) -> Result<Option<&'static str>, String> {
     let mut level = None;
     for service in &mut scenario.services {
-        let Some(registry) = RealRegistry::of(&*service.deployment) else {
+        let Some(registry) = service.deployment.real_registry() else {
             return Err(format!("[[{}]] {}", service.manifest.table, service.manifest.on_a_real_cluster));
         };
 
@@ -391,9 +393,10 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Skipped) -> Result<Ve
         }
         CheckerSelection::Named(names) => names.clone(),
     };
-    let has_registry = !scenario.services.is_empty();
+    let registry = scenario.services.iter().find_map(|service| service.deployment.real_registry());
     let is_judged = |name: &String| {
-        let is_of_readers = |property| has_registry && property == RealRegistry::PROPERTY;
+        let is_of_readers =
+            |property| registry.as_ref().is_some_and(|registry| registry.property == property);
         built_in::services()
             .property_named(name)
             .is_some_and(|property| trial_checkers::is_client_side(property) || is_of_readers(property))

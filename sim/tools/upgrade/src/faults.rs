@@ -59,10 +59,9 @@ impl NewGroup {
             NewGroup::ShareGroup => {
                 cluster.worker_groups().next().is_some() || !cluster.share_groups.is_empty()
             }
-            NewGroup::StreamsGroup => cluster
-                .services
-                .iter()
-                .any(|service| trial_streams_runtime::has_streams_group(&*service.deployment)),
+            NewGroup::StreamsGroup => {
+                cluster.services.iter().any(|service| service.deployment.has_streams_group())
+            }
         })
     }
 }

@@ -2,9 +2,8 @@
 
 use serde::{Serialize, Serializer};
 use trial_node::KafkaVersion;
-use trial_reports::{RunRecord, Verdict};
+use trial_reports::{RunRecord, TaskFigures, Verdict};
 use trial_sorted::{Sort, SortedMap, SortedSet};
-use trial_streams_runtime::{QueryRecord, TaskRecord};
 use trial_text::format::{count, span};
 
 /// A time differs only if the longer one exceeds the shorter by a fifth, and by this much.
@@ -113,8 +112,7 @@ impl Outcome {
     }
 
     fn add_queries(&mut self, record: &RunRecord) {
-        let queries: Option<Vec<QueryRecord>> = record.services.get("queries").and_then(|it| it.figures());
-        let Some(queries) = queries else { return };
+        let Some(queries) = record.services.queries() else { return };
         let pulls = || queries.iter().flat_map(|query| &query.pulls);
 
         let again = queries.iter().map(|query| query.processed_again).sum();
@@ -123,7 +121,7 @@ impl Outcome {
         self.add_harm("pull queries unanswered".to_owned(), record.seed, unanswered);
         self.add_time("longest gap of a pull query", record.seed, pulls().map(|it| it.longest_gap_ns).max());
 
-        let lag = queries.iter().flat_map(|query| &query.tasks).map(TaskRecord::lag_max).max();
+        let lag = queries.iter().flat_map(|query| &query.tasks).map(TaskFigures::lag_max).max();
         self.query_lag.insert(record.seed, lag.unwrap_or(0));
     }
 

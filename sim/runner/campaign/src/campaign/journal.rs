@@ -5,9 +5,8 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use trial_failover::Cost;
 use trial_impact::coverage::Reached;
-use trial_reports::{JunitCase, Reservation};
+use trial_reports::{Cost, JunitCase, Reservation};
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_user_files::OutputFolder;

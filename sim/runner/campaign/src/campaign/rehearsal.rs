@@ -2,13 +2,12 @@
 
 use serde::Serialize;
 use toml::Table;
-use trial_failover::{Cost, FailoverRecord, Failovers, rehearsal_spread};
 use trial_faults::FaultPlan;
 use trial_node::{Rng, Span};
-use trial_reports::RunRecord;
+use trial_reports::{Cost, RunRecord};
+use trial_runner::built_in;
 use trial_scenarios::write::{pin_variant, render, section, tables_mut};
 use trial_scenarios::{Scenario, Variant};
-use trial_service_api::Service;
 use trial_text::quantity::{format_span, parse_span};
 
 /// A scenario whose faults are the point, as the loss of a region is. Each seed has them at another moment.
@@ -16,13 +15,19 @@ use trial_text::quantity::{format_span, parse_span};
 pub struct Rehearsal {
     /// The longest delay.
     pub spread: Span,
+    /// The table of the steps that answer the faults.
+    steps: &'static str,
 }
 
 impl Rehearsal {
     /// Returns `None` unless the scenario has faults and an unplanned failover.
     pub fn of(scenario: &Scenario) -> Option<Rehearsal> {
-        let spread = rehearsal_spread(scenario).filter(|_| !scenario.faults.is_empty())?;
-        Some(Rehearsal { spread })
+        if scenario.faults.is_empty() {
+            return None;
+        }
+        scenario.each_cluster().flat_map(|cluster| &cluster.services).find_map(|service| {
+            Some(Rehearsal { spread: service.deployment.rehearsal_spread()?, steps: service.manifest.table })
+        })
     }
 
     /// Returns the scenario that a campaign runs, limited to what `variant` sets. As under random faults, every
@@ -63,7 +68,7 @@ impl Rehearsal {
         outlasting.for_each(|workload| put_off(workload, "stop"));
 
         put_off(file, "duration");
-        for list in ["fault", Failovers::MANIFEST.table] {
+        for list in ["fault", self.steps] {
             tables_mut(file, list).for_each(|entry| put_off(entry, "at"));
         }
     }
@@ -84,8 +89,11 @@ pub struct WorstCase {
 
 /// Lists the figures of a run's failovers.
 pub(super) fn costs_of(record: &RunRecord) -> Vec<Cost> {
-    let failovers = record.services.get(Failovers::MANIFEST.plural).and_then(|it| it.figures());
-    failovers.as_ref().map(FailoverRecord::costs).unwrap_or_default()
+    let mut costs = Vec::new();
+    for service in built_in::services().manifests() {
+        costs.extend(record.services.get(service.plural).map(service.costs).unwrap_or_default());
+    }
+    costs
 }
 
 /// Takes in a run's figures. Returns true if any is the worst so far.
@@ -134,7 +142,7 @@ mod tests {
         let text = "duration = '30s'\nfault = [{ at = '10s' }]\nfailover = [{ at = '12s' }]\nadmin = [{ at = '9s' }]";
         let delayed = |seed| {
             let mut file: Table = text.parse().unwrap();
-            Rehearsal { spread: Span::from_secs(5) }.delay(&mut file, seed);
+            Rehearsal { spread: Span::from_secs(5), steps: "failover" }.delay(&mut file, seed);
             [&file["duration"], &file["fault"][0]["at"], &file["failover"][0]["at"], &file["admin"][0]["at"]]
                 .map(|time| parse_span(time.as_str().unwrap()).unwrap().as_millis())
         };

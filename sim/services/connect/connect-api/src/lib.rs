@@ -12,6 +12,7 @@ mod convert;
 mod error;
 mod harmless;
 mod machine;
+mod needed_table;
 mod offset;
 mod plugin;
 mod record;
@@ -27,6 +28,7 @@ pub use harmless::is_harmless;
 pub use machine::{
     Connector, Errant, FixedTasks, Machine, MetricSink, PutResult, SinkOffsets, SinkTask, SourceTask,
 };
+pub use needed_table::{NeededTable, TABLES_OF, TablesOf};
 pub use offset::{SourceOffset, SourceOffsets, SourcePartition};
 pub use plugin::{ConnectorType, Plugin, Plugins};
 pub use record::{Acknowledged, Data, Header, Record, SinkRecord, SourceRecord};

@@ -16,5 +16,5 @@ mod service;
 mod table;
 
 pub use judge::{CopyFigures, Figures, SinkFigures, SourceFigures, TableFigures, TablesRecord};
-pub use plugins::{NeededTable, plugins, tables_of};
+pub use plugins::{plugins, tables_of};
 pub use service::Tables;

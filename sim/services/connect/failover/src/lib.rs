@@ -16,5 +16,5 @@ mod table;
 mod watch;
 
 pub use directory::Directory;
-pub use record::{Cost, FailoverRecord, Figure, GroupCost, StepCost, TopicCost};
-pub use service::{Failovers, rehearsal_spread};
+pub use record::{FailoverRecord, Figure, GroupCost, StepCost, TopicCost};
+pub use service::Failovers;

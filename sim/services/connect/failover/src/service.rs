@@ -14,6 +14,7 @@ use trial_text::quantity::format_span;
 use crate::client::Residence;
 use crate::directory::{self, DirectoryAddress};
 use crate::plan::Plan;
+use crate::record::FailoverRecord;
 use crate::table::{ExpectedFailover, FailoverStep, Offsets};
 use crate::watch::{FailoverWatcher, ORDER, PROPERTIES, SKIP};
 
@@ -25,7 +26,12 @@ impl Service for Failovers {
     type Entry = FailoverStep;
     type Expected = ExpectedFailover;
 
-    const MANIFEST: Manifest = Manifest { properties: PROPERTIES, ..Manifest::new("failover", "failovers") };
+    const MANIFEST: Manifest = Manifest {
+        properties: PROPERTIES,
+        is_between_clusters: true,
+        costs: |record| record.figures().as_ref().map(FailoverRecord::costs).unwrap_or_default(),
+        ..Manifest::new("failover", "failovers")
+    };
 
     fn deploy(
         &self,
@@ -50,12 +56,6 @@ impl Service for Failovers {
         let plan = Arc::new(Plan::new(entries, scenario, directory.is_some())?);
         Ok(Box::new(FailoverDeployment { plan, expected, directory }))
     }
-}
-
-/// Returns the longest time by which a campaign delays the faults and the steps, if a step is unplanned.
-pub fn rehearsal_spread(scenario: &dyn ScenarioView) -> Option<Span> {
-    let steps = &plan_of(scenario)?.steps;
-    steps.iter().any(|step| !step.entry.planned).then(|| steps[0].entry.spread)
 }
 
 /// Finds the scenario's plan.
@@ -155,6 +155,12 @@ impl FailoverDeployment {
 impl Deployment for FailoverDeployment {
     fn inventory(&self) -> Inventory {
         Inventory { workloads: self.placed_workloads(), ..Inventory::default() }
+    }
+
+    /// Only an unplanned step is rehearsed.
+    fn rehearsal_spread(&self) -> Option<Span> {
+        let steps = &self.plan.steps;
+        steps.iter().any(|step| !step.entry.planned).then(|| steps[0].entry.spread)
     }
 
     fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {

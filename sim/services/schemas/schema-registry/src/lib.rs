@@ -29,7 +29,7 @@ mod subject;
 mod version;
 
 pub use record::Record;
-pub use service::{RealRegistry, Refusal, Registry, RegistryRecord, lone_instance};
+pub use service::{Refusal, Registry, RegistryRecord, lone_instance};
 pub use settings::Level;
 pub use state::State;
 pub use version::RegistryVersion;

@@ -57,7 +57,7 @@ pub use node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};
 pub use pull::{PullConfig, PullStats};
 pub use report::{PullRecord, QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
 pub use schema_link::SchemaLink;
-pub use service::{ExpectedQuery, Queries, QueryEntry, catalogs, has_streams_group, initial_rows};
+pub use service::{ExpectedQuery, Queries, QueryEntry, catalogs};
 pub use settings::{Settings, VersionNeed};
 pub use task::TaskId;
 pub use topics::internal_topic;

@@ -1,7 +1,7 @@
 //! Takes the values without an effect out of settings and SQL. The literals in queries and rows are data, and stay.
 
 use regex::Captures;
-use trial_service_api::secret::{HIDDEN, SQL_TOKEN, Secrets, needed, without_comments};
+use trial_service_api::secret::{HIDDEN, SQL_TOKEN, Secrets, needed, variable, without_comments};
 use trial_sorted::SortedMap;
 use trial_sql_compiler::{Catalog, StatementText, is_with_property, split};
 
@@ -39,12 +39,6 @@ pub fn script(script: &str, others: &str, secrets: &dyn Secrets) -> String {
         }
         script = masked;
     }
-}
-
-/// Masks the value of a variable, which has an effect only if `script`, in upper case, refers to it.
-pub fn variable(name: &str, value: &str, script: &str, secrets: &dyn Secrets) -> String {
-    let is_used = script.contains(&format!("${{{}}}", name.to_uppercase()));
-    if is_used { secrets.masked(name, value) } else { HIDDEN.to_owned() }
 }
 
 fn statements(script: &str, uses: &str, secrets: &dyn Secrets) -> String {

@@ -1,8 +1,7 @@
 //! Makes up the tables that connectors read and write, and points the connectors at them.
 
 use toml::Table;
-use trial_connect_api::{Placement, Settings, Transforms, WholePattern};
-use trial_database_connectors::{NeededTable, tables_of};
+use trial_connect_api::{NeededTable, Placement, Settings, TABLES_OF, Transforms, WholePattern};
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::DraftSection;
 use trial_sorted::{SortedMap, SortedSet};
@@ -27,7 +26,7 @@ pub(super) struct Databases {
 impl Databases {
     /// Adds the tables of a connector, if it uses a database, and replaces its address. Sinks read `read_topics`.
     pub fn serve(&mut self, connector: &mut Connector, read_topics: &[String]) {
-        let Some(mut needed) = tables_of(&with_examples(&connector.config)) else { return };
+        let Some(mut needed) = TABLES_OF.get()(&with_examples(&connector.config)) else { return };
         let is_read = !["topics", "topics.regex"].iter().any(|name| connector.config.contains_key(*name));
         let database = self.name_of(is_read, needed.first().and_then(|table| table.host.clone()));
 

@@ -12,10 +12,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_node::Property;
-use trial_reports::{ResultSet, RunRecord};
-use trial_service_api::Service;
+use trial_reports::{QueryFigures, ResultSet, RunRecord};
 use trial_sorted::{Sort, SortedMap};
-use trial_streams_runtime::{Queries, QueryRecord};
 use trial_text::format::counted;
 
 use super::Campaign;
@@ -28,7 +26,7 @@ use parting::Parting;
 /// The inputs that are followed per program. Beyond that, a new one takes the place of the rarest.
 const INPUTS_MAX: usize = 32;
 /// The key of the results in records, journals and summaries.
-const QUERIES: &str = Queries::MANIFEST.plural;
+const QUERIES: &str = QueryFigures::KEY;
 /// The results that are told apart per input.
 const RESULTS_MAX: usize = 1_000;
 
@@ -63,8 +61,7 @@ pub(super) fn of_run(record: &RunRecord) -> RunResults {
 }
 
 fn results_of(record: &RunRecord) -> Vec<(String, ResultSet)> {
-    let queries: Vec<QueryRecord> =
-        record.services.get(QUERIES).and_then(|it| it.figures()).unwrap_or_default();
+    let queries = record.services.queries().unwrap_or_default();
     queries.into_iter().map(|query| (query.title(), query.result)).collect()
 }
 

@@ -17,7 +17,7 @@ use trial_connect_api::{
 use trial_service_api::ScenarioView;
 
 use self::debezium::{Engine, LogSettings, LogTask};
-pub use self::needs::{NeededTable, tables_of};
+pub use self::needs::tables_of;
 use self::polling::{PollSettings, PollTask};
 use self::sink::{SinkSettings, WriteTask};
 use crate::service::catalog_of;

@@ -2,25 +2,10 @@
 
 use std::sync::Arc;
 
-use trial_connect_api::{Properties, Settings};
+use trial_connect_api::{NeededTable, Properties, Settings};
 
 use super::polling::tables::{columns_of, table_in};
 use super::{Kind, Role, TablePlugin, is_plain};
-
-/// A table that a connector names.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NeededTable {
-    /// Its name, with a schema if the config gives one.
-    pub name: String,
-    /// The columns of its key between commas, if the config names them.
-    pub key: Option<String>,
-    /// The column by which a source polls it.
-    pub timestamp: Option<String>,
-    /// True if the connector reads it, so that it needs rows. False if it writes to it.
-    pub is_read: bool,
-    /// The first part of the host's name in the connector's address, which suits `database`.
-    pub host: Option<String>,
-}
 
 /// Lists the tables that a config names, or returns `None` for a class that uses no database.
 ///

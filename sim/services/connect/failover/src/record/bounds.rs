@@ -1,9 +1,9 @@
 //! Lists the figures that a scenario can bound, and whose worst case a campaign seeks.
 
-use trial_run_record::{Expectation, ExpectationId, Mishandled, Mishandling, Subject};
+use trial_run_record::{Cost, Expectation, ExpectationId, Mishandled, Mishandling, Subject};
 use trial_text::format::{counted, span};
 
-use super::{Cost, FailoverRecord, Figure, StepCost};
+use super::{FailoverRecord, Figure, StepCost};
 use crate::table::ExpectedFailover;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -141,7 +141,7 @@ impl StepCost {
 
 impl FailoverRecord {
     /// Lists the figures of a run for a campaign.
-    pub fn costs(&self) -> Vec<Cost> {
+    pub(crate) fn costs(&self) -> Vec<Cost> {
         let cost =
             |item: Item<'_>| Cost { name: self.name(&item), size: item.figure.value(), found: item.found() };
         self.items().into_iter().map(cost).collect()

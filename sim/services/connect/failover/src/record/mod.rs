@@ -5,18 +5,6 @@ mod words;
 
 use serde::{Deserialize, Serialize};
 
-/// A figure of one run, of which less is better.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
-pub struct Cost {
-    /// Its name, which is the same in every run.
-    pub name: String,
-    /// Its size; null if it could not be measured.
-    pub size: Option<u64>,
-    /// The size with its unit, or the reason why there is none.
-    pub found: String,
-}
-
 /// The cost of each `[[failover]]`, in the order of the file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]

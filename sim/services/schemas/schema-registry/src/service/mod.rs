@@ -14,15 +14,14 @@ use std::sync::Arc;
 
 use trial_node::{Endpoint, Span, Time};
 use trial_service_api::{
-    Deployment, HttpPort, Inventory, Manifest, Original, Problem, Process, ReadSetting, ScenarioView,
-    Service, ServiceConfig, ServiceHost, ServiceKind, ServiceSuspect, SettingTable, Spanned, WatchOptions,
-    Watcher,
+    Deployment, HttpPort, Inventory, Manifest, Original, Problem, Process, ReadSetting, RealRegistry,
+    ScenarioView, Service, ServiceConfig, ServiceHost, ServiceKind, ServiceSuspect, SettingTable, Spanned,
+    WatchOptions, Watcher,
 };
 use trial_text::quantity::format_span;
 
 use self::client::{Client, ClientConfig};
 use self::properties::PROPERTIES;
-pub use self::real::RealRegistry;
 pub use self::record::{Refusal, RegistryRecord};
 use self::table::{ExpectedRegistry, RegistryTable};
 use self::watcher::RegistryWatcher;
@@ -107,6 +106,10 @@ struct RegistryDeployment {
 }
 
 impl Deployment for RegistryDeployment {
+    fn real_registry(&self) -> Option<RealRegistry> {
+        Some(self.beside_a_real_cluster())
+    }
+
     fn peers(&self) -> Vec<Vec<String>> {
         vec![self.entry.instance_hosts().collect()]
     }

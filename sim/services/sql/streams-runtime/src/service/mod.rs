@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use toml::Table;
 use trial_node::Endpoint;
+use trial_run_record::QueryFigures;
 use trial_service_api::secret::Script;
 use trial_service_api::{
     ConfigNames, Deployment, Inventory, Lookup, Manifest, Problem, Process, ReadSetting, ReservationKind,
@@ -45,7 +46,7 @@ impl Service for Queries {
         on_a_real_cluster: "is checked against simulated brokers' logs; use `trial sql --bootstrap`",
         reader: Some(crate::secret::settings),
         script: Some(Script { field: "sql", mask: crate::secret::script }),
-        ..Manifest::new("query", "queries")
+        ..Manifest::new("query", QueryFigures::KEY)
     };
 
     /// Stops at the first error, because later statements may depend on the failed one.
@@ -81,19 +82,6 @@ impl Service for Queries {
 pub fn catalogs(deployment: &dyn Deployment) -> Vec<&Catalog> {
     let queries = (deployment as &dyn Any).downcast_ref::<QueryDeployment>();
     queries.into_iter().flat_map(QueryDeployment::entries).map(|query| &query.program.catalog).collect()
-}
-
-/// Returns true if `deployment` has a query with `group.protocol=streams`.
-pub fn has_streams_group(deployment: &dyn Deployment) -> bool {
-    let queries = (deployment as &dyn Any).downcast_ref::<QueryDeployment>();
-    queries.into_iter().flat_map(QueryDeployment::applications).any(|it| it.settings.streams_group)
-}
-
-/// Returns the operator's work of writing the rows of `INSERT` statements, if `deployment` has any.
-pub fn initial_rows(deployment: &dyn Deployment) -> Option<Arc<dyn WorkloadConfig>> {
-    let queries = (deployment as &dyn Any).downcast_ref::<QueryDeployment>()?;
-    let rows = Vec::from_iter(queries.entries().flat_map(|query| query.program.rows.clone()));
-    (!rows.is_empty()).then(|| Arc::new(InsertWorkload { rows, registry: queries.registry.clone() }) as _)
 }
 
 /// The compiled `[[query]]` entries of a scenario.
@@ -139,6 +127,16 @@ impl QueryDeployment {
 }
 
 impl Deployment for QueryDeployment {
+    /// Writes the rows of `INSERT` statements.
+    fn operator_workload(&self) -> Option<Arc<dyn WorkloadConfig>> {
+        let rows = Vec::from_iter(self.entries().flat_map(|query| query.program.rows.clone()));
+        (!rows.is_empty()).then(|| Arc::new(InsertWorkload { rows, registry: self.registry.clone() }) as _)
+    }
+
+    fn has_streams_group(&self) -> bool {
+        self.applications().any(|application| application.settings.streams_group)
+    }
+
     fn peers(&self) -> Vec<Vec<String>> {
         self.entries().map(|query| query.servers().collect()).collect()
     }

@@ -6,9 +6,9 @@ use trial_kit::http::{Target, without_byte_order_mark};
 use trial_node::{ConnId, Endpoint};
 use trial_scenarios::secret::{AllowList, HIDDEN, Reader};
 use trial_scenarios::{HttpService, Scenario};
+use trial_service_api::secret::{self, Script, SettingsReader};
 use trial_service_api::stream::{comes_in_pieces, goes_on};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_streams_runtime::secret;
 use trial_wire::http::{HttpRequest, Method};
 
 use super::connect::SentConfigs;
@@ -22,6 +22,14 @@ pub(super) struct HttpMasker {
     /// The connections whose next request has more rows for `/inserts-stream`.
     inserting: SortedSet<ConnId>,
     connectors: SentConfigs,
+    sql: Option<SqlRules>,
+}
+
+/// The rules for the statements and settings in requests to ksqlDB, which are those of `[[query]]`.
+#[derive(Clone, Copy, Debug)]
+struct SqlRules {
+    script: Script,
+    settings: SettingsReader,
 }
 
 impl HttpMasker {
@@ -32,7 +40,10 @@ impl HttpMasker {
                 ports.extend(cluster.ports_of(service.name).into_iter().map(|port| (port, service)));
             }
         }
-        HttpMasker { ports, connectors: SentConfigs::of(scenario), ..HttpMasker::default() }
+        let queries = scenario.known_services.manifests().find(|service| service.table == "query");
+        let sql =
+            queries.and_then(|queries| Some(SqlRules { script: queries.script?, settings: queries.reader? }));
+        HttpMasker { ports, connectors: SentConfigs::of(scenario), sql, ..HttpMasker::default() }
     }
 
     pub fn connect(&mut self, conn: ConnId, to: &Endpoint) {
@@ -78,7 +89,7 @@ impl HttpMasker {
         // The bodies of these three also hold settings or SQL.
         match service.name {
             "rest" => rest(service, &mut masked, path.last().map_or("", String::as_str), allowed),
-            "ksql" => ksql(service, &mut masked, allowed),
+            "ksql" if let Some(rules) = self.sql => ksql(service, rules, &mut masked, allowed),
             "connect" => {
                 self.connector(service, &mut masked, &path, request.method == Method::PATCH, allowed)
             }
@@ -162,17 +173,17 @@ fn rest(service: HttpService, object: &mut Value, config: &str, allowed: &AllowL
     }
 }
 
-fn ksql(service: HttpService, body: &mut Value, allowed: &AllowList) {
+fn ksql(service: HttpService, rules: SqlRules, body: &mut Value, allowed: &AllowList) {
     let mut script = String::new();
     for (name, value) in members(body) {
         match name.as_str() {
             "ksql" | "sql" => {
-                rewrite(value, &|text| secret::script(text, "", allowed));
+                rewrite(value, &|text| (rules.script.mask)(text, "", allowed));
                 script += &value.as_str().unwrap_or_default().to_uppercase();
             }
             "streamsProperties" | "properties" => {
                 for (name, value) in members(value) {
-                    rewrite(value, &|text| allowed.value(Reader::Service(secret::settings), name, text));
+                    rewrite(value, &|text| allowed.value(Reader::Service(rules.settings), name, text));
                 }
             }
             "sessionVariables" => {}
