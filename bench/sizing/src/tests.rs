@@ -71,6 +71,7 @@ fn until(stop_at: &'static str) -> Script {
 
 /// Asks for `megabytes` a second in records of 100 kB, on m6i.large with gp3.
 pub(crate) fn question(megabytes: f64) -> SizeQuestion {
+    trial_parts::install();
     let topic = TopicLoad {
         peak: megabytes * 10.0,
         average: megabytes * 10.0,

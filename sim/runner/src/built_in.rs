@@ -1,8 +1,6 @@
 //! The services that are passed in from the top, and the reading of scenarios that may use them.
 
 mod stand_ins;
-#[cfg(test)]
-mod tests;
 
 use trial_node::KafkaVersion;
 use trial_scenarios::{AppEntry, Purpose, Scenario, ScenarioError, Services, catalog};

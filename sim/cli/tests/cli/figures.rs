@@ -46,6 +46,7 @@ const GROUP: &str = "[[workload]]\nkind = 'consume'\ntopic = 't'\ngroup = 'g'\n"
 const IMPATIENT: &str = "config = { 'request.timeout.ms' = 1000, 'delivery.timeout.ms' = 2000 }\n";
 
 fn run(text: &str) -> RunRecord {
+    trial_parts::install();
     let scenario = Scenario::from_toml("figures.toml", text).unwrap();
     let run = Run::new(scenario, RunOptions { seed: 1, ..RunOptions::default() }).unwrap();
     run.finish(&mut |_| ()).unwrap().record

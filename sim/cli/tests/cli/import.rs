@@ -112,6 +112,7 @@ fn a_properties_file_is_run_served_and_piped() {
 
 #[test]
 fn properties_are_pasted_into_a_scenario_or_named() {
+    trial_parts::install();
     let folder = folder("import-pasted");
     write(folder.join("server.properties"), PROPERTIES).unwrap();
     let file = folder.join("small.toml").display().to_string();

@@ -47,6 +47,7 @@ fn run(scenario: &Scenario, settings: &[&str]) -> RunRecord {
 }
 
 fn count(sql: &str, rest: &str) -> Scenario {
+    trial_parts::install();
     Scenario::from_toml("count.toml", &(COUNT.replace("-- more", sql) + rest)).unwrap()
 }
 
@@ -72,6 +73,7 @@ fn events<'a>(record: &'a RunRecord, kind: &str) -> Vec<&'a str> {
 
 #[test]
 fn each_story_turns_red_with_the_setting_that_it_names() {
+    trial_parts::install();
     let is_story = |name: &str| name.starts_with("streams-") && !name.ends_with("random-faults");
     let stories = Vec::from_iter(catalog::FILES.iter().filter(|(name, _)| is_story(name)));
     assert_eq!(stories.len(), 5);
@@ -113,6 +115,7 @@ fn the_audit_repeats_work_at_the_time_of_the_original() {
 
 #[test]
 fn only_a_query_that_reads_the_clock_gets_a_note_on_it() {
+    trial_parts::install();
     for (sql, is_noted) in [
         ("CREATE STREAM s AS SELECT who, unix_date ( ) AS d FROM clicks;", true),
         ("DEFINE now = 'UNIX_TIMESTAMP()'; CREATE STREAM s AS SELECT * FROM clicks WHERE n < ${now};", true),
@@ -129,6 +132,7 @@ fn only_a_query_that_reads_the_clock_gets_a_note_on_it() {
 
 #[test]
 fn settings_without_effect_get_a_note() {
+    trial_parts::install();
     let sql = "SET 'commit.interval.ms' = '5'; SET 'linger.ms' = '1';";
     let file = COUNT
         .replace("-- more", sql)
@@ -183,6 +187,7 @@ fn an_undecodable_record_is_skipped_or_stops_the_query() {
 
 #[test]
 fn a_plan_from_the_builder_joins_a_global_table() {
+    trial_parts::install();
     let (builder, text) =
         (StreamsBuilder::new("names"), || Consumed::with(serdes::string(), serdes::string()));
     let users = builder.global_table("users", text());
@@ -202,6 +207,7 @@ fn a_plan_from_the_builder_joins_a_global_table() {
 
 #[test]
 fn mistakes_are_reported_at_their_line() {
+    trial_parts::install();
     let join = "CREATE TABLE users (id STRING PRIMARY KEY, v INT) WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=1);\n\
         CREATE STREAM joined AS SELECT who, v FROM clicks JOIN users ON who = id;";
     let mistakes = [
@@ -243,6 +249,7 @@ CREATE STREAM copy WITH (KEY_FORMAT='JSON', VALUE_FORMAT='JSON') AS SELECT * FRO
 
 #[test]
 fn a_registry_that_is_down_delays_a_query_and_loses_nothing() {
+    trial_parts::install();
     let rest = r#"[registry]
 [[fault]]
 at = "8s"

@@ -33,6 +33,7 @@ fn a_flag_works_under_both_names() {
 
 #[test]
 fn a_key_is_read_and_stored_under_its_new_name() {
+    trial_parts::install();
     for (story, bound, [new, old]) in [
         ("connect-late-commit", "tables", ["duplicated_min", "duplicates_min"]),
         ("connect-late-commit", "tables", ["duplicated_max", "duplicates_max"]),

@@ -135,6 +135,7 @@ fn no_scenario_of_the_catalog_passes_plainly_without_one_kind_of_its_hosts() {
 }
 
 fn power_off_each_kind_of_host(scenarios_per_kind: usize) {
+    trial_parts::install();
     let folder = folder(&format!("reservations-catalog-{scenarios_per_kind}"));
     let mut tried = Vec::new();
     let mut plain = Vec::new();

@@ -126,6 +126,7 @@ fn a_recording_has_no_logins_and_replays() {
 
 #[test]
 fn a_link_and_a_report_keep_only_values_with_an_effect_and_repeat_their_run() {
+    trial_parts::install();
     let folder = workplace("unlabelled", UNLABELLED);
     let run = |line: &str| trial_in(&folder).args(line.split(' ')).arg("--no-reruns").output().unwrap();
     let first = run("run ../s.toml --report first --link --junit j.xml --set expect.acked_min=99 \
@@ -152,6 +153,7 @@ fn a_link_and_a_report_keep_only_values_with_an_effect_and_repeat_their_run() {
 
 #[test]
 fn a_short_link_has_no_setting_without_an_effect() {
+    trial_parts::install();
     let mut spec = RunSpec::new(ScenarioSource::Catalog("leader-crash".into()), 1);
     spec.changes.set.push("producer.ssl.engine=S3CR3T".parse().unwrap());
     assert!(!format!("{:?}", Link::of(&spec).unwrap()).contains("S3CR3T"));

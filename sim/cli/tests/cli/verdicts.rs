@@ -49,6 +49,7 @@ fn run_seed(scenario: Scenario, seed: u64) -> RunRecord {
 }
 
 fn run(text: &str) -> RunRecord {
+    trial_parts::install();
     run_seed(Scenario::from_toml("verdict.toml", text).unwrap(), 1)
 }
 
@@ -167,6 +168,7 @@ fn a_power_failure_names_the_unflushed_topic_and_the_setting() {
 
 #[test]
 fn the_default_settle_exceeds_the_longest_client_timeout() {
+    trial_parts::install();
     let text = one_broker("10s", "", "") + "config = { 'delivery.timeout.ms' = 900000 }";
     assert_eq!(Scenario::from_toml("verdict.toml", &text).unwrap().settle(), Span::from_secs(900 + 180));
 }
@@ -191,6 +193,7 @@ fn a_known_fault_is_red_by_name_until_it_is_mended_or_allowed() {
 
 #[test]
 fn old_sessions_run_with_configs_that_are_now_refused() {
+    trial_parts::install();
     let six = "[[workload]]\nkind = 'produce'\ntopic = 'out'\nrate = '5/s'\n\
                config = { 'max.in.flight.requests.per.connection' = 6 }";
     for (topic, rest) in [
@@ -210,6 +213,7 @@ fn old_sessions_run_with_configs_that_are_now_refused() {
 
 #[test]
 fn workloads_of_one_group_need_their_own_instance_ids() {
+    trial_parts::install();
     let member = "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup = 'g'\n\
                   config = { 'group.instance.id' = 'a' }\n";
     let text = one_broker("7s", "", &member.repeat(2));
@@ -253,6 +257,7 @@ fn a_transaction_that_stays_prepared_names_its_refused_marker() {
 
 #[test]
 fn the_catalog_expects_every_known_fault() {
+    trial_parts::install();
     for fault in KafkaFault::ALL {
         let scenario = Scenario::from_catalog(&format!("kafka-{}", fault.name()))
             .unwrap_or_else(|| panic!("{fault:?}"))
@@ -263,6 +268,7 @@ fn the_catalog_expects_every_known_fault() {
 
 #[test]
 fn the_scenario_that_a_nemesis_drew_repeats_its_run() {
+    trial_parts::install();
     let scenario =
         Scenario::from_toml("verdict.toml", &one_broker("15s", "", &pipeline("1s"))).unwrap().under_nemesis();
     for seed in 1..=3 {

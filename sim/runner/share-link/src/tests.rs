@@ -94,11 +94,8 @@ fn a_link_reads_no_file_and_starts_no_program() {
     std::fs::write(&file, "num.partitions=2\n").unwrap();
     let file = file.display();
 
-    let texts = [
-        format!("properties = '{file}'"),
-        format!("[[query]]\nsql = '{file}'"),
-        format!("[machine]\ntype = 'm7g.large'\nmachines = '{file}'"),
-    ];
+    let texts =
+        [format!("properties = '{file}'"), format!("[machine]\ntype = 'm7g.large'\nmachines = '{file}'")];
     let mut links = Vec::from(texts.map(|rest| serde_json::json!({ "text": format!("{SMALL}{rest}") })));
     let overridden = [format!("cluster.properties={file}"), "cluster.properties=\"\\n\"".to_owned()];
     links.push(serde_json::json!({ "text": SMALL, "set": overridden }));

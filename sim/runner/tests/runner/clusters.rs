@@ -1,9 +1,5 @@
 //! Several clusters in one file, and regions. The clusters have the same node ids and topics.
 
-use std::sync::Arc;
-
-use trial_monitoring::Monitored;
-use trial_monitoring::prometheus::Monitoring;
 use trial_reports::layout::ToHtml;
 use trial_reports::{LaneState, RunRecord, Verdict};
 use trial_runner::{Detail, ReadScenario, Run, RunOptions};
@@ -193,53 +189,6 @@ fn the_nemesis_hits_every_cluster_and_the_link() {
     assert_eq!(hit.len(), 3, "{hit:?}");
 }
 
-#[test]
-fn each_cluster_can_have_a_registry() {
-    let record = run(
-        &format!("{PAIR}registry = [{{ clients = 1 }}, {{ cluster = 'B', clients = 1 }}]"),
-        &["duration=8s"],
-    );
-
-    assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.violations);
-    for (cluster, host) in record.clusters.iter().zip(["a-registry-0", "b-registry-0"]) {
-        assert!(cluster.record.timeline.lanes.iter().any(|lane| lane.host == host));
-        assert!(cluster.record.services.get("registry").is_some());
-    }
-}
-
-#[test]
-fn a_served_run_shows_and_scrapes_every_cluster() {
-    let options = RunOptions {
-        outside: Some(0),
-        monitoring: Some(Arc::new(Monitoring::default())),
-        ..RunOptions::default()
-    };
-    let mut run = Run::new(scenario(&format!("{PAIR}registry.cluster = 'B'"), &[]), options).unwrap();
-    run.run_until(run.warm()).unwrap();
-    run.inject_by_hand(r#"{"cluster": "B", "kill": {"leader_of": "orders-0"}}"#).unwrap();
-
-    let live = run.live();
-    let leaders = live.partitions.iter().filter(|it| it.name.ends_with("orders-0"));
-    let leaders =
-        Vec::from_iter(leaders.map(|it| (it.name.as_str(), live.nodes[it.leader.unwrap()].name.as_str())));
-    assert_eq!(leaders, [("A: orders-0", "a-broker-1"), ("B: orders-0", "b-broker-1")]);
-    let html = live.to_html();
-    for part in ["Brokers of cluster B", "id=\"b-registry-0\"", "Cut power in region east"] {
-        assert!(html.contains(part), "{part}");
-    }
-
-    let targets = run.scrape_targets();
-    let answers = |name: &str| {
-        let index = targets.iter().position(|target| target.name == name).unwrap();
-        (targets[index].labels["cluster"].as_str(), run.scrape(index).is_ok())
-    };
-    assert_eq!(
-        ["a-broker-1", "b-broker-1", "b-broker-2"].map(answers),
-        [("A", true), ("B", false), ("B", true)]
-    );
-    assert_eq!((run.bootstrap().len(), &run.state()["clusters"][1]["name"]), (6, &"B".into()));
-}
-
 /// Returns the line and the message of each problem in `PAIR` with one replacement, or with more at its end.
 fn problems(old: &str, new: &str) -> String {
     let text = if old.is_empty() { format!("{PAIR}{new}") } else { PAIR.replacen(old, new, 1) };
@@ -271,7 +220,6 @@ fn mistakes_are_found_at_their_lines() {
         ),
         ("", "[[fault]]\nat = '7s'\nkill = { region = 'x' }", "f:18: fault: there is no region \"x\""),
         ("", "[[fault]]\nat = '7s'\nkill = 'broker-1'", "f:18: fault: there is no host \"broker-1\""),
-        ("", "[[ksql]]\n[[ksql]]\ncluster = 'B'", "f:16: another cluster has a host ksql-0 too"),
     ];
     for (old, new, expected) in cases {
         let found = problems(old, new);

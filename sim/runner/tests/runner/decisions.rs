@@ -135,7 +135,6 @@ const CASES: &[Case] = &[
     ("pipeline-zombie", &[LIGHT], &[("isolation.level", Refused)]),
     ("controller-crash", &[LIGHT], &[("controller.quorum.fetch.timeout.ms", Waited)]),
     ("kafka-clock-behind", &[], &[("message.timestamp.after.max.ms", Refused)]),
-    ("streams-top-tags", &["processing.guarantee=at_least_once"], &[("processing.guarantee", Allowed)]),
 ];
 
 /// The configs that make no note, with the reason. A name that ends in a dot stands for all that begin so.

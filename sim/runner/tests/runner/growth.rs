@@ -1,22 +1,8 @@
 //! Tests that work grows in step with the size of a job. They count events and simulated time, not CPU time.
 
-use trial_reports::{RunRecord, Verdict};
+use trial_reports::RunRecord;
 
 use crate::small;
-
-#[test]
-fn many_connectors_do_not_queue_up_behind_their_own_requests() {
-    let events = |count: u32| {
-        let config = r#"config = { "connector.class" = "Generator", "kafka.topic" = "orders" }"#;
-        let connectors = (0..count).map(|n| format!("[[connector]]\nname = \"c{n}\"\n{config}\n"));
-        let record = small::run(&String::from_iter(connectors), &["duration=10s"]);
-        assert_eq!(record.verdict, Verdict::Pass);
-        record.events
-    };
-
-    let (few, many) = (events(10), events(40));
-    assert!(many < 4 * few, "{few} events for 10 connectors, and {many} for 40");
-}
 
 #[test]
 fn the_leader_of_a_group_looks_up_all_topics_at_once() {

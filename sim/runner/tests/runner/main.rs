@@ -1,35 +1,18 @@
 //! Tests of the runner's seams, without the binary.
 
 mod aimed;
-mod caller;
 mod clusters;
-mod connect_api;
-mod counter;
 mod decisions;
 mod disks;
-mod failover;
 mod fault_effects;
 mod growth;
-mod http;
 mod incidents;
-mod ksql;
 mod loads;
-mod mirror;
-mod numbers;
-mod registry;
 mod reruns;
-mod rest;
 mod rooms;
-mod schemas;
-mod services;
 mod settings;
 mod share;
 mod share_why;
 mod small;
-mod stand_ins;
 mod supervisor;
-mod tables;
-mod tasks;
-mod tiered;
 mod verdict;
-mod workers;

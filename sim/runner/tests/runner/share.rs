@@ -1,13 +1,8 @@
 //! Share groups in whole runs: the workers against the brokers, and the judges on both.
 
-use std::sync::Arc;
-
-use trial_monitoring::Monitored;
-use trial_monitoring::prometheus::Monitoring;
-use trial_node::{Span, Time};
 use trial_reports::{OutageKind, RunRecord, Verdict};
+use trial_runner::ReadScenario;
 use trial_runner::spec::EngineKind;
-use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 use crate::small::finish;
@@ -71,28 +66,6 @@ fn a_worker_that_shuts_down_finishes_its_poll_and_leaves_the_rest() {
     let group = &record.share_groups[0];
     assert_eq!(outcomes(&record)[1..], [0, 0, 0]);
     assert!((45..=51).contains(&group.accepted) && group.accepted + group.unfinished == 100, "{group:?}");
-}
-
-#[test]
-fn the_exporter_counts_the_unfinished_records_as_lag() {
-    let scenario = Scenario::from_toml("share.toml", &format!("{FILE}stop = '10s'")).unwrap();
-    let options = RunOptions { monitoring: Some(Arc::new(Monitoring::default())), ..RunOptions::default() };
-    let mut run = Run::new(scenario, options).unwrap();
-    run.run_until(Time::ZERO + Span::from_millis(14_950)).unwrap();
-
-    let exporter = run.scrape_targets().iter().position(|target| target.name == "kafka-exporter").unwrap();
-    let metrics = run.scrape(exporter).unwrap();
-    let jobs = trial_node::TopicPartition::new("jobs".to_owned(), 0);
-    let unfinished =
-        run.log_ends()[&jobs].log_end_offset - run.share_group_position("workers", &jobs).unwrap();
-    assert!((45..=55).contains(&unfinished), "{unfinished}");
-    for series in [
-        r#"lag{sharegroup="workers",topic="jobs",partition="0"}"#,
-        r#"lag_sum{sharegroup="workers",topic="jobs"}"#,
-    ] {
-        let line = format!("kafka_sharegroup_{series} {unfinished}");
-        assert!(metrics.lines().any(|found| found == line), "{line} is not in {metrics}");
-    }
 }
 
 #[test]

@@ -1,9 +1,8 @@
 //! A supervisor that restarts servers which exit.
 
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::spec::EngineKind;
 
-use crate::small::{finish, read, run};
+use crate::small::{read, run};
 
 const EACH_SECOND: &str = "cluster.supervisor.restart_after=1s";
 /// Makes the broker exit, and keeps it from starting for a while.
@@ -17,16 +16,15 @@ fn restart_times(record: &RunRecord) -> Vec<u64> {
 #[test]
 fn a_broker_that_has_exited_comes_back_only_under_a_supervisor() {
     assert_eq!(run(BAD_DISK, &["settle=20s"]).verdict, Verdict::Fail);
-    for engine in [EngineKind::World, EngineKind::Turmoil] {
-        let record = finish(engine.clone(), read(BAD_DISK, &[EACH_SECOND]).unwrap()).record;
-        assert_eq!((record.verdict, &record.violations[..]), (Verdict::Pass, &[][..]), "{engine:?}");
-        assert_eq!((&record.restarts[0].host[..], record.restarts[0].count), ("broker-2", 5), "{engine:?}");
-        assert!(
-            record.remarks[0].starts_with("the supervisor restarted broker-2 5 times"),
-            "{:?}",
-            record.remarks
-        );
-    }
+
+    let record = run(BAD_DISK, &[EACH_SECOND]);
+    assert_eq!((record.verdict, &record.violations[..]), (Verdict::Pass, &[][..]));
+    assert_eq!((&record.restarts[0].host[..], record.restarts[0].count), ("broker-2", 5));
+    assert!(
+        record.remarks[0].starts_with("the supervisor restarted broker-2 5 times"),
+        "{:?}",
+        record.remarks
+    );
 }
 
 #[test]

@@ -16,6 +16,7 @@ use schemars::Schema;
 
 /// Returns each schema with the stem of its file.
 pub fn all() -> Vec<(&'static str, Schema)> {
+    trial_parts::install();
     let mut schemas = outputs::all();
     schemas.push(("scenario", scenario::schema()));
 

@@ -36,6 +36,7 @@ fn the_catalog_is_valid() {
 
 #[test]
 fn the_schema_and_the_reader_refuse_the_same_mistakes() {
+    trial_parts::install();
     let sound = r#"
         duration = "30s"
         cluster = { nodes = 3, mend = "all" }

@@ -515,6 +515,7 @@ mod tests {
     }
 
     fn plan(scenario: &str, cluster: &ClusterInfo) -> Result<GuestPlan, String> {
+        trial_parts::install();
         let scenario = Scenario::from_catalog(scenario).expect("it is in the catalog").expect("valid input");
         GuestPlan::new(
             scenario,

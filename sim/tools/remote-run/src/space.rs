@@ -84,6 +84,7 @@ group = "billing"
 
     #[test]
     fn the_estimate_includes_pipeline_output() {
+        trial_parts::install();
         let scenario = Scenario::from_toml("room.toml", SCENARIO).expect("valid input");
         assert_eq!(planned(&scenario), 10 * 100 * (930 + RECORD_OVERHEAD) * (2 + 3));
     }

@@ -200,6 +200,7 @@ mod tests {
 
     /// Serves a pipeline. The result appends to `in.txt`, and returns `out.txt` after 18 s.
     fn serve(pipeline: &str, folder: &Path) -> impl FnMut(&'static str) -> String {
+        trial_parts::install();
         let scenario = Scenario::to_serve("s.toml", pipeline).unwrap();
         let mut files = FileServer::new(Folder::open(folder).unwrap(), file_relay(&scenario).unwrap());
         let run = Run::new(scenario, RunOptions { outside: Some(0), ..RunOptions::default() }).unwrap();

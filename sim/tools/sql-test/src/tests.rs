@@ -12,6 +12,7 @@ const VISITS: &str = "INSERT INTO visits VALUES (1, 'ada', 'Oslo');
     INSERT INTO visits VALUES (3, 'ada', 'Bern');";
 
 fn file(text: &str) -> Result<TestFile, FileError> {
+    trial_parts::install();
     TestFile::read(Path::new("t.sql"), &|path| match path.to_str() {
         Some("t.sql") => Ok(text.to_owned()),
         Some("source.sql") => Ok(SOURCE.to_owned()),

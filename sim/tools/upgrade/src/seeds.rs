@@ -126,6 +126,7 @@ mod tests {
 
     #[test]
     fn a_drawn_scenario_gets_the_properties_that_only_the_other_version_knows() {
+        trial_parts::install();
         let read = |kafka| {
             let text = "duration = '9s'\ntopic = [{ name = 'a', partitions = 1, replication_factor = 1 }]\n\
                 workload = [{ kind = 'produce', topic = 'a', rate = '1/s' }]\n\

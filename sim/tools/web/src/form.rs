@@ -89,6 +89,7 @@ mod tests {
 
     #[test]
     fn only_an_unedited_scenario_goes_by_its_name() {
+        trial_parts::install();
         let (name, text) = catalog::FILES[0];
         let command_of = |text: &str| command(&Form::read(&form(text)).unwrap(), "http://127.0.0.1/");
 
@@ -99,6 +100,7 @@ mod tests {
 
     #[test]
     fn every_problem_has_its_line() {
+        trial_parts::install();
         let refusal = Form::read(&form("duration = 5s\n\nname = a\n")).unwrap_err();
         assert_eq!(Vec::from_iter(refusal.problems.iter().map(|problem| problem.line)), [Some(1), Some(3)]);
     }

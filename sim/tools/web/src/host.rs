@@ -25,6 +25,7 @@ extern "C" {
 /// Prepares the module. Call it once, before anything else.
 #[wasm_bindgen]
 pub fn start() {
+    trial_parts::install();
     std::panic::set_hook(Box::new(|about| panicked(&about.to_string())));
     trial_memory_budget::limit_page(MEMORY_BYTES_MAX);
 }

@@ -98,6 +98,7 @@ mod tests {
 
     #[test]
     fn a_compose_file_finds_the_env_file_dropped_with_it() {
+        trial_parts::install();
         let compose = "services:\r\n  kafka:\r\n    image: apache/kafka:4.1.1\r\n    environment:\r\n      KAFKA_MESSAGE_MAX_BYTES: ${MAX}\r\n";
         let mut dropped = Dropped::new();
         dropped.add("compose.yaml".to_owned(), compose.as_bytes());

@@ -72,6 +72,7 @@ fn fields(source: &str) -> toml::Table {
 
 #[test]
 fn scenario_files_load_and_run_as_they_expect() {
+    trial_parts::install();
     for release in RELEASES {
         let folder = release.unpack("catalog");
         let files: Vec<_> = folder.join("catalog").read_dir().unwrap().flatten().collect();

@@ -94,6 +94,7 @@ fn machine_tables_and_workloads_are_read() {
 
 #[test]
 fn imports_give_the_same_scenarios() {
+    trial_parts::install();
     for (release, _) in RELEASES {
         let folder = release.unpack("imports");
         for file in ["compose.yml", "server.properties", "strimzi.yaml"] {

@@ -97,6 +97,7 @@ fn produce_request(topic: &'static str, batch: &BatchBuilder) -> ProduceRequest 
 
 impl Script {
     pub fn start(folder: &Path, scenario: &str) -> Script {
+        trial_parts::install();
         let source = ScenarioSource::Stored {
             path: "s.toml".to_owned(),
             text: scenario.to_owned(),

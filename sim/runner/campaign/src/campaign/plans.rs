@@ -178,7 +178,14 @@ mod tests {
 
     #[test]
     fn a_variation_branches_at_a_discovery_and_ignores_recent_runs() {
-        let mut planner = Planner::new(Scenario::from_catalog("random-faults").unwrap().unwrap(), true);
+        let text = r#"
+            duration = "22s"
+            cluster.nodes = 3
+            topic = [{ name = "orders", partitions = 1, replication_factor = 3 }]
+            workload = [{ kind = "produce", topic = "orders", rate = "10/s" }]
+            nemesis.kinds = ["power_off", "pause"]
+        "#;
+        let mut planner = Planner::new(Scenario::from_toml("random.toml", text).unwrap(), true);
         let at = Span::from_secs(12);
         let mut drawn = Vec::new();
         for position in 0..30 {

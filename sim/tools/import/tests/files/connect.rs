@@ -93,6 +93,7 @@ fn strimzis_workers_run_models_and_stand_ins() {
 
 #[test]
 fn a_scenario_of_connectors_can_be_run() {
+    trial_parts::install();
     let imported = import(&[("in.json", SOURCE)], &ImportOptions::default());
     trial_scenarios::Scenario::from_toml("mine.toml", &imported).unwrap();
 }

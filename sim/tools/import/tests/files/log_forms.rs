@@ -188,6 +188,7 @@ fn a_history_that_no_cluster_can_have_is_refused() {
 
 #[test]
 fn each_file_gets_an_account() {
+    trial_parts::install();
     let log = in_whole_seconds(&[leads(1, 1, "a-0", 0), controller(2, "Hello.")]);
     let files = [
         ("a.log", &*log),

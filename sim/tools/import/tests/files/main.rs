@@ -27,6 +27,7 @@ fn import(files: &[(&str, impl AsRef<[u8]>)], options: &ImportOptions) -> String
 
 /// The same, but names some of the files in place of the folder.
 fn import_named(files: &[(&str, impl AsRef<[u8]>)], named: &[&str], options: &ImportOptions) -> String {
+    trial_parts::install();
     let folder = tempfile::tempdir().expect("there is a temporary folder");
     for (name, contents) in files {
         let path = folder.path().join(name);
@@ -170,6 +171,7 @@ fn compose_services_are_assembled_as_by_docker() {
 
 #[test]
 fn many_topics_are_cut_but_the_odd_one_gets_a_load() {
+    trial_parts::install();
     let topic = |n| {
         let spec =
             format!("{{ topicName: t{n}, partitions: 30, replicas: {} }}", if n == 299 { 1 } else { 3 });

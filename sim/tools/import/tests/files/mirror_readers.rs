@@ -113,6 +113,7 @@ fn each_prefix_alone_reaches_the_same_clients_as_in_mirror_maker() {
 
 /// Checks the cases that `is_wanted` picks by the number of their settings.
 fn check(is_wanted: fn(usize) -> bool) {
+    trial_parts::install();
     let mut wrong = Vec::new();
     for (line, case) in (1..).zip(CASES.lines()).filter(|(_, case)| !case.starts_with('#')) {
         let [format, given, expected] = Vec::from_iter(case.split('\t'))[..] else { panic!("{case}") };

@@ -18,6 +18,7 @@ struct Served {
 }
 
 fn served_with(compose: &str, files: &[(&str, &str)], serve: ServeOptions) -> Served {
+    trial_parts::install();
     let folder = tempfile::tempdir().unwrap();
     for (name, text) in files.iter().chain(&[("compose.yml", compose)]) {
         std::fs::write(folder.path().join(name), text).unwrap();

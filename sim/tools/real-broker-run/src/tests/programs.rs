@@ -10,6 +10,7 @@ const CONNECT: &str = include_str!("../../../../../scripts/real/repeated/connect
 const MIRROR: &str = include_str!("../../../../../scripts/real/repeated/mirror.toml");
 
 fn sink_with(settings: &str) -> Scenario {
+    trial_parts::install();
     Scenario::from_toml("connect", &CONNECT.replace("\"topics\" =", &format!("{settings}, \"topics\" =")))
         .unwrap()
 }
@@ -41,6 +42,7 @@ fn a_class_of_another_vendor_is_refused() {
 
 #[test]
 fn a_mirror_has_its_settings_under_the_prefixes_that_mirror_maker_reads() {
+    trial_parts::install();
     let text = format!(
         "{MIRROR}'consumer.isolation.level' = 'read_committed'\n'producer.override.acks' = '1'\n'source.cluster.token' = 'hunter2'"
     );

@@ -35,6 +35,7 @@ struct Prompt {
 
 impl Prompt {
     fn new(format: OutputFormat) -> Prompt {
+        trial_parts::install();
         let screen = Screen::default();
         let options = PromptOptions {
             terminal: Box::new(screen.clone()),

@@ -5,9 +5,9 @@ use trial_reports::{RunRecord, Verdict, run_summary};
 use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
-const REGION_LOST: &str = include_str!("../../../../scenarios/catalog/region-lost.toml");
-const TOPIC_MOVED: &str = include_str!("../../../../scenarios/catalog/topic-moved.toml");
-const COMPARISON: &str = include_str!("../../../../scenarios/catalog/mirrored-or-stretched.toml");
+const REGION_LOST: &str = include_str!("../../../../../scenarios/catalog/region-lost.toml");
+const TOPIC_MOVED: &str = include_str!("../../../../../scenarios/catalog/topic-moved.toml");
+const COMPARISON: &str = include_str!("../../../../../scenarios/catalog/mirrored-or-stretched.toml");
 
 const SECOND: u64 = 1_000_000_000;
 const NO_VIOLATIONS: &str = "expect.violations=[]";
@@ -18,6 +18,7 @@ struct Outcome {
 }
 
 fn run(text: &str, settings: &[&str]) -> Outcome {
+    trial_parts::install();
     let scenario = Scenario::from_toml("story.toml", text).unwrap();
     let scenario =
         scenario.with_settings(&Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()))).unwrap();
@@ -248,6 +249,7 @@ fn the_consumers_of_an_aggregate_move_to_the_other_one() {
 
 #[test]
 fn a_step_that_cannot_work_gets_one_message() {
+    trial_parts::install();
     for (right, wrong, message) in [
         (
             "cluster = \"B\"\nname = \"orders\"",

@@ -85,6 +85,7 @@ name = "out"
 
 /// Reads [`FILE`] with more parts. In settings, `in.` and `out.` stand for the connectors' configs.
 fn read(parts: &[&str], settings: &[&str]) -> Result<Scenario, String> {
+    trial_parts::install();
     let spelled_out = settings.iter().map(|setting| match setting.split_once('.') {
         Some((name @ ("in" | "out"), rest)) => format!("connector.{name}.config.{rest}"),
         _ => (*setting).to_owned(),

@@ -39,6 +39,7 @@ config = { "connector.class" = "Discard", topics = "numbers", "consumer.override
 const EXACTLY_ONCE: &str = "exactly.once.source.support=enabled";
 
 fn read_at(path: &str, text: &str) -> Result<Scenario, ScenarioError> {
+    trial_parts::install();
     let services = built_in::services().with(Connect::new(|_| crate::numbers::plugins()));
     services.read(path, text)
 }

@@ -18,6 +18,7 @@ config = { offsets.topic = { num.partitions = 1, replication.factor = 1 }, "grou
 
 /// Reads [`FILE`] with a connector for each text, which has its class and then `NAME=VALUE`s.
 fn read(connectors: &[&str]) -> Result<Scenario, String> {
+    trial_parts::install();
     let entries = connectors.iter().enumerate().map(|(index, text)| {
         format!(
             "[[connector]]\nname = 'c{index}'\nconfig = \"\"\"connector.class={}\"\"\"\n",

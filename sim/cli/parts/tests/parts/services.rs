@@ -21,6 +21,7 @@ name = "tickets"
 "#;
 
 fn read(rest: &str) -> Result<Scenario, ScenarioError> {
+    trial_parts::install();
     let services = built_in::services().with(Counters).with(Callers);
     services.read("tickets.toml", &format!("{FILE}{rest}"))
 }
@@ -105,6 +106,7 @@ fn outside_clients_reach_the_port_that_the_manifest_names() {
 
 #[test]
 fn a_service_that_never_recovers_violates_liveness() {
+    trial_parts::install();
     let file = format!("settle = '2s'{FILE}[[fault]]\nat = '1ms'\npause = 'tickets'");
     let services = built_in::services().with(Counters).with(Callers);
     let scenario = services.read("tickets.toml", &file).unwrap();
@@ -116,6 +118,7 @@ fn a_service_that_never_recovers_violates_liveness() {
 
 #[test]
 fn its_table_is_read_and_checked_like_any_other() {
+    trial_parts::install();
     assert!(read("[[counter]]\nNAME = 'kiosk'").is_ok());
 
     let error = read("usr = 'a'\n[[fault]]\nat = '4s'\nkill = 'ticket'").unwrap_err();

@@ -32,6 +32,7 @@ struct Port {
 impl Port {
     /// Starts a cluster whose file ends with `rest`.
     fn open(rest: &str) -> Port {
+        trial_parts::install();
         let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{rest}")).unwrap();
         let options = RunOptions { outside: Some(0), ..RunOptions::default() };
         Port { http: HttpClient::new(scenario.ports_of("ksql"), scenario, options) }

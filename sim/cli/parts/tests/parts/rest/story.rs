@@ -4,11 +4,12 @@ use trial_reports::RunRecord;
 use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
-const STORY: &str = include_str!("../../../../../scenarios/catalog/rest-lost-response.toml");
+const STORY: &str = include_str!("../../../../../../scenarios/catalog/rest-lost-response.toml");
 const PARTITION: &str = r#"partition = { between = ["rest-0", "rest-client-0"] }"#;
 
 /// Runs the story with another fault and other settings. Returns the violated properties and the skipped records.
 fn run(fault: &str, settings: &[&str]) -> (Vec<String>, u64) {
+    trial_parts::install();
     let story = Scenario::from_toml("story.toml", &STORY.replace(PARTITION, fault)).unwrap();
     let story = story.with_settings(&Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()))).unwrap();
     let record: RunRecord =
@@ -44,6 +45,7 @@ fn careful_clients_survive_crashes() {
 
 #[test]
 fn an_empty_table_is_a_proxy_and_survives_an_edit() {
+    trial_parts::install();
     let scenario = Scenario::to_serve("s.toml", &format!("{}[rest]", trial_scenarios::BARE)).unwrap();
     let edited = trial_scenarios::write::render(&scenario.file(), &Default::default());
     assert_eq!(Scenario::to_serve("s.toml", &edited).unwrap().ports_of("rest").len(), 1);
@@ -51,6 +53,7 @@ fn an_empty_table_is_a_proxy_and_survives_an_edit() {
 
 #[test]
 fn its_table_is_checked() {
+    trial_parts::install();
     for (right, wrong, message) in [
         ("clients = 1\ntopic = \"orders\"", "clients = 1", "its clients need a `topic`"),
         ("clients = 1\n", "clients = 101\n", "clients must be from 0 to 100"),

@@ -133,6 +133,7 @@ fn streamed_rows_are_acknowledged_up_to_the_first_wrong_one() {
 
 #[test]
 fn its_table_is_checked_and_survives_an_edit() {
+    trial_parts::install();
     let error = Scenario::to_serve("s.toml", &format!("{FILE}instances = 2")).unwrap_err();
     assert_eq!(error.to_string(), "s.toml:9: ksql: instances must be 1, not 2");
 

@@ -33,6 +33,7 @@ struct Client {
 
 impl Client {
     fn new() -> Client {
+        trial_parts::install();
         let scenario = Scenario::to_serve("s.toml", FILE).unwrap();
         let workers = scenario.ports_of("connect");
         let monitoring = Arc::new(Monitoring { interval: Some(Span::from_secs(1)), ..Monitoring::default() });

@@ -32,6 +32,7 @@ fn finish(scenario: Scenario, seed: u64) -> RunRecord {
 }
 
 fn run(registry: &str, producer: &str, rest: &str) -> RunRecord {
+    trial_parts::install();
     finish(Scenario::from_toml("s.toml", &text(registry, producer, rest)).unwrap(), 1)
 }
 
@@ -63,6 +64,7 @@ fn structured_records_are_written_in_each_format() {
 
 #[test]
 fn a_schema_brings_the_files_that_it_needs_and_a_saved_scenario_keeps_them() {
+    trial_parts::install();
     let folder = tempfile::tempdir().unwrap();
     let files = [
         (
@@ -168,6 +170,7 @@ fn a_record_whose_id_is_lost_or_given_again_is_unreadable() {
 
 #[test]
 fn a_known_cause_is_blamed_only_if_it_took_something_from_the_registry() {
+    trial_parts::install();
     let (old, new) = (order(&["id", "total"]), order(&["id"]));
     let producer = format!("schema = {old}\nschema_changes = [{{ at = '40s', schema = {new} }}]");
     let faults = "[[fault]]\nat = '6s'\npower_off = 'broker-1'\nfor = '500ms'\n\
@@ -224,6 +227,7 @@ fn a_row_of_text_is_a_poison_pill() {
 
 #[test]
 fn mistakes_are_found_before_the_run() {
+    trial_parts::install();
     let schema = format!("schema = {}", order(&["id"]));
     let cases = [
         ("schema = 'none.avsc'".to_owned(), "none.avsc cannot be read"),
@@ -247,6 +251,7 @@ fn mistakes_are_found_before_the_run() {
 
 #[test]
 fn a_run_without_a_registry_does_not_list_its_checkers() {
+    trial_parts::install();
     let lists = |text: &str| {
         let properties = Scenario::from_toml("s.toml", text).unwrap().checked_properties();
         properties.iter().any(|property| property.name() == "unreadable-record")
@@ -273,6 +278,7 @@ impl Repeater for Story {
 #[test]
 #[ignore = "slow; scripts/soak runs it"]
 fn each_story_has_its_cause_and_cure() {
+    trial_parts::install();
     let stories = [
         ("schema-change-under-load", "registry.compatibility=BACKWARD", "registry.compatibility=FULL"),
         ("registry-leader-cut-off", "registry.eligible=2", "registry.eligible=1"),

@@ -6,6 +6,7 @@ use trial_runner::ReadScenario;
 use trial_scenarios::{Scenario, Variant, catalog};
 
 fn in_a_campaign(story: &str) -> (Table, String) {
+    trial_parts::install();
     let (_, text) = catalog::FILES.iter().find(|(name, _)| name.starts_with(story)).unwrap();
     let (text, dropped) = with_random_faults(Scenario::from_toml(story, text).unwrap(), Variant::default());
     (Scenario::from_toml(story, &text).unwrap().file(), dropped.join(", "))

@@ -5,10 +5,11 @@ use trial_scenarios::Scenario;
 
 use super::Outcome;
 
-const LATE_COMMIT: &str = include_str!("../../../../../scenarios/catalog/connect-late-commit.toml");
-const WORKERS: &str = include_str!("../../../../../scenarios/catalog/connect-workers-come-and-go.toml");
+const LATE_COMMIT: &str = include_str!("../../../../../../scenarios/catalog/connect-late-commit.toml");
+const WORKERS: &str = include_str!("../../../../../../scenarios/catalog/connect-workers-come-and-go.toml");
 
 fn run(story: &str, settings: &[&str]) -> Outcome {
+    trial_parts::install();
     let settings = Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()));
     let story = Scenario::from_toml("story.toml", story).unwrap().with_settings(&settings).unwrap();
     Outcome::of(story, RunOptions::default())

@@ -40,6 +40,7 @@ struct Client {
 impl Client {
     /// `rest` goes on from `[cluster.config]`, and has `[rest]`.
     fn new(rest: &str) -> Client {
+        trial_parts::install();
         let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{rest}")).unwrap();
         let options = RunOptions { outside: Some(START_MS), ..RunOptions::default() };
         let mut http = HttpClient::new(scenario.ports_of("rest"), scenario, options);

@@ -23,9 +23,10 @@ config = { "cleanup.policy" = "compact" }
 instances = 2
 session_timeout = "6s"
 "#;
-const STORY: &str = include_str!("../../../../scenarios/catalog/registry-leader-cut-off.toml");
+const STORY: &str = include_str!("../../../../../scenarios/catalog/registry-leader-cut-off.toml");
 
 fn run(rest: &str) -> RunRecord {
+    trial_parts::install();
     let scenario = Scenario::from_toml("s.toml", &format!("{FILE}clients = 2\n{rest}")).unwrap();
     Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record
 }
@@ -57,6 +58,7 @@ fn a_killed_leader_is_replaced_after_its_session_and_a_stopped_one_sooner() {
 
 #[test]
 fn a_leader_without_its_coordinator_gives_an_id_twice_unless_no_other_is_eligible() {
+    trial_parts::install();
     let run_story = |settings: &[&str]| {
         let story = Scenario::from_toml("story.toml", STORY).unwrap();
         let story =
@@ -78,6 +80,7 @@ fn schemas_are_lost_with_their_records() {
 
 #[test]
 fn a_write_that_timed_out_can_still_succeed() {
+    trial_parts::install();
     let fault = "[[fault]]\nat = '7500ms'\npause = { followers_of = '_schemas-0' }\nfor = '2s'";
     let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{fault}")).unwrap();
     let options = RunOptions { outside: Some(0), ..RunOptions::default() };
@@ -96,6 +99,7 @@ fn a_write_that_timed_out_can_still_succeed() {
 
 #[test]
 fn an_empty_table_is_a_registry_and_survives_an_edit() {
+    trial_parts::install();
     let scenario = Scenario::to_serve("s.toml", &format!("{}[registry]", trial_scenarios::BARE)).unwrap();
     let edited = trial_scenarios::write::render(&scenario.file(), &Default::default());
     assert_eq!(Scenario::to_serve("s.toml", &edited).unwrap().registry_ports().len(), 1);
@@ -103,6 +107,7 @@ fn an_empty_table_is_a_registry_and_survives_an_edit() {
 
 #[test]
 fn its_table_is_checked() {
+    trial_parts::install();
     let error =
         Scenario::from_toml("s.toml", &format!("{FILE}eligible = 3\ncompatibility = 'Full-Transitive'"));
     assert_eq!(error.unwrap_err().to_string(), "s.toml:16: registry: eligible must be from 1 to 2, not 3");

@@ -63,6 +63,7 @@ pub fn settings(worker: &str) -> TaskSettings {
 
 /// Runs a script, whose times are in milliseconds, with more worker settings and more of the scenario file.
 pub fn run(worker: &str, file: &str, script: &[(u64, Action)]) -> Rig {
+    trial_parts::install();
     let script =
         script.iter().rev().map(|(ms, action)| (Time::ZERO + Span::from_millis(*ms), *action)).collect();
     let (report, reports) = mpsc::channel();

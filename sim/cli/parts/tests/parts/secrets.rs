@@ -1,15 +1,17 @@
+//! A saved scenario keeps every value that a service reads, and no secret.
+
 use trial_faults::FaultPlan;
+use trial_runner::{ReadScenario, built_in};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::{AllowList, HIDDEN, Mask, Reader};
 use trial_scenarios::write::render;
 use trial_scenarios::{Scenario, Setting, catalog};
 
-use super::{ReadScenario, services};
-
 const PEM: &str = "-----BEGIN PRIVATE KEY-----\nMIIxS3CR3T/+\nS3CR3Tab==\n-----END PRIVATE KEY-----";
 
 #[test]
 fn every_scenario_of_the_catalog_loads_and_can_be_saved() {
+    trial_parts::install();
     for (name, _) in catalog::FILES {
         let scenario = Scenario::from_catalog(name).unwrap().unwrap();
         assert_eq!(&scenario.name, name);
@@ -28,10 +30,12 @@ fn every_scenario_of_the_catalog_loads_and_can_be_saved() {
 }
 
 fn reader(table: &str) -> Reader {
-    Reader::Service(services().manifests().find(|it| it.table == table).unwrap().reader.unwrap())
+    trial_parts::install();
+    Reader::Service(built_in::services().manifests().find(|it| it.table == table).unwrap().reader.unwrap())
 }
 
 fn scenario() -> Scenario {
+    trial_parts::install();
     let text = format!(
         r#"
         # The password is S3CR3T.

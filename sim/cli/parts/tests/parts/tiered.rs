@@ -34,6 +34,7 @@ fn run_changed(scenario: Scenario, settings: &[&str]) -> RunRecord {
 }
 
 fn run(rest: &str, settings: &[&str]) -> RunRecord {
+    trial_parts::install();
     run_changed(Scenario::from_toml("tiered.toml", &format!("{FILE}{rest}")).unwrap(), settings)
 }
 
@@ -118,6 +119,7 @@ fn consumers_get_nothing_from_a_store_that_is_slower_than_their_wait() {
 
 #[test]
 fn configs_that_kafka_refuses_are_refused_with_the_file() {
+    trial_parts::install();
     let scenario = Scenario::from_toml("tiered.toml", FILE).unwrap();
     for (setting, words) in [
         ("cleanup.policy=compact", "only supports topics with cleanup.policy=delete"),
@@ -132,6 +134,7 @@ fn configs_that_kafka_refuses_are_refused_with_the_file() {
 
 #[test]
 fn the_stories_turn_on_one_setting_each() {
+    trial_parts::install();
     let story = |name, setting| run_changed(Scenario::from_catalog(name).unwrap().unwrap(), &[setting]);
     assert_eq!(story("tiered-store-outage", "remote.log.manager.task.interval.ms=3000").violations, []);
 

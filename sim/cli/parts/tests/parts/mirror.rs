@@ -49,6 +49,7 @@ config."emit.checkpoints.interval.seconds" = 1
 }
 
 fn run(text: &str, settings: &[&str]) -> RunRecord {
+    trial_parts::install();
     let settings = Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()));
     let scenario = Scenario::from_toml("test.toml", text).unwrap().with_settings(&settings).unwrap();
     Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record
@@ -204,6 +205,7 @@ fn a_mirror_does_not_wait_for_a_deleted_topic() {
 
 #[test]
 fn mistakes_get_one_message() {
+    trial_parts::install();
     let identity = "both_ways = true\nconfig.'replication.policy.class' = 'IdentityReplicationPolicy'";
     let cases = [
         (mirror('A', 'B', identity), "circle without end: orders on A, then orders on B, then orders on A"),

@@ -1,0 +1,32 @@
+//! Tests of the runner with the parts that stand beside the core, without the binary.
+
+mod caller;
+mod campaigns;
+mod clusters;
+mod connect_api;
+mod counter;
+mod decisions;
+mod failover;
+mod fault_effects;
+mod growth;
+mod http;
+mod ksql;
+mod links;
+mod mirror;
+mod numbers;
+mod registry;
+mod rest;
+mod schemas;
+mod secrets;
+mod services;
+mod settings;
+mod share;
+mod small;
+mod stand_ins;
+mod streams_why;
+mod supervisor;
+mod tables;
+mod tasks;
+mod tiered;
+mod verdict;
+mod workers;
