@@ -1,6 +1,5 @@
 //! Several clusters in one file, and regions. The clusters have the same node ids and topics.
 
-use trial_reports::layout::ToHtml;
 use trial_reports::{LaneState, RunRecord, Verdict};
 use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;

@@ -5,6 +5,7 @@ use trial_node::{Span, Time};
 use trial_reports::RunRecord;
 use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
+use trial_world::Engine;
 
 const CLUSTER: &str = r#"nodes = 1, config = { "offsets.topic.replication.factor" = 1, "offsets.topic.num.partitions" = 1, "group.initial.rebalance.delay.ms" = 0, "remote.log.manager.task.interval.ms" = 200 }"#;
 const LOAD: &str = r#"

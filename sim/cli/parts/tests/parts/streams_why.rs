@@ -5,8 +5,6 @@ use trial_reports::RunRecord;
 use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
-use crate::share::FILE;
-
 const STREAMS: &str = r#"
 duration = "12s"
 topic = [{ name = "pay", partitions = 2, replication_factor = 1 }]
