@@ -6,6 +6,7 @@
 
 mod alerts;
 mod clusters;
+mod decide;
 mod expectation;
 mod impact;
 mod impact_words;

@@ -3,7 +3,7 @@
 
 use trial_sorted::Sort;
 
-use crate::{CauseRecord, ClusterRecord, Distribution, Expectation, Explanation, RunRecord, Series, Verdict};
+use crate::{CauseRecord, ClusterRecord, Distribution, Expectation, Explanation, RunRecord, Series};
 
 impl RunRecord {
     /// Returns the record of the whole run. Counts are added up, lists are joined, and sentences start with their
@@ -24,12 +24,6 @@ impl RunRecord {
             whole.add_lists(own);
             whole.add_sentences(&cluster.name, own);
             let why = own.why.take();
-            if own.verdict == Verdict::Fail {
-                whole.verdict = Verdict::Fail;
-            }
-            if own.fails_only_between_clusters() {
-                own.verdict = Verdict::Pass;
-            }
             whole.add_explanation(cluster, why);
         }
 
@@ -38,14 +32,8 @@ impl RunRecord {
         whole.outages.stable_sort_by_key(|outage| outage.from_ns);
         whole.causes.stable_sort_by_key(|cause| cause.at_ns);
         whole.clusters = clusters;
+        whole.decide();
         whole
-    }
-
-    fn fails_only_between_clusters(&self) -> bool {
-        let mut violated = self.violations.iter().filter(|it| !it.expected).map(|it| &it.property);
-        let mut unmet = self.expectations.iter().filter(|it| !it.met);
-        violated.all(|property| self.between_clusters.contains(property))
-            && unmet.all(|it| self.expectations_between_clusters.contains(&it.id))
     }
 
     /// Copies the fields that are the same for all clusters.
@@ -60,7 +48,6 @@ impl RunRecord {
             variant: self.variant.clone(),
             kafka: self.kafka.clone(),
             commit: self.commit.clone(),
-            verdict: Verdict::Pass,
             trace_hash: self.trace_hash.clone(),
             simulated_ns: self.simulated_ns,
             events: self.events,

@@ -6,7 +6,7 @@
 use trial_explain::Detail;
 use trial_faults::Fault;
 use trial_node::{KafkaFault, Property, Time};
-use trial_run_record::{RunRecord, Verdict, ViolationRecord};
+use trial_run_record::{RunRecord, ViolationRecord};
 use trial_scenarios::Scenario;
 
 use crate::PreparedRun;
@@ -37,6 +37,7 @@ impl PreparedRun {
                 "no known cause excuses {property}: it also fails in a rerun without those causes"
             ));
             withdraw(record, property);
+            record.decide();
         }
     }
 }
@@ -67,7 +68,6 @@ fn without_causes(scenario: &Scenario, record: &RunRecord) -> Scenario {
 fn withdraw(record: &mut RunRecord, property: &str) {
     for violation in record.violations.iter_mut().filter(|it| it.property == property) {
         (violation.expected, violation.cause) = (false, None);
-        record.verdict = Verdict::Fail;
     }
     for count in record.violation_counts.iter_mut().filter(|it| it.property == property) {
         let excused_by = count.cause.take();

@@ -7,8 +7,8 @@ use trial_node::{DiskError, Offset, Time};
 use trial_observer::{ClusterWatch, Member};
 use trial_run_record::{
     ClusterRecord, CompressionFigures, Demand, Expectation, ExpectedHarm, FaultSpan, LostRecords,
-    PipelineRecord, ProducerIds, Restarts, RunRecord, SCHEMA, Subject, Verdict, ViolationCount,
-    ViolationFacts, ViolationRecord,
+    PipelineRecord, ProducerIds, Restarts, RunRecord, SCHEMA, Subject, ViolationCount, ViolationFacts,
+    ViolationRecord,
 };
 use trial_scenarios::Expect;
 use trial_world::{ClusterId, Engine};
@@ -33,11 +33,7 @@ impl AnyRun {
         let mut records: Vec<_> =
             self.watch.cluster_ids().map(|cluster| self.record_of(cluster)).collect::<Result<_, _>>()?;
         self.judge_promise(&mut records);
-        for record in &mut records {
-            if record.violations.iter().all(|v| v.expected) && record.expectations.iter().all(|e| e.met) {
-                record.verdict = Verdict::Pass;
-            }
-        }
+        records.iter_mut().for_each(RunRecord::decide);
         Ok(records)
     }
 
@@ -63,9 +59,7 @@ impl AnyRun {
         if self.stopped.is_none() {
             whole.expectations.splice(..0, self.expectations_of_any(&whole));
         }
-        if whole.expectations.iter().any(|expectation| !expectation.met) {
-            whole.verdict = Verdict::Fail;
-        }
+        whole.decide();
         whole
     }
 
@@ -183,7 +177,6 @@ impl AnyRun {
                 scenario.cluster.kafka.filter(|_| self.guest.is_none()).map(|it| it.name()),
             ),
             commit: "unknown".to_owned(),
-            verdict: Verdict::Fail,
             reservations: self.cluster(cluster).reservations(),
             trace_hash: if self.guest.is_some() || self.real.as_ref().is_some_and(|real| !real.repeats) {
                 String::new()

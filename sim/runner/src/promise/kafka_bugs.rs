@@ -23,6 +23,7 @@ impl PreparedRun {
         self.options.detail = Detail::default();
         if self.run_once(progress).is_ok_and(|mended| mended.record.verdict == Verdict::Pass) {
             excuse(record);
+            record.decide();
             record
                 .promise
                 .iter_mut()
@@ -67,7 +68,6 @@ fn way_around(bug: KafkaFault) -> Option<&'static str> {
 }
 
 fn excuse(record: &mut RunRecord) {
-    record.verdict = Verdict::Pass;
     record.violations.iter_mut().for_each(|violation| violation.expected = true);
     record.causes.iter_mut().for_each(|cause| cause.allowed = true);
 

@@ -1,7 +1,7 @@
 //! Ends a proof's repetition as soon as its question is decided.
 
 use trial_node::{Span, Time};
-use trial_run_record::{FaultSpan, RunRecord, Verdict};
+use trial_run_record::{FaultSpan, RunRecord};
 use trial_world::ClusterId;
 
 use super::{AnyRun, RunError};
@@ -32,7 +32,6 @@ impl AnyRun {
         let spans = self.spans.iter().map(|span| FaultSpan { to_ns: span.to_ns.min(now.0), ..span.clone() });
         let mut record = RunRecord {
             seed: self.seed,
-            verdict: Verdict::Fail,
             stopped: Some("its question was decided".to_owned()),
             simulated_ns: now.0,
             events: self.world.counters().events,
@@ -44,6 +43,7 @@ impl AnyRun {
 
         watch.impact.clone().finish(&mut record, &self.faults_with_effect(), &watch.load, &watch.checkers);
         self.cluster(ClusterId::FIRST).judge_lag(&mut record);
+        record.decide();
         record
     }
 }

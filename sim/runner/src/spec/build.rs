@@ -30,6 +30,7 @@ impl Build {
 
     /// Completes a record with what a run cannot know: the commit, and the real time that it took.
     pub fn stamp(&self, record: &mut RunRecord, took: Duration) {
+        debug_assert!(record.is_decided(), "a finding has changed since the verdict was derived");
         record.wall_ns = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX);
         record.commit.clone_from(&self.commit);
     }

@@ -54,14 +54,17 @@ pub(crate) fn match_causes(simulated: &[&RunRecord], real: &mut RunRecord) -> Ve
 
 /// Gives the verdict, after [`match_causes`]. A red run that says nothing about the brokers is marked as stopped.
 pub(crate) fn decide(status: &ClusterStatus, real: &mut RunRecord) {
-    let holds = real.violations.iter().all(|it| it.expected) && real.expectations.iter().all(|it| it.met);
-    real.verdict = if holds { Verdict::Pass } else { Verdict::Fail };
-    if !holds && let Some(promise) = &mut real.promise {
+    real.decide();
+    if real.verdict == Verdict::Pass {
+        return;
+    }
+
+    if let Some(promise) = &mut real.promise {
         // They are not the only reason, then.
         promise.kafka_bugs.clear();
     }
-
-    if !holds && let Some(why) = why_undecided(status, real) {
+    if let Some(why) = why_undecided(status, real) {
+        // A stopped run is never a pass, so the verdict stays.
         real.stopped = Some(why);
         for violation in &mut real.violations {
             violation.expected = true;

@@ -6,7 +6,7 @@ use trial_event_loops as _;
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_remote_cluster::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Refusal, Remote};
-use trial_reports::{Demand, Expectation, FaultSpan, RunRecord, Verdict};
+use trial_reports::{Demand, Expectation, FaultSpan, RunRecord};
 use trial_sockets::engine::Driver;
 use trial_sorted::SortedMap;
 use trial_world::{ClusterId, Engine, HostId, Ignore, Observer, Platform};
@@ -497,6 +497,7 @@ impl GuestRun<'_> {
             let found = format!("interrupted; the planned duration was {planned}");
             expect(&mut record, Demand::Completes, "the run completes", false, found);
         }
+        record.decide();
 
         Ok(Finished {
             shortened_settle: None,
@@ -519,9 +520,6 @@ fn expect(record: &mut RunRecord, demand: Demand, what: &str, met: bool, found: 
         found,
         subject: Default::default(),
     });
-    if !met {
-        record.verdict = Verdict::Fail;
-    }
 }
 
 fn end_clients(

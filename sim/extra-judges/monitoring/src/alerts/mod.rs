@@ -8,7 +8,7 @@ mod rules;
 mod selectors;
 
 use trial_node::{Span, Time};
-use trial_run_record::{AlertRecord, Alerts, RunRecord, Verdict};
+use trial_run_record::{AlertRecord, Alerts, RunRecord};
 use trial_scenarios::Expect;
 use trial_text::format::{counted, span};
 
@@ -79,12 +79,9 @@ pub fn judge(monitor: &Monitor, expect: &Expect, record: &mut RunRecord) -> Resu
         harm: harm(record),
     };
 
-    let expectations = expect::judge(expect, &alerts);
-    if expectations.iter().any(|expectation| !expectation.met) {
-        record.verdict = Verdict::Fail;
-    }
-    record.expectations.extend(expectations);
+    record.expectations.extend(expect::judge(expect, &alerts));
     record.alerts = Some(alerts);
+    record.decide();
     Ok(())
 }
 
