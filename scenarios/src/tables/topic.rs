@@ -1,7 +1,9 @@
 //! The `[[topic]]` table.
 
 use serde::Deserialize;
-use trial_metadata::config::{ConfigScope, StaticConfig, TopicConfig};
+use trial_metadata::MetadataImage;
+use trial_metadata::config::{ConfigScope, StaticConfig, TopicConfig, topic_value};
+use trial_node::NodeId;
 use trial_node::config::{Value, properties};
 use trial_sorted::{SortedMap, SortedSet};
 
@@ -39,6 +41,38 @@ impl Topic {
 }
 
 impl Scenario {
+    /// Lists the values that the topic config `name` has on any server at any time, first the one that it starts with.
+    ///
+    /// They are resolved as on a broker: the topic's own value, else the broker's under any of its names, else the
+    /// default. `topic` need not be declared.
+    pub fn topic_values(&self, topic: &str, name: &str) -> Vec<String> {
+        let declared = self.topics.iter().map(|it| it.get_ref()).find(|it| it.name == topic);
+        let mut values = match declared.and_then(|it| it.config.get(name)) {
+            Some(own) => vec![own.text()],
+            None => self.inherited_values(topic, name),
+        };
+
+        let later = self.admin_steps().filter_map(|step| step.topic_config.get(topic)?.get(name));
+        values.extend(later.map(Value::text));
+        values
+    }
+
+    fn inherited_values(&self, topic: &str, name: &str) -> Vec<String> {
+        let resolved = |changes: &SortedMap<String, Value>| {
+            let mut all = properties(&self.cluster.config);
+            all.extend(properties(changes));
+            let all = all.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+            let brokers = StaticConfig::parse_for(self.behavior(), all).ok()?;
+
+            let topic = crate::plan::topic_name(topic);
+            topic_value(&brokers, &MetadataImage::default(), NodeId(0), &topic, name).map(str::to_owned)
+        };
+
+        let of_admin = self.admin_steps().map(|step| &step.broker_config).filter(|it| !it.is_empty());
+        let changed = self.node_configs().chain(of_admin).filter_map(resolved);
+        resolved(&SortedMap::new()).into_iter().chain(changed).collect()
+    }
+
     pub(crate) fn check_topics(&self, problems: &mut Problems) {
         let mut seen = SortedSet::new();
         problems.of_each(&self.topics, |_, topic, problems| {

@@ -15,6 +15,11 @@ use crate::view::ClusterView;
 
 const RESET: &str = "auto.offset.reset";
 const SHARE_RESET: &str = "share.auto.offset.reset";
+/// The topic configs that limit retention, each with the brokers' names for it in their order of precedence.
+const RETENTION: [(&str, &[&str]); 2] = [
+    ("retention.bytes", &["log.retention.bytes"]),
+    ("retention.ms", &["log.retention.ms", "log.retention.minutes", "log.retention.hours"]),
+];
 
 /// Workloads that share a group and its topics, or else one workload.
 struct Team<'a> {
@@ -103,26 +108,30 @@ impl ClusterView<'_> {
         PlacedStage { cluster: index(self), blocked, source_cluster: index(source), aborted_inputs, stage }
     }
 
+    /// Lists the settings that limit the retention of these topics. One that another overrides is no suspect.
     fn retention_limits(&self, names: &[String]) -> Vec<Weakness> {
         let scenario = &self.watch.scenario;
         let topics = scenario.topics.iter().map(|it| it.get_ref()).filter(|it| names.contains(&it.name));
-        let tables = topics
-            .map(|it| (format!("topic.{}.", it.name), &it.config))
-            .chain([(String::new(), &scenario.cluster.config)]);
+
+        let mut given = Vec::new();
+        for topic in topics.clone() {
+            let own = RETENTION.iter().filter_map(|(name, _)| topic.config.get_key_value(*name));
+            given.extend(own.map(|setting| (format!("topic.{}.", topic.name), setting)));
+        }
+        for (own, of_brokers) in RETENTION {
+            let has_own =
+                |name: &String| topics.clone().any(|it| it.name == *name && it.config.contains_key(own));
+            if !names.iter().all(has_own) {
+                let first = of_brokers.iter().find_map(|name| scenario.cluster.config.get_key_value(*name));
+                given.extend(first.map(|setting| (String::new(), setting)));
+            }
+        }
 
         let mut limits = Vec::new();
-        for (prefix, config) in tables {
-            for (name, value) in config {
-                if let "retention.ms" | "retention.bytes" | "retention.minutes" =
-                    name.trim_start_matches("log.")
-                {
-                    limits.push(Weakness::new(
-                        &prefix,
-                        (name, &value.text()),
-                        "-1",
-                        "deleted unread records",
-                    ));
-                }
+        for (prefix, (name, value)) in given {
+            let value = value.text();
+            if value != "-1" {
+                limits.push(Weakness::new(&prefix, (name, &value), "-1", "deleted unread records"));
             }
         }
         limits

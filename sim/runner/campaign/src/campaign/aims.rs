@@ -199,13 +199,8 @@ impl Clients<'_> {
 
     /// Moves `pauses` to a time at which brokers delete old segments, if records can expire during them.
     fn at_retention(&self, mut pauses: Vec<FaultEntry>) -> Option<Aim> {
-        let keeps_briefly = |cluster: &&Scenario| {
-            let of_topics = cluster.topics.iter().map(|it| it.get_ref().config.get("retention.ms"));
-            let mut limits = of_topics.chain([cluster.cluster.config.get("log.retention.ms")]).flatten();
-            limits.any(|ms| ms.text().parse().is_ok_and(|ms: u64| ms < FREEZE.as_millis()))
-        };
-        let check_ms =
-            self.scenario.each_cluster().find(keeps_briefly)?.limit("log.retention.check.interval.ms");
+        let cluster = self.scenario.each_cluster().find(|cluster| keeps_briefly(cluster))?;
+        let check_ms = cluster.limit("log.retention.check.interval.ms");
         let start_ms = check_ms.min(WAIT_MAX.as_millis()).saturating_sub((FREEZE - AFTERMATH).as_millis());
 
         pauses.iter_mut().for_each(|pause| pause.at = pause.at.max(Span::from_millis(start_ms)));
@@ -238,6 +233,18 @@ impl Clients<'_> {
         };
         trial_sorted::SortedSet::from_iter(hosts).into_iter().map(entry).collect()
     }
+}
+
+/// Returns true if records of the cluster can expire within one [`FREEZE`].
+fn keeps_briefly(cluster: &Scenario) -> bool {
+    let mut topics = Vec::from_iter(cluster.topics.iter().map(|topic| topic.get_ref().name.as_str()));
+    // Other topics are made during the run, and have the brokers' retention.
+    if topics.is_empty() || !cluster.services.is_empty() {
+        topics.push("undeclared");
+    }
+
+    let mut limits = topics.into_iter().flat_map(|topic| cluster.topic_values(topic, "retention.ms"));
+    limits.any(|ms| ms.parse().is_ok_and(|ms: u64| ms < FREEZE.as_millis()))
 }
 
 fn at_servers(scenario: &Scenario, survive: Survive) -> Vec<Option<Aim>> {
@@ -331,7 +338,9 @@ fn victims(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
     for server in 0..cluster.cluster.nodes {
         let mut set = cluster.failing_with(server, survive);
         set.stable_sort();
-        sets.extend((!set.is_empty() && !sets.contains(&set)).then_some(set));
+        if !set.is_empty() && !sets.contains(&set) {
+            sets.push(set);
+        }
     }
     // In a small cluster, single brokers can cover every role.
     let (of_topics_max, sets_max) = match survive {
@@ -377,4 +386,46 @@ fn lone_coordinators(cluster: &Scenario, survive: Survive) -> Vec<Victims> {
     ];
     let lone = kinds.into_iter().filter_map(|(replicas, role)| role.filter(|_| cluster.limit(replicas) == 1));
     lone.map(|role| Victims { name: role.to_string(), on: role.clone(), peers: None }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_runner::ReadScenario;
+
+    use super::*;
+
+    #[test]
+    fn retention_is_aimed_at_under_any_of_its_names() {
+        // The cluster's keys, the topic's config, further tables, and whether records expire during a pause.
+        let table = [
+            ("", "", "", false),
+            ("", "retention.ms = 20000", "", true),
+            ("", "retention.ms = '20s'", "", true),
+            ("config.log.retention.ms = 20000", "", "", true),
+            ("config.log.retention.minutes = 1", "", "", true),
+            ("config.log.retention.minutes = 2", "", "", false),
+            ("config.log.retention.minutes = -1", "", "", false),
+            ("config.log.retention.hours = 0", "", "", true),
+            ("config = { log.retention.minutes = 1, log.retention.ms = 600000 }", "", "", false),
+            ("config.log.retention.ms = 20000", "retention.ms = -1", "", false),
+            ("node_config.broker-2.log.retention.minutes = 1", "", "", true),
+            ("", "", "admin = [{ at = '8s', topic_config.in.retention.ms = 20000 }]", true),
+            ("", "", "admin = [{ at = '8s', broker_config.log.retention.ms = 20000 }]", true),
+        ];
+        for (cluster, topic, more, wanted) in table {
+            let text = format!(
+                "promise = 'at-least-once'
+                duration = '20s'
+                topic = [{{ name = 'in', partitions = 1, replication_factor = 3, config = {{ {topic} }} }}]
+                workload = [{{ kind = 'produce', topic = 'in', rate = '5/s' }}, {{ kind = 'consume', topic = 'in', group = 'g' }}]
+                {more}
+                [nemesis]
+                [cluster]
+                nodes = 3
+                {cluster}"
+            );
+            let aims = of(&Scenario::from_toml("s.toml", &text).unwrap());
+            assert_eq!(aims.iter().any(|aim| aim.name.contains("retention")), wanted, "{text}");
+        }
+    }
 }
