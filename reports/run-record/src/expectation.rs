@@ -119,6 +119,11 @@ impl ExpectationId {
         Demand::Key(key.to_owned()).id()
     }
 
+    /// Returns its kind.
+    pub fn demand(&self) -> &Demand {
+        &self.demand
+    }
+
     /// Narrows it to the thing with this name or number.
     #[must_use]
     pub fn of(mut self, name: impl std::fmt::Display) -> ExpectationId {

@@ -1,13 +1,16 @@
 //! Finds out whether known bugs of Kafka alone broke a promise.
 
 use trial_explain::Detail;
-use trial_node::{KafkaFault, Time};
-use trial_run_record::{RunRecord, Subject, Verdict};
+use trial_node::{CauseKind, KafkaFault, Property, Time};
+use trial_run_record::promise::HarmKind;
+use trial_run_record::{Demand, Expectation, RunRecord, Subject, Verdict, ViolationRecord};
+use trial_text::format::listed;
 
-use crate::PreparedRun;
+use crate::{Finished, PreparedRun};
 
 impl PreparedRun {
-    /// Makes a red `record` of this run pass if the same faults do no harm with the bugs mended.
+    /// Makes a red `record` of this run pass if bugs explain all that failed, and the same faults do no harm with
+    /// those bugs mended.
     pub fn excuse_kafka_bugs(mut self, record: &mut RunRecord, progress: &mut dyn FnMut(Time, Time)) {
         let bugs = suspects(record);
         if self.scenario.expect.fail_on_kafka_bugs || bugs.is_empty() {
@@ -21,14 +24,25 @@ impl PreparedRun {
         self.scenario = self.scenario.pinned(record.drawn_scenario.as_deref());
         self.scenario.cluster.mend.extend(&bugs);
         self.options.detail = Detail::default();
-        if self.run_once(progress).is_ok_and(|mended| mended.record.verdict == Verdict::Pass) {
-            excuse(record);
-            record.decide();
-            record
-                .promise
-                .iter_mut()
-                .for_each(|it| it.kafka_bugs.extend(bugs.iter().map(|bug| bug.name().to_owned())));
+        let Ok(Finished { record: mended, .. }) = self.run_once(progress) else { return };
+        if mended.verdict == Verdict::Fail {
+            return;
         }
+
+        let names = Vec::from_iter(bugs.iter().map(|bug| bug.name().to_owned()));
+        if let Some(failure) = unexplained(record, &bugs, &mended) {
+            let names = listed(&names, usize::MAX);
+            record
+                .remarks
+                .push(format!("a rerun with {names} fixed passes, but no known bug explains {failure}"));
+            return;
+        }
+
+        excuse(record);
+        if let Some(promise) = &mut record.promise {
+            promise.kafka_bugs.extend(names);
+        }
+        record.decide();
     }
 }
 
@@ -44,6 +58,57 @@ fn suspects(record: &RunRecord) -> Vec<KafkaFault> {
         && unmet.all(|it| it.subject == Subject::LongestOutage);
     let harmful = record.causes.iter().filter(|cause| cause.violations > 0 || is_only_slow);
     harmful.filter_map(|cause| cause.name.parse().ok()).collect()
+}
+
+/// Names the first failure that the `bugs` do not explain. The `mended` run may lack it only by its other timing.
+fn unexplained(record: &RunRecord, bugs: &[KafkaFault], mended: &RunRecord) -> Option<String> {
+    let is_explained = |violation: &ViolationRecord| {
+        let is_of_bug = matches!(violation.cause_kind(), Some(CauseKind::Kafka(bug)) if bugs.contains(&bug));
+        // A kept promise tolerates harm that it does not forbid. Such harm counts here only because a bug broke the promise.
+        let is_tolerated = mended.violations.iter().any(|other| {
+            (&other.property, &other.cause, &other.facts.topic)
+                == (&violation.property, &violation.cause, &violation.facts.topic)
+        });
+        violation.expected || is_of_bug || is_tolerated
+    };
+    if let Some(violation) = record.violations.iter().find(|violation| !is_explained(violation)) {
+        return Some(format!("the violation of {}", violation.property));
+    }
+
+    let mut unmet = record.expectations.iter().filter(|expectation| !expectation.met);
+    let left = unmet.find(|expectation| !bugs.iter().any(|bug| can_fail(*bug, expectation)))?;
+    Some(format!("why \"{}\" is not met", left.what))
+}
+
+/// Returns true if the bug does the kind of harm that fails the expectation.
+fn can_fail(bug: KafkaFault, expectation: &Expectation) -> bool {
+    let breaks = |property| bug.breaks().contains(&property);
+    // A bug that breaks no property only delays. A reader that waits for good also lacks records.
+    let holds_back = bug.breaks().is_empty()
+        || breaks(Property::LostWrite)
+        || bug.breaks().iter().any(|property| property.is_about_recovery());
+
+    match expectation.subject {
+        Subject::Harm => false,
+        Subject::Duplicated => breaks(Property::Duplicate),
+        Subject::OutOfOrder => breaks(Property::ProducerOrder),
+        Subject::Acked
+        | Subject::Lost
+        | Subject::ProduceLatency
+        | Subject::LongestOutage
+        | Subject::WriteOutage
+        | Subject::Leaderless
+        | Subject::Lag { .. } => holds_back,
+        _ if *expectation.id.demand() == Demand::NoHarm(HarmKind::Lost) => holds_back,
+        Subject::Failed
+        | Subject::ReadAgain
+        | Subject::PipelineLost { .. }
+        | Subject::PipelineDuplicated { .. }
+        | Subject::Service { .. }
+        | Subject::Promise
+        | Subject::Breach { .. }
+        | Subject::Other => !bug.breaks().is_empty(),
+    }
 }
 
 /// Names the setting that `docs/found-in-kafka.md` gives against a bug.
@@ -67,6 +132,7 @@ fn way_around(bug: KafkaFault) -> Option<&'static str> {
     })
 }
 
+/// Excuses every failure, once [`unexplained`] has found none.
 fn excuse(record: &mut RunRecord) {
     record.violations.iter_mut().for_each(|violation| violation.expected = true);
     record.causes.iter_mut().for_each(|cause| cause.allowed = true);
@@ -76,4 +142,82 @@ fn excuse(record: &mut RunRecord) {
         .remarks
         .extend(unmet.map(|it| format!("\"{}\" holds only with Kafka's bugs fixed: {}", it.what, it.found)));
     record.clusters.iter_mut().for_each(|cluster| excuse(&mut cluster.record));
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_node::KafkaFault::{EmptyReplicaElected, LateInit, LateRegistration, SixthBatch};
+
+    use super::*;
+
+    /// A property, and the cause that it matches.
+    type Violation = (&'static str, Option<&'static str>);
+
+    fn violating(violations: &[Violation], expected: bool) -> RunRecord {
+        let violations = violations.iter().map(|(property, cause)| ViolationRecord {
+            property: (*property).to_owned(),
+            at_ns: 0,
+            evidence: Vec::new(),
+            trace: Vec::new(),
+            expected,
+            cause: cause.map(str::to_owned),
+            facts: Default::default(),
+        });
+        RunRecord { violations: violations.collect(), ..RunRecord::default() }
+    }
+
+    #[test]
+    fn a_bug_explains_only_its_own_violations() {
+        const OWN: Violation = ("duplicate", Some("sixth-batch"));
+        const POWER_LOSS: Violation = ("lost-write", Some("power-loss"));
+
+        // The violations of the run, those that the mended run tolerates, and the property that stays unexplained.
+        let table: [(&[Violation], &[Violation], Option<&str>); 7] = [
+            (&[OWN], &[], None),
+            (&[OWN, ("duplicate", None)], &[], Some("duplicate")),
+            (&[OWN, ("log-matching", None)], &[], Some("log-matching")),
+            (&[OWN, ("liveness", Some("late-registration"))], &[], Some("liveness")),
+            (&[OWN, POWER_LOSS], &[], Some("lost-write")),
+            (&[OWN, POWER_LOSS], &[POWER_LOSS], None),
+            (&[OWN, ("lost-write", None)], &[POWER_LOSS], Some("lost-write")),
+        ];
+        for (violations, tolerated, wanted) in table {
+            let found =
+                unexplained(&violating(violations, false), &[SixthBatch], &violating(tolerated, true));
+            assert_eq!(found, wanted.map(|it| format!("the violation of {it}")), "{violations:?}");
+        }
+        assert_eq!(unexplained(&violating(&[POWER_LOSS], true), &[SixthBatch], &RunRecord::default()), None);
+    }
+
+    #[test]
+    fn a_bug_explains_only_the_kind_of_harm_that_it_does() {
+        let key = |name: &str| Demand::Key(name.to_owned());
+        let table = [
+            (SixthBatch, Demand::NoHarm(HarmKind::Twice), Subject::Duplicated, true),
+            (SixthBatch, Demand::NoHarm(HarmKind::Twice), Subject::Promise, true),
+            (SixthBatch, Demand::NoHarm(HarmKind::OutOfOrder), Subject::OutOfOrder, true),
+            (SixthBatch, Demand::NoHarm(HarmKind::Lost), Subject::Promise, false),
+            (SixthBatch, key("lost_max"), Subject::Lost, false),
+            (SixthBatch, Demand::Recovers, Subject::LongestOutage, false),
+            (LateInit, Demand::Recovers, Subject::LongestOutage, true),
+            (LateInit, Demand::NoHarm(HarmKind::Twice), Subject::Promise, false),
+            (LateRegistration, Demand::WritesContinue, Subject::WriteOutage, true),
+            (LateRegistration, Demand::NoHarm(HarmKind::Lost), Subject::Promise, true),
+            (LateRegistration, key("duplicated_max"), Subject::Duplicated, false),
+            (EmptyReplicaElected, Demand::NoHarm(HarmKind::Lost), Subject::Lost, true),
+            (EmptyReplicaElected, key("failed_min"), Subject::Harm, false),
+        ];
+        for (bug, demand, subject, is_explained) in table {
+            let unmet = Expectation {
+                id: demand.id(),
+                what: String::new(),
+                met: false,
+                found: String::new(),
+                subject,
+            };
+            let record = RunRecord { expectations: vec![unmet], ..RunRecord::default() };
+            let found = unexplained(&record, &[bug], &RunRecord::default());
+            assert_eq!(found.is_none(), is_explained, "{bug:?}: {:?}", record.expectations);
+        }
+    }
 }
