@@ -150,6 +150,41 @@ fn every_command_leaves_the_users_files_and_refuses_only_a_name_that_it_needs() 
 
 /// Unlike a result, a file of `init` is the user's at once, so a second call is refused.
 #[test]
+fn json_may_be_redirected_to_the_record_in_the_report() {
+    let root = inputs("redirect");
+    trial(&root, "serve node.toml --listen 127.0.0.1:0 --exit-after 100ms --record session.trial");
+    trial(&root, "campaign green.toml --seeds 1 --no-shrink --no-reruns --report shard");
+
+    let commands = [
+        ("run ../green.toml", "record.json"),
+        ("why ../green.toml", "record.json"),
+        ("replay ../session.trial", "record.json"),
+        ("shrink ../small.toml --shrink-runs 1", "record.json"),
+        ("campaign ../green.toml --seeds 1 --no-shrink --no-reruns", "campaign.json"),
+        ("campaign merge ../shard --no-shrink --no-reruns", "campaign.json"),
+        ("bench --rate 100/s --duration 200ms --warmup 200ms", "bench.json"),
+        ("bench --queue --duration 1s", "queue.json"),
+        ("size --rate 10kB/s --brokers 3 --machine m6i.large --managed none --simulate none", "size.json"),
+    ];
+    for (index, (line, record)) in commands.into_iter().enumerate() {
+        let folder = root.join(format!("redirect-{index}"));
+        write(&folder, "notes.txt", "mine");
+
+        // The second round finds the report of the first.
+        for _ in 0..2 {
+            let stdout = fs::File::create(folder.join(record)).unwrap();
+            let arguments = line.split(' ').chain(["--json", "--report", "."]);
+            let output = trial_in(&folder).args(arguments).stdout(stdout).output().unwrap();
+            assert!(output.status.success(), "{line}: {}", text(&output.stderr));
+
+            let after = files(&folder);
+            assert!(serde_json::from_slice::<serde_json::Value>(&after[record]).is_ok(), "{line}");
+            assert_eq!(after["notes.txt"], b"mine");
+        }
+    }
+}
+
+#[test]
 fn init_replaces_no_file() {
     let root = inputs("users-init");
     for (index, (name, line, codes)) in [

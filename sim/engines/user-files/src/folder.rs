@@ -6,6 +6,10 @@ use std::{fs, io};
 use crate::ledger::{Entries, GROWING, LEDGER, Ledger, digest, digest_of};
 use crate::{input, named, pattern};
 
+/// The files that hold what a command prints with `--json`. A script may redirect that output to them.
+const RECORDS: [&str; 6] =
+    ["record.json", "test.json", "bench.json", "queue.json", "size.json", "campaign.json"];
+
 /// The reason why a result cannot be written.
 #[derive(Debug, thiserror::Error)]
 pub enum OutputError {
@@ -52,7 +56,7 @@ impl OutputFolder {
         // In this order, a file that another command has just written has its entry.
         let existing = self.existing(names);
         let entries = Entries::of(&self.path)?;
-        existing.iter().try_for_each(|name| self.may_replace(&entries, name))
+        existing.iter().try_for_each(|name| self.may_write(&entries, name))
     }
 
     /// Lists the files that match: first Trial's own, then the others.
@@ -146,7 +150,7 @@ impl OutputFolder {
         // A campaign adds thousands of files, so a new one must not cost a reading of the ledger.
         let mut ledger = Ledger::open(&self.path)?;
         if path.symlink_metadata().is_ok() {
-            self.may_replace(&ledger.entries()?, name)?;
+            self.may_write(&ledger.entries()?, name)?;
         }
         ledger.add(name, digest).map(|()| ledger)
     }
@@ -169,6 +173,18 @@ impl OutputFolder {
             }
         }
         ledger.rewrite(&entries)
+    }
+
+    /// Also accepts an empty record, which a shell or `tee` has just made for the command's output. Trial puts a new file
+    /// in its place before it prints, so the two writers never share one. It does not remove such a file, since the
+    /// command may write no record of that name.
+    fn may_write(&self, entries: &Entries, name: &str) -> Result<(), OutputError> {
+        let is_empty =
+            |path: &Path| path.symlink_metadata().is_ok_and(|file| file.is_file() && file.len() == 0);
+        match self.may_replace(entries, name) {
+            Err(OutputError::Foreign(path)) if RECORDS.contains(&name) && is_empty(&path) => Ok(()),
+            outcome => outcome,
+        }
     }
 
     fn may_replace(&self, entries: &Entries, name: &str) -> Result<(), OutputError> {

@@ -5,7 +5,7 @@
 //! - [`named`] writes the file that a flag names.
 //! - [`fresh`] writes new files for the user to keep.
 //! - [`OutputFolder`] writes the files whose names Trial chooses. It records each with its digest, so a file that the
-//!   user has edited is the user's.
+//!   user has edited is the user's. Only an empty record, as a redirect leaves it, is replaced whoever made it.
 //!
 //! Temporary folders, the cache of jars and `--data-dir` hold no files of the user's, and do not pass through here.
 

@@ -139,11 +139,15 @@ fn is_in_record(folder: &Path, name: &str, key: &str) -> bool {
 }
 
 /// An interrupted run of an earlier release has removed the record from its default folder, and left the plan.
+/// A redirect has emptied the record, and then only the page can tell.
 fn is_fault_plan(folder: &Path, name: &str) -> bool {
     let is_left_over = folder.parent().is_some_and(|it| it.ends_with("trial-report"))
         && !folder.join("record.json").exists()
         && Starts("[[fault]]\n").is_in(&folder.join(name));
-    is_left_over || is_empty(folder, name) || is_in_record(folder, name, "fault_plan")
+    is_left_over
+        || is_empty(folder, name)
+        || is_in_record(folder, name, "fault_plan")
+        || is_on_page(folder, name)
 }
 
 /// Returns true for a name such as `broker-1` or `seed-9-from-2`, and false for the user's `seed-9-fixed`.

@@ -1,4 +1,5 @@
 use std::fs;
+use std::io::Write;
 use std::os::unix::fs::{PermissionsExt, symlink};
 
 use tempfile::TempDir;
@@ -27,6 +28,40 @@ fn an_edited_file_is_the_users() {
     assert!(matches!(folder.put("a/kept", b"third"), Err(OutputError::Foreign(_))));
     folder.discard(&["a/*"]).unwrap();
     assert_eq!([read(&folder, "a/kept"), read(&folder, "a/gone")], [Some("edited".to_owned()), None]);
+}
+
+#[test]
+fn output_may_be_redirected_to_a_record_also_over_an_earlier_one() {
+    let (_keep, folder) = folder();
+    for record in ["first", "second"] {
+        let mut stdout = fs::File::create(folder.path().join("record.json")).unwrap();
+        folder.check(&["record.json"]).unwrap();
+        folder.clear(&["record.json"]).unwrap();
+        folder.put("record.json", record.as_bytes()).unwrap();
+        stdout.write_all(b"the same in one line").unwrap();
+
+        assert_eq!(read(&folder, "record.json").unwrap(), record);
+        assert_eq!(folder.list(&["*.json"]).unwrap().0, ["record.json"]);
+    }
+}
+
+#[test]
+fn only_an_empty_record_gives_way_and_only_to_a_new_one() {
+    let (_keep, folder) = folder();
+    let files = [("bench.json", "mine"), ("recipe.json", ""), ("queue.json", "")];
+    for (name, text) in files {
+        fs::write(folder.path().join(name), text).unwrap();
+    }
+    symlink("queue.json", folder.path().join("size.json")).unwrap();
+
+    for name in ["bench.json", "recipe.json", "size.json"] {
+        assert!(matches!(folder.check(&[name]), Err(OutputError::Foreign(_))), "{name}");
+        assert!(matches!(folder.put(name, b"new"), Err(OutputError::Foreign(_))), "{name}");
+    }
+    folder.clear(&["*"]).unwrap();
+    for (name, text) in files {
+        assert_eq!(read(&folder, name).unwrap(), text);
+    }
 }
 
 #[test]
