@@ -41,6 +41,9 @@ pub struct Resize {
     pub advice: Option<ResizeAdvice>,
     /// The number of brokers today.
     pub brokers: u32,
+    /// The number of the same machines that the load needs, with headroom after a year of known growth; null if no
+    /// number meets the goal, or the question names another one.
+    pub needed_brokers: Option<u32>,
     /// Today's price.
     pub usd_per_month: Option<f64>,
     /// The years until growth has used up the headroom; null if no growth is known.

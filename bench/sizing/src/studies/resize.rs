@@ -23,6 +23,13 @@ const SPARE_SHARE: f64 = 0.5;
 /// A move is worth its trouble if it saves this share of the bill.
 const SAVING_MIN: f64 = EQUAL_PRICES;
 
+/// The cluster of today's machines to move to.
+struct RightSize {
+    cluster: Candidate,
+    /// It is below the cluster's number if that may not shrink yet.
+    needed_brokers: u32,
+}
+
 /// Plans for the cluster that runs today. `record` is that of `given`, which has another size if the user asked for one.
 /// Less hardware is advised only if the model of its CPU `is_proven`.
 pub(crate) fn plan(
@@ -60,7 +67,10 @@ pub(crate) fn plan(
     let headroom = record.headroom.or(record.estimate.as_ref().map(|it| it.headroom));
     let has_room = record.suffices() && headroom.is_some_and(|headroom| headroom >= HEADROOM);
     let [same_type, any_type] = searches(question, given);
-    let right = right_size(lab, same_type, given, has_room)?;
+    let (right, needed_brokers) = match right_size(lab, same_type, given, has_room)? {
+        Some(RightSize { cluster, needed_brokers }) => (Some(cluster), Some(needed_brokers)),
+        None => (None, None),
+    };
     let saves = |other: &Candidate, than: &Candidate| {
         cost(question, other) < cost(question, than) * (1.0 - SAVING_MIN)
     };
@@ -95,7 +105,12 @@ pub(crate) fn plan(
     let targets = [(right, is_simulated), (other, runs_all)]
         .into_iter()
         .filter_map(|(target, is_run)| Some(move_to(lab, given, &target?, record, is_run)));
-    Ok(Some(Resize { advice: Some(advice), moves: targets.collect::<Result<_>>()?, ..resize }))
+    Ok(Some(Resize {
+        advice: Some(advice),
+        needed_brokers,
+        moves: targets.collect::<Result<_>>()?,
+        ..resize
+    }))
 }
 
 /// The right number of the same machines. Their volumes grow if that is cheaper than brokers for the same space.
@@ -104,7 +119,7 @@ fn right_size(
     same: SizeQuestion,
     given: &Candidate,
     may_shrink: bool,
-) -> Result<Option<Candidate>> {
+) -> Result<Option<RightSize>> {
     let mut elastic = same.clone();
     elastic.pins.disk_bytes.take_if(|_| given.volume.is_some());
     let [same, elastic] = [same, elastic].map(|question| lab.about(question));
@@ -117,11 +132,13 @@ fn right_size(
     let right = search::aside(&lab, Quest::USUAL, lab.question.simulated != Simulated::Nothing)?;
     // A cluster that lacks only space gets that first.
     Ok(right.map(|right| {
-        if right.brokers < given.brokers && !may_shrink {
+        let needed_brokers = right.brokers;
+        let cluster = if needed_brokers < given.brokers && !may_shrink {
             right.with_brokers(&lab.question, given.brokers)
         } else {
             right
-        }
+        };
+        RightSize { cluster, needed_brokers }
     }))
 }
 

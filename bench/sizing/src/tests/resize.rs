@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use trial_bench::topics::{Shrinking, TopicLoad};
 use trial_bench_real::history::{BrokerHistory, Column, HistoryRow};
-use trial_size_report::{ResizeAdvice, Simulated, SizeRecord};
+use trial_size_report::{ResizeAdvice, Simulated, SizeRecord, to_brief_text, to_html};
 
 use crate::answer::answer;
 use crate::question::SizeQuestion;
@@ -50,6 +50,23 @@ fn the_measured_cpu_decides_between_shrinking_keeping_and_growing() {
         [0.3, 0.85, 1.3].map(advice),
         [(ResizeAdvice::Shrink, Some(3)), (ResizeAdvice::Keep, None), (ResizeAdvice::Grow, Some(9))]
     );
+}
+
+#[test]
+fn the_answer_gives_todays_size_and_the_one_that_the_load_needs() {
+    for (busy_cores, needed) in [(0.3, 3), (1.3, 9)] {
+        let record = answered(busy_cores, |_| {});
+        let resize = record.resize.as_ref().unwrap();
+        assert_eq!((record.cluster.brokers, resize.brokers, resize.needed_brokers), (6, 6, Some(needed)));
+
+        for shown in [to_brief_text(&record, &[]), to_html(&record)] {
+            let words = Vec::from_iter(shown.split_whitespace()).join(" ");
+            assert!(
+                words.contains(&format!("has 6 brokers today, and its load needs {needed}")),
+                "{shown}"
+            );
+        }
+    }
 }
 
 #[test]

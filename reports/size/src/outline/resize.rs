@@ -2,7 +2,7 @@
 
 use trial_reports::layout::Block;
 use trial_reports::words::bytes_rate;
-use trial_text::format::bytes;
+use trial_text::format::{bytes, counted};
 
 use super::{difference, paragraph, table, time};
 use crate::{ClusterMove, Resize, ResizeAdvice, SizeRecord, duration};
@@ -12,7 +12,8 @@ kafka-reassign-partitions.sh. A change of type copies all logs; brokers that kee
 
 pub(super) fn blocks(record: &SizeRecord) -> Vec<Block> {
     let Some(resize) = &record.resize else { return Vec::new() };
-    let mut text = match resize.extrapolated_years_left.map(|years| years * 12.0) {
+    let mut text = both_sizes(resize).unwrap_or_default();
+    text += &match resize.extrapolated_years_left.map(|years| years * 12.0) {
         _ if !record.suffices() => "No headroom is left.".to_owned(),
         None => "No growth is known; --growth tells when the headroom is used up.".to_owned(),
         Some(..1.5) => "The present growth uses up the headroom within weeks.".to_owned(),
@@ -40,6 +41,13 @@ pub(super) fn blocks(record: &SizeRecord) -> Vec<Block> {
     let figures = ["a month", "CPU", record.p99_name(), "to copy", "throttle", "takes"];
     let rows = resize.moves.iter().map(|it| row(record, resize, it));
     vec![paragraph(text), table(&["move", "cluster"], &figures, rows), Block::note(METHOD)]
+}
+
+/// Someone who names a machine may have asked how many of them to buy, so the answer says which number is which.
+fn both_sizes(resize: &Resize) -> Option<String> {
+    let today = counted(resize.brokers.into(), "broker");
+    let needed = resize.needed_brokers?;
+    Some(format!("The cluster has {today} today, and its load needs {needed} of these machines. "))
 }
 
 fn row(record: &SizeRecord, resize: &Resize, step: &ClusterMove) -> Vec<String> {

@@ -245,3 +245,26 @@ fn a_doubtful_unit_gets_a_note() {
     }
     assert!(!notes("--rate 80Mbps --average 5MB/s --retention 6min").contains("is read as"));
 }
+
+#[test]
+fn a_machine_beside_a_history_is_todays_and_the_answer_has_both_sizes() {
+    let folder = folder("size-history");
+    let mut metrics = String::new();
+    for broker in 0..12 {
+        let series =
+            format!(r#"kafka_server_brokertopicmetrics_messagesin_total{{topic="a",instance="{broker}"}}"#);
+        metrics += &format!("{series} 0 1000\n{series} 600 1060\n");
+    }
+    std::fs::write(folder.join("metrics.txt"), metrics).unwrap();
+    assert!(
+        trial_in(&folder).args(["import", "metrics.txt", "-o", "t.csv"]).output().unwrap().status.success()
+    );
+
+    let answer = |more: &str| -> SizeRecord {
+        let output = size(&folder, &format!("t.csv --machine m7g.large --simulate none --json {more}"));
+        serde_json::from_slice(&output.stdout).unwrap()
+    };
+    let (running, new) = (answer(""), answer("--history none"));
+    assert_eq!((running.cluster.brokers, new.cluster.brokers), (12, 3));
+    assert_eq!(running.resize.unwrap().needed_brokers, Some(3));
+}
