@@ -61,10 +61,7 @@ fn the_answer_gives_todays_size_and_the_one_that_the_load_needs() {
 
         for shown in [to_brief_text(&record, &[]), to_html(&record)] {
             let words = Vec::from_iter(shown.split_whitespace()).join(" ");
-            assert!(
-                words.contains(&format!("has 6 brokers today, and its load needs {needed}")),
-                "{shown}"
-            );
+            assert!(words.contains(&format!("has 6 brokers today, and its load needs {needed}")), "{shown}");
         }
     }
 }

@@ -4,6 +4,7 @@
 
 mod files;
 mod outputs;
+mod promises;
 mod services;
 mod stored;
 
@@ -33,7 +34,9 @@ const V0_3: Release =
     Release { commit: "0cf8a149", scenarios: 126, session_hash: "0ebfd7fcbc70a25b14f979b23bd100d6" };
 const V0_4: Release =
     Release { commit: "b3a5d959", scenarios: 130, session_hash: "c100d38489f7f9f06a675bd66a3c67a4" };
-const RELEASES: [Release; 4] = [V0_1, V0_2, V0_3, V0_4];
+const V0_5: Release =
+    Release { commit: "075f0025", scenarios: 130, session_hash: "93d207e064fb1b88ca8860fcde4508ea" };
+const RELEASES: [Release; 5] = [V0_1, V0_2, V0_3, V0_4, V0_5];
 
 impl Release {
     /// Unpacks the release's files into a folder for one test.
