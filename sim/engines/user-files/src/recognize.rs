@@ -168,7 +168,9 @@ fn is_on_page(folder: &Path, name: &str) -> bool {
     let escaped =
         |text: String| escapes.iter().fold(text, |text, (plain, escape)| text.replace(*plain, escape));
     let texts = text(folder, "report.html").zip(text(folder, name).map(escaped));
-    texts.is_some_and(|(page, file)| page.contains(&format!("<pre>{}</pre>", file.trim_end())))
+    texts.is_some_and(|(page, file)| {
+        [file.as_str(), file.trim_end()].iter().any(|code| page.contains(&format!("<pre>{code}</pre>")))
+    })
 }
 
 fn is_in_campaign(folder: &Path, _: &str) -> bool {

@@ -46,6 +46,20 @@ fn output_may_be_redirected_to_a_record_also_over_an_earlier_one() {
 }
 
 #[test]
+fn without_a_ledger_the_page_vouches_for_a_plan_whose_record_was_emptied() {
+    let (_keep, folder) = folder();
+    let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
+    write("record.json", "");
+    write("report.html", "<pre>[[fault]]\nat = &quot;1s&quot;\n</pre>");
+
+    let is_own = |plan: &str| {
+        write("fault-plan.toml", plan);
+        folder.check(&["record.json", "fault-plan.toml"]).is_ok()
+    };
+    assert_eq!(["[[fault]]\nat = \"1s\"\n", "[[fault]]\nat = \"2s\"\n"].map(is_own), [true, false]);
+}
+
+#[test]
 fn only_an_empty_record_gives_way_and_only_to_a_new_one() {
     let (_keep, folder) = folder();
     let files = [("bench.json", "mine"), ("recipe.json", ""), ("queue.json", "")];
