@@ -9,7 +9,6 @@
 use std::sync::Arc;
 
 use trial_bench::load::Properties;
-use trial_bench::topics;
 use trial_bench::topics::TopicLoad;
 use trial_bench_real::history::BrokerHistory;
 use trial_node::Span;
@@ -79,7 +78,7 @@ struct FullestDir {
 impl Existing {
     /// Derives the figures from two readings of the logs that are `apart` in time.
     pub fn new(survey: &Survey, dirs: &[LogDir], [before, after]: [&LogExtents; 2], apart: Span) -> Existing {
-        let topics = topics::of_cluster(survey, [before, after], apart);
+        let topics = trial_bench_real::topics::of_cluster(survey, [before, after], apart);
         let mut topic_config = Properties::new();
         let mut notes = vec![summary(survey, &topics, dirs, apart)];
         notes.extend(skew(survey, &topics, [before, after]));
