@@ -83,31 +83,37 @@ fn unexplained(record: &RunRecord, bugs: &[KafkaFault], mended: &RunRecord) -> O
 /// Returns true if the bug does the kind of harm that fails the expectation.
 fn can_fail(bug: KafkaFault, expectation: &Expectation) -> bool {
     let breaks = |property| bug.breaks().contains(&property);
+    let moves_readers = breaks(Property::GroupPosition);
+    let repeats = breaks(Property::Duplicate) || moves_readers;
     // A bug that breaks no property only delays. A reader that waits for good also lacks records.
     let holds_back = bug.breaks().is_empty()
         || breaks(Property::LostWrite)
         || bug.breaks().iter().any(|property| property.is_about_recovery());
 
-    match expectation.subject {
-        Subject::Harm => false,
-        Subject::Duplicated => breaks(Property::Duplicate),
-        Subject::OutOfOrder => breaks(Property::ProducerOrder),
-        Subject::Acked
-        | Subject::Lost
-        | Subject::ProduceLatency
-        | Subject::LongestOutage
-        | Subject::WriteOutage
-        | Subject::Leaderless
-        | Subject::Lag { .. } => holds_back,
-        _ if *expectation.id.demand() == Demand::NoHarm(HarmKind::Lost) => holds_back,
-        Subject::Failed
-        | Subject::ReadAgain
-        | Subject::PipelineLost { .. }
-        | Subject::PipelineDuplicated { .. }
-        | Subject::Service { .. }
-        | Subject::Promise
-        | Subject::Breach { .. }
-        | Subject::Other => !bug.breaks().is_empty(),
+    match (&expectation.subject, expectation.id.demand()) {
+        (Subject::Harm, _) => false,
+        (Subject::Lost, _) => breaks(Property::LostWrite),
+        (Subject::Duplicated, _) => breaks(Property::Duplicate),
+        (Subject::OutOfOrder, _) => breaks(Property::ProducerOrder),
+        (Subject::ReadAgain | Subject::PipelineDuplicated { .. }, _)
+        | (_, Demand::NoHarm(HarmKind::Twice)) => repeats,
+        (Subject::PipelineLost { .. }, _) | (_, Demand::NoHarm(HarmKind::Lost)) => {
+            holds_back || moves_readers
+        }
+        (
+            Subject::Acked
+            | Subject::Failed
+            | Subject::ProduceLatency
+            | Subject::LongestOutage
+            | Subject::WriteOutage
+            | Subject::Leaderless
+            | Subject::Lag { .. },
+            _,
+        ) => holds_back,
+        // These do not tell their kind of harm, so only a bug that does none is ruled out.
+        (Subject::Service { .. } | Subject::Promise | Subject::Breach { .. } | Subject::Other, _) => {
+            !bug.breaks().is_empty()
+        }
     }
 }
 
@@ -192,6 +198,7 @@ mod tests {
     #[test]
     fn a_bug_explains_only_the_kind_of_harm_that_it_does() {
         let key = |name: &str| Demand::Key(name.to_owned());
+        let repeated = || Subject::PipelineDuplicated { group: "g".to_owned() };
         let table = [
             (SixthBatch, Demand::NoHarm(HarmKind::Twice), Subject::Duplicated, true),
             (SixthBatch, Demand::NoHarm(HarmKind::Twice), Subject::Promise, true),
@@ -204,6 +211,12 @@ mod tests {
             (LateRegistration, Demand::WritesContinue, Subject::WriteOutage, true),
             (LateRegistration, Demand::NoHarm(HarmKind::Lost), Subject::Promise, true),
             (LateRegistration, key("duplicated_max"), Subject::Duplicated, false),
+            (LateRegistration, key("lost_max"), Subject::Lost, false),
+            (LateRegistration, key("read_again_max"), Subject::ReadAgain, false),
+            (LateRegistration, key("pipelines.duplicated_max"), repeated(), false),
+            (LateRegistration, Demand::NoHarm(HarmKind::Twice), Subject::Promise, false),
+            (SixthBatch, key("pipelines.duplicated_max"), repeated(), true),
+            (SixthBatch, key("failed_max"), Subject::Failed, false),
             (EmptyReplicaElected, Demand::NoHarm(HarmKind::Lost), Subject::Lost, true),
             (EmptyReplicaElected, key("failed_min"), Subject::Harm, false),
         ];
