@@ -16,13 +16,15 @@ use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
 use trial_user_files::OutputFolder;
 
-use crate::flags::{PastRunArgs, ProofArgs};
-use crate::input::past_run::PastRun;
-use crate::input::{self, recipe};
-use crate::out::{complain, report, say};
-use crate::proof::Proving;
-use crate::real::{self, BrokerArgs};
-use crate::rerun;
+use crate::real;
+use trial_commands::flags::brokers::BrokerArgs;
+use trial_commands::flags::{PastRunArgs, ProofArgs};
+use trial_commands::input::{self, recipe};
+use trial_commands::out::{complain, say};
+use trial_commands::past_run::PastRun;
+use trial_commands::proof::Proving;
+use trial_commands::rerun;
+use trial_commands::results::report;
 
 /// `trial confirm`.
 #[derive(Debug, Args)]
@@ -82,7 +84,7 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
         || Path::new("trial-report").join(format!("{}-{}-confirm", input::folder_name(name), spec.seed));
     let folder = args.report.clone().unwrap_or_else(default);
     // Earlier tries cannot be repeated, so they stay if Java or Kafka is missing.
-    args.brokers.launcher(Some(&experiment.scenario), None)?;
+    real::chosen_launcher(&args.brokers, Some(&experiment.scenario), None)?;
     report::check_run(&folder.join("try-1"), &experiment.scenario, false)?;
     remove_earlier(&folder)?;
 
@@ -138,12 +140,12 @@ fn remove_earlier(folder: &Path) -> Result<()> {
 }
 
 fn experiment(args: &ConfirmArgs, spec: &RunSpec) -> Result<Experiment> {
-    let files = Preloaded { corpus: input::corpus(spec)?, exporter: None };
+    let files = Preloaded { corpus: input::files::corpus(spec)?, exporter: None };
     let PreparedRun { scenario, options, .. } = PreparedRun::new(spec, files, Capture::default())?;
     let name = scenario.name.clone();
     let fitting = Fitting { may_trim: true, ..args.brokers.fitting() };
     let mut experiment = real::experiment(scenario, options, fitting).map_err(|error| match error {
-        RealError::Unfit(parts) => {
+        RealError::Unfit(trial_runner::real::Unfit(parts)) => {
             anyhow!("{name} cannot be tried, because it has:\n  {}", parts.join("\n  "))
         }
         other => other.into(),
@@ -205,7 +207,7 @@ fn attempt(
     number: usize,
     folder: &Path,
 ) -> Result<Tried> {
-    let mut launcher = args.brokers.launcher(Some(&experiment.scenario), Some(folder))?;
+    let mut launcher = real::chosen_launcher(&args.brokers, Some(&experiment.scenario), Some(folder))?;
     launcher.lead = lead(number);
     report::check_run(folder, &experiment.scenario, false)?;
     report::begin(folder)?;

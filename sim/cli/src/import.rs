@@ -3,17 +3,17 @@
 mod history;
 mod workload;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use clap::{Args, value_parser};
-use trial_import::{FailingPart, FileAccount, ImportOptions, Imported, PARTITIONS_DEFAULT};
-use trial_sorted::SortedMap;
+use trial_import::{FailingPart, ImportOptions, PARTITIONS_DEFAULT};
 
-use crate::input;
-use crate::out::file::FlagFile;
-use crate::out::{complain, say};
-use crate::remote::RemoteArgs;
+use crate::importer::{print_notes, shell_variables};
+use trial_commands::flags::remote::RemoteArgs;
+use trial_commands::input;
+use trial_commands::out::file::FlagFile;
+use trial_commands::out::{complain, say};
 
 /// `trial import`.
 #[derive(Debug, Args)]
@@ -96,7 +96,7 @@ impl ImportArgs {
             return Ok(());
         };
 
-        self.workload.inputs().for_each(input::protect);
+        self.workload.inputs().for_each(input::files::protect);
         FlagFile::check("--output", file)?.write(text)
     }
 }
@@ -125,7 +125,7 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
         working_folder: None,
     };
     let imported = if import.files.is_empty() {
-        trial_import::from_survey(import.remote.connect()?.admin().survey(), &options)?
+        trial_import::from_survey(crate::remote::connect(&import.remote)?.admin().survey(), &options)?
     } else {
         trial_import::from_files(&import.files, &options)?
     };
@@ -136,49 +136,4 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
         complain!("{line}");
     }
     Ok(true)
-}
-
-/// Imports a file that was given in place of a scenario. Returns `None` unless its name says that it needs this.
-pub fn in_place_of_scenario(named: &str, options: ImportOptions) -> Result<Option<Imported>> {
-    let options = ImportOptions { prefers_plain_cluster: true, variables: shell_variables(), ..options };
-    let path = Path::new(named);
-    let options = options.for_paths(&[path.to_owned()]);
-    let extension = path.extension().unwrap_or_default();
-    let is_scenario =
-        |text: &str| text.parse::<toml::Table>().is_ok_and(|file| file.contains_key("duration"));
-
-    let files = if options.serve.is_some() && path.is_dir() && !input::is_built_in(named) {
-        let files = trial_import::compose_files(path, &options)?;
-        ensure!(
-            !files.is_empty(),
-            "{named}: this folder has no compose.yaml or docker-compose.yml; name a file"
-        );
-        files
-    } else if ["properties", "yaml", "yml", "tf"].iter().any(|known| extension.eq_ignore_ascii_case(known))
-        && !input::text(named).is_ok_and(|(_, text)| is_scenario(&text))
-    {
-        vec![path.to_owned()]
-    } else {
-        return Ok(None);
-    };
-
-    let imported = trial_import::from_files(&files, &options)?;
-    print_notes(&imported.summary, &[], &imported.notes);
-    Ok(Some(imported))
-}
-
-fn print_notes(summary: &str, files: &[FileAccount], notes: &[String]) {
-    complain!("imported {summary}");
-    for file in files {
-        complain!("{file}");
-    }
-    for note in notes {
-        complain!("note: {note}");
-    }
-}
-
-fn shell_variables() -> SortedMap<String, String> {
-    std::env::vars_os()
-        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))
-        .collect()
 }

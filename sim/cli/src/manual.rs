@@ -12,10 +12,10 @@ use trial_runner::built_in;
 use trial_scenarios::catalog;
 use trial_user_files::OutputFolder;
 
-use crate::args::Arguments;
-use crate::input;
-use crate::out::say;
-use crate::schema::Schema;
+use trial_commands::args::Arguments;
+use trial_commands::input;
+use trial_commands::out::say;
+use trial_commands::schema::Schema;
 
 #[derive(Debug, Subcommand)]
 pub enum Manual {
@@ -95,7 +95,7 @@ pub fn manual(part: &Manual) -> Result<bool> {
         Manual::Catalog => {
             header(&["scenario", "variants", "description"]);
             for (name, _) in catalog::FILES {
-                let scenario = input::scenario(name, None)?;
+                let scenario = input::scenario(&input::Named::new(name), None)?;
                 row(&[&format!("`{name}`"), &scenario.variants.all().len().to_string(), &scenario.about]);
             }
         }

@@ -2,7 +2,7 @@
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::out::complain;
+use trial_commands::out::complain;
 
 /// Limits on open files to ask for, in turn: Linux's usual ceiling, and macOS's `OPEN_MAX`. The hard limit of macOS
 /// is "unlimited", which it may refuse as a soft limit.

@@ -13,11 +13,12 @@ use trial_serve::ServedRun;
 use trial_serve::session::{ReplayError, Replayed, SessionEnding, SessionFile};
 use trial_user_files::OutputFolder;
 
-use crate::flags::{ProofArgs, ReplayFlags, strict};
-use crate::out::report::{self, HistoryFile};
-use crate::out::{complain, say};
-use crate::version::BUILD;
-use crate::{input, rerun};
+use trial_commands::flags::{ProofArgs, ReplayFlags, strict};
+use trial_commands::input;
+use trial_commands::out::{complain, say};
+use trial_commands::rerun;
+use trial_commands::results::report::{self, HistoryFile};
+use trial_commands::version::BUILD;
 
 /// `trial replay`.
 #[derive(Debug, Args)]
@@ -147,7 +148,7 @@ impl Results<'_> {
     fn publish(&self, finished: Finished) -> Result<RunRecord> {
         report::attach(Some(self.spec), self.folder)?;
         let named = RunSpec { changes: self.args.options.changes.clone(), ..self.spec.clone() };
-        let proving = crate::proof::Proving {
+        let proving = trial_commands::proof::Proving {
             stored: self.spec,
             named: &named,
             folder: self.folder,
@@ -165,7 +166,7 @@ impl Results<'_> {
         if self.args.json {
             report::print_json(&record)?;
         } else {
-            crate::summary::print_summary(&record, html);
+            trial_commands::results::summary::print_summary(&record, html);
         }
         Ok(record)
     }

@@ -13,11 +13,13 @@ use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
 
-use crate::flags::{self, EffortArgs, Range, UpgradeFlags, strict};
-use crate::input;
-use crate::out::{self, complain, repeat, report, say};
-use crate::real::{self, TypedVersions};
-use crate::summary::print_summary;
+use crate::real;
+use trial_commands::flags::brokers::TypedVersions;
+use trial_commands::flags::{self, EffortArgs, Range, UpgradeFlags, strict};
+use trial_commands::input;
+use trial_commands::out::{self, complain, say};
+use trial_commands::results::summary::print_summary;
+use trial_commands::results::{repeat, report};
 
 /// `trial upgrade`.
 #[derive(Debug, Args)]
@@ -35,7 +37,7 @@ Exit codes: 0 every run under the second version passed, 1 one failed, 2 bad inp
 )))]
 pub struct UpgradeArgs {
     /// The name of a built-in scenario (see `trial list`) or the path to a .toml scenario file.
-    scenario: String,
+    scenario: input::Named,
     // It reads the next two flags before they are taken.
     #[command(flatten)]
     typed: TypedVersions,
@@ -99,7 +101,7 @@ fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
     if !scenario.faults.is_empty() || scenario.nemesis.is_some() {
         complain!("note: the roll takes the place of the scenario's faults");
     }
-    let name = input::report_name(&args.scenario, &scenario.name);
+    let name = args.scenario.report_name(&scenario.name);
     let folder = args.report.clone().unwrap_or_else(|| format!("trial-report/{name}-upgrade").into());
 
     let experiment = real::experiment(

@@ -1,107 +1,22 @@
-//! `trial bench --queue`: gives the same jobs to a share group, a consumer group and RabbitMQ.
+//! `trial bench --queue` with a real cluster, or with RabbitMQ as a further contender.
 
 use std::time::SystemTime;
 
-use anyhow::{Context, Result, bail, ensure};
-use clap::Args;
-use trial_bench::queue::{self, ATTEMPTS_MAX, Chance, Contender, QUEUE_SCHEMA, QueuePlan, QueueRecord, Work};
-use trial_bench::session::{BenchSession, LoadPart, ProgressListener, SessionError, Timing};
-use trial_bench::simulated::{self, Setup};
-use trial_bench::{amounts, settings};
-use trial_node::Span;
+use anyhow::{Context, Result};
+use trial_bench::queue::QueuePlan;
+use trial_bench::session::{LoadPart, ProgressListener};
+use trial_commands::bench::queue::{Results, conclude, contend, on_simulated, plan, timing};
+use trial_commands::bench::{Bench, TerminalProgress};
 use trial_rabbitmq::Address;
-use trial_reports::{BENCH_FILES, BenchSetting, BenchTarget, INTERVAL_LOGS, TargetKind};
-use trial_runner::Member;
-use trial_scenarios::Machine;
-use trial_workloads::Rate;
-use trial_world::Engine;
+use trial_reports::TargetKind;
 
-use super::args::Bench;
-use super::progress::TerminalProgress;
+use super::real;
 use super::served::Served;
-use super::{preflight, real, report_folder, request};
-use crate::out::{report, say};
-use crate::remote::RemoteArgs;
-use crate::version::{self, Clients};
-
-/// The default rate keeps the workers busy for this part of the time.
-const UTILIZATION: f64 = 0.6;
-/// The highest default rate, in jobs per second. Very short jobs would ask for more than a client can send.
-const DEFAULT_RATE_MAX: f64 = 10_000.0;
-const INTERVAL: Span = Span::from_millis(250);
-
-/// The flags that describe jobs and workers.
-#[derive(Debug, Args)]
-pub struct QueueFlags {
-    /// Give the same jobs to a share group and a consumer group, and with --rabbitmq to a quorum queue. Other
-    /// defaults then: --kafka 4.4, --duration 30s, a --rate of 60% of what the workers can do, and one partition
-    /// for the share group and one per worker for the consumer group.
-    #[arg(long, help_heading = "Queues", conflicts_with_all = [
-        "files", "topic", "miniature", "ramp", "burst", "keys", "topics", "tiered", "local_retention", "producers",
-        "consumers", "groups", "transactions", "no_reuse", "max", "p99", "sweep", "codecs", "backlog", "warmup",
-        "share",
-    ])]
-    pub queue: bool,
-    /// Workers on each queue, each doing one job at a time. [default: 12]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=500), help_heading = "Queues")]
-    workers: Option<u32>,
-    /// Mean time of a usual job; each takes from half to one and a half times as long. [default: 20ms]
-    #[arg(long = "processing-time", visible_alias = "job-time", value_name = "TIME", value_parser = amounts::span, help_heading = "Queues")]
-    job_time: Option<Span>,
-    /// Percentage of jobs that are slow. [default: 0.5]
-    #[arg(long, value_name = "PERCENT", help_heading = "Queues")]
-    slow_jobs: Option<Chance>,
-    /// Time of a slow job. [default: 100 times --processing-time]
-    #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "Queues")]
-    slow_time: Option<Span>,
-    /// Percentage of attempts that fail by chance. [default: 2]
-    #[arg(long, value_name = "PERCENT", help_heading = "Queues")]
-    failures: Option<Chance>,
-    /// Percentage of jobs on which every attempt fails. [default: 0]
-    #[arg(long, value_name = "PERCENT", help_heading = "Queues")]
-    poison: Option<Chance>,
-    /// Attempts after which a job is given up, at most 5. [default: 3]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=i64::from(ATTEMPTS_MAX)), help_heading = "Queues")]
-    attempts: Option<u8>,
-    /// Jobs that a worker takes at once: max.poll.records, and RabbitMQ's prefetch. [default: 1]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), help_heading = "Queues")]
-    prefetch: Option<u16>,
-}
-
-impl QueueFlags {
-    /// Refuses these flags without `--queue`. clap would let them pass beside a flag that conflicts with it.
-    pub fn check(&self) -> Result<()> {
-        let flags = [
-            ("--workers", self.workers.is_some()),
-            ("--processing-time", self.job_time.is_some()),
-            ("--slow-jobs", self.slow_jobs.is_some()),
-            ("--slow-time", self.slow_time.is_some()),
-            ("--failures", self.failures.is_some()),
-            ("--poison", self.poison.is_some()),
-            ("--attempts", self.attempts.is_some()),
-            ("--prefetch", self.prefetch.is_some()),
-        ];
-        match flags.iter().find(|(_, given)| *given && !self.queue) {
-            Some((flag, _)) => {
-                bail!("{flag} describes the jobs of --queue; add that flag, or remove this one")
-            }
-            None => Ok(()),
-        }
-    }
-}
-
-/// The measured contenders, and what the record says about their clusters.
-#[derive(Default)]
-struct Results {
-    contenders: Vec<Contender>,
-    notes: Vec<String>,
-    settings: Vec<BenchSetting>,
-}
+use trial_commands::flags::remote::RemoteArgs;
 
 /// Runs the comparison. Returns true if it ran to its end and a contender kept up.
 pub fn compare(bench: &Bench) -> Result<bool> {
-    let mut plan = QueuePlan::new(work(bench), &request::request(bench), request::overrides(bench)?)?;
-    preflight(bench, &plan.bench)?;
+    let mut plan = plan(bench)?;
 
     // RabbitMQ comes last, so a wrong address would otherwise show only after minutes.
     let rabbitmq = bench.rabbitmq.as_deref().map(Address::parse).transpose().context("--rabbitmq")?;
@@ -125,64 +40,7 @@ pub fn compare(bench: &Bench) -> Result<bool> {
     }
     progress.done();
 
-    let is_complete =
-        results.contenders.len() == QueuePlan::CONTENDERS.len() + usize::from(rabbitmq.is_some());
-    if !is_complete {
-        results.notes.insert(0, "The benchmark was interrupted, so a contender is missing.".to_owned());
-    }
-    let record = record(&plan, results, (is_real || rabbitmq.is_some()).then_some(started));
-    finish(bench, &record)?;
-    Ok(is_complete && record.contenders.iter().any(|contender| !contender.figures.fell_behind()))
-}
-
-fn work(bench: &Bench) -> Work {
-    let flags = &bench.jobs;
-    let job_time = flags.job_time.unwrap_or(Span::from_millis(20));
-    let work = Work {
-        workers: flags.workers.unwrap_or(12),
-        prefetch: flags.prefetch.unwrap_or(1),
-        rate: Rate::per_second(1),
-        duration: bench.duration.unwrap_or(Span::from_secs(30)),
-        job_time,
-        slow_jobs: flags.slow_jobs.unwrap_or(Chance(5_000)),
-        slow_time: flags.slow_time.unwrap_or(job_time.times(100)),
-        failures: flags.failures.unwrap_or(Chance(20_000)),
-        poison: flags.poison.unwrap_or_default(),
-        attempts: flags.attempts.unwrap_or(3),
-        seed: bench.seed,
-    };
-
-    let per_s = (work.capacity_per_s() * UTILIZATION).min(DEFAULT_RATE_MAX);
-    let per_s = if per_s >= 10.0 { per_s.round() } else { per_s };
-    Work { rate: bench.rate.unwrap_or(Rate::per_1000_s(((per_s * 1e3) as u64).max(1))), ..work }
-}
-
-fn timing(plan: &QueuePlan) -> Timing {
-    Timing { interval: INTERVAL, warmup_max: Span::ZERO, measured: plan.work.duration }
-}
-
-fn on_simulated(bench: &Bench, plan: &QueuePlan, progress: &mut TerminalProgress) -> Result<Results> {
-    let mut table = Machine::default();
-    let fleet = bench.hardware.apply(&mut table)?;
-    let notes = Vec::from_iter(super::machine::failed_check(&table, &fleet)?);
-    let zones = bench.zones.unwrap_or(1);
-    let cluster = &plan.bench.cluster;
-    let setup = Setup { zones, ..Setup::on(cluster.clone(), &fleet) };
-    simulated::admit(&setup, &plan.bench.loads, &plan.bench.question, timing(plan))?;
-
-    progress.say("starting the cluster");
-    let mut session = simulated::form(&setup, &plan.bench.loads, timing(plan), bench.seed)?;
-    let kafka = cluster.kafka.unwrap_or_default().name();
-    let target = BenchTarget {
-        kind: TargetKind::Simulated,
-        name: format!("a simulated Kafka {kafka} on {} x {}", cluster.nodes, fleet.name),
-        brokers: cluster.nodes,
-        profile: Some(fleet.name),
-        bands: None,
-    };
-
-    let contenders = contend(&mut session, plan, &target, progress)?;
-    Ok(Results { contenders, notes, settings: settings::of_machines(&table, zones) })
+    conclude(bench, &plan, results, Some(started))
 }
 
 fn on_real(
@@ -193,73 +51,12 @@ fn on_real(
     progress: &mut TerminalProgress,
 ) -> Result<Results> {
     let mut cluster = real::cluster(remote)?;
-    real::fit(bench, &mut plan.bench, &cluster, &trial_bench::real::prefix(trial_bench::real::STEM))?;
+    real::fit(bench, &mut plan.bench, &cluster, &trial_bench_real::prefix(trial_bench_real::STEM))?;
     progress.say("creating topics");
-    cluster.prepare(&bench.usage(), &mut plan.bench.loads, plan.work.duration)?;
+    cluster.prepare(&real::usage(bench), &mut plan.bench.loads, plan.work.duration)?;
 
     let contenders = cluster.measure(&plan.bench.loads, timing(plan), LoadPart::Whole, |session| {
         contend(session, plan, &cluster.target(kind), progress)
     })?;
     Ok(Results { contenders, notes: std::mem::take(&mut cluster.notes), ..Results::default() })
-}
-
-/// Measures Kafka's contenders one after the other, until one is interrupted.
-fn contend<E: Engine<Member>>(
-    session: &mut BenchSession<E>,
-    plan: &QueuePlan,
-    target: &BenchTarget,
-    progress: &mut TerminalProgress,
-) -> Result<Vec<Contender>, SessionError> {
-    let each = QueuePlan::CONTENDERS.into_iter();
-    each.map_while(|kind| session.contend(plan, kind, target, progress).transpose()).collect()
-}
-
-fn record(plan: &QueuePlan, results: Results, started: Option<String>) -> QueueRecord {
-    let Results { contenders, mut notes, settings } = results;
-    let work = &plan.work;
-    notes.extend(queue::notes(work, &contenders));
-    if started.is_some() {
-        notes.push(version::note(version::PROFILE, Clients::Queues));
-    }
-
-    QueueRecord {
-        schema: QUEUE_SCHEMA.to_owned(),
-        commit: env!("TRIAL_COMMIT").to_owned(),
-        build: Some(version::PROFILE.to_owned()),
-        started,
-        work: work.in_words(),
-        jobs: work.jobs(),
-        workers: work.workers,
-        offered_per_1000_s: work.rate.records_per_1000_s(),
-        measured_ns: work.duration.0,
-        answer: queue::answer(work, &contenders),
-        notes,
-        settings: [plan.settings(), settings].concat(),
-        contenders,
-    }
-}
-
-/// Writes the report and prints the summary.
-fn finish(bench: &Bench, record: &QueueRecord) -> Result<()> {
-    if record.contenders.is_empty() {
-        crate::memory::lasted()?;
-    }
-    ensure!(!record.contenders.is_empty(), "interrupted before anything was measured");
-
-    let mut page = None;
-    if let Some(folder) = report_folder(bench) {
-        // `trial compare` would take an earlier benchmark for this one.
-        let has_earlier = folder.join(BENCH_FILES[0]).exists();
-        let earlier = if has_earlier { [&BENCH_FILES[..], &[INTERVAL_LOGS]].concat() } else { Vec::new() };
-        page = Some(report::replace(&folder, &earlier, &record.files())?);
-    }
-
-    if bench.json {
-        say!("{}", serde_json::to_string(record).context("cannot serialize the results")?);
-    } else {
-        say!("{}", record.to_text());
-        page.iter().for_each(|page| say!("\n  report  {}", page.display()));
-    }
-    crate::memory::lasted()?;
-    Ok(())
 }

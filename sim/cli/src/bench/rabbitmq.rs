@@ -2,33 +2,12 @@
 
 use std::time::SystemTime;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use trial_bench::plan::BenchPlan;
 use trial_rabbitmq::Address;
 use trial_reports::BenchRecord;
 
-use super::args::{BROKERS, Bench};
-use super::progress::TerminalProgress;
-use super::{REAL, record, timing};
-
-/// Refuses the flags that describe a Kafka cluster, for a benchmark that has none.
-pub fn reject_kafka_flags(bench: &Bench) -> Result<()> {
-    let flags = [
-        ("--bootstrap", bench.remote.bootstrap.is_some()),
-        ("--command-config", bench.remote.command_config.is_some()),
-        ("--serve", bench.serve),
-        ("--machine", bench.hardware.machine.is_some()),
-        ("--brokers", bench.brokers != BROKERS),
-        ("--broker-config", !bench.broker_config.is_empty()),
-        ("--kafka", bench.kafka.is_some()),
-    ];
-    if let Some((flag, _)) = flags.iter().find(|(_, given)| *given) {
-        bail!(
-            "--rabbitmq cannot be used with {flag}; measure each by itself, or add --queue to compare them on jobs"
-        );
-    }
-    Ok(())
-}
+use trial_commands::bench::{Bench, REAL, TerminalProgress, record, timing};
 
 /// Measures the RabbitMQ server at `address`.
 pub fn measure(bench: &Bench, plan: &BenchPlan, address: &str) -> Result<BenchRecord> {

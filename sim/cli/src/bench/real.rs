@@ -3,21 +3,19 @@
 use std::time::SystemTime;
 
 use anyhow::{Result, ensure};
-use trial_bench::load::Load;
 use trial_bench::plan::BenchPlan;
 use trial_bench::question::BenchAnswer;
-use trial_bench::real::split::{Follower, PartLinks, Rendezvous, fingerprint};
-use trial_bench::real::{BenchCluster, DiskGuard, STEM, client_notes};
-use trial_bench::session::{Conductor, LoadPart, Parts, ProgressListener, Timing};
+use trial_bench::session::{LoadPart, ProgressListener, Timing};
+use trial_bench_real::split::{Conductor, Follower, PartLinks, Parts, Rendezvous, fingerprint};
+use trial_bench_real::{BenchCluster, DiskGuard, STEM, Usage, client_notes};
 use trial_node::Span;
 use trial_reports::{BenchRecord, TargetKind};
-use trial_text::format::counted;
 
-use super::args::PartCount;
-use super::{Bench, REAL, TerminalProgress, record, timing};
-use crate::out::complain;
-use crate::remote::RemoteArgs;
-use crate::version::{self, Clients};
+use trial_commands::bench::split::{follower_index, producers};
+use trial_commands::bench::{Bench, REAL, TerminalProgress, record, timing};
+use trial_commands::flags::remote::RemoteArgs;
+use trial_commands::out::complain;
+use trial_commands::version::{self, Clients};
 
 /// Warm-up time assumed when estimating disk space.
 const WARM_UP: Span = Span::from_secs(10);
@@ -26,7 +24,20 @@ const DISKS_FULL: &str = "Trial stopped the load, which had used most of the bro
 
 /// Connects to the cluster under test.
 pub fn cluster(remote: &RemoteArgs) -> Result<BenchCluster> {
-    Ok(BenchCluster::new(remote.connect()?, |note| complain!("note: {note}"), crate::remote::warn_of))
+    Ok(BenchCluster::new(
+        crate::remote::connect(remote)?,
+        |note| complain!("note: {note}"),
+        crate::remote::warn_of,
+    ))
+}
+
+/// Describes the benchmark's use of a real cluster.
+pub fn usage(bench: &Bench) -> Usage<'_> {
+    Usage {
+        topic: bench.topic.as_deref(),
+        share_groups: bench.jobs.queue,
+        is_split: bench.lone_share().is_some(),
+    }
 }
 
 /// Fits the plan's names, login and replicas to a cluster. `prefix` is unique to the benchmark.
@@ -44,36 +55,6 @@ pub fn fit(bench: &Bench, plan: &mut BenchPlan, cluster: &BenchCluster, prefix: 
         }
     }
     Ok(())
-}
-
-/// Refuses a load that cannot be split as the flags ask.
-pub fn check_split(bench: &Bench, plan: &BenchPlan) -> Result<()> {
-    ensure!(
-        bench.lone_share().is_none() || bench.topic.is_some(),
-        "--shard: give all parts an existing --topic, or --leader so that part 1 makes the topics"
-    );
-    let Some(parts) = bench.led_parts() else { return Ok(()) };
-
-    let is_per_core = bench.parts == Some(PartCount::PerCore);
-    if bench.kubernetes.on.is_some() {
-        ensure!(bench.is_real(), "--on needs a cluster that the pods can reach; add --bootstrap");
-        ensure!(!is_per_core, "--parts: give the number of pods; `auto` counts the cores of this machine");
-    }
-    ensure!(bench.is_real() || bench.serve, "a simulated load cannot be split; add --bootstrap");
-    ensure!(
-        is_per_core || parts <= producers(plan),
-        "the load has {} for {parts} parts, and each part needs one; add producers, or use fewer parts",
-        counted(producers(plan).into(), "producer")
-    );
-    Ok(())
-}
-
-/// Returns this part's index if another process leads it.
-pub fn follower_index(bench: &Bench) -> Option<u32> {
-    bench
-        .share
-        .filter(|shard| bench.leader.is_some() && shard.number > 1)
-        .map(|shard| u32::from(shard.number) - 1)
 }
 
 /// Runs the benchmark. A follower gets no record. `job` is the name of the Job that this is a pod of.
@@ -102,7 +83,7 @@ pub fn measure(
         return Ok(None);
     }
 
-    let prefix = trial_bench::real::prefix(job.unwrap_or(STEM));
+    let prefix = trial_bench_real::prefix(job.unwrap_or(STEM));
     fit(bench, plan, &cluster, &prefix)?;
     let links = match rendezvous {
         Some(rendezvous) => Some(PartLinks::gather(rendezvous, &prefix, progress)?),
@@ -117,7 +98,7 @@ pub fn measure(
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     progress.say("creating topics");
     cluster.prepare(
-        &bench.usage(),
+        &usage(bench),
         &mut plan.loads,
         (timing.measured + WARM_UP).times(plan.question.runs()),
     )?;
@@ -181,7 +162,7 @@ fn measure_alone(
         .lone_share()
         .map_or(LoadPart::Whole, |(number, count)| LoadPart::Copied { index: number - 1, count });
     let answer = cluster.measure(&plan.loads, timing, part, |session| {
-        plan.answer(|question| session.ask(question, !bench.no_reuse, progress))
+        plan.answer(|question| trial_bench_real::ask(session, question, !bench.no_reuse, progress))
     })?;
 
     let groups = plan.loads.iter().flat_map(|load| &load.groups).filter_map(|group| group.id.clone());
@@ -190,8 +171,4 @@ fn measure_alone(
         "Other parts may still use the consumer groups; delete them when all parts have finished: {groups}."
     );
     Ok((answer, Vec::from_iter((part != LoadPart::Whole).then_some(note))))
-}
-
-fn producers(plan: &BenchPlan) -> u32 {
-    plan.loads.iter().map(Load::all_producers).sum()
 }

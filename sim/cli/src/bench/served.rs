@@ -7,7 +7,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use anyhow::{Context, Result, ensure};
 use trial_scenarios::write::ClusterSpec;
 
-use crate::remote::RemoteArgs;
+use trial_commands::flags::remote::RemoteArgs;
 
 /// A `trial serve` child process, killed on drop.
 pub struct Served {

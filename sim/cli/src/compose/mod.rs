@@ -14,10 +14,11 @@ use trial_reports::words::shell_word;
 
 use self::mounts::Mounts;
 use self::text::Override;
-use crate::args::Arguments;
-use crate::flags::ProjectArgs;
-use crate::import;
-use crate::out::{complain, say};
+use crate::importer;
+use crate::project::ProjectArgs;
+use trial_commands::args::Arguments;
+use trial_commands::input::Named;
+use trial_commands::out::{complain, say};
 
 const USUAL_NAME: &str = "compose.trial.yaml";
 
@@ -82,7 +83,8 @@ fn plan(args: &ComposeArgs) -> Result<Replacement> {
     // Then a path is absolute only if the project writes it so, and the override fits every checkout.
     let path = mounts::relative(Path::new(&args.path), Path::new("."))?;
     path.metadata().with_context(|| format!("{}: cannot be read", args.path))?;
-    let plan = import::in_place_of_scenario(&path.to_string_lossy(), options)?.and_then(|it| it.replacement);
+    let plan = importer::in_place_of_scenario(&Named::new(&path.to_string_lossy()), options)?
+        .and_then(|it| it.replacement);
     plan.with_context(|| format!("{}: expected a Compose file with a Kafka broker, or its folder", args.path))
 }
 

@@ -1,13 +1,13 @@
 //! Writes the brokers' history beside a list of topics, where `trial size` looks for it.
 
 use anyhow::{Context, Result};
-use trial_bench::history::{BrokerHistory, HistoryRow, is_imported, path_beside, to_csv};
+use trial_bench_real::history::{BrokerHistory, HistoryRow, is_imported, path_beside, to_csv};
 use trial_reports::words::shell_word;
 use trial_text::format::counted;
 use trial_user_files::named;
 
 use super::ImportArgs;
-use crate::out::file::FlagFile;
+use trial_commands::out::file::FlagFile;
 
 /// Writes both files. Returns the lines that say what to do with the history, if there is one.
 pub fn write_with_list(

@@ -4,18 +4,19 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
-use trial_bench::topics::{of_cluster, refit_retention, to_csv};
+use trial_bench::topics::to_csv;
+use trial_bench_real::topics::{of_cluster, refit_retention};
 use trial_import::workload::{MetricFilter, MetricSource, Workload, is_export};
 use trial_node::Span;
 use trial_remote_cluster::{ApiAccess, HttpApi};
 use trial_text::format::{bytes, counted};
 
 use super::{ImportArgs, history, print_notes};
-use crate::input;
-use crate::out::complain;
-use crate::out::status::Status;
-use crate::remote::RemoteArgs;
 use crate::size::sample_logs;
+use trial_commands::flags::remote::RemoteArgs;
+use trial_commands::input;
+use trial_commands::out::complain;
+use trial_commands::out::status::Status;
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Workload")]
@@ -80,7 +81,7 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
     let mut live = None;
     let mut survey = None;
     if import.remote.is_given() {
-        let mut cluster = import.remote.connect()?;
+        let mut cluster = crate::remote::connect(&import.remote)?;
         let survey = survey.insert(cluster.admin().survey());
         status.say("measuring the cluster's rate");
         let ([before, after], apart) = sample_logs(cluster.admin(), sample, &|| true)?;
@@ -178,7 +179,7 @@ impl WorkloadArgs {
         for header in &self.header {
             let lines = match header.strip_prefix('@') {
                 Some(file) => {
-                    input::any_text(Path::new(file)).with_context(|| format!("--header @{file}"))?
+                    input::files::any_text(Path::new(file)).with_context(|| format!("--header @{file}"))?
                 }
                 None => header.clone(),
             };
@@ -207,7 +208,7 @@ impl WorkloadArgs {
 /// Reads the variable `name`, or the file that `name_FILE` names.
 fn variable(name: &str) -> Result<Option<String>> {
     let text = match std::env::var_os(format!("{name}_FILE")).filter(|file| !file.is_empty()) {
-        Some(file) => input::any_text(Path::new(&file)).with_context(|| format!("{name}_FILE"))?,
+        Some(file) => input::files::any_text(Path::new(&file)).with_context(|| format!("{name}_FILE"))?,
         None => std::env::var_os(name).unwrap_or_default().to_string_lossy().into_owned(),
     };
     Ok(Some(text.trim_end_matches('\n').to_owned()).filter(|text| !text.is_empty()))

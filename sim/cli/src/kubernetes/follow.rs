@@ -12,9 +12,9 @@ use trial_kubernetes::{Job, JobListener, JobSpec, Kubectl, KubernetesError};
 use trial_reports::words::shell_word;
 
 use super::Results;
-use crate::out::status::Status;
-use crate::out::try_complaint;
 use crate::remote::{self, Hangup};
+use trial_commands::out::status::Status;
+use trial_commands::out::try_complaint;
 
 /// Follows Jobs, and handles the signals of this process.
 pub struct Follower<'a> {
@@ -40,7 +40,11 @@ impl<'a> Follower<'a> {
         if follower.attach_flags.is_some() {
             follower.leave_on_shutdown(has_terminal).context("cannot install the signal handler")?;
         } else {
-            remote::catch_interrupt(if has_terminal { Hangup::Interrupts } else { Hangup::Ignored })?;
+            trial_commands::exit::catch_interrupt(if has_terminal {
+                Hangup::Interrupts
+            } else {
+                Hangup::Ignored
+            })?;
         }
         Ok(follower)
     }
@@ -52,11 +56,12 @@ impl<'a> Follower<'a> {
         manifest: serde_json::Value,
         results: &mut dyn Results,
     ) -> Result<(), KubernetesError> {
-        let mut terminal = Terminal { status: Status::new(), interrupted: remote::interrupt(), results };
+        let mut terminal =
+            Terminal { status: Status::new(), interrupted: trial_commands::exit::interrupt(), results };
         let (owner, name, is_campaign) =
             (self.kubectl.clone(), spec.name.clone(), self.attach_flags.is_some());
         remote::heal_on_exit(Box::new(move || {
-            if !is_campaign || remote::interrupt().load(Ordering::Relaxed) {
+            if !is_campaign || trial_commands::exit::interrupt().load(Ordering::Relaxed) {
                 Job::abandon(&owner, &name).ok();
             }
         }));
@@ -78,7 +83,8 @@ impl<'a> Follower<'a> {
 
     /// Follows a campaign that exists. It may be someone else's, so it is deleted only when all its runs are here.
     pub fn attach(&self, name: &str, results: &mut dyn Results) -> Result<(), KubernetesError> {
-        let mut terminal = Terminal { status: Status::new(), interrupted: remote::interrupt(), results };
+        let mut terminal =
+            Terminal { status: Status::new(), interrupted: trial_commands::exit::interrupt(), results };
         let mut job = Job::attach(self.kubectl, name, self.timeout, &mut terminal)?;
         self.offer_attach(name);
         terminal.tell(&format!("attached to job/{name}; Ctrl-C leaves it running"));
@@ -141,13 +147,13 @@ impl<'a> Follower<'a> {
                 let words = farewell.lock().unwrap_or_else(PoisonError::into_inner).clone();
                 if let Some(words) = words.as_ref().filter(|_| signal != SIGINT && !is_ci) {
                     try_complaint(words);
-                    std::process::exit(remote::INTERRUPTED);
+                    std::process::exit(trial_commands::exit::INTERRUPTED);
                 }
-                if remote::interrupt().swap(true, Ordering::Relaxed) {
+                if trial_commands::exit::interrupt().swap(true, Ordering::Relaxed) {
 if words.is_some() {
 try_complaint("note: a keeper may stay on the cluster for a week; `trial campaign attach` finds it");
 }
-remote::exit_interrupted();
+trial_commands::exit::exit_interrupted();
                 }
             }
         })?;
@@ -159,7 +165,7 @@ impl Drop for Follower<'_> {
     /// Nothing is owed to the cluster any more, so the next Ctrl-C may exit at once.
     fn drop(&mut self) {
         remote::heal_on_exit(Box::new(|| ()));
-        remote::interrupt().store(true, Ordering::Relaxed);
+        trial_commands::exit::interrupt().store(true, Ordering::Relaxed);
     }
 }
 

@@ -13,8 +13,8 @@ use trial_log::dump::{Decoder, DumpError, DumpOptions};
 use trial_remote_cluster::{ClientProperties, RemoteRegistry};
 
 use self::schemas::SchemaDecoder;
-use crate::out::complain;
 use crate::remote::checked_registry;
+use trial_commands::out::complain;
 
 /// `trial log`.
 #[derive(Debug, Subcommand)]

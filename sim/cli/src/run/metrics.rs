@@ -1,35 +1,21 @@
 //! The `--metrics` file of `trial run`.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use anyhow::Result;
+use trial_commands::run::RunArgs;
 use trial_monitoring::prometheus::Samples;
+use trial_runner::Finished;
 use trial_text::format::counted;
 use trial_text::quantity::format_span;
 
-use crate::out::file::FlagFile;
-
-/// Parses `--metrics-end` into ms since the Unix epoch.
-pub fn end(text: &str) -> Result<i64, &'static str> {
-    let time = if text.eq_ignore_ascii_case("now") {
-        Some(SystemTime::now())
-    } else {
-        humantime::parse_rfc3339_weak(text).ok()
-    };
-    let since_epoch = time.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-    since_epoch
-        .map(|time| time.as_secs() as i64 * 1000)
-        .ok_or("expected `now` or a UTC time such as 2026-03-01T12:00:00Z")
-}
+use trial_commands::out::file::FlagFile;
 
 /// Writes the OpenMetrics file. Returns a description for the summary.
-pub fn export(
-    mut samples: Samples,
-    file: FlagFile<'_>,
-    end_ms: Option<i64>,
-    may_thin: bool,
-) -> Result<String> {
-    if let Some(end_ms) = end_ms {
+pub fn export(args: &RunArgs, finished: &mut Finished, file: FlagFile<'_>) -> Result<Option<String>> {
+    let Some(mut samples) = finished.samples.take().map(Samples::of_run) else { return Ok(None) };
+    let may_thin = args.alerts.scrape_interval.is_none();
+    if let Some(end_ms) = args.metrics_end {
         samples.end_at(end_ms);
     }
     let mut exported = None;
@@ -42,10 +28,10 @@ pub fn export(
     let thinned = exported.partition_interval.map_or(String::new(), |interval| {
         format!("; partitions only every {}, unless you set --scrape-interval", format_span(interval))
     });
-    Ok(format!(
+    Ok(Some(format!(
         "{}: {} of {} series, from {start}{thinned}",
         file.path.display(),
         counted(exported.samples, "sample"),
         exported.series
-    ))
+    )))
 }

@@ -11,7 +11,7 @@ use trial_scenarios::HttpService;
 use trial_schema_registry::RegistryVersion;
 use trial_serve::{AdvertisedAddress, TimeScale};
 
-use crate::flags::{self, LabelArgs, SessionFlags};
+use trial_commands::flags::{self, LabelArgs, SessionFlags};
 
 /// `trial serve`.
 #[derive(Debug, Args)]
@@ -37,7 +37,7 @@ Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
 pub struct ServeArgs {
     /// A built-in scenario, a scenario file, or a Compose file or its folder. Defaults to an empty three-broker
     /// cluster. `demo` has an hour of light load, for the live page.
-    pub scenario: Option<String>,
+    pub scenario: Option<trial_commands::input::Named>,
     /// Address of the first broker; the others use the following ports. Port 0 picks a free port for each.
     /// Replaces the listeners of a Compose file. [default: 127.0.0.1:9092]
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
@@ -130,7 +130,7 @@ pub struct ServeArgs {
     #[command(flatten)]
     pub options: SessionFlags,
     #[command(flatten)]
-    pub proof: crate::flags::ProofArgs,
+    pub proof: trial_commands::flags::ProofArgs,
     /// Report folder, created if needed. [default: trial-report/SCENARIO-served-SEED]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,

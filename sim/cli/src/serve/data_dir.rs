@@ -9,7 +9,7 @@ use trial_runner::spec::SpecError;
 use trial_scenarios::Scenario;
 use trial_serve::ServedRun;
 
-use crate::out::complain;
+use trial_commands::out::complain;
 
 /// Backs the brokers' disks with `folder`.
 pub fn keep_in(folder: &Path, scenario: &Scenario, served: &mut ServedRun) -> Result<DataDir> {

@@ -3,16 +3,18 @@
 mod args;
 mod data_dir;
 mod ports;
+pub mod sessions;
 pub mod swap;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, Result, ensure};
+use trial_monitoring::LIVE_SAMPLING;
 use trial_monitoring::prometheus::Monitoring;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
-use trial_runner::{Capture, Detail, LIVE_SAMPLING, Preloaded, PreparedRun, ReadScenario, RunSpec};
+use trial_runner::{Capture, Detail, Preloaded, PreparedRun, ReadScenario, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{RemovedFaults, Scenario};
@@ -25,12 +27,14 @@ use trial_user_files::OutputFolder;
 
 pub use self::args::ServeArgs;
 use self::ports::Ports;
-use crate::flags::strict;
-use crate::input::ServedText;
-use crate::out::file::FlagFile;
-use crate::out::{complain, repeat, report, say};
-use crate::version::BUILD;
-use crate::{input, rerun};
+use trial_commands::flags::strict;
+use trial_commands::input;
+use trial_commands::input::ServedText;
+use trial_commands::out::file::FlagFile;
+use trial_commands::out::{complain, say};
+use trial_commands::rerun;
+use trial_commands::results::{repeat, report};
+use trial_commands::version::BUILD;
 
 /// Time a panicking process waits for its recording to be written.
 const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
@@ -106,7 +110,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
                 folder.display()
             );
         }
-        crate::proof::Proving {
+        trial_commands::proof::Proving {
             stored,
             named: stored,
             folder: Some(&folder),
@@ -129,7 +133,7 @@ fn source(args: &ServeArgs) -> Result<ServedText> {
     let has_old_ids = options.serve.as_ref().is_some_and(|it| !it.has_ids);
     let source = match &args.scenario {
         Some(named) if named == "demo" => built_in("demo.toml", trial_scenarios::DEMO),
-        Some(named) => input::served_text(named, options)?,
+        Some(named) => served::served_text(named, options)?,
         None => built_in("serve.toml", trial_scenarios::BARE),
     };
 
@@ -166,7 +170,7 @@ fn spec(args: &ServeArgs, source: &ServedText) -> Result<(RunSpec, Scenario)> {
     // The scenario's own file connectors are valid only with the relay.
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
     let read = |text: &str| Ok(Scenario::to_serve_as(args.options.changes.kafka, &path, text)?);
-    let written = input::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
+    let written = served::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
     ensure!(
         args.connect_files.is_some() || file_relay(&written).is_none(),
         "{path}: remove [connect_files], and name the folder with --connect-files DIR"
@@ -186,7 +190,7 @@ fn spec(args: &ServeArgs, source: &ServedText) -> Result<(RunSpec, Scenario)> {
     let hides_users = args.record.is_some() || source.ports.is_some();
     let needs_login = written.has_sasl() && !written.cluster.trust_services;
     let mask = if hides_users { Mask::standing_in(&written.cluster.users) } else { written.mask() };
-    let mut text = input::fit_share_state(&path, &written)?.as_ref().unwrap_or(&written).masked_text(&mask);
+    let mut text = served::fit_share_state(&path, &written)?.as_ref().unwrap_or(&written).masked_text(&mask);
     for service in written.known_services.with_ports() {
         if args.asks_for(service) && written.ports_of(service.name).is_empty() {
             let name = service.name;
@@ -231,10 +235,11 @@ fn prepare(args: &ServeArgs, spec: &RunSpec) -> Result<PreparedRun> {
         args.metrics.is_some() || labels == AlertSpec::default(),
         "--exporter, --kubernetes and --metrics-label need --metrics ADDRESS:PORT"
     );
-    let monitoring = labels.monitoring(&prepared.scenario, args.labels.exporter.clone())?;
+    let monitoring = Monitoring::without_rules(&labels, &prepared.scenario, args.labels.exporter.clone())?;
     // The live page reads the metrics too.
     if args.metrics.is_some() || args.control().is_some() {
-        prepared.options.monitoring = Some(Monitoring { interval: Some(LIVE_SAMPLING), ..monitoring });
+        prepared.options.monitoring =
+            Some(std::sync::Arc::new(Monitoring { interval: Some(LIVE_SAMPLING), ..monitoring }));
     }
 
     Footprint::of(&prepared.scenario, None).admit()?;
@@ -247,7 +252,10 @@ fn wall_clock_ms() -> Result<i64> {
 }
 
 fn default_folder(args: &ServeArgs, scenario: &Scenario) -> PathBuf {
-    let name = input::report_name(args.scenario.as_deref().unwrap_or_default(), &scenario.name);
+    let name = match &args.scenario {
+        Some(named) => named.report_name(&scenario.name),
+        None => input::folder_name(&scenario.name),
+    };
     format!("trial-report/{name}-served-{}", args.seed).into()
 }
 

@@ -12,8 +12,8 @@ use trial_serve::{
 };
 
 use super::ServeArgs;
-use crate::input;
-use crate::out::{complain, say};
+use trial_commands::input;
+use trial_commands::out::{complain, say};
 
 /// The server, and the addresses that it has besides the brokers'.
 pub(super) struct Ports {

@@ -9,7 +9,7 @@ use trial_disk::SwapFile;
 use trial_node::{SwapSpace, Swapped};
 use trial_serve::ServedRun;
 
-use crate::out::complain;
+use trial_commands::out::complain;
 
 /// A swap file that leaves room on its disk. It has no name, so nobody could tell what had filled that.
 #[derive(Debug)]

@@ -11,9 +11,9 @@ use trial_sizing::Sweep;
 use trial_text::quantity;
 
 use super::planning::{PlanningFlags, PriceFlags};
-use crate::bench::{setting, sweep};
-use crate::out::complain;
-use crate::remote::RemoteArgs;
+use trial_commands::bench::{setting, sweep};
+use trial_commands::flags::remote::RemoteArgs;
+use trial_commands::out::complain;
 
 /// `trial size`.
 #[derive(Debug, Args)]

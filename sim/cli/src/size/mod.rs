@@ -20,9 +20,10 @@ use trial_size_report::{
 };
 use trial_sizing::{Existing, Supervisor, answer};
 
-use crate::bench::{TerminalProgress, free_folder};
-use crate::out::{self, report, say};
 use args::RunningFlags;
+use trial_commands::bench::{TerminalProgress, free_folder};
+use trial_commands::out::{self, say};
+use trial_commands::results::report;
 
 pub use args::Size;
 
@@ -73,7 +74,7 @@ pub fn size(flags: &Size) -> Result<bool> {
     if let Some(reason) = spent.filter(|_| record.interrupted) {
         record.rests_on.insert(0, format!("The search is incomplete: {reason}."));
     }
-    env!("TRIAL_COMMIT").clone_into(&mut record.commit);
+    trial_commands::version::COMMIT.clone_into(&mut record.commit);
 
     let mut summary = match out::length() {
         Length::Brief => {
@@ -89,7 +90,7 @@ pub fn size(flags: &Size) -> Result<bool> {
         }
     }
     say!("{}", if flags.json { serde_json::to_string(&record)? } else { summary });
-    crate::memory::lasted()?;
+    trial_commands::memory::lasted()?;
     Ok(record.suffices())
 }
 
@@ -106,7 +107,7 @@ fn read_cluster(flags: &RunningFlags, terminal: &Terminal) -> Result<Option<Exis
     if !flags.remote.is_given() {
         return Ok(None);
     }
-    let mut cluster = flags.remote.connect()?;
+    let mut cluster = crate::remote::connect(&flags.remote)?;
     let admin = cluster.admin();
     let mut survey = admin.survey();
     let dirs = admin.log_dirs().map_err(|error| survey.unread.push(error)).unwrap_or_default();

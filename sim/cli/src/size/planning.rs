@@ -88,7 +88,7 @@ fn price_list(flags: &PriceFlags, catalog: &MachineCatalog) -> Result<PriceList>
     if let Some(file) = &flags.prices {
         let unused = list.add_file(file, catalog).context("--prices")?;
         if !unused.is_empty() {
-            crate::out::complain!(
+            trial_commands::out::complain!(
                 "note: {}: these columns are not used: {}",
                 file.display(),
                 unused.join(", ")

@@ -1,9 +1,9 @@
 //! Builds a sizing question from the flags, then from a list of topics or a running cluster, then from defaults.
 
 use anyhow::{Context, Result, ensure};
-use trial_bench::history::BrokerHistory;
 use trial_bench::load::mean_bytes;
 use trial_bench::topics::{Retention, TopicList, TopicLoad};
+use trial_bench_real::history::BrokerHistory;
 use trial_node::Span;
 use trial_scenarios::corpus;
 use trial_scenarios::machines::{MachineCatalog, MachineType, VolumeType};
@@ -17,7 +17,7 @@ use trial_sorted::{SortedMap, SortedSet};
 
 use super::args::{ClusterFlags, Failure, Replica, Simulate, Size};
 use super::topics;
-use crate::bench::producer_properties;
+use trial_commands::bench::producer_properties;
 
 const VALUE_BYTES: u64 = 1_000;
 const PROVIDER: &str = "aws";
@@ -79,8 +79,8 @@ pub fn pins(
         ("--topic-config", &settings.topic_config),
         ("--broker-config", &settings.broker_config),
     ] {
-        for note in crate::bench::repeated(flag, given) {
-            crate::out::complain!("note: {note}");
+        for note in trial_commands::bench::repeated(flag, given) {
+            trial_commands::out::complain!("note: {note}");
         }
     }
 
@@ -139,7 +139,7 @@ fn named_machine(name: &str, catalog: &MachineCatalog, prices: &PriceList) -> Re
     let mut machine = catalog.machine(name).context("--machine")?.clone();
     // The catalog has dropped MSK's prefix, and its price is EC2's.
     if !machine.name.eq_ignore_ascii_case(name) {
-        crate::out::complain!("note: {name} has no price; give one in a --prices file");
+        trial_commands::out::complain!("note: {name} has no price; give one in a --prices file");
         machine.usd_per_hour = None;
     }
     Ok(machine)
@@ -254,7 +254,7 @@ fn demand(
         },
     };
     for note in &list.notes {
-        crate::out::complain!("note: {note}");
+        trial_commands::out::complain!("note: {note}");
     }
     ensure!(
         flags.load.rate.is_some() || list.topics.iter().any(|topic| topic.peak > 0.0),

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use trial_bench::history;
 use trial_bench::topics::{self, Retention, Shrinking, TopicList, TopicLoad};
+use trial_bench_real::history;
 use trial_runner::spec::SpecError;
 use trial_sizing::{Measured, Pins};
 
 use super::args::{PerSecond, Size};
-use crate::input;
+use trial_commands::input;
 
 /// Reads a CSV file or a scenario.
 pub fn read(named: &str) -> Result<TopicList> {
@@ -21,7 +21,7 @@ pub fn read(named: &str) -> Result<TopicList> {
         !named.to_lowercase().ends_with(".json"),
         "{named}: expected a CSV file or a scenario; `trial import {named} -o topics.csv` reads an export of metrics"
     );
-    let scenario = input::scenario(named, None)?;
+    let scenario = input::scenario(&input::Named::new(named), None)?;
     ensure!(!scenario.has_several_clusters(), SpecError::SeveralClusters("sizing"));
     let mut list = topics::of_scenario(&scenario).with_context(|| named.to_owned())?;
     list.notes.push(
@@ -141,7 +141,7 @@ pub fn history(flags: &Size, pins: &Pins) -> Result<Option<Measured>> {
             path.display()
         );
         ensure!(flags.running.history.is_none(), fix);
-        crate::out::complain!("note: {fix}");
+        trial_commands::out::complain!("note: {fix}");
         return Ok(None);
     };
 

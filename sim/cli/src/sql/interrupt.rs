@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::out;
+use trial_commands::out;
 
 const TICK: Duration = Duration::from_millis(10);
 /// The ticks that a session gets to notice the flag. On a real cluster it has something to clean up.
@@ -28,7 +28,7 @@ pub fn install(flag: Arc<AtomicBool>, has_prompt: bool, is_simulated: bool) -> R
             );
         }
 
-        crate::remote::exit_interrupted();
+        trial_commands::exit::exit_interrupted();
     };
     ctrlc::set_handler(handler).context("cannot install the signal handler")
 }

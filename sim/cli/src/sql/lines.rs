@@ -68,7 +68,7 @@ fn read(lines: &mut usize) -> Result<Option<Typed>> {
     // UTF-16 cannot be cut at newline bytes.
     if *lines == 0 && io::stdin().lock().fill_buf()?.iter().take(4).any(|byte| *byte == 0) {
         *lines += 1;
-        return Ok(Some(Typed { text: crate::input::script(Path::new("-"))?, lines_before }));
+        return Ok(Some(Typed { text: trial_commands::input::files::script(Path::new("-"))?, lines_before }));
     }
     let mut input = io::stdin().lock().take((STATEMENT_MIB_MAX << 20) as u64);
     let mut line = Vec::new();

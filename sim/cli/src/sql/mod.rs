@@ -20,10 +20,10 @@ use trial_scenarios::{BARE, Scenario};
 use trial_sql_repl::{AfterScript, ExecError, PromptError, PromptOptions, SqlSession, Terminal};
 use trial_text::quantity::parse_span;
 
-use crate::input;
-use crate::out::{self, complain};
 use crate::remote::{self, INTERRUPTED, RegistryArgs, RemoteArgs};
 use lines::{Lines, Typed};
+use trial_commands::input;
+use trial_commands::out::{self, complain};
 
 /// The time between two looks at the input and the interrupt flag.
 const TICK_MS: u64 = 10;
@@ -45,7 +45,7 @@ Exit codes: 0 every statement succeeded, 1 a running query or a test failed, 2 a
 ))]
 pub struct Sql {
     /// A built-in scenario or .toml file to simulate, or a .sql script. [default: three empty brokers]
-    scenario: Option<String>,
+    scenario: Option<input::Named>,
     /// Execute these statements, after any files, and exit.
     #[arg(long, short, short_alias = 'c', value_name = "SQL", allow_hyphen_values = true)]
     execute: Vec<String>,
@@ -72,7 +72,7 @@ pub struct Sql {
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     at: Option<Span>,
     /// Seed of the simulation. [default: 1]
-    #[arg(long, value_name = "N", value_parser = crate::flags::seed, allow_negative_numbers = true)]
+    #[arg(long, value_name = "N", value_parser = trial_commands::flags::seed, allow_negative_numbers = true)]
     seed: Option<u64>,
     /// The version of Kafka to simulate, from 3.9 to 4.4. [default: the scenario's, or else 4.1]
     #[arg(long, value_name = "VERSION")]
@@ -116,7 +116,7 @@ pub fn sql(args: &Sql) -> Result<bool> {
         return test::run(&args.tests, args.seed);
     }
 
-    let interrupt = remote::interrupt();
+    let interrupt = trial_commands::exit::interrupt();
     let output_error = Arc::new(OnceLock::new());
     let mut session = open(args, &interrupt, &output_error)?;
     interrupt::install(interrupt.clone(), args.has_prompt(), session.simulated_time().is_some())?;
@@ -133,7 +133,7 @@ pub fn sql(args: &Sql) -> Result<bool> {
             i32::from(if matches!(cause, Some(PromptError::Exec(ExecError::QueryFailed { .. }))) {
                 crate::FAILS
             } else {
-                crate::BAD_INPUT
+                trial_commands::exit::BAD_INPUT
             })
         }
     });
@@ -161,7 +161,7 @@ fn open(
             (_, Format::Table) => trial_sql_repl::OutputFormat::Table,
             (_, Format::Csv) => trial_sql_repl::OutputFormat::Csv,
         },
-        read_script: |file| input::script(Path::new(file)).map_err(|error| format!("{error:#}")),
+        read_script: |file| input::files::script(Path::new(file)).map_err(|error| format!("{error:#}")),
         interrupt: interrupt.clone(),
         is_attended: args.has_prompt(),
         idle: args.idle,
@@ -173,7 +173,7 @@ fn open(
     if !args.remote.is_given() {
         let bare = || Ok(("serve.toml".to_owned(), BARE.to_owned()));
         let (file, text) = named.map_or_else(bare, |named| {
-            input::served_text(named, Default::default()).map(|it| (it.file, it.text))
+            served::served_text(named, Default::default()).map(|it| (it.file, it.text))
         })?;
         let scenario = Scenario::to_serve_as(args.kafka, &file, &text)?;
         input::refuse_app(&scenario)?;
@@ -187,7 +187,7 @@ fn open(
     }
     let options = PromptOptions { seed: RandomState::new().build_hasher().finish(), ..options };
     Ok(trial_sql_repl::attach::connect(
-        args.remote.connect_with(|file| args.registry.optional(file))?,
+        crate::remote::connect_with(&args.remote, |file| args.registry.optional(file))?,
         options,
     )?)
 }

@@ -13,10 +13,10 @@ use trial_sorted::{Sort, SortedSet};
 use trial_sql_test::{Failure, Outcome, Plan, Test, TestFile};
 use trial_text::format::{count, counted};
 
-use crate::flags::{self, Range};
-use crate::input;
-use crate::out::junit::unwritten;
-use crate::out::{self, masked, say};
+use trial_commands::flags::{self, Range};
+use trial_commands::input;
+use trial_commands::out::junit::unwritten;
+use trial_commands::out::{self, masked, say};
 
 const SUITE: &str = "trial sql --test";
 /// The flags of a session, which a test has no use for.
@@ -128,7 +128,7 @@ fn plan(args: &SqlTestArgs, seed: Option<u64>) -> Result<Plan> {
 
 /// Reads all files before any test runs. Each must have a test, or be a script that one runs.
 fn load(args: &SqlTestArgs) -> Result<Vec<(PathBuf, TestFile)>> {
-    let read = |path: &Path| input::script(path).map_err(|error| format!("{error:#}"));
+    let read = |path: &Path| input::files::script(path).map_err(|error| format!("{error:#}"));
     let identity = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
 
     let mut files = Vec::new();

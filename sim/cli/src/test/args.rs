@@ -11,7 +11,7 @@ use trial_scenarios::AppEntry;
 use trial_schema_registry::RegistryVersion;
 use trial_text::quantity::parse_span;
 
-use crate::flags::{self, Choice, Range, SessionFlags};
+use trial_commands::flags::{self, Choice, Range, SessionFlags};
 
 /// The seed of a test that names none.
 pub const SEED: u64 = 1;
@@ -37,7 +37,7 @@ A stall that a known limit of the client library explains is listed under `not c
 pub struct TestArgs {
     /// A scenario with the cluster, more faults, or an [[app]] that these flags override; or a Compose file.
     /// [default: three brokers, or trial.toml if there is no command]
-    pub scenario: Option<String>,
+    pub scenario: Option<trial_commands::input::Named>,
     /// A topic that the application reads. Can be repeated. Leave it out if it only produces.
     #[arg(long = "in", visible_alias = "input-topic", value_name = "TOPIC", value_delimiter = ',')]
     pub streams: Vec<String>,
@@ -87,7 +87,7 @@ pub struct TestArgs {
     #[arg(long)]
     pub connect: bool,
     #[command(flatten)]
-    pub project: crate::flags::ProjectArgs,
+    pub project: crate::project::ProjectArgs,
     /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array. With several inputs, name the topic.
     #[arg(long, value_name = "[TOPIC=]FILE")]
     pub input: Vec<String>,
@@ -200,7 +200,7 @@ pub struct TestArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub real: crate::real::RealArgs,
+    pub real: trial_commands::flags::brokers::RealArgs,
     /// The application and its arguments.
     #[arg(last = true)]
     pub command: Vec<String>,

@@ -8,12 +8,14 @@ use trial_app_test::{Secrets, Subject};
 use trial_runner::ReadScenario;
 use trial_scenarios::{AppEntry, Scenario};
 
-use super::{TestArgs, keeper, plan};
-use crate::check::{FileError, Outline, print_reservations};
-use crate::input;
+use super::{TestArgs, plan};
+use crate::keeper::keeper;
+use trial_commands::check::{FileError, print_reservations};
+use trial_commands::input::{self, Named, Outline};
 
 /// Lists the errors in the `text` of a file with an `[[app]]`.
-pub fn check_settings(named: &str, file: &str, text: &str) -> Vec<FileError> {
+pub fn check_settings(named: &Named, text: &str) -> Vec<FileError> {
+    let file = &named.file_name();
     let outline = Outline::of(text);
 
     // The reader hands over the application even if other parts of the file are wrong.
@@ -25,14 +27,14 @@ pub fn check_settings(named: &str, file: &str, text: &str) -> Vec<FileError> {
     for path in app.paths_mut() {
         *path = plan::folder_of(named).unwrap_or_default().join(&path);
     }
-    let read = |file: &Path| input::any_text(file).map_err(|error| format!("{error:#}"));
+    let read = |file: &Path| input::files::any_text(file).map_err(|error| format!("{error:#}"));
     for mistake in trial_app_test::wrong_values(&app, &read) {
         errors.push(FileError { line: outline.line("app", Some(&mistake.needle)), what: mistake.what });
     }
 
     let Ok(scenario) = scenario else { return errors };
     print_reservations(file, &scenario);
-    let args = TestArgs { scenario: Some(named.to_owned()), ..TestArgs::default() };
+    let args = TestArgs { scenario: Some(named.clone()), ..TestArgs::default() };
     let refusal = match plan::subject(&args) {
         Ok(subject) if errors.is_empty() => check_plan(&subject, &args).err(),
         subject => subject.err(),

@@ -2,46 +2,40 @@
 
 mod amend;
 mod args;
+mod callers;
 mod check;
 mod plan;
 mod real;
 mod repeat;
 mod results;
 
-use std::ffi::OsString;
 use std::path::Path;
-use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, anyhow, bail};
-use trial_app_test::{Keeper, Obstacle, Progress, Secrets, Subject, TestPlan};
+use trial_app_test::{Obstacle, Progress, Secrets, Subject, TestPlan};
 use trial_reports::app::{TestRecord, TestVerdict};
 use trial_reports::printed::TryList;
 use trial_text::format::count;
 
 pub use self::args::{Caller, TestArgs};
+pub use self::callers::{test_for_campaign, test_for_run};
 pub use self::check::check_settings;
 use self::results::{Folder, Suite};
-use crate::out::file::FlagFile;
-use crate::out::status::Status;
-use crate::out::{complain, say, try_complaint};
-use crate::version::BUILD;
-
-/// The advice for a command line in which the application's command may stand among Trial's arguments.
-pub const SEPARATOR_ADVICE: &str = "the application's command goes last, after `--`, as in: trial test --in in --out out -- python pipeline.py";
-
-/// The scenario that holds a project's settings. It is read if neither a scenario nor a command is given.
-pub const SETTINGS_FILE: &str = "trial.toml";
-
-/// The first argument of a keeper.
-const KEEPER: &str = "keeper";
+use crate::keeper::keeper;
+use trial_commands::flags::app::SETTINGS_FILE;
+use trial_commands::input::Named;
+use trial_commands::out::file::FlagFile;
+use trial_commands::out::status::Status;
+use trial_commands::out::{say, try_complaint};
+use trial_commands::version::BUILD;
 
 static STOP: AtomicBool = AtomicBool::new(false);
 
 /// Tests the application. Returns true if it kept its promise; having no verdict is an error.
 pub fn test(mut args: TestArgs) -> Result<bool> {
     if args.scenario.is_none() && args.command.is_empty() && Path::new(SETTINGS_FILE).exists() {
-        args.scenario = Some(SETTINGS_FILE.to_owned());
+        args.scenario = Some(Named::new(SETTINGS_FILE));
     }
     protect_files_in(&args.command, None);
     let mut suite = Suite::create(&args)?;
@@ -62,7 +56,7 @@ pub fn test(mut args: TestArgs) -> Result<bool> {
     if args.json {
         say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
     } else {
-        say!("{}", record.summary(crate::out::length()));
+        say!("{}", record.summary(trial_commands::out::length()));
     }
     suite.end(&record, is_strict)?;
     if let Some(verdict) = record.reserved_pass().filter(|_| is_strict) {
@@ -75,39 +69,6 @@ pub fn test(mut args: TestArgs) -> Result<bool> {
         (TestVerdict::Unjudged, Some(why)) => bail!("no verdict on {}: {why}", record.app),
         (TestVerdict::Unjudged, None) => bail!("no verdict on {}", record.app),
     }
-}
-
-/// Makes the test that `run` or `campaign` has described, or reports in `junit` why it could not.
-pub fn test_for(args: Result<TestArgs>, junit: Option<&Path>) -> Result<bool> {
-    if let (Err(error), Some(junit)) = (&args, junit) {
-        crate::out::junit::report_bad_input(junit, "trial test", &format!("{error:#}"));
-    }
-    test(args?)
-}
-
-/// Refuses the first of another command's flags that is given.
-pub fn refuse_flags(flags: &[(&str, bool)]) -> Result<()> {
-    match flags.iter().find(|(_, is_given)| *is_given) {
-        Some((flag, _)) => bail!("{flag} cannot be used with a scenario that has an [[app]]; leave it out"),
-        None => Ok(()),
-    }
-}
-
-/// Does the work of a keeper if this process was started as one, and returns its exit code.
-pub fn keep_if_asked() -> Option<ExitCode> {
-    let mut words = std::env::args_os().skip(1);
-    if words.next()? != KEEPER {
-        return None;
-    }
-    let Err(error) = trial_app_test::keep(words.collect()) else { return Some(ExitCode::SUCCESS) };
-    complain!("error: {error}");
-    Some(ExitCode::from(crate::BAD_INPUT))
-}
-
-/// Returns true for a command line of `trial test` that lacks `--`.
-pub fn lacks_separator(words: &[OsString]) -> bool {
-    words.iter().skip(1).find(|word| *word != "--verbose").is_some_and(|word| word == "test")
-        && words.iter().all(|word| word != "--")
 }
 
 /// Reads what to test. No earlier JUnit file may outlive a failure of that.
@@ -221,13 +182,7 @@ fn with_progress<T>(
 /// The keepers end the application however Trial ends, so a second signal need not wait for anything.
 fn interrupt() {
     if STOP.swap(true, Ordering::Relaxed) {
-        crate::remote::exit_interrupted();
+        trial_commands::exit::exit_interrupted();
     }
     try_complaint("Stopping. Press Ctrl-C again to leave without results.");
-}
-
-/// Returns the command under which any process that Trial starts is run.
-pub fn keeper() -> Result<Keeper> {
-    let program = std::env::current_exe().context("cannot find Trial's own binary")?;
-    Ok(Keeper::new(program, vec![KEEPER.into()]))
 }

@@ -13,10 +13,12 @@ use trial_scenarios::ports::PortPlan;
 use trial_scenarios::{AppEntry, Scenario};
 use trial_schema_registry::RegistryVersion;
 
-use super::{Caller, SEPARATOR_ADVICE, SETTINGS_FILE, TestArgs};
-use crate::input::{self, ServedText};
-use crate::out::complain;
-use crate::version::BUILD;
+use super::{Caller, TestArgs};
+use crate::served::{self, ServedText};
+use trial_commands::flags::app::{SEPARATOR_ADVICE, SETTINGS_FILE};
+use trial_commands::input::{self, Named};
+use trial_commands::out::complain;
+use trial_commands::version::BUILD;
 
 /// The most seeds, since every try is kept for the report.
 const SEEDS_MAX: u64 = 10_000;
@@ -34,7 +36,7 @@ pub fn subject(args: &TestArgs) -> Result<Subject> {
         None => (bare_variant(args)?, AppEntry::default(), PortPlan::default()),
     };
 
-    let home = args.scenario.as_deref().filter(|_| !app.command.is_empty()).and_then(folder_of);
+    let home = args.scenario.as_ref().filter(|_| !app.command.is_empty()).and_then(folder_of);
     for file in app.paths_mut() {
         *file = home.clone().unwrap_or_default().join(&file);
     }
@@ -57,12 +59,12 @@ pub fn subject(args: &TestArgs) -> Result<Subject> {
 /// Reads the input and describes the test, which so far keeps no recordings.
 pub fn plan(subject: &Subject, args: &TestArgs, keeper: Keeper) -> Result<TestPlan> {
     let selection = selection(args, subject)?;
-    let read = |file: &Path| input::any_text(file).map_err(|error| format!("{error:#}"));
+    let read = |file: &Path| input::files::any_text(file).map_err(|error| format!("{error:#}"));
     Ok(subject.plan(selection, keeper, BUILD.clone(), &read, &|note| complain!("note: {note}"))?)
 }
 
 /// Returns the scenario, its application as it was written, and the ports of a Compose project.
-fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry, PortPlan)> {
+fn read_scenario(args: &TestArgs, named: &Named) -> Result<(Scenario, AppEntry, PortPlan)> {
     let written = RefCell::new(AppEntry::default());
     let amend = |app: &mut AppEntry| {
         written.replace(app.clone());
@@ -71,23 +73,24 @@ fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry, Po
     let mut plan = PortPlan::default();
     // Real brokers get neither services nor logins.
     let options = args.project.options((!args.real.is_wanted).then(ServeOptions::default));
-    let read = input::served_text(named, options).and_then(|ServedText { file, text, ports }| {
+    let read = served::served_text(named, options).and_then(|ServedText { file, text, ports }| {
         if ports.is_some() {
 complain!("note: {UNROUTED} must read KAFKA_BOOTSTRAP_SERVERS: at the file's ports, it would reach your real containers");
 }
 plan = ports.unwrap_or_default();
         let read = |text: &str| Ok(Scenario::to_test(args.options.changes.kafka, &file, text, &amend)?);
-        let scenario = input::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
+        let scenario = served::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
         input::print_notes(&file, &scenario);
-        Ok(input::fit_share_state(&file, &scenario)?.unwrap_or(scenario))
+        Ok(served::fit_share_state(&file, &scenario)?.unwrap_or(scenario))
     });
 
-    let may_be_program = args.command.is_empty() && args.caller == Caller::Test && !named.ends_with(".toml");
+    let may_be_program =
+        args.command.is_empty() && args.caller == Caller::Test && !named.as_str().ends_with(".toml");
     let mut scenario = match read {
-        Err(_) if may_be_program && input::is_file(named) && !is_toml(named) => {
+        Err(_) if may_be_program && named.is_file() && !is_toml(named) => {
             bail!("{named} is not a scenario; {SEPARATOR_ADVICE}")
         }
-        Err(error) if may_be_program && !input::is_file(named) => {
+        Err(error) if may_be_program && !named.is_file() => {
             bail!("{error:#}\n       {SEPARATOR_ADVICE}")
         }
         read => read?.choose(args.options.variant)?,
@@ -100,11 +103,11 @@ plan = ports.unwrap_or_default();
     Ok((scenario, written, plan))
 }
 
-fn is_toml(named: &str) -> bool {
-    input::text(named).is_ok_and(|(_, text)| text.parse::<toml::Table>().is_ok_and(|file| !file.is_empty()))
+fn is_toml(named: &Named) -> bool {
+    named.text().is_ok_and(|text| text.parse::<toml::Table>().is_ok_and(|file| !file.is_empty()))
 }
 
-fn under_random_faults(named: &str, scenario: Scenario) -> Result<Scenario> {
+fn under_random_faults(named: &Named, scenario: Scenario) -> Result<Scenario> {
     let variant = scenario.variant();
     let (text, dropped) = with_random_faults(scenario, variant);
     if !dropped.is_empty() {
@@ -113,7 +116,7 @@ fn under_random_faults(named: &str, scenario: Scenario) -> Result<Scenario> {
             dropped.join(", ")
         );
     }
-    Ok(Scenario::to_serve(named, &text)?)
+    Ok(Scenario::to_serve(named.as_str(), &text)?)
 }
 
 /// Returns the default cluster in the variant and versions that the flags ask for, if they ask for one.
@@ -133,7 +136,7 @@ fn bare_variant(args: &TestArgs) -> Result<Option<Scenario>> {
     };
 
     let read = |text: &str| Ok(Scenario::to_serve_as(args.options.changes.kafka, "serve.toml", text)?);
-    let scenario = input::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
+    let scenario = served::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
     if let Some(note) = args.registry_version.as_ref().and_then(RegistryVersion::note) {
         complain!("note: {note}");
     }
@@ -141,10 +144,10 @@ fn bare_variant(args: &TestArgs) -> Result<Option<Scenario>> {
 }
 
 /// Returns the folder of a scenario's file, unless it is the current one or the scenario was piped in.
-pub fn folder_of(named: &str) -> Option<PathBuf> {
-    let file = Path::new(named);
+pub fn folder_of(named: &Named) -> Option<PathBuf> {
+    let file = named.path();
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty())?;
-    input::piped(file).is_none().then(|| folder.to_owned())
+    input::files::piped(file).is_none().then(|| folder.to_owned())
 }
 
 fn check_command(args: &TestArgs, app: &AppEntry) -> Result<()> {

@@ -8,8 +8,8 @@ use trial_app_test::TestPlan;
 use trial_real_broker_run::fit;
 use trial_reports::app::{TestRecord, TestVerdict, TryOutcome};
 
-use crate::out::complain;
-use crate::real::BrokerArgs;
+use trial_commands::flags::brokers::BrokerArgs;
+use trial_commands::out::complain;
 
 /// Makes the tries of `--only` on real brokers. Without that flag, the simulator chooses one, since each takes a minute.
 pub fn repeat(
@@ -21,7 +21,7 @@ pub fn repeat(
     if let Some(scenario) = &plan.scenario {
         fit(&mut scenario.clone(), brokers.fitting())?;
     }
-    let launcher = brokers.launcher(plan.scenario.as_ref(), report)?;
+    let launcher = crate::real::chosen_launcher(brokers, plan.scenario.as_ref(), report)?;
     let software = launcher.software.name();
 
     let mut simulated = None;

@@ -12,8 +12,8 @@ use trial_text::quantity::format_span;
 
 use super::args::SEED;
 use super::{Caller, TestArgs};
-use crate::input;
-use crate::out::repeat::keep;
+use trial_commands::input;
+use trial_commands::results::repeat::keep;
 
 /// Gives each try its command, and the record that of the leading try. Piped input is copied into `folder`.
 pub fn fill_in(record: &mut TestRecord, args: &TestArgs, folder: Option<&Path>) {
@@ -117,7 +117,7 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
 fn lasting(value: &str, folder: Option<&Path>) -> String {
     let (topic, file) = value.split_at(value.find('=').map_or(0, |at| at + 1));
     let file = Path::new(file);
-    let copy = input::piped(file).zip(folder).and_then(|(bytes, folder)| keep(&bytes, folder).ok());
+    let copy = input::files::piped(file).zip(folder).and_then(|(bytes, folder)| keep(&bytes, folder).ok());
     format!("{topic}{}", copy.as_deref().unwrap_or(file).display())
 }
 
@@ -146,15 +146,13 @@ impl Words {
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser;
+    use clap::{Args, Command, FromArgMatches};
 
     use super::*;
-    use crate::args::{Arguments, Command};
 
     fn repeated(line: &str, caller: Caller, seed: u64) -> String {
-        let Command::Test(mut args) = Arguments::parse_from(line.split('|')).command else {
-            panic!("{line}")
-        };
+        let matches = TestArgs::augment_args(Command::new("test")).get_matches_from(line.split('|').skip(1));
+        let mut args = TestArgs::from_arg_matches(&matches).unwrap();
         args.caller = caller;
         let tried = TryRecord { name: "kill-after:EndTxn".to_owned(), seed, ..TryRecord::default() };
         let mut record = TestRecord { tries: vec![tried], leading: Some(0), ..TestRecord::default() };

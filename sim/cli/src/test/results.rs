@@ -11,9 +11,9 @@ use trial_scenarios::write::tables;
 use trial_user_files::OutputFolder;
 
 use super::TestArgs;
-use crate::input;
-use crate::out::junit::{input_error, report_bad_input, unwritten};
-use crate::out::report::{self, BROKERS};
+use trial_commands::input;
+use trial_commands::out::junit::{input_error, report_bad_input, unwritten};
+use trial_commands::results::report::{self, BROKERS};
 
 /// The recordings in a report.
 const TRIES: &str = "tries/*";
@@ -63,14 +63,13 @@ impl Folder {
 
 /// Replaces the earlier JUnit file that a refused scenario names, as far as it is TOML.
 pub fn spoil_written(args: &TestArgs, error: &Error) {
-    let Some(named) = args.scenario.as_deref().filter(|named| input::is_file(named) && !args.list) else {
+    let Some(named) = args.scenario.as_ref().filter(|named| named.is_file() && !args.list) else {
         return;
     };
-    let file: toml::Table =
-        input::text(named).ok().and_then(|(_, text)| text.parse().ok()).unwrap_or_default();
+    let file: toml::Table = named.text().ok().and_then(|text| text.parse().ok()).unwrap_or_default();
 
     for app in tables(&file, "app") {
-        let path = |key| Some(Path::new(named).parent()?.join(app.get(key)?.as_str()?));
+        let path = |key| Some(named.path().parent()?.join(app.get(key)?.as_str()?));
 
         if let Some(junit) = path("junit").filter(|file| args.junit.is_none() && file.is_file()) {
             report_bad_input(&junit, "trial test", &format!("{error:#}"));

@@ -64,7 +64,7 @@ fn no_kind_of_error_hides_another() {
 
 #[test]
 fn a_wrong_table_is_not_blamed_on_its_connectors() {
-    let cdc = include_str!("../../src/init/templates/cdc.toml");
+    let cdc = include_str!("../../../commands/src/init/templates/cdc.toml");
     assert_marked_lines("check-table", &cdc.replace("name = \"orders\"", "name = orders # wrong"));
     assert_marked_lines(
         "check-table",

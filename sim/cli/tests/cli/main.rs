@@ -18,6 +18,7 @@ mod earlier_versions;
 mod explain;
 mod figures;
 mod guest;
+mod handover;
 mod harness;
 mod import;
 mod init;

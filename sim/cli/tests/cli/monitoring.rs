@@ -1,4 +1,4 @@
-//! Tests metrics and alerts. They need `promtool`, which `scripts/test` installs.
+//! Tests metrics and alerts. They need `promtool`, which `scripts/test --rest` installs.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -182,7 +182,8 @@ fn a_time_limit_ends_an_endless_campaign_without_a_plain_pass() {
 
 #[test]
 fn a_pass_says_that_a_plain_reader_may_repeat_its_work() {
-    let design = Design::new("plain-reader", &[include_str!("../../src/init/templates/pipeline.toml")]);
+    let design =
+        Design::new("plain-reader", &[include_str!("../../../commands/src/init/templates/pipeline.toml")]);
     for line in ["run s.toml", &format!("{CAMPAIGN} 1")] {
         design.expect(line, 0, &["not checked   the code of group mailer, which reads some"]);
     }
@@ -209,7 +210,7 @@ fn skipping_every_record_is_no_fix() {
 
 #[test]
 fn a_second_stage_that_forgets_its_isolation_level_is_red() {
-    let first = include_str!("../../src/init/templates/pipeline.toml");
+    let first = include_str!("../../../commands/src/init/templates/pipeline.toml");
     let second = r#"
         [[topic]]
         name = "ledger"

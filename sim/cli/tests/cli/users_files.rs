@@ -148,7 +148,6 @@ fn every_command_leaves_the_users_files_and_refuses_only_a_name_that_it_needs() 
     }
 }
 
-/// Unlike a result, a file of `init` is the user's at once, so a second call is refused.
 #[test]
 fn json_may_be_redirected_to_the_record_in_the_report() {
     let root = inputs("redirect");
@@ -184,6 +183,7 @@ fn json_may_be_redirected_to_the_record_in_the_report() {
     }
 }
 
+/// Unlike a result, a file of `init` is the user's at once, so a second call is refused.
 #[test]
 fn init_replaces_no_file() {
     let root = inputs("users-init");

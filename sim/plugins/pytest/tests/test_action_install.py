@@ -36,9 +36,9 @@ def write_program(path: Path, body: str) -> Path:
 def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     shutil.copytree(ACTION, tmp_path / "sim/plugins/action")
     write_program(tmp_path / "scripts/setup", "")
-    write_program(tmp_path / "bin/cargo", "mkdir -p target/release; cp built target/release/trial")
+    write_program(tmp_path / "bin/cargo", "mkdir -p target/release; cp built target/release/trial; cp built target/release/trial-core")
     write_program(tmp_path / "built", 'echo built "$@"')
-    for script in ["trial", "release.sh", "release-download"]:
+    for script in ["trial", "build", "release.sh", "release-download"]:
         shutil.copy(ACTION.parents[2] / "scripts" / script, tmp_path / "scripts")
     (tmp_path / "Cargo.toml").write_text('version = "1.2.3"\nrust-version = "1.95"\n')
 

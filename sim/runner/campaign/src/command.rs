@@ -22,19 +22,24 @@ pub fn shell_words(arguments: &[OsString]) -> String {
     arguments.iter().flat_map(|word| [" ".to_owned(), shell_word(&word.to_string_lossy())]).collect()
 }
 
-/// Returns the word that starts this program: `trial` if a shell finds that, or else its path.
+/// Returns the word that starts this program: `trial` if a shell finds that, or else its path or its [`launcher`].
 pub fn program() -> &'static str {
     static WORD: LazyLock<String> = LazyLock::new(|| {
         let file = format!("trial{}", std::env::consts::EXE_SUFFIX);
         let search = std::env::var_os("PATH").unwrap_or_default();
         let is_installed =
             std::env::split_paths(&search).any(|folder| folder.is_absolute() && folder.join(&file).is_file());
-        match std::env::current_exe() {
+        match launcher().map_or_else(std::env::current_exe, Ok) {
             Ok(path) if !is_installed => path_word(&path),
             _ => "trial".to_owned(),
         }
     });
     &WORD
+}
+
+/// Returns the path of `scripts/trial`, if that has started this program. It picks one of two binaries for each command.
+pub fn launcher() -> Option<PathBuf> {
+    std::env::var_os("TRIAL_LAUNCHER").filter(|path| !path.is_empty()).map(PathBuf::from)
 }
 
 /// Returns the path that means the same in every folder.

@@ -163,6 +163,8 @@ pub(crate) enum Reply {
     /// A red run's result, before the run is repeated for its causes. It is the job's answer if that repetition
     /// breaks down.
     Unexplained(JobOutput),
+    /// The job needs this part, which the program lacks.
+    Missing(String),
     Done(JobOutput),
     Broke(Breakdown),
 }

@@ -113,14 +113,6 @@ impl Pool {
 
     /// Queues a job.
     pub fn submit(&mut self, job: Job) {
-        // The workers are this same program, and one that lacks a part could not hand its job on.
-        if job.real.is_some() {
-            crate::REAL_JOBS.get();
-        }
-        if job.spec.session.is_some() {
-            crate::SESSION_JOBS.get();
-        }
-
         let tried = RealChoices::default();
         self.tasks.push_back(Task {
             job,
@@ -332,6 +324,8 @@ fn parse(line: &str) -> Option<Event> {
     Some(match serde_json::from_str(line).ok()? {
         Reply::Progress => Event::Progress,
         Reply::Trying(choices) => Event::Trying(choices),
+        // A worker cannot hand its job over to another program, but the command as a whole can be.
+        Reply::Missing(part) => trial_slot::missing(part.leak()),
         Reply::Broke(breakdown) => Event::Answered(Err(breakdown)),
         Reply::Unexplained(output) => Event::Unexplained(completed(output)),
         Reply::Done(output) => Event::Answered(completed(output)),
@@ -464,7 +458,6 @@ mod tests {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("while read -r job; do printf '%s\\n' '{reply}'; done")]);
         let mut pool = Pool::new(command, NonZeroUsize::new(2).unwrap(), Duration::MAX);
-        crate::REAL_JOBS.fill(|_| unreachable!("the workers of this test are scripts"));
         for chain in [0, 0, 1, 1].map(Some) {
             pool.submit(Job { real: Some(crate::RealJob { chain, ..Default::default() }), ..job("") });
         }

@@ -27,6 +27,11 @@ pub fn work(build: &Build) -> io::Result<()> {
         process::exit(1);
     }));
 
+    trial_slot::when_missing(|part| {
+        send(&Reply::Missing(part.to_owned()));
+        process::exit(1)
+    });
+
     let (sender, lines) = mpsc::channel();
     thread::Builder::new().spawn(move || {
         io::stdin().lines().map_while(Result::ok).try_for_each(|line| sender.send(line)).ok();

@@ -23,8 +23,7 @@ const CORE: &[&[&str]] = &[
 
 /// The rooms beside the core, from the bottom. All of them stand above [`CORE`].
 const BESIDE: &[&[&str]] = &[
-    &["sim/base/java"],
-    &["sim/services/schema-formats", "sim/services/registry-client"],
+    &["sim/services/java", "sim/services/schema-formats", "sim/services/registry-client"],
     &["sim/services/kit"],
     &["sim/services"],
     &["sim/real"],

@@ -1,0 +1,262 @@
+//! The list of commands, and the flags that all of them take.
+
+use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use trial_slot::Slot;
+
+use crate::input::files;
+use crate::{bench, campaign, check, compare, debug, help, init, inspect, list, run, shrink, verify, why};
+
+/// The commands whose flags and work stand beside the core. Their names and summaries are in [`Command`].
+pub static EXTRA_COMMANDS: Slot<&[ExtraCommand]> = Slot::new("one of the other commands");
+
+/// Marks such a command while the slot is empty.
+pub const ABSENT: &str = "absent";
+
+/// Puts a Kafka cluster on trial.
+///
+/// Trial runs a whole Kafka cluster (brokers, replication, KRaft quorum) in a deterministic simulator. It
+/// cuts power, breaks the network and kills processes under load, and checks invariants at every step. The
+/// same scenario and seed produce the same run, event for event, on any machine.
+#[derive(Parser)]
+#[command(name = "trial", bin_name = "trial", version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("TRIAL_COMMIT"), ") ", env!("TRIAL_BUILD"), " build"), after_help = "\
+Start here:
+  trial init pipeline                     write pipeline.toml: a sound design, and its promise
+  trial campaign pipeline.toml            try to break that promise with many faults
+  trial run leader-crash                  a leader loses power under load; writes a report
+  trial why                               explain what went wrong in the newest report
+  trial test --in a --out b -- ./app      put your own application on trial
+  trial serve                             a cluster for your own clients, at 127.0.0.1:9092
+  trial size --rate 200MB/s --p99 50ms    find the cluster to buy for a load
+  trial COMMAND -h                        a command's main flags and examples; --help has all flags
+
+Exit codes:
+  0  every invariant and expectation held
+  1  a check failed; the output shows the evidence and the command to reproduce it
+  2  bad input, or too little memory; the message says what is wrong and how to fix it")]
+pub struct Arguments {
+    /// The subcommand to run.
+    #[command(subcommand)]
+    pub command: Command,
+    /// Log connections, logins, downloads and processes on standard error, without secrets.
+    #[arg(long, global = true, display_order = 902)]
+    pub verbose: bool,
+    /// Print the whole result, not only what fits one screen. TRIAL_DETAILS=1 does the same.
+    #[arg(long, global = true, display_order = 899)]
+    pub details: bool,
+    /// The most memory to use, such as 4GB; parallel runs share it. Defaults to what the machine or its container has
+    /// available.
+    #[arg(long, global = true, value_name = "SIZE", value_parser = crate::memory::parse, display_order = 900)]
+    pub max_memory: Option<u64>,
+    /// The work of an [`Extra`] command.
+    #[arg(skip)]
+    extra: Option<Work>,
+}
+
+/// The subcommands of `trial`.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Write a scenario or the settings of a test, to start from.
+    Init(init::InitArgs),
+    /// List the errors in a file without running it.
+    Check(check::CheckArgs),
+    /// Run a scenario and write a report.
+    Run(Box<run::RunArgs>),
+    /// Run your own application under faults, and check that it keeps its promise.
+    Test(Extra),
+    /// Run many seeds under random faults, then group and shrink the failures.
+    Campaign(Box<campaign::CampaignArgs>),
+    /// Run a scenario under two versions of Kafka, and show what the upgrade changes.
+    Upgrade(Extra),
+    /// Try a simulated failure and its fix on real Apache Kafka.
+    Confirm(Extra),
+    /// Reduce a failing scenario or session to a small one that fails in the same way.
+    Shrink(shrink::ShrinkArgs),
+    /// Run jobs for another trial process.
+    #[command(hide = true)]
+    Worker,
+    /// Run one part of a Job on Kubernetes.
+    #[command(hide = true)]
+    Pod(Extra),
+    /// Benchmark a simulated or real cluster.
+    Bench(Box<bench::Bench>),
+    /// Find the cluster to buy for a load, or the headroom of yours.
+    Size(Extra),
+    /// Compare benchmarks beyond their noise, or show where two runs part.
+    Compare(compare::CompareArgs),
+    /// Fit a simulated machine to the brokers of a real cluster.
+    Calibrate(Extra),
+    /// Write a scenario or a list of topics from your cluster, its files or its metrics.
+    Import(Extra),
+    /// List the built-in scenarios, or print one.
+    List(list::ListArgs),
+    /// Run a simulated cluster in real time for real Kafka clients to connect to.
+    Serve(Extra),
+    /// Print an override file that puts Trial in place of a Compose project's Kafka.
+    Compose(Extra),
+    /// Pass a container's connections on to the one that runs the cluster.
+    #[command(hide = true)]
+    Relay(Extra),
+    /// Query a simulated or real cluster in ksqlDB's SQL.
+    Sql(Extra),
+    /// Replay a recorded `trial serve` session without its clients.
+    Replay(Extra),
+    /// Explain a failure, a record, a slow request or an outage.
+    Why(why::WhyArgs),
+    /// Show a run's cluster at one instant.
+    Inspect(inspect::InspectArgs),
+    /// Step through a run, forwards and backwards.
+    Debug(debug::DebugArgs),
+    /// Inspect Kafka log files.
+    Log(Extra),
+    /// Check determinism: compare the trace hashes of three runs, one with --wire bytes.
+    Verify(verify::VerifyArgs),
+    /// Generate man pages, shell completions and reference tables.
+    Manual(Extra),
+}
+
+/// A command beside the core.
+pub struct ExtraCommand {
+    /// Its name.
+    pub name: &'static str,
+    /// Adds its flags and examples.
+    pub augment: fn(clap::Command) -> clap::Command,
+    /// Reads its flags.
+    pub read: fn(&ArgMatches) -> Result<Work, clap::Error>,
+}
+
+/// Runs a command. Returns true if all that it checked held.
+pub type Work = Box<dyn FnOnce() -> anyhow::Result<bool>>;
+
+/// The place of the flags that one of [`EXTRA_COMMANDS`] has.
+#[derive(Debug)]
+pub struct Extra;
+
+impl Args for Extra {
+    fn augment_args(command: clap::Command) -> clap::Command {
+        match extra_command(command.get_name()) {
+            Some(extra) => (extra.augment)(command),
+            None => command.arg(Arg::new(ABSENT)),
+        }
+    }
+
+    fn augment_args_for_update(command: clap::Command) -> clap::Command {
+        Extra::augment_args(command)
+    }
+}
+
+impl FromArgMatches for Extra {
+    fn from_arg_matches(_: &ArgMatches) -> Result<Extra, clap::Error> {
+        Ok(Extra)
+    }
+
+    fn update_from_arg_matches(&mut self, _: &ArgMatches) -> Result<(), clap::Error> {
+        Ok(())
+    }
+}
+
+fn extra_command(name: &str) -> Option<&'static ExtraCommand> {
+    EXTRA_COMMANDS.filled()?.iter().find(|command| command.name == name)
+}
+
+impl Command {
+    /// Returns true for a command that writes files, which must not depend on anybody reading its output.
+    pub fn writes_results(&self) -> bool {
+        use Command::{
+            Bench, Calibrate, Campaign, Compare, Confirm, Import, Replay, Run, Serve, Shrink, Size, Test, Why,
+        };
+        matches!(
+            self,
+            Bench(_)
+                | Calibrate(_)
+                | Campaign(_)
+                | Compare(_)
+                | Confirm(_)
+                | Import(_)
+                | Replay(_)
+                | Run(_)
+                | Serve(_)
+                | Shrink(_)
+                | Size(_)
+                | Test(_)
+                | Why(_)
+        )
+    }
+}
+
+impl Arguments {
+    /// Parses the arguments of another process.
+    pub fn from_words(words: &[String]) -> Result<Arguments, clap::Error> {
+        Arguments::read(
+            &ignoring_case(Arguments::command()).no_binary_name(true).try_get_matches_from(words)?,
+        )
+    }
+
+    /// Parses the process's arguments.
+    pub fn from_command_line() -> Result<Arguments, clap::Error> {
+        let mut trial = help::grouped(ignoring_case(Arguments::command()));
+        // With clap's own `hide_short_help`, every `--help` would take three lines per flag.
+        if std::env::args_os().take_while(|word| word != "--" && word != "--help").any(|word| word == "-h") {
+            trial = help::brief(trial);
+        }
+
+        // This comes before the flags are read, since even the help of such a command needs them.
+        let command = std::env::args_os().skip(1).find_map(|word| trial.find_subcommand(word));
+        if command.is_some_and(|command| command.get_arguments().any(|flag| flag.get_id() == ABSENT)) {
+            EXTRA_COMMANDS.get();
+        }
+
+        let matches = trial.try_get_matches()?;
+        protect_inputs(&matches);
+        Arguments::read(&matches)
+    }
+
+    fn read(matches: &ArgMatches) -> Result<Arguments, clap::Error> {
+        let mut arguments = Arguments::from_arg_matches(matches)?;
+        if let Some((name, flags)) = matches.subcommand()
+            && let Some(extra) = extra_command(name)
+        {
+            arguments.extra = Some((extra.read)(flags)?);
+        }
+        Ok(arguments)
+    }
+
+    /// Runs the command. Returns true if all that it checked held.
+    pub fn execute(self) -> anyhow::Result<bool> {
+        match self.command {
+            Command::Init(args) => init::init(&args),
+            Command::Check(args) => check::check(&args),
+            Command::Run(args) => run::run(*args),
+            Command::Campaign(args) => campaign::campaign(&args),
+            Command::Shrink(args) => shrink::shrink(&args),
+            Command::Bench(args) => bench::bench(&args),
+            Command::Compare(args) => compare::compare(&args),
+            Command::List(args) => list::list(&args),
+            Command::Why(args) => why::why(&args),
+            Command::Inspect(args) => inspect::inspect(&args),
+            Command::Debug(args) => debug::debug(&args),
+            Command::Verify(args) => verify::verify(&args),
+            Command::Worker => Ok(trial_campaign::work(&crate::version::BUILD).map(|()| true)?),
+            _ => self.extra.expect("every other command is an extra one")(),
+        }
+    }
+}
+
+/// Lets every flag with a fixed set of values accept them in any letter case.
+fn ignoring_case(command: clap::Command) -> clap::Command {
+    let relax = |arg: clap::Arg| if arg.get_action().takes_values() { arg.ignore_case(true) } else { arg };
+    command.mut_args(relax).mut_subcommands(ignoring_case)
+}
+
+/// Keeps outputs away from the files that other flags name, since some of those are read late or by other programs.
+fn protect_inputs(matches: &clap::ArgMatches) {
+    const OUTPUTS: [&str; 7] = ["history", "html", "junit", "metrics", "out", "output", "record"];
+
+    for id in matches.ids().map(clap::Id::as_str).filter(|id| !OUTPUTS.contains(id)) {
+        for path in matches.try_get_many::<std::path::PathBuf>(id).into_iter().flatten().flatten() {
+            files::protect(path);
+        }
+    }
+    if let Some((_, inner)) = matches.subcommand() {
+        protect_inputs(inner);
+    }
+}

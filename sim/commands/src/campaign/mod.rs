@@ -1,0 +1,298 @@
+//! `trial campaign`: runs, continues or merges a campaign and prints its results.
+
+pub mod args;
+mod change;
+pub mod parts;
+mod summary;
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, bail, ensure};
+use trial_campaign::campaign::{
+    BEFORE, Campaign, CampaignSetup, CampaignSummary, FailureGroup, Inbox, Rehearsal, Shard, alerts_digest,
+    with_random_faults,
+};
+use trial_campaign::command::absolute;
+use trial_campaign::shrink::Shrinker;
+use trial_campaign::{CampaignError, Pool};
+use trial_runner::spec::ScenarioSource;
+use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
+use trial_scenarios::footprint::Footprint;
+use trial_text::format::counted;
+
+pub use self::args::CampaignArgs;
+use self::args::{Collect, ResultArgs};
+use self::parts::{APP_TEST, PODS};
+use crate::flags::strict;
+use crate::input;
+use crate::out::status::Status;
+use crate::out::{complain, say};
+use crate::version::BUILD;
+
+/// Runs or merges a campaign. Returns true if every run passed and none is missing.
+pub fn campaign(args: &CampaignArgs) -> Result<bool> {
+    if let Some(named) = args.scenario.as_ref().filter(|named| args.allow_apps && named.is_application()) {
+        return APP_TEST.get()(args, named);
+    }
+
+    for (flag, is_given) in [("--on", args.kubernetes.on.is_some()), ("--beyond", args.results.beyond)] {
+        ensure!(
+            !(is_given && args.choices.real.is_wanted),
+            "{flag} cannot be used with --real; leave one of them out"
+        );
+    }
+    if args.kubernetes.manifests {
+        return (PODS.get().print)(args);
+    }
+
+    let began = Instant::now();
+    let is_local = args.collect.is_none() && args.kubernetes.on.is_none();
+    let (results, mut campaign) = match &args.collect {
+        Some(Collect::Merge { folders, results }) => (results, checked(results, merge(folders, results))?),
+        Some(Collect::Attach(attach)) => (&attach.results, (PODS.get().attach)(attach)?),
+        None if is_local => (&args.results, checked(&args.results, open(args))?),
+        None => (&args.results, (PODS.get().run)(args)?),
+    };
+
+    // With --on, --jobs counts the cores of a pod.
+    let jobs = results.effort.jobs.filter(|_| args.kubernetes.on.is_none());
+    let mut pool = Pool::of_workers(jobs, results.effort.hang_after)?;
+    pool.deadline = results.time_limit.and_then(|limit| began.checked_add(limit));
+    let mut status = Status::new();
+
+    if is_local {
+        let time = args.time.unwrap_or(Duration::MAX);
+        match &args.before {
+            Some(named) => compare(args, named, &mut campaign, &mut pool, &mut status)?,
+            None => search((args.seed_range().last, time), &mut campaign, &mut pool, &mut status)?,
+        }
+    }
+    // Outside a merge, only the memory budget, the time limit or an undecided real run leaves a gap.
+    let is_stopped = is_local && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
+
+    match follow_up(&mut campaign, results, &mut pool, &mut status) {
+        Err(CampaignError::OutOfTime) => campaign.conclude(true)?,
+        ended => ended.and_then(|()| campaign.conclude(false))?,
+    }
+    drop(status);
+
+    print(&campaign, results, is_stopped)?;
+    ensure!(!is_stopped, "{}", campaign.summary().gaps.join("; "));
+    let reservations = campaign.summary().reservations.iter().map(|it| it.what.as_str());
+    let passed = strict::judge(results.options.strict, campaign.summary().passed(), reservations);
+    if let Err(refusal) = &passed {
+        campaign.refuse_pass(&refusal.to_string())?;
+    }
+    passed
+}
+
+/// Finds the margins of a design that passed, or the causes of its failures.
+fn follow_up(
+    campaign: &mut Campaign,
+    results: &ResultArgs,
+    pool: &mut Pool,
+    status: &mut Status,
+) -> Result<(), CampaignError> {
+    let is_real = campaign.setup().real.is_some();
+    campaign.compare_results(pool)?;
+    if campaign.summary().passed() && !is_real {
+        status.show("trying weaker designs".to_owned());
+        campaign.try_weaker_designs(pool)?;
+        if results.beyond {
+            status.show("trying worse faults".to_owned());
+            campaign.try_worse_faults(pool)?;
+        }
+    }
+
+    if !results.no_shrink {
+        let progress = &mut |size| status.show(format!("shrinking: {size}"));
+        campaign.shrink(&mut Shrinker { pool, runs_max: results.effort.shrink_runs(is_real), progress })?;
+    }
+    if !results.no_reruns && !is_real && campaign.summary().groups.iter().any(|group| group.shrunk.is_none())
+    {
+        status.show("proving causes".to_owned());
+        campaign.prove(pool)?;
+    }
+    Ok(())
+}
+
+/// Prints the results. `is_stopped` is true if the search was cut short before any failure.
+pub fn print(campaign: &Campaign, results: &ResultArgs, is_stopped: bool) -> Result<()> {
+    if results.json {
+        say!("{}", serde_json::to_string(campaign.summary())?);
+    } else {
+        summary::print(campaign, is_stopped);
+    }
+    Ok(())
+}
+
+fn merge(paths: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {
+    let folder = results.report.as_deref().unwrap_or(Path::new("trial-report/merged"));
+    let mut inbox = Inbox::new(folder);
+    inbox.sources = paths.to_vec();
+    let has_logs = paths.iter().any(|path| path.exists() && !path.is_dir());
+    let folders = if has_logs { (PODS.get().read_logs)(paths, &mut inbox)? } else { paths.to_vec() };
+    if let Some(file) = folders.iter().find(|path| path.is_file()) {
+        bail!(
+            "{} has no lines of Trial's pods; pass a shard's folder, or the plain output of `kubectl logs`",
+            file.display()
+        );
+    }
+    merge_inbox(inbox, &folders, folder, results)
+}
+
+/// Merges the shards in `inbox` and in `others` into `folder`.
+pub fn merge_inbox(
+    mut inbox: Inbox,
+    others: &[PathBuf],
+    folder: &Path,
+    results: &ResultArgs,
+) -> Result<Campaign> {
+    let shards = [others, &inbox.finish()?].concat();
+    ensure!(!shards.is_empty(), "the logs have no runs; save them with --tail=-1 after the Job has ended");
+    if inbox.missed() > 0 {
+        complain!(
+            "warning: the logs lack {}; a node keeps only the end of a long log",
+            counted(inbox.missed(), "run")
+        );
+    }
+
+    let campaign = Campaign::merge(&shards, &BUILD, folder, results.junit.as_deref())?;
+    inbox.close(&campaign)?;
+    Ok(campaign)
+}
+
+fn open(args: &CampaignArgs) -> Result<Campaign> {
+    let (folder, setup) = plan(args)?;
+    Ok(Campaign::open(&folder, setup, args.seed_range().last, args.results.junit.as_deref(), args.fresh)?)
+}
+
+/// Checks the input, and returns the campaign's folder and setup.
+pub fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
+    let named = args.scenario.as_ref().expect("a campaign that collects no runs has a scenario");
+    let seeds = args.seed_range();
+    let spec = args.choices.spec(named, seeds.first)?;
+    let scenario = change::count_known_bugs(args, spec.scenario()?.without_secrets()?)?;
+    ensure!(
+        scenario.has_promise || !args.results.beyond,
+        "--beyond needs a promise; add one, as in --promise at-least-once"
+    );
+    if spec.changes.has_edits() {
+        spec.unedited_scenario()?
+            .notes_on(&spec.changes.set)
+            .iter()
+            .for_each(|note| complain!("note: {note}"));
+    }
+    if let Some(note) = input::duration::note_if_long(&scenario, &spec.engine) {
+        complain!("note: {named}: {note}");
+    }
+
+    let folder = args.results.report.clone().unwrap_or_else(|| {
+        let shard = args.shard.map_or(String::new(), |shard| format!("-{shard}"));
+        let kafka = spec.changes.kafka.map_or(String::new(), |kafka| format!("-kafka{kafka}"));
+        format!(
+            "trial-report/{}{kafka}{}-campaign{shard}",
+            named.report_name(&scenario.name),
+            args.choices.real.suffix()
+        )
+        .into()
+    });
+
+    let (scenario, dropped) = match Rehearsal::of(&scenario).filter(|_| !args.nemesis) {
+        Some(Rehearsal { spread, .. }) => {
+            let spread = spread.in_words();
+            complain!(
+                "note: {named}: each seed delays the faults by up to {spread}; --nemesis draws random ones"
+            );
+            (Rehearsal::text(&scenario, spec.variant), Vec::new())
+        }
+        None => with_random_faults(scenario, spec.variant),
+    };
+    if !dropped.is_empty() {
+        complain!(
+            "note: {named}: random faults replace {}; add a [nemesis] table to keep that",
+            dropped.join(", ")
+        );
+    }
+
+    // Whatever would refuse every seed should do so before the folder is touched.
+    let source = ScenarioSource::File { path: named.to_string(), text: scenario.clone() };
+    let random = RunSpec { alerts: spec.alerts.clone(), ..RunSpec::new(source, seeds.first) };
+    let files = Preloaded { corpus: None, exporter: args.choices.alerts.labels.exporter.clone() };
+    let prepared = PreparedRun::new(&random, files, Capture::default())?;
+    Footprint::of(&prepared.scenario, None).admit()?;
+
+    let setup = CampaignSetup {
+        build: BUILD.clone(),
+        scenario,
+        first_seed: seeds.first,
+        shard: Some(args.shard.unwrap_or(Shard::WHOLE)),
+        guided: !args.unguided,
+        real: args.choices.real_setup(&prepared.scenario)?,
+        alerts: spec.alerts.located(&absolute),
+        alerts_digest: alerts_digest(prepared.options.monitoring.as_deref()),
+    };
+    ensure!(setup.runs_up_to(seeds.last) > 0, "there are more shards than seeds; raise --seeds");
+    args.before.iter().try_for_each(|named| change::before(named, &setup).map(drop))?;
+    Ok((folder, setup))
+}
+
+/// Keeps CI from publishing stale results if a step before the first run has failed.
+pub fn checked<T>(results: &ResultArgs, step: Result<T>) -> Result<T> {
+    if let (Some(junit), Err(error)) = (&results.junit, &step) {
+        crate::out::junit::report_bad_input(junit, "campaign", &format!("{error:#}"));
+    }
+    step
+}
+
+/// Gives the build on trial half of the time, and the earlier build as many plans.
+fn compare(
+    args: &CampaignArgs,
+    named: &str,
+    campaign: &mut Campaign,
+    pool: &mut Pool,
+    status: &mut Status,
+) -> Result<()> {
+    let setup = change::before(named, campaign.setup())?;
+    let seeds = args.seed_range();
+    let mut before = Campaign::open(&campaign.folder().join(BEFORE), setup, seeds.last, None, args.fresh)?;
+    search((seeds.last, args.time.map_or(Duration::MAX, |time| time / 2)), campaign, pool, status)?;
+
+    status.announce(&format!("now the same plans on {named}"));
+    let last = seeds.first + campaign.summary().runs.saturating_sub(1);
+    search((last, Duration::MAX), &mut before, pool, status)?;
+    before.conclude(false)?;
+    campaign.compare_with(before.summary());
+    Ok(())
+}
+
+fn search(
+    (last, time): (u64, Duration),
+    campaign: &mut Campaign,
+    pool: &mut Pool,
+    status: &mut Status,
+) -> Result<()> {
+    if campaign.summary().runs > 0 {
+        let runs = counted(campaign.summary().runs, "run");
+        complain!("continuing after {runs} in {}; --fresh starts over", campaign.folder().display());
+    }
+
+    let total =
+        if last == u64::MAX { String::new() } else { format!(" of {}", campaign.setup().runs_up_to(last)) };
+    let mut announced = 0;
+    let progress = &mut |summary: &CampaignSummary| {
+        for FailureGroup { seeds, failure, repeat, .. } in &summary.groups[announced..] {
+            status.announce(&format!("seed {} failed ({failure}); repeat: {repeat}", seeds[0]));
+        }
+        announced = summary.groups.len();
+        status.show(format!("{}{total} runs, {} failed", summary.runs, summary.failed));
+    };
+    campaign.run(pool, last, time, progress)?;
+
+    // Idle workers still have their brokers.
+    if campaign.setup().real.is_some() {
+        pool.suspend();
+    }
+    Ok(())
+}

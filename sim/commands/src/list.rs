@@ -1,0 +1,97 @@
+//! `trial list`: prints the built-in scenarios, checkers or configs.
+
+use anyhow::{Result, bail};
+use clap::Args;
+use trial_runner::built_in;
+use trial_scenarios::catalog;
+
+use crate::input::{self, Named};
+use crate::out::say;
+
+/// `trial list`.
+#[derive(Debug, Args)]
+pub struct ListArgs {
+    /// Print this scenario's file.
+    pub scenario: Option<String>,
+    /// List the checkers instead.
+    #[arg(long, conflicts_with = "scenario")]
+    pub checkers: bool,
+    /// List the supported broker and topic configs and their defaults instead.
+    #[arg(long, conflicts_with_all = ["scenario", "checkers"])]
+    pub configs: bool,
+    /// List the known bugs of Apache Kafka that Trial reproduces instead.
+    #[arg(long = "kafka-bugs", visible_alias = "kafka-faults", conflicts_with_all = ["scenario", "checkers", "configs"])]
+    pub kafka_faults: bool,
+    /// List the fixed bugs of Apache Kafka that a special build can put back instead.
+    #[arg(long = "fixed-bugs", visible_alias = "bugs", conflicts_with_all = ["scenario", "checkers", "configs", "kafka_faults"])]
+    pub bugs: bool,
+}
+
+/// Lists scenarios, properties or configs, or prints one scenario's file.
+pub fn list(args: &ListArgs) -> Result<bool> {
+    match args {
+        ListArgs { checkers: true, .. } => checkers(),
+        ListArgs { kafka_faults: true, .. } => kafka_faults(),
+        ListArgs { bugs: true, .. } => bugs(),
+        ListArgs { configs: true, .. } => configs(),
+        ListArgs { scenario: Some(name), .. } => print_file(name)?,
+        ListArgs { .. } => scenarios()?,
+    }
+    Ok(true)
+}
+
+fn checkers() {
+    for property in built_in::services().properties() {
+        say!("{:<26} {}\n{:<26}   [{}]", property.name(), property.about, "", property.source);
+    }
+}
+
+fn kafka_faults() {
+    for fault in trial_node::KafkaFault::ALL {
+        let mut ends = fault.versions().map(|kafka| kafka.name());
+        let versions = Vec::from_iter([ends.next(), ends.next_back()].into_iter().flatten()).join("-");
+        say!("{:>2} {:<31} {versions:<7}  {}", *fault as u8, fault.name(), fault.title());
+    }
+    say!("\nThe versions are those in which a new cluster can meet the bug.");
+    say!("See one with `trial run kafka-NAME`; add `--fix-bugs NAME` to see what a fix would change.");
+}
+
+fn bugs() {
+    for bug in trial_node::KnownBug::ALL {
+        say!("{:<24} {:<14} {:<12} {}", bug.name(), bug.area(), bug.source(), bug.title());
+    }
+}
+
+fn configs() {
+    let tables = [
+        ("Brokers: [cluster] config, and broker_config of [[admin]]", trial_scenarios::broker_configs()),
+        ("Topics: config of [[topic]], and topic_config of [[admin]]", trial_scenarios::TOPIC_CONFIGS),
+    ];
+    for (index, (title, table)) in tables.into_iter().enumerate() {
+        say!("{}{title}", if index == 0 { "" } else { "\n" });
+        for config in table {
+            say!("  {} = {:?}\n      {}", config.name, config.default, config.doc);
+        }
+    }
+}
+
+fn print_file(name: &str) -> Result<()> {
+    let Some((_, text)) = catalog::FILES.iter().find(|(known, _)| *known == name) else {
+        // This fails with a hint, unless the name is that of a file.
+        input::scenario(&Named::new(name), None)?;
+        bail!("{name} is a file, not a built-in scenario");
+    };
+    say!("{}", text.trim_end());
+    Ok(())
+}
+
+fn scenarios() -> Result<()> {
+    let width = catalog::FILES.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+    for (name, text) in catalog::FILES {
+        // Reading the whole scenario would need its services.
+        let file: toml::Table = text.parse()?;
+        say!("{name:<width$} {}", file.get("about").and_then(toml::Value::as_str).unwrap_or_default());
+    }
+    say!("\nRun one with `trial run NAME`; print its file with `trial list NAME`.");
+    Ok(())
+}

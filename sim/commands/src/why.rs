@@ -1,0 +1,210 @@
+//! `trial why`: explains a failure, a record, a slow request or an outage.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use clap::Args;
+use trial_explain::{Roster, WhyQuestion};
+use trial_node::Time;
+use trial_reports::layout::Length;
+use trial_reports::{Explanation, Mishandling, RunRecord, best_fix_lines, other_problem};
+
+use crate::flags::{PastRunArgs, ProofArgs};
+use crate::out::{self, say};
+use crate::past_run::PastRun;
+use crate::proof::Proving;
+use crate::results::report;
+
+/// `trial why`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  trial why                                        the causes and fixes of what went wrong in the newest report
+  trial why unclean-election --record 0:2500       what became of record 2500 of producer 0
+  trial why leader-crash --outage orders-0         why a partition was unavailable
+  trial why session.trial --slow --at 12s          where a request's time went
+  trial why mine.toml --set min.insync.replicas=2  the same run with one change
+
+Exit codes: 0 the question was answered, even if the run is red; 2 bad input.")]
+pub struct WhyArgs {
+    #[command(flatten)]
+    pub source: PastRunArgs,
+    /// Explain the violations of this checker, or the violation with this number.
+    #[arg(long, value_name = "CHECKER", group = "question")]
+    pub violation: Option<String>,
+    /// Follow one record: PRODUCER:NUMBER, or PARTITION@OFFSET.
+    #[arg(long, value_name = "RECORD", group = "question")]
+    pub record: Option<String>,
+    /// Explain the slowest write and request, or the slowest write to one partition.
+    #[arg(long, value_name = "PARTITION", groups = ["question", "timed"])]
+    pub slow: Option<Option<String>>,
+    /// Explain the longest outage, or that of one partition.
+    #[arg(long, value_name = "PARTITION", groups = ["question", "timed"])]
+    pub outage: Option<Option<String>>,
+    /// Explain the longest time in which records waited and a group read none, or that of one group.
+    #[arg(long, value_name = "GROUP", group = "question")]
+    pub stall: Option<Option<String>>,
+    /// Explain lost records.
+    #[arg(long, group = "question")]
+    pub lost: bool,
+    /// Explain records that a group never got, because they expired or it jumped past them.
+    #[arg(long, group = "question")]
+    pub unread: bool,
+    /// Explain records that a group read more than once.
+    #[arg(long, group = "question")]
+    pub read_again: bool,
+    /// Explain records that were written out of order.
+    #[arg(long, group = "question")]
+    pub out_of_order: bool,
+    /// Explain duplicated records.
+    #[arg(long, group = "question")]
+    pub duplicated: bool,
+    /// Explain records that a query dropped because their window had closed.
+    #[arg(long, group = "question")]
+    pub late: bool,
+    /// Explain records that a query or pipeline dropped for any reason.
+    #[arg(long, group = "question")]
+    pub dropped: bool,
+    /// Explain why there are more results than the input should give.
+    #[arg(long, group = "question")]
+    pub surplus: bool,
+    /// Explain records that a producer gave up on, or that a query could not process.
+    #[arg(long, group = "question")]
+    pub failed: bool,
+    /// With --slow or --outage: look only at this time.
+    #[arg(long, value_name = "TIME", requires = "timed")]
+    pub at: Option<String>,
+    #[command(flatten)]
+    pub proof: ProofArgs,
+    /// Also write a report with the answer, the table of faults and the slider.
+    #[arg(long, value_name = "DIR")]
+    pub report: Option<PathBuf>,
+    /// Print the answer as JSON, like `why` in record.json.
+    #[arg(long)]
+    pub json: bool,
+}
+
+/// Prints what went wrong, its proved causes, and the cures.
+pub fn why(args: &WhyArgs) -> Result<bool> {
+    let run = PastRun::find(&args.source)?;
+    let (recording, mut record) = run.load()?;
+    let question = question(args, &recording.roster)?;
+    let cluster = record.clusters.get(run.cluster);
+    match (&question, cluster) {
+        (Some(question), _) => {
+            run.note_cluster(&args.source)?;
+            let mut why =
+                trial_explain::answer(&recording, cluster.map_or(&record, |it| &it.record), question)?;
+            if let Some(cluster) = cluster {
+                why.place_in(cluster);
+            }
+            record.why = Some(why);
+        }
+        (None, Some(cluster)) if args.source.cluster.is_some() => {
+            let mut why = trial_explain::explain(&recording, &cluster.record);
+            why.place_in(cluster);
+            record.why = Some(why);
+        }
+        (None, _) => {}
+    }
+
+    // The report is written twice, so that it outlives a proof that is killed.
+    let folder = args.report.as_deref();
+    let proving =
+        Proving { stored: &run.spec, named: &run.named, folder, limit: args.proof, announces: !args.json };
+    if let Some(folder) = folder {
+        report::check_run(folder, &run.spec.scenario()?, true)?;
+        report::begin(folder)?;
+        record.repeat = proving.repeat_command()?;
+        let links = record.why.iter().flat_map(|why| &why.chains).flat_map(|chain| &chain.steps);
+        let frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));
+        match record.clusters.get_mut(run.cluster) {
+            Some(cluster) => cluster.record.frames = frames,
+            None => record.frames = frames,
+        }
+        report::attach(Some(&run.spec), Some(folder))?;
+        report::write(&record, folder)?;
+    }
+    if !args.json {
+        for line in trial_reports::reproduction_brief(&record).lines() {
+            say!("{line}");
+        }
+    }
+    proving.answer(&mut record)?;
+
+    let why = record.why.clone().unwrap_or_default();
+    if args.json {
+        say!("{}", serde_json::to_string(&why)?);
+    } else if out::length() == Length::Brief {
+        print_briefly(why, &record, question.as_ref());
+    } else {
+        print(&why, &record);
+    }
+
+    if let Some(folder) = folder {
+        report::write(&record, folder)?;
+    }
+    Ok(true)
+}
+
+fn question(args: &WhyArgs, roster: &Roster) -> Result<Option<WhyQuestion>> {
+    let at = args.at.as_ref().map(|at| roster.time(at)).transpose().context("--at")?;
+    let questions = [
+        args.violation.clone().map(WhyQuestion::Violation),
+        args.record.clone().map(WhyQuestion::Record),
+        args.slow.clone().map(|partition| WhyQuestion::Slow { partition, at }),
+        args.outage.clone().map(|partition| WhyQuestion::Outage { partition, at }),
+        args.stall.clone().map(WhyQuestion::Stall),
+        args.unread.then_some(WhyQuestion::Unread),
+        args.read_again.then_some(WhyQuestion::ReadAgain),
+        args.out_of_order.then_some(WhyQuestion::OutOfOrder),
+        args.lost.then_some(WhyQuestion::Lost),
+        args.duplicated.then_some(WhyQuestion::Duplicated),
+        args.late.then_some(WhyQuestion::Mishandled(Mishandling::Late)),
+        args.dropped.then_some(WhyQuestion::Mishandled(Mishandling::Dropped)),
+        args.surplus.then_some(WhyQuestion::Mishandled(Mishandling::Surplus)),
+        args.failed.then_some(WhyQuestion::Mishandled(Mishandling::Failed)),
+    ];
+    Ok(questions.into_iter().flatten().next())
+}
+
+/// Prints the first problem with its proof and its best fix, and names the others.
+fn print_briefly(mut why: Explanation, record: &RunRecord, question: Option<&WhyQuestion>) {
+    // The chains of these questions are parts of one answer.
+    let is_one_answer = matches!(question, Some(WhyQuestion::Slow { .. } | WhyQuestion::Record(_)));
+    let others = if is_one_answer || why.chains.is_empty() { Vec::new() } else { why.chains.split_off(1) };
+    say!("{}", why.beside(record));
+
+    if why.cures.is_some() {
+        say!("\nWhat would have prevented it:\n  {}", best_fix_lines(&why).join("\n  "));
+    }
+    if let Some(effort) = why.effort.as_ref().filter(|effort| effort.cut_short.is_some()) {
+        say!("\n{}", effort.in_words());
+    }
+
+    if !others.is_empty() {
+        say!("\nWhat else went wrong:");
+        for chain in &others {
+            say!("  - {}", other_problem(&why.chains[0], chain));
+        }
+    }
+    if !others.is_empty() || why.faults.iter().any(|fault| fault.without.is_some()) {
+        say!("\n--details explains every problem, and shows which faults mattered.");
+    }
+}
+
+fn print(why: &Explanation, record: &RunRecord) {
+    say!("{}", why.beside(record));
+    if why.faults.iter().any(|fault| fault.without.is_some()) {
+        say!(
+            "\nWhich faults mattered for the first problem:\n{}",
+            trial_reports::layout::aligned(&why.fault_table())
+        );
+    }
+    if let Some(effort) = &why.effort {
+        say!("\n{}", effort.in_words());
+    }
+    if why.cures.is_some() {
+        say!("\nWhat would have prevented it:\n  {}", why.cure_lines().join("\n  "));
+    }
+}
