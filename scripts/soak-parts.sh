@@ -69,6 +69,7 @@ jdk() { # VERSION
 part_tests() {
   tools python curl promtool
   env -u TRIAL cargo test --workspace --locked --features trial/known-bugs --no-fail-fast -- --include-ignored --skip twenty_random_questions --skip real_go
+  env -u TRIAL cargo test --workspace --locked --features trial/known-bugs --no-fail-fast --test cli -- --include-ignored
 }
 
 part_catalog() {

@@ -39,6 +39,7 @@ jobs:
       - uses: actions/checkout@v7
       - name: A first run, with the system's own bash
         run: /bin/bash scripts/trial run leader-crash
+      - run: /bin/bash scripts/build whole
       - run: brew install bash coreutils
       - run: scripts/check/hashes --seed-2
       - run: cargo test --locked --no-fail-fast -p trial-memory-budget -p trial-process

@@ -1,5 +1,6 @@
 """Starts the scripts on a machine that calls itself a Mac and has few programs. It uses the first bash on PATH, which may be 3.2."""
 
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -7,21 +8,21 @@ from pathlib import Path
 SCRIPTS = Path(__file__).resolve().parents[1]
 
 
-def on_mac(root: Path, script: str, programs: dict[str, str]) -> subprocess.CompletedProcess[str]:
+def on_mac(root: Path, script: str, programs: dict[str, str], *arguments: str) -> subprocess.CompletedProcess[str]:
     for folder in ("bin", "scripts", "target/release"):
         (root / folder).mkdir(parents=True)
-    for name in ("setup", script):
+    for name in ("setup", "build", script):
         shutil.copy(SCRIPTS / name, root / "scripts")
 
     (root / "bin/bash").symlink_to(str(shutil.which("bash")))
     (root / "bin/dirname").symlink_to(str(shutil.which("dirname")))
     usual = dict.fromkeys(["cc", "xcode-select", "curl", "rustup", "cargo"], "")
-    for name, body in (usual | {"uname": "echo Darwin", "../target/release/trial": "echo ran"} | programs).items():
+    for name, body in (usual | {"uname": "echo Darwin", "../target/release/trial-core": "echo ran"} | programs).items():
         (root / "bin" / name).write_text(f"#!/bin/sh\n{body}\n")
         (root / "bin" / name).chmod(0o755)
 
     environment = {"PATH": str(root / "bin"), "HOME": str(root)}
-    return subprocess.run([root / "scripts" / script], env=environment, capture_output=True, text=True, check=False)
+    return subprocess.run([root / "scripts" / script, *arguments], env=environment, capture_output=True, text=True, check=False)
 
 
 def test_trial_needs_no_homebrew(tmp_path: Path) -> None:
@@ -39,7 +40,26 @@ def test_a_missing_compiler_is_named(tmp_path: Path) -> None:
 
 
 def test_the_tests_name_all_missing_formulae_at_once(tmp_path: Path) -> None:
-    ended = on_mac(tmp_path, "test", {"shellcheck": ""})
+    ended = on_mac(tmp_path, "test", {"shellcheck": ""}, "--rest")
 
     assert ended.returncode == 2
     assert set(ended.stderr.split("brew install")[1].split()) - {"bash"} == {"coreutils", "gnu-sed", "grep", "python", "node", "prometheus"}
+
+
+def test_the_first_tier_needs_no_other_language(tmp_path: Path) -> None:
+    assert set(on_mac(tmp_path, "test", {}).stderr.split("brew install")[1].split()) - {"bash"} == {"coreutils", "gnu-sed", "grep"}
+
+
+FINISHED = "echo '    Finished `release` profile [unoptimized] target(s) in 1s' >&2"
+
+
+def test_a_build_is_announced_and_never_called_unoptimized(tmp_path: Path) -> None:
+    ended = on_mac(tmp_path, "build", {"nproc": "echo 2", "cargo": f"echo '   Compiling a' >&2; {FINISHED}"}, "whole", "real brokers")
+
+    first, compiling, last = ended.stderr.splitlines()
+    assert re.fullmatch(r"Building the rest of Trial, because this needs real brokers. That takes about \d minutes on 2 cores.*", first)
+    assert (compiling, last.split(",")[0]) == ("   Compiling a", "Built the rest of Trial as a release build")
+
+
+def test_nothing_is_said_if_nothing_is_built(tmp_path: Path) -> None:
+    assert on_mac(tmp_path, "trial", {"cargo": FINISHED}).stderr == ""
