@@ -12,16 +12,15 @@ use trial_bench_real::calibrate::{
     self, Budget, Calibration, CheckFigures, CostProbe, Latencies, Measurement, Measurements, PacedProbe,
     ProbeTarget,
 };
+use trial_commands::bench::{MachineFlags, TerminalProgress};
+use trial_commands::flags::remote::RemoteArgs;
+use trial_commands::out::file::FlagFile;
+use trial_commands::out::say;
 use trial_node::Span;
 use trial_reports::words::{bytes_rate, shell_word};
 use trial_scenarios::Machine;
 use trial_text::format::{bytes, precise_span};
 use trial_world::Hardware;
-
-use trial_commands::bench::{MachineFlags, TerminalProgress};
-use trial_commands::flags::remote::RemoteArgs;
-use trial_commands::out::file::FlagFile;
-use trial_commands::out::say;
 
 /// `trial calibrate`.
 #[derive(Debug, Args)]

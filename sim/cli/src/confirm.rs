@@ -5,6 +5,15 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
 use serde_json::json;
+use trial_commands::flags::brokers::BrokerArgs;
+use trial_commands::flags::{PastRunArgs, ProofArgs};
+use trial_commands::input::{self, recipe};
+use trial_commands::out::{complain, say};
+use trial_commands::past_run::PastRun;
+use trial_commands::proof::Proving;
+use trial_commands::rerun;
+use trial_commands::results::repeat;
+use trial_commands::results::report;
 use trial_node::Span;
 use trial_real_broker_run::{Chain, Experiment, Failure, Fitting, RealError};
 use trial_reports::layout::Summary;
@@ -17,14 +26,6 @@ use trial_text::format::{counted, listed};
 use trial_user_files::OutputFolder;
 
 use crate::real;
-use trial_commands::flags::brokers::BrokerArgs;
-use trial_commands::flags::{PastRunArgs, ProofArgs};
-use trial_commands::input::{self, recipe};
-use trial_commands::out::{complain, say};
-use trial_commands::past_run::PastRun;
-use trial_commands::proof::Proving;
-use trial_commands::rerun;
-use trial_commands::results::report;
 
 /// `trial confirm`.
 #[derive(Debug, Args)]
@@ -213,7 +214,7 @@ fn attempt(
     report::begin(folder)?;
     complain!("note: starting {}", folder.file_name().unwrap_or_default().display());
     let mut record = real::run(experiment, &launcher, &mut Chain::default())?.record;
-    record.repeat = Some(real::this_command());
+    record.repeat = Some(repeat::this_command());
 
     let shared =
         failures.iter().filter(|it| it.is_in(&record) && record.inconclusive().is_none()).cloned().collect();

@@ -7,13 +7,13 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Args, value_parser};
-use trial_import::{FailingPart, ImportOptions, PARTITIONS_DEFAULT};
-
-use crate::importer::{print_notes, shell_variables};
 use trial_commands::flags::remote::RemoteArgs;
 use trial_commands::input;
 use trial_commands::out::file::FlagFile;
 use trial_commands::out::{complain, say};
+use trial_import::{FailingPart, ImportOptions, PARTITIONS_DEFAULT};
+
+use crate::importer::{print_notes, shell_variables};
 
 /// `trial import`.
 #[derive(Debug, Args)]

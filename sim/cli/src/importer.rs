@@ -3,11 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
-use trial_import::{FileAccount, ImportOptions, Imported};
-use trial_sorted::SortedMap;
-
 use trial_commands::input::{Kind, Named};
 use trial_commands::out::complain;
+use trial_import::{FileAccount, ImportOptions, Imported};
+use trial_sorted::SortedMap;
 
 /// Returns the scenario for a file that describes a deployment.
 pub fn scenario_of(file: &Path) -> Result<String> {

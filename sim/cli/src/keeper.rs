@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use trial_app_test::Keeper;
-
+use trial_commands::exit;
 use trial_commands::out::complain;
 
 /// Does the work of a keeper if this process was started as one, and returns its exit code.
@@ -15,7 +15,7 @@ pub fn keep_if_asked() -> Option<ExitCode> {
     }
     let Err(error) = trial_app_test::keep(words.collect()) else { return Some(ExitCode::SUCCESS) };
     complain!("error: {error}");
-    Some(ExitCode::from(trial_commands::exit::BAD_INPUT))
+    Some(ExitCode::from(exit::BAD_INPUT))
 }
 
 /// Returns the command under which any process that Trial starts is run.

@@ -5,17 +5,16 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::{Arg, Command, CommandFactory, Subcommand};
 use clap_complete::Shell;
+use trial_commands::args::Arguments;
+use trial_commands::input;
+use trial_commands::out::say;
+use trial_commands::schema::Schema;
 use trial_faults::{AIMED_APIS, FaultKind, Point, error_name, possible_errors};
 use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_monitoring::prometheus::Metric;
 use trial_runner::built_in;
 use trial_scenarios::catalog;
 use trial_user_files::OutputFolder;
-
-use trial_commands::args::Arguments;
-use trial_commands::input;
-use trial_commands::out::say;
-use trial_commands::schema::Schema;
 
 #[derive(Debug, Subcommand)]
 pub enum Manual {

@@ -1,7 +1,6 @@
 //! Raises this process's limit on open files.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-
 use trial_commands::out::complain;
 
 /// Limits on open files to ask for, in turn: Linux's usual ceiling, and macOS's `OPEN_MAX`. The hard limit of macOS

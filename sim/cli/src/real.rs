@@ -5,7 +5,11 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 use trial_commands::flags::brokers::{BrokerArgs, FoundKafka, KafkaBuilds};
+use trial_commands::input::files;
+use trial_commands::out::complain;
+use trial_commands::out::status::Status;
 use trial_commands::verify::Trails;
+use trial_commands::version::BUILD;
 use trial_real_broker_run::{
     Chain, Experiment, Fitting, Kafka, KafkaChoice, Launcher, OtherBroker, Parts, Progress, RealError,
     Software, Trail,
@@ -13,11 +17,6 @@ use trial_real_broker_run::{
 use trial_runner::{Finished, RunOptions};
 use trial_scenarios::Scenario;
 use trial_user_files::OutputFolder;
-
-use trial_commands::input::files;
-use trial_commands::out::complain;
-use trial_commands::out::status::Status;
-use trial_commands::version::BUILD;
 
 /// The part of the core's commands that looks at Kafka's jars.
 pub const KAFKA_BUILDS: KafkaBuilds = KafkaBuilds {

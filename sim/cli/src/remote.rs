@@ -6,12 +6,11 @@ use anyhow::{Context, Result, anyhow};
 use trial_campaign::command::path_word;
 use trial_commands::exit::{self, interrupt};
 use trial_commands::flags::remote::{RegistryArgs, RemoteArgs};
+use trial_commands::out::{complain, try_complaint};
 use trial_remote_cluster::{
     CLEANUP_PATIENCE, Cleanup, ClientProperties, ClusterAddress, Leftover, RegistrySettings, RemoteCluster,
     RemoteRegistry, bootstrap,
 };
-
-use trial_commands::out::{complain, try_complaint};
 
 static DUTIES: Mutex<Duties> = Mutex::new(Duties { heal: None, cleanup: None });
 

@@ -5,6 +5,12 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 use clap::Args;
+use trial_commands::flags::{ProofArgs, ReplayFlags, strict};
+use trial_commands::input;
+use trial_commands::out::{complain, say};
+use trial_commands::rerun;
+use trial_commands::results::report::{self, HistoryFile};
+use trial_commands::version::BUILD;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::Build;
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
@@ -12,13 +18,6 @@ use trial_scenarios::footprint::Footprint;
 use trial_serve::ServedRun;
 use trial_serve::session::{ReplayError, Replayed, SessionEnding, SessionFile};
 use trial_user_files::OutputFolder;
-
-use trial_commands::flags::{ProofArgs, ReplayFlags, strict};
-use trial_commands::input;
-use trial_commands::out::{complain, say};
-use trial_commands::rerun;
-use trial_commands::results::report::{self, HistoryFile};
-use trial_commands::version::BUILD;
 
 /// `trial replay`.
 #[derive(Debug, Args)]

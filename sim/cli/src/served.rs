@@ -1,14 +1,14 @@
 //! Loads a scenario for real clients, as `serve`, `test` and `sql` do.
 
 use anyhow::{Result, bail};
+use trial_commands::input::Named;
+use trial_commands::out::complain;
 use trial_import::ImportOptions;
 use trial_scenarios::Scenario;
 use trial_scenarios::ports::PortPlan;
 use trial_schema_registry::RegistryVersion;
 
 use crate::importer;
-use trial_commands::input::Named;
-use trial_commands::out::complain;
 
 /// Returns a copy of a small cluster in which real share consumers can work, if they cannot in `scenario`.
 pub fn fit_share_state(file: &str, scenario: &Scenario) -> Result<Option<Scenario>> {

@@ -6,6 +6,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use clap::Args;
 use trial_campaign::Pool;
+use trial_commands::flags::brokers::TypedVersions;
+use trial_commands::flags::{self, EffortArgs, Range, UpgradeFlags, strict};
+use trial_commands::input;
+use trial_commands::out::{self, complain, say};
+use trial_commands::results::summary::print_summary;
+use trial_commands::results::{repeat, report};
 use trial_node::KafkaVersion;
 use trial_real_broker_run::{Chain, Fitting, KafkaChoice, Launcher, Software, insight, rolling};
 use trial_reports::layout::Length;
@@ -14,12 +20,6 @@ use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
 
 use crate::real;
-use trial_commands::flags::brokers::TypedVersions;
-use trial_commands::flags::{self, EffortArgs, Range, UpgradeFlags, strict};
-use trial_commands::input;
-use trial_commands::out::{self, complain, say};
-use trial_commands::results::summary::print_summary;
-use trial_commands::results::{repeat, report};
 
 /// `trial upgrade`.
 #[derive(Debug, Args)]
@@ -118,7 +118,7 @@ fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
     report::begin(&folder)?;
     let mut record = real::run(&experiment, &launcher, &mut Chain::default())?.record;
 
-    record.repeat = Some(real::this_command());
+    record.repeat = Some(repeat::this_command());
     let page = report::write(&record, &folder)?;
     if args.json {
         report::print_json(&record)?;

@@ -7,12 +7,12 @@ use trial_bench::queue::QueuePlan;
 use trial_bench::session::{LoadPart, ProgressListener};
 use trial_commands::bench::queue::{Results, conclude, contend, on_simulated, plan, timing};
 use trial_commands::bench::{Bench, TerminalProgress};
+use trial_commands::flags::remote::RemoteArgs;
 use trial_rabbitmq::Address;
 use trial_reports::TargetKind;
 
 use super::real;
 use super::served::Served;
-use trial_commands::flags::remote::RemoteArgs;
 
 /// Runs the comparison. Returns true if it ran to its end and a contender kept up.
 pub fn compare(bench: &Bench) -> Result<bool> {

@@ -4,10 +4,9 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result};
 use trial_bench::plan::BenchPlan;
+use trial_commands::bench::{Bench, REAL, TerminalProgress, record, timing};
 use trial_rabbitmq::Address;
 use trial_reports::BenchRecord;
-
-use trial_commands::bench::{Bench, REAL, TerminalProgress, record, timing};
 
 /// Measures the RabbitMQ server at `address`.
 pub fn measure(bench: &Bench, plan: &BenchPlan, address: &str) -> Result<BenchRecord> {

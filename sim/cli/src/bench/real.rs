@@ -8,14 +8,13 @@ use trial_bench::question::BenchAnswer;
 use trial_bench::session::{LoadPart, ProgressListener, Timing};
 use trial_bench_real::split::{Conductor, Follower, PartLinks, Parts, Rendezvous, fingerprint};
 use trial_bench_real::{BenchCluster, DiskGuard, STEM, Usage, client_notes};
-use trial_node::Span;
-use trial_reports::{BenchRecord, TargetKind};
-
 use trial_commands::bench::split::{follower_index, producers};
 use trial_commands::bench::{Bench, REAL, TerminalProgress, record, timing};
 use trial_commands::flags::remote::RemoteArgs;
 use trial_commands::out::complain;
 use trial_commands::version::{self, Clients};
+use trial_node::Span;
+use trial_reports::{BenchRecord, TargetKind};
 
 /// Warm-up time assumed when estimating disk space.
 const WARM_UP: Span = Span::from_secs(10);

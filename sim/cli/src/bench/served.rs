@@ -5,9 +5,8 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use trial_scenarios::write::ClusterSpec;
-
 use trial_commands::flags::remote::RemoteArgs;
+use trial_scenarios::write::ClusterSpec;
 
 /// A `trial serve` child process, killed on drop.
 pub struct Served {

@@ -9,6 +9,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow};
 use clap::Args;
 use clap::error::ContextKind;
+use trial_commands::args::Arguments;
+use trial_commands::input::Named;
+use trial_commands::out::{complain, say};
 use trial_import::{ContainerOptions, Replacement, ServeOptions};
 use trial_reports::words::shell_word;
 
@@ -16,9 +19,6 @@ use self::mounts::Mounts;
 use self::text::Override;
 use crate::importer;
 use crate::project::ProjectArgs;
-use trial_commands::args::Arguments;
-use trial_commands::input::Named;
-use trial_commands::out::{complain, say};
 
 const USUAL_NAME: &str = "compose.trial.yaml";
 

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
-
 use trial_commands::out::{complain, say};
 
 /// The wait after a failed accept, which would fail again at once while descriptors are short.

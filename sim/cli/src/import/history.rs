@@ -2,12 +2,12 @@
 
 use anyhow::{Context, Result};
 use trial_bench_real::history::{BrokerHistory, HistoryRow, is_imported, path_beside, to_csv};
+use trial_commands::out::file::FlagFile;
 use trial_reports::words::shell_word;
 use trial_text::format::counted;
 use trial_user_files::named;
 
 use super::ImportArgs;
-use trial_commands::out::file::FlagFile;
 
 /// Writes both files. Returns the lines that say what to do with the history, if there is one.
 pub fn write_with_list(

@@ -6,6 +6,10 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use trial_bench::topics::to_csv;
 use trial_bench_real::topics::{of_cluster, refit_retention};
+use trial_commands::flags::remote::RemoteArgs;
+use trial_commands::input;
+use trial_commands::out::complain;
+use trial_commands::out::status::Status;
 use trial_import::workload::{MetricFilter, MetricSource, Workload, is_export};
 use trial_node::Span;
 use trial_remote_cluster::{ApiAccess, HttpApi};
@@ -13,10 +17,6 @@ use trial_text::format::{bytes, counted};
 
 use super::{ImportArgs, history, print_notes};
 use crate::size::sample_logs;
-use trial_commands::flags::remote::RemoteArgs;
-use trial_commands::input;
-use trial_commands::out::complain;
-use trial_commands::out::status::Status;
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Workload")]

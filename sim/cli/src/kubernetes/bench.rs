@@ -11,6 +11,12 @@ use trial_bench::session::ProgressListener;
 use trial_bench_real::BenchClusterError;
 use trial_bench_real::split::SplitError;
 use trial_campaign::command::path_word;
+use trial_commands::args::{Arguments, Command};
+use trial_commands::bench::parts::{Finish, Pods};
+use trial_commands::bench::{Bench, TerminalProgress, request};
+use trial_commands::input::{self, Named};
+use trial_commands::memory;
+use trial_commands::out::complain;
 use trial_kubernetes::log::Event;
 use trial_kubernetes::{Files, JobSpec, KubernetesError, Obstacle, dns};
 use trial_remote_cluster::{ClientProperties, ClusterError, ConnectFailure};
@@ -20,11 +26,6 @@ use trial_scenarios::secret::{Mask, is_secret};
 use crate::bench::real;
 use crate::kubernetes::pod::{Pod, Work};
 use crate::kubernetes::{self, Results};
-use trial_commands::args::{Arguments, Command};
-use trial_commands::bench::parts::{Finish, Pods};
-use trial_commands::bench::{Bench, TerminalProgress, request};
-use trial_commands::input::{self, Named};
-use trial_commands::out::complain;
 
 /// Pods wait this much longer for each other than the terminal waits for them, since it can tell the cause.
 const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
@@ -152,7 +153,7 @@ pub fn run_in_pod(work: BenchWork, pod: &Pod<'_>) -> Result<()> {
     if let Some(record) = record {
         pod.log.send(Event::Data(serde_json::to_string(&record)?));
     }
-    trial_commands::memory::lasted()
+    memory::lasted()
 }
 
 fn is_unreachable(error: &anyhow::Error) -> bool {

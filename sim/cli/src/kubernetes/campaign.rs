@@ -8,6 +8,12 @@ use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 use trial_campaign::campaign::{Campaign, CampaignSetup, CampaignSummary, Inbox, Outbox};
 use trial_campaign::{JunitFile, Pool};
+use trial_commands::campaign::args::{AttachArgs, CampaignArgs, KeepIn, ResultArgs};
+use trial_commands::campaign::parts::Pods;
+use trial_commands::campaign::{self, checked, merge_inbox};
+use trial_commands::exit;
+use trial_commands::out::complain;
+use trial_commands::version::BUILD;
 use trial_kubernetes::keeper::{self, KeeperSpec};
 use trial_kubernetes::log::Event;
 use trial_kubernetes::{Files, Job, JobSpec, Kubectl, KubernetesError, Obstacle};
@@ -18,12 +24,6 @@ use trial_text::format::counted;
 
 use crate::kubernetes::pod::{Pod, Work};
 use crate::kubernetes::{self, Follower, Results};
-use crate::remote;
-use trial_commands::campaign::args::{AttachArgs, CampaignArgs, KeepIn, ResultArgs};
-use trial_commands::campaign::parts::Pods;
-use trial_commands::campaign::{self, checked, merge_inbox};
-use trial_commands::out::complain;
-use trial_commands::version::BUILD;
 
 /// The time between two parcels of runs. Larger ones compress better, so it grows in a long campaign.
 const PARCEL_INTERVAL: Duration = Duration::from_secs(5);
@@ -273,7 +273,7 @@ fn conclude(ended: Result<()>, inbox: Inbox, folder: &Path, results: &ResultArgs
     };
     if outcome.as_ref().is_err_and(kubernetes::is_interruption) {
         complain!("interrupted");
-        trial_commands::exit::exit_interrupted();
+        exit::exit_interrupted();
     }
     outcome
 }

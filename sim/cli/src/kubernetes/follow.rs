@@ -8,13 +8,14 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
+use trial_commands::exit::{self, Hangup};
+use trial_commands::out::status::Status;
+use trial_commands::out::try_complaint;
 use trial_kubernetes::{Job, JobListener, JobSpec, Kubectl, KubernetesError};
 use trial_reports::words::shell_word;
 
 use super::Results;
-use crate::remote::{self, Hangup};
-use trial_commands::out::status::Status;
-use trial_commands::out::try_complaint;
+use crate::remote;
 
 /// Follows Jobs, and handles the signals of this process.
 pub struct Follower<'a> {
@@ -40,11 +41,7 @@ impl<'a> Follower<'a> {
         if follower.attach_flags.is_some() {
             follower.leave_on_shutdown(has_terminal).context("cannot install the signal handler")?;
         } else {
-            trial_commands::exit::catch_interrupt(if has_terminal {
-                Hangup::Interrupts
-            } else {
-                Hangup::Ignored
-            })?;
+            exit::catch_interrupt(if has_terminal { Hangup::Interrupts } else { Hangup::Ignored })?;
         }
         Ok(follower)
     }
@@ -56,12 +53,11 @@ impl<'a> Follower<'a> {
         manifest: serde_json::Value,
         results: &mut dyn Results,
     ) -> Result<(), KubernetesError> {
-        let mut terminal =
-            Terminal { status: Status::new(), interrupted: trial_commands::exit::interrupt(), results };
+        let mut terminal = Terminal { status: Status::new(), interrupted: exit::interrupt(), results };
         let (owner, name, is_campaign) =
             (self.kubectl.clone(), spec.name.clone(), self.attach_flags.is_some());
         remote::heal_on_exit(Box::new(move || {
-            if !is_campaign || trial_commands::exit::interrupt().load(Ordering::Relaxed) {
+            if !is_campaign || exit::interrupt().load(Ordering::Relaxed) {
                 Job::abandon(&owner, &name).ok();
             }
         }));
@@ -83,8 +79,7 @@ impl<'a> Follower<'a> {
 
     /// Follows a campaign that exists. It may be someone else's, so it is deleted only when all its runs are here.
     pub fn attach(&self, name: &str, results: &mut dyn Results) -> Result<(), KubernetesError> {
-        let mut terminal =
-            Terminal { status: Status::new(), interrupted: trial_commands::exit::interrupt(), results };
+        let mut terminal = Terminal { status: Status::new(), interrupted: exit::interrupt(), results };
         let mut job = Job::attach(self.kubectl, name, self.timeout, &mut terminal)?;
         self.offer_attach(name);
         terminal.tell(&format!("attached to job/{name}; Ctrl-C leaves it running"));
@@ -147,13 +142,13 @@ impl<'a> Follower<'a> {
                 let words = farewell.lock().unwrap_or_else(PoisonError::into_inner).clone();
                 if let Some(words) = words.as_ref().filter(|_| signal != SIGINT && !is_ci) {
                     try_complaint(words);
-                    std::process::exit(trial_commands::exit::INTERRUPTED);
+                    std::process::exit(exit::INTERRUPTED);
                 }
-                if trial_commands::exit::interrupt().swap(true, Ordering::Relaxed) {
+                if exit::interrupt().swap(true, Ordering::Relaxed) {
 if words.is_some() {
 try_complaint("note: a keeper may stay on the cluster for a week; `trial campaign attach` finds it");
 }
-trial_commands::exit::exit_interrupted();
+exit::exit_interrupted();
                 }
             }
         })?;
@@ -165,7 +160,7 @@ impl Drop for Follower<'_> {
     /// Nothing is owed to the cluster any more, so the next Ctrl-C may exit at once.
     fn drop(&mut self) {
         remote::heal_on_exit(Box::new(|| ()));
-        trial_commands::exit::interrupt().store(true, Ordering::Relaxed);
+        exit::interrupt().store(true, Ordering::Relaxed);
     }
 }
 

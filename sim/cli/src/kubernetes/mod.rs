@@ -8,15 +8,15 @@ pub mod pod;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
+use trial_commands::flags::kubernetes::KubernetesArgs;
+use trial_commands::input;
+use trial_commands::out::{complain, say};
 use trial_kubernetes::log::{Event, Line};
 use trial_kubernetes::{Coupling, Files, Job, JobSpec, Kubectl, KubernetesError};
 use trial_reports::words::shell_word;
 
 pub use self::follow::{Follower, place};
 use crate::kubernetes::pod::{Task, Work};
-use trial_commands::flags::kubernetes::KubernetesArgs;
-use trial_commands::input;
-use trial_commands::out::{complain, say};
 
 /// Each pod's log takes a process of `kubectl` on this machine.
 const PARTS_MAX: u32 = 100;

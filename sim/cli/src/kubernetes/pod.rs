@@ -13,16 +13,16 @@ use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize};
 use trial_campaign::campaign::Shard;
+use trial_commands::exit;
+use trial_commands::input;
+use trial_commands::out::complain;
+use trial_commands::version::BUILD;
 use trial_kubernetes::keeper::{self, Courier, Store};
 use trial_kubernetes::log::{self, Event, PodLog};
 use trial_kubernetes::{Files, TASK_FILE, dns};
 use trial_sorted::SortedMap;
 
 use super::{bench, campaign};
-use crate::remote;
-use trial_commands::input;
-use trial_commands::out::complain;
-use trial_commands::version::BUILD;
 
 /// The size of a ConfigMap.
 const TASK_BYTES_MAX: usize = 1 << 20;
@@ -164,8 +164,7 @@ pub fn pod(args: &PodArgs) -> Result<bool> {
 
 /// A container's first process ignores SIGTERM unless it has a handler.
 pub fn exit_on_signal() -> Result<()> {
-    ctrlc::set_handler(|| trial_commands::exit::exit_interrupted())
-        .context("cannot install the signal handler")
+    ctrlc::set_handler(|| exit::exit_interrupted()).context("cannot install the signal handler")
 }
 
 fn run_part(args: &PodArgs) -> Result<()> {
@@ -185,8 +184,8 @@ fn run_part(args: &PodArgs) -> Result<()> {
     };
     let outcome = pod.work(&version, work);
 
-    if trial_commands::exit::interrupt().load(Ordering::Relaxed) {
-        std::process::exit(trial_commands::exit::INTERRUPTED);
+    if exit::interrupt().load(Ordering::Relaxed) {
+        std::process::exit(exit::INTERRUPTED);
     }
     pod.log.send(match &outcome {
         Ok(()) => Event::Ended,
@@ -196,7 +195,7 @@ fn run_part(args: &PodArgs) -> Result<()> {
         courier.join().ok();
     }
     if outcome.is_err() {
-        std::process::exit(trial_commands::exit::BAD_INPUT.into());
+        std::process::exit(exit::BAD_INPUT.into());
     }
     Ok(())
 }

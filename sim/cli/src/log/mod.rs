@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use clap::{Args, Subcommand};
+use trial_commands::out::complain;
 use trial_log::dump::{Decoder, DumpError, DumpOptions};
 use trial_remote_cluster::{ClientProperties, RemoteRegistry};
 
 use self::schemas::SchemaDecoder;
 use crate::remote::checked_registry;
-use trial_commands::out::complain;
 
 /// `trial log`.
 #[derive(Debug, Subcommand)]

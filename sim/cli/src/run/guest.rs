@@ -6,14 +6,15 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
+use trial_commands::exit;
+use trial_commands::out::status::Status;
+use trial_commands::run::parts::RemoteRun;
+use trial_commands::run::{Outputs, RunArgs};
 use trial_node::{RunMark, Time};
 use trial_remote_run::{GuestOptions, GuestProgress, run_on_cluster};
 use trial_runner::{Finished, PreparedRun};
 
 use crate::remote;
-use trial_commands::out::status::Status;
-use trial_commands::run::parts::RemoteRun;
-use trial_commands::run::{Outputs, RunArgs};
 
 pub const REMOTE_RUN: RemoteRun = RemoteRun { without_logins: trial_remote_cluster::without_logins, execute };
 
@@ -59,9 +60,9 @@ impl TerminalProgress {
         let interrupts = Arc::new(AtomicU32::new(0));
         let count = interrupts.clone();
         ctrlc::set_handler(move || {
-            trial_commands::exit::interrupt().store(true, Ordering::Relaxed);
+            exit::interrupt().store(true, Ordering::Relaxed);
             if count.fetch_add(1, Ordering::Relaxed) >= 2 {
-                trial_commands::exit::exit_interrupted();
+                exit::exit_interrupted();
             }
         })
         .context("cannot install the signal handler")?;

@@ -3,13 +3,12 @@
 use std::time::UNIX_EPOCH;
 
 use anyhow::Result;
+use trial_commands::out::file::FlagFile;
 use trial_commands::run::RunArgs;
 use trial_monitoring::prometheus::Samples;
 use trial_runner::Finished;
 use trial_text::format::counted;
 use trial_text::quantity::format_span;
-
-use trial_commands::out::file::FlagFile;
 
 /// Writes the OpenMetrics file. Returns a description for the summary.
 pub fn export(args: &RunArgs, finished: &mut Finished, file: FlagFile<'_>) -> Result<Option<String>> {

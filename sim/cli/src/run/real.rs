@@ -1,13 +1,13 @@
 //! `trial run --real`, after any runs that a campaign made on the same cluster.
 
 use anyhow::{Context, Result};
+use trial_commands::input::{self, Named};
+use trial_commands::out::complain;
+use trial_commands::run::{Outputs, RunArgs};
 use trial_real_broker_run::{Chain, Fitting};
 use trial_runner::{Capture, Finished, Preloaded, PreparedRun, RunSpec};
 
 use crate::real;
-use trial_commands::input::{self, Named};
-use trial_commands::out::complain;
-use trial_commands::run::{Outputs, RunArgs};
 
 pub fn execute(args: &RunArgs, prepared: PreparedRun, outputs: &Outputs<'_>) -> Result<Finished> {
     let fitting = Fitting { may_trim: args.chain.skip_unfit, ..args.real.brokers.fitting() };

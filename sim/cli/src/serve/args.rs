@@ -5,13 +5,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use trial_commands::flags::{self, LabelArgs, SessionFlags};
+use trial_commands::input::Named;
 use trial_import::{ContainerOptions, ImportOptions, ServeOptions};
 use trial_runner::DataDir;
 use trial_scenarios::HttpService;
 use trial_schema_registry::RegistryVersion;
 use trial_serve::{AdvertisedAddress, TimeScale};
 
-use trial_commands::flags::{self, LabelArgs, SessionFlags};
+use crate::project::ProjectArgs;
 
 /// `trial serve`.
 #[derive(Debug, Args)]
@@ -37,7 +39,7 @@ Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
 pub struct ServeArgs {
     /// A built-in scenario, a scenario file, or a Compose file or its folder. Defaults to an empty three-broker
     /// cluster. `demo` has an hour of light load, for the live page.
-    pub scenario: Option<trial_commands::input::Named>,
+    pub scenario: Option<Named>,
     /// Address of the first broker; the others use the following ports. Port 0 picks a free port for each.
     /// Replaces the listeners of a Compose file. [default: 127.0.0.1:9092]
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
@@ -47,7 +49,7 @@ pub struct ServeArgs {
     #[arg(long, value_name = "ADDRESS")]
     pub bind: Option<IpAddr>,
     #[command(flatten)]
-    project: flags::ProjectArgs,
+    project: ProjectArgs,
     /// Run in a container of the project, in place of these services. `trial compose` writes this flag.
     #[arg(long, hide = true, value_name = "SERVICES", requires = "scenario")]
     #[arg(conflicts_with_all = ["listen", "bind", "advertise", "tls_cert", "registry", "rest"])]

@@ -3,13 +3,12 @@
 use std::path::Path;
 
 use anyhow::Result;
+use trial_commands::out::complain;
 use trial_log::log_dir::{CheckpointFile, decode_checkpoint};
 use trial_runner::DataDir;
 use trial_runner::spec::SpecError;
 use trial_scenarios::Scenario;
 use trial_serve::ServedRun;
-
-use trial_commands::out::complain;
 
 /// Backs the brokers' disks with `folder`.
 pub fn keep_in(folder: &Path, scenario: &Scenario, served: &mut ServedRun) -> Result<DataDir> {

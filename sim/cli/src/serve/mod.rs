@@ -7,9 +7,17 @@ pub mod sessions;
 pub mod swap;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, Result, ensure};
+use trial_commands::flags::strict;
+use trial_commands::input;
+use trial_commands::out::file::FlagFile;
+use trial_commands::out::{complain, say};
+use trial_commands::rerun;
+use trial_commands::results::{repeat, report};
+use trial_commands::version::BUILD;
 use trial_monitoring::LIVE_SAMPLING;
 use trial_monitoring::prometheus::Monitoring;
 use trial_reports::RunRecord;
@@ -27,14 +35,7 @@ use trial_user_files::OutputFolder;
 
 pub use self::args::ServeArgs;
 use self::ports::Ports;
-use trial_commands::flags::strict;
-use trial_commands::input;
-use trial_commands::input::ServedText;
-use trial_commands::out::file::FlagFile;
-use trial_commands::out::{complain, say};
-use trial_commands::rerun;
-use trial_commands::results::{repeat, report};
-use trial_commands::version::BUILD;
+use crate::served::{self, ServedText};
 
 /// Time a panicking process waits for its recording to be written.
 const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
@@ -132,7 +133,7 @@ fn source(args: &ServeArgs) -> Result<ServedText> {
     let options = args.import_options();
     let has_old_ids = options.serve.as_ref().is_some_and(|it| !it.has_ids);
     let source = match &args.scenario {
-        Some(named) if named == "demo" => built_in("demo.toml", trial_scenarios::DEMO),
+        Some(named) if named.as_str() == "demo" => built_in("demo.toml", trial_scenarios::DEMO),
         Some(named) => served::served_text(named, options)?,
         None => built_in("serve.toml", trial_scenarios::BARE),
     };
@@ -239,7 +240,7 @@ fn prepare(args: &ServeArgs, spec: &RunSpec) -> Result<PreparedRun> {
     // The live page reads the metrics too.
     if args.metrics.is_some() || args.control().is_some() {
         prepared.options.monitoring =
-            Some(std::sync::Arc::new(Monitoring { interval: Some(LIVE_SAMPLING), ..monitoring }));
+            Some(Arc::new(Monitoring { interval: Some(LIVE_SAMPLING), ..monitoring }));
     }
 
     Footprint::of(&prepared.scenario, None).admit()?;

@@ -4,6 +4,9 @@ use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener};
 
 use anyhow::{Context, Result, anyhow};
+use trial_commands::input;
+use trial_commands::out::{complain, say};
+use trial_monitoring::Monitored;
 use trial_runner::{OutsideHost, Run};
 use trial_scenarios::ports::{NamedListener, Place, PortPlan};
 use trial_scenarios::{HttpService, Scenario};
@@ -12,8 +15,6 @@ use trial_serve::{
 };
 
 use super::ServeArgs;
-use trial_commands::input;
-use trial_commands::out::{complain, say};
 
 /// The server, and the addresses that it has besides the brokers'.
 pub(super) struct Ports {

@@ -3,15 +3,15 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use trial_commands::input::session::Sessions;
+use trial_commands::memory;
+use trial_commands::out::complain;
+use trial_commands::rerun::of_session;
+use trial_commands::version::BUILD;
 use trial_runner::spec::Changes;
 use trial_runner::{Finished, PreparedRun, RunSpec};
 use trial_serve::ServedRun;
 use trial_serve::session::{SessionEnding, SessionFile, list_inputs};
-
-use trial_commands::input::session::Sessions;
-use trial_commands::out::complain;
-use trial_commands::rerun::of_session;
-use trial_commands::version::BUILD;
 
 pub const SESSIONS: Sessions = Sessions {
     spec: |file| Ok(SessionFile::open(file)?.spec()?),
@@ -30,7 +30,7 @@ fn replay(spec: &RunSpec, file: &Path, prepared: PreparedRun) -> Result<Finished
     let (removed, kept) = served.run.removed_faults();
     Changes::check_removed(removed, kept)?;
     let (_, hash_at_end) = served.run.position();
-    let finished = trial_commands::memory::whole(served.run.finish(&mut |_| ())?)?;
+    let finished = memory::whole(served.run.finish(&mut |_| ())?)?;
 
     let recorded = of_session(file, &session.spec()?)?;
     let is_as_recorded = spec.seed == recorded.seed && spec.source == recorded.source;

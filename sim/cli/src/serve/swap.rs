@@ -5,11 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Once};
 
+use trial_commands::out::complain;
 use trial_disk::SwapFile;
 use trial_node::{SwapSpace, Swapped};
 use trial_serve::ServedRun;
-
-use trial_commands::out::complain;
 
 /// A swap file that leaves room on its disk. It has no name, so nobody could tell what had filled that.
 #[derive(Debug)]

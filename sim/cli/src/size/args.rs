@@ -6,14 +6,14 @@ use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum, value_parser};
 use trial_bench::amounts;
 pub(super) use trial_bench::amounts::{PerSecond, time};
+use trial_commands::bench::{setting, sweep};
+use trial_commands::flags::remote::RemoteArgs;
+use trial_commands::out::complain;
 use trial_node::Span;
 use trial_sizing::Sweep;
 use trial_text::quantity;
 
 use super::planning::{PlanningFlags, PriceFlags};
-use trial_commands::bench::{setting, sweep};
-use trial_commands::flags::remote::RemoteArgs;
-use trial_commands::out::complain;
 
 /// `trial size`.
 #[derive(Debug, Args)]

@@ -10,6 +10,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use trial_bench::session::ProgressListener;
+use trial_commands::bench::{TerminalProgress, free_folder};
+use trial_commands::memory;
+use trial_commands::out::{self, say};
+use trial_commands::results::report;
 use trial_node::Span;
 use trial_remote_cluster::{ClusterAdmin, LogExtents};
 use trial_reports::PAGE_FILE;
@@ -21,9 +25,6 @@ use trial_size_report::{
 use trial_sizing::{Existing, Supervisor, answer};
 
 use args::RunningFlags;
-use trial_commands::bench::{TerminalProgress, free_folder};
-use trial_commands::out::{self, say};
-use trial_commands::results::report;
 
 pub use args::Size;
 
@@ -90,7 +91,7 @@ pub fn size(flags: &Size) -> Result<bool> {
         }
     }
     say!("{}", if flags.json { serde_json::to_string(&record)? } else { summary });
-    trial_commands::memory::lasted()?;
+    memory::lasted()?;
     Ok(record.suffices())
 }
 

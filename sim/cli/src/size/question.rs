@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use trial_bench::load::mean_bytes;
 use trial_bench::topics::{Retention, TopicList, TopicLoad};
 use trial_bench_real::history::BrokerHistory;
+use trial_commands::bench::producer_properties;
 use trial_node::Span;
 use trial_scenarios::corpus;
 use trial_scenarios::machines::{MachineCatalog, MachineType, VolumeType};
@@ -17,7 +18,6 @@ use trial_sorted::{SortedMap, SortedSet};
 
 use super::args::{ClusterFlags, Failure, Replica, Simulate, Size};
 use super::topics;
-use trial_commands::bench::producer_properties;
 
 const VALUE_BYTES: u64 = 1_000;
 const PROVIDER: &str = "aws";

@@ -5,11 +5,11 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use trial_bench::topics::{self, Retention, Shrinking, TopicList, TopicLoad};
 use trial_bench_real::history;
+use trial_commands::input;
 use trial_runner::spec::SpecError;
 use trial_sizing::{Measured, Pins};
 
 use super::args::{PerSecond, Size};
-use trial_commands::input;
 
 /// Reads a CSV file or a scenario.
 pub fn read(named: &str) -> Result<TopicList> {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-
+use trial_commands::exit;
 use trial_commands::out;
 
 const TICK: Duration = Duration::from_millis(10);
@@ -28,7 +28,7 @@ pub fn install(flag: Arc<AtomicBool>, has_prompt: bool, is_simulated: bool) -> R
             );
         }
 
-        trial_commands::exit::exit_interrupted();
+        exit::exit_interrupted();
     };
     ctrlc::set_handler(handler).context("cannot install the signal handler")
 }

@@ -14,16 +14,19 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
+use trial_commands::exit;
+use trial_commands::exit::{FAILS, INTERRUPTED};
+use trial_commands::flags::remote::{RegistryArgs, RemoteArgs};
+use trial_commands::input;
+use trial_commands::out::{self, complain};
 use trial_node::{KafkaVersion, Span};
 use trial_runner::ReadScenario;
 use trial_scenarios::{BARE, Scenario};
 use trial_sql_repl::{AfterScript, ExecError, PromptError, PromptOptions, SqlSession, Terminal};
 use trial_text::quantity::parse_span;
 
-use crate::remote::{self, INTERRUPTED, RegistryArgs, RemoteArgs};
+use crate::served;
 use lines::{Lines, Typed};
-use trial_commands::input;
-use trial_commands::out::{self, complain};
 
 /// The time between two looks at the input and the interrupt flag.
 const TICK_MS: u64 = 10;
@@ -97,8 +100,8 @@ enum Format {
 }
 
 impl Sql {
-    fn script(&self) -> Option<&String> {
-        self.scenario.as_ref().filter(|name| name.to_lowercase().ends_with(".sql"))
+    fn script(&self) -> Option<&str> {
+        self.scenario.as_ref().map(input::Named::as_str).filter(|name| name.to_lowercase().ends_with(".sql"))
     }
 
     fn reads_input(&self) -> bool {
@@ -116,7 +119,7 @@ pub fn sql(args: &Sql) -> Result<bool> {
         return test::run(&args.tests, args.seed);
     }
 
-    let interrupt = trial_commands::exit::interrupt();
+    let interrupt = exit::interrupt();
     let output_error = Arc::new(OnceLock::new());
     let mut session = open(args, &interrupt, &output_error)?;
     interrupt::install(interrupt.clone(), args.has_prompt(), session.simulated_time().is_some())?;
@@ -131,9 +134,9 @@ pub fn sql(args: &Sql) -> Result<bool> {
         cause => {
             out::try_complaint(&format!("error: {error:#}"));
             i32::from(if matches!(cause, Some(PromptError::Exec(ExecError::QueryFailed { .. }))) {
-                crate::FAILS
+                FAILS
             } else {
-                trial_commands::exit::BAD_INPUT
+                exit::BAD_INPUT
             })
         }
     });
@@ -187,7 +190,9 @@ fn open(
     }
     let options = PromptOptions { seed: RandomState::new().build_hasher().finish(), ..options };
     Ok(trial_sql_repl::attach::connect(
-        crate::remote::connect_with(&args.remote, |file| args.registry.optional(file))?,
+        crate::remote::connect_with(&args.remote, |file| {
+            crate::remote::optional_registry(&args.registry, file)
+        })?,
         options,
     )?)
 }
@@ -200,7 +205,7 @@ fn converse(args: &Sql, session: &mut SqlSession, interrupt: &AtomicBool) -> Res
 }
 
 fn run_arguments(args: &Sql, session: &mut SqlSession) -> Result<AfterScript, PromptError> {
-    for file in args.script().into_iter().chain(&args.file) {
+    for file in args.script().into_iter().chain(args.file.iter().map(String::as_str)) {
         if session.run_script(file)? == AfterScript::Exit {
             return Ok(AfterScript::Exit);
         }

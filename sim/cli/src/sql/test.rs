@@ -7,16 +7,15 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use trial_campaign::JunitFile;
 use trial_campaign::command::{path_word, program};
+use trial_commands::flags::{self, Range};
+use trial_commands::input;
+use trial_commands::out::junit::unwritten;
+use trial_commands::out::{self, masked, say};
 use trial_reports::words::shell_word;
 use trial_reports::{CaseFailure, JunitCase};
 use trial_sorted::{Sort, SortedSet};
 use trial_sql_test::{Failure, Outcome, Plan, Test, TestFile};
 use trial_text::format::{count, counted};
-
-use trial_commands::flags::{self, Range};
-use trial_commands::input;
-use trial_commands::out::junit::unwritten;
-use trial_commands::out::{self, masked, say};
 
 const SUITE: &str = "trial sql --test";
 /// The flags of a session, which a test has no use for.

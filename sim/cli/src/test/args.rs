@@ -6,12 +6,13 @@ use std::path::PathBuf;
 
 use clap::builder::{RangedU64ValueParser, TypedValueParser};
 use clap::{Args, value_parser};
+use trial_commands::flags::brokers::RealArgs;
+use trial_commands::flags::{self, Choice, Range, SessionFlags};
+use trial_commands::input::Named;
 use trial_node::{Comparison, Promise, Span};
 use trial_scenarios::AppEntry;
 use trial_schema_registry::RegistryVersion;
 use trial_text::quantity::parse_span;
-
-use trial_commands::flags::{self, Choice, Range, SessionFlags};
 
 /// The seed of a test that names none.
 pub const SEED: u64 = 1;
@@ -37,7 +38,7 @@ A stall that a known limit of the client library explains is listed under `not c
 pub struct TestArgs {
     /// A scenario with the cluster, more faults, or an [[app]] that these flags override; or a Compose file.
     /// [default: three brokers, or trial.toml if there is no command]
-    pub scenario: Option<trial_commands::input::Named>,
+    pub scenario: Option<Named>,
     /// A topic that the application reads. Can be repeated. Leave it out if it only produces.
     #[arg(long = "in", visible_alias = "input-topic", value_name = "TOPIC", value_delimiter = ',')]
     pub streams: Vec<String>,
@@ -200,7 +201,7 @@ pub struct TestArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub real: trial_commands::flags::brokers::RealArgs,
+    pub real: RealArgs,
     /// The application and its arguments.
     #[arg(last = true)]
     pub command: Vec<String>,
@@ -221,9 +222,9 @@ pub enum Caller {
 
 impl TestArgs {
     /// Describes a test with only the scenario's own faults.
-    pub fn of_scenario(named: &str, caller: Caller) -> TestArgs {
+    pub fn of_scenario(named: &Named, caller: Caller) -> TestArgs {
         TestArgs {
-            scenario: Some(named.to_owned()),
+            scenario: Some(named.clone()),
             only: vec!["scenario".to_owned()],
             caller,
             ..TestArgs::default()

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use anyhow::Result;
 use trial_commands::campaign::CampaignArgs;
-use trial_commands::run::RunArgs;
-
-use super::{Caller, TestArgs, test};
 use trial_commands::flags::app::refuse_flags;
 use trial_commands::flags::{EffortArgs, SessionFlags};
 use trial_commands::input::Named;
+use trial_commands::run::RunArgs;
+
+use super::{Caller, TestArgs, test};
 
 pub fn test_for_run(args: &RunArgs) -> Result<bool> {
     test_for(of_run(args), args.junit.as_deref())

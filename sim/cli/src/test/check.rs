@@ -5,13 +5,13 @@ use std::path::Path;
 
 use anyhow::Result;
 use trial_app_test::{Secrets, Subject};
+use trial_commands::check::{FileError, print_reservations};
+use trial_commands::input::{self, Named, Outline};
 use trial_runner::ReadScenario;
 use trial_scenarios::{AppEntry, Scenario};
 
 use super::{TestArgs, plan};
 use crate::keeper::keeper;
-use trial_commands::check::{FileError, print_reservations};
-use trial_commands::input::{self, Named, Outline};
 
 /// Lists the errors in the `text` of a file with an `[[app]]`.
 pub fn check_settings(named: &Named, text: &str) -> Vec<FileError> {

@@ -14,6 +14,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, anyhow, bail};
 use trial_app_test::{Obstacle, Progress, Secrets, Subject, TestPlan};
+use trial_commands::exit;
+use trial_commands::flags::app::SETTINGS_FILE;
+use trial_commands::input::Named;
+use trial_commands::out::file::FlagFile;
+use trial_commands::out::status::Status;
+use trial_commands::out::{say, try_complaint};
+use trial_commands::version::BUILD;
 use trial_reports::app::{TestRecord, TestVerdict};
 use trial_reports::printed::TryList;
 use trial_text::format::count;
@@ -23,12 +30,6 @@ pub use self::callers::{test_for_campaign, test_for_run};
 pub use self::check::check_settings;
 use self::results::{Folder, Suite};
 use crate::keeper::keeper;
-use trial_commands::flags::app::SETTINGS_FILE;
-use trial_commands::input::Named;
-use trial_commands::out::file::FlagFile;
-use trial_commands::out::status::Status;
-use trial_commands::out::{say, try_complaint};
-use trial_commands::version::BUILD;
 
 static STOP: AtomicBool = AtomicBool::new(false);
 
@@ -182,7 +183,7 @@ fn with_progress<T>(
 /// The keepers end the application however Trial ends, so a second signal need not wait for anything.
 fn interrupt() {
     if STOP.swap(true, Ordering::Relaxed) {
-        trial_commands::exit::exit_interrupted();
+        exit::exit_interrupted();
     }
     try_complaint("Stopping. Press Ctrl-C again to leave without results.");
 }

@@ -7,6 +7,10 @@ use anyhow::{Context, Result, bail, ensure};
 use trial_app_test::{Keeper, Selection, Subject, TestPlan};
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
+use trial_commands::flags::app::{SEPARATOR_ADVICE, SETTINGS_FILE};
+use trial_commands::input::{self, Named};
+use trial_commands::out::complain;
+use trial_commands::version::BUILD;
 use trial_import::ServeOptions;
 use trial_runner::ReadScenario;
 use trial_scenarios::ports::PortPlan;
@@ -15,10 +19,6 @@ use trial_schema_registry::RegistryVersion;
 
 use super::{Caller, TestArgs};
 use crate::served::{self, ServedText};
-use trial_commands::flags::app::{SEPARATOR_ADVICE, SETTINGS_FILE};
-use trial_commands::input::{self, Named};
-use trial_commands::out::complain;
-use trial_commands::version::BUILD;
 
 /// The most seeds, since every try is kept for the report.
 const SEEDS_MAX: u64 = 10_000;

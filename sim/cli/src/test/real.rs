@@ -5,11 +5,10 @@ use std::path::Path;
 
 use anyhow::Result;
 use trial_app_test::TestPlan;
-use trial_real_broker_run::fit;
-use trial_reports::app::{TestRecord, TestVerdict, TryOutcome};
-
 use trial_commands::flags::brokers::BrokerArgs;
 use trial_commands::out::complain;
+use trial_real_broker_run::fit;
+use trial_reports::app::{TestRecord, TestVerdict, TryOutcome};
 
 /// Makes the tries of `--only` on real brokers. Without that flag, the simulator chooses one, since each takes a minute.
 pub fn repeat(

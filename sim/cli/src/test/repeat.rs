@@ -4,6 +4,8 @@ use std::fmt::Display;
 use std::path::Path;
 
 use trial_app_test::is_plain_header;
+use trial_commands::input;
+use trial_commands::results::repeat::keep;
 use trial_reports::app::{TestRecord, TryRecord};
 use trial_reports::words::shell_word;
 use trial_runner::spec::options;
@@ -12,8 +14,6 @@ use trial_text::quantity::format_span;
 
 use super::args::SEED;
 use super::{Caller, TestArgs};
-use trial_commands::input;
-use trial_commands::results::repeat::keep;
 
 /// Gives each try its command, and the record that of the leading try. Piped input is copied into `folder`.
 pub fn fill_in(record: &mut TestRecord, args: &TestArgs, folder: Option<&Path>) {
@@ -51,7 +51,7 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
         Caller::Campaign => "campaign",
     };
     let mut words = Words { list: vec!["trial".to_owned(), subcommand.to_owned()] };
-    words.list.extend(args.scenario.clone());
+    words.list.extend(args.scenario.as_ref().map(ToString::to_string));
     words.switch("allow-apps", args.caller != Caller::Test);
 
     words.value("in", &args.streams);

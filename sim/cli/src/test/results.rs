@@ -5,15 +5,15 @@ use std::path::Path;
 
 use anyhow::{Context, Error, Result};
 use trial_campaign::JunitFile;
+use trial_commands::input;
+use trial_commands::out::junit::{input_error, report_bad_input, unwritten};
+use trial_commands::results::report::{self, BROKERS};
 use trial_reports::PAGE_FILE;
 use trial_reports::app::{RECORD_FILE, TestRecord};
 use trial_scenarios::write::tables;
 use trial_user_files::OutputFolder;
 
 use super::TestArgs;
-use trial_commands::input;
-use trial_commands::out::junit::{input_error, report_bad_input, unwritten};
-use trial_commands::results::report::{self, BROKERS};
 
 /// The recordings in a report.
 const TRIES: &str = "tries/*";

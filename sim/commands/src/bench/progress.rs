@@ -14,7 +14,7 @@ use crate::exit::{Hangup, catch_interrupt};
 use crate::out::status::Status;
 
 /// Takes a line of progress.
-type Log = Box<dyn Fn(&str)>;
+type Log = Box<dyn Fn(&str) + Sync>;
 
 /// The progress line and Ctrl-C state of a benchmark.
 pub struct TerminalProgress {

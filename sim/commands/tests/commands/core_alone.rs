@@ -110,7 +110,11 @@ fn a_bug_of_kafka_excuses_only_what_it_explains() {
             ("run s.toml --no-reruns", HOLDS, "a known bug of Kafka broke the promise"),
             ("run s.toml --no-reruns --fail-on-kafka-bugs", FAILS, "FAIL"),
             // The rerun keeps this bound, but the bug only writes duplicates.
-            ("run s.toml --no-reruns --details --set expect.write_outage_max=8s", FAILS, "no known bug explains"),
+            (
+                "run s.toml --no-reruns --details --set expect.write_outage_max=8s",
+                FAILS,
+                "no known bug explains",
+            ),
         ],
     );
 }
