@@ -65,7 +65,7 @@ fn a_mistake_is_named_without_the_rest() {
             ("run typo.toml", BAD_INPUT, "`query`"),
             ("srve", BAD_INPUT, "'serve'"),
             ("--seed 3 run leader-crash", BAD_INPUT, "unexpected argument"),
-            ("run leader-crash --set acsk=1", BAD_INPUT, "acks"),
+            ("run leader-crash --set acsk=1", BAD_INPUT, "is neither a config nor a field"),
         ],
     );
 }

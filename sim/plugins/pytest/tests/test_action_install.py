@@ -112,7 +112,8 @@ def test_a_broken_download_is_unjudged(tmp_path: Path, release: Files, damage: F
 
 @pytest.mark.parametrize("binary", ["", "scripts/trial", "./missing"])
 def test_a_broken_build_or_binary_is_unjudged(tmp_path: Path, binary: str) -> None:
-    write_program(tmp_path / "scripts/trial", "exit 1")
+    for script in ["trial", "build"]:
+        write_program(tmp_path / "scripts" / script, "exit 1")
     expect(tmp_path, 2, "unjudged", "the application was not tested", repository="", binary=binary)
 
 
