@@ -63,3 +63,14 @@ def test_a_build_is_announced_and_never_called_unoptimized(tmp_path: Path) -> No
 
 def test_nothing_is_said_if_nothing_is_built(tmp_path: Path) -> None:
     assert on_mac(tmp_path, "trial", {"cargo": FINISHED}).stderr == ""
+
+
+def test_a_link_to_the_script_finds_the_checkout(tmp_path: Path) -> None:
+    on_mac(tmp_path, "trial", {})
+    (tmp_path / "bin/readlink").symlink_to(str(shutil.which("readlink")))
+    link = tmp_path / "project/bin/trial"
+    link.parent.mkdir(parents=True)
+    link.symlink_to("../../scripts/trial")
+
+    environment = {"PATH": str(tmp_path / "bin"), "HOME": str(tmp_path)}
+    assert subprocess.run([link], env=environment, capture_output=True, text=True, check=False).stdout == "ran\n"
