@@ -1,4 +1,4 @@
-//! What a service finds, or leaves undone, reaches the verdict.
+//! Tests that the findings and the unfinished work of a service reach the verdict.
 
 use trial_node::Property;
 use trial_reports::{ReservationKind, RunRecord, Verdict};
