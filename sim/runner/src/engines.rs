@@ -12,13 +12,15 @@ use trial_world::{Engine, WorldConfig};
 
 use crate::monitoring::{LoadedExporter, MONITORING};
 use crate::spec::{EngineKind, RunSpec, SpecError};
-use crate::{Detail, Finished, Member, Run, RunError, RunOptions};
+use crate::{Detail, Finished, Member, Run, RunCopies, RunError, RunOptions, SharedStart};
 
 /// Makes one run on the socket engine that it names, with [`PreparedRun::run_on`].
 pub type RunOnSockets = fn(PreparedRun, &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError>;
 
 /// The turmoil and TCP engines.
 pub static SOCKET_ENGINES: Slot<RunOnSockets> = Slot::new("the socket engines");
+
+type RunOnce<'a> = &'a mut dyn FnMut(PreparedRun, &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError>;
 
 const HAS_SOCKETS: bool = cfg!(not(target_family = "wasm"));
 
@@ -68,8 +70,20 @@ impl PreparedRun {
     /// # Panics
     /// If the spec names a corpus that `files` lacks.
     pub fn new(spec: &RunSpec, files: Preloaded, capture: Capture) -> Result<PreparedRun, SpecError> {
+        PreparedRun::of(spec, spec.scenario()?, files, capture)
+    }
+
+    /// Like [`PreparedRun::new`], for a caller who has the spec's `scenario`.
+    ///
+    /// # Errors
+    /// [`SpecError`].
+    pub fn of(
+        spec: &RunSpec,
+        scenario: Scenario,
+        files: Preloaded,
+        capture: Capture,
+    ) -> Result<PreparedRun, SpecError> {
         let Capture { detail, coverage, history, metrics, all_rows, events } = capture;
-        let scenario = spec.scenario()?;
         if history && scenario.has_several_clusters() {
             // Topics and offsets repeat between clusters, so whoever checks one history would find false anomalies.
             return Err(SpecError::SeveralClusters("--history"));
@@ -120,9 +134,35 @@ impl PreparedRun {
     /// # Errors
     /// [`RunError`]. A real cluster is refused, because the runner reaches none.
     pub fn run(self, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
+        self.run_with(&mut PreparedRun::run_once, progress)
+    }
+
+    /// Like [`PreparedRun::run`], but it skips the start that one of the `copies` has, and adds copies of its own.
+    ///
+    /// # Errors
+    /// [`RunError`].
+    pub fn run_from(
+        self,
+        (copies, start): (&mut RunCopies, SharedStart<'_>),
+        progress: &mut dyn FnMut(Time, Time),
+    ) -> Result<Finished, RunError> {
+        if self.engine != EngineKind::World {
+            return self.run(progress);
+        }
+
+        let mut branch = |prepared: PreparedRun, progress: &mut dyn FnMut(Time, Time)| {
+            let run = Run::new(prepared.scenario, prepared.options)?;
+            let planned = run.planned();
+            copies.finish(run, start, &mut |now| progress(now, planned))
+        };
+        self.run_with(&mut branch, progress)
+    }
+
+    /// Makes the run, and then the ones that test its excuses.
+    fn run_with(self, run: RunOnce<'_>, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
         let Scenario { has_promise, expect, .. } = &self.scenario;
         let again = (*has_promise || !expect.allow.is_empty()).then(|| self.clone());
-        let mut finished = self.run_once(progress)?;
+        let mut finished = run(self, progress)?;
 
         match (again, finished.record.verdict) {
             (Some(again), Verdict::Pass) => again.check_excuses(&mut finished.record, progress),

@@ -48,7 +48,9 @@ pub use data_dir::{DataDir, DataDirError};
 pub use engines::{Capture, Preloaded, PreparedRun, RunOnSockets, SOCKET_ENGINES};
 pub use real::{Gates, Layout, RealRun, Rehearsal};
 pub use record::json_line;
-pub use run::{Active, AnyRun, Finished, Run, RunError, RunOptions, unfinished_at, with_values};
+pub use run::{
+    Active, AnyRun, Finished, Run, RunCopies, RunError, RunOptions, SharedStart, unfinished_at, with_values,
+};
 pub use spec::RunSpec;
 pub use trial_explain::Detail;
 pub use trial_observer::{AppOrder, ClusterWatch, Member, MemberConfig, ProcessAction, RunObserver};

@@ -3,6 +3,7 @@
 mod absent_clients;
 mod aimed;
 mod audit;
+mod branch;
 mod destruction;
 mod effects;
 mod faults;
@@ -40,6 +41,7 @@ use crate::monitoring::MonitorSettings;
 use crate::nemesis::Drawing;
 use crate::real::RealRun;
 
+pub use branch::{RunCopies, SharedStart};
 pub use recovery::unfinished_at;
 pub use setup::with_values;
 
@@ -326,22 +328,34 @@ impl<E: Engine<Member> + 'static> Run<E> {
     /// # Errors
     /// [`RunError`] if the run cannot complete. Neither a violation nor reaching the memory budget is an error.
     pub(crate) fn run_to_end(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
-        self.watch.stops_at_budget = true;
-        self.watch.clusters.iter_mut().for_each(|cluster| cluster.outside.end());
-        match self.pass_faults(progress).and_then(|()| self.drain_and_check(progress)) {
+        let outcome = self.pass_faults(progress).and_then(|()| self.drain_and_check(progress));
+        self.ended(outcome)
+    }
+}
+
+impl AnyRun {
+    /// Makes the result of a run that has been checked, or that has stopped with an error.
+    fn ended(&mut self, outcome: Result<Option<Box<dyn Monitor>>, RunError>) -> Result<Finished, RunError> {
+        match outcome {
             Ok(monitor) => self.finished(monitor),
             Err(RunError::OutOfMemory(_)) => self.finished(None),
             Err(RunError::Decided(record)) => Ok(Finished { record: *record, ..Finished::default() }),
             Err(error) => Err(error),
         }
     }
-}
 
-impl AnyRun {
-    /// Runs the load until the last fault has healed.
-    fn pass_faults(&mut self, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
+    /// Lets the run go on without external clients. Later calls change nothing.
+    fn go_on_alone(&mut self) -> Result<(), RunError> {
+        self.watch.stops_at_budget = true;
+        self.watch.clusters.iter_mut().for_each(|cluster| cluster.outside.end());
         self.check_memory()?;
         self.begin();
+        Ok(())
+    }
+
+    /// Runs the load until the last fault has healed.
+    fn pass_faults(&mut self, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
+        self.go_on_alone()?;
         self.run_nemesis(Time::MAX, progress)?;
         while let Some(moment) = self.moments.front().copied() {
             if self.is_before(moment.at) {

@@ -220,7 +220,15 @@ impl RunSpec {
     /// # Errors
     /// [`SpecError`].
     pub fn scenario(&self) -> Result<Scenario, SpecError> {
-        let scenario = self.edit(self.unedited_scenario()?)?;
+        self.scenario_from(self.unedited_scenario()?)
+    }
+
+    /// Like [`RunSpec::scenario`], for a caller who has the result of [`RunSpec::unedited_scenario`].
+    ///
+    /// # Errors
+    /// [`SpecError`].
+    pub fn scenario_from(&self, unedited: Scenario) -> Result<Scenario, SpecError> {
+        let scenario = self.edit(unedited)?;
 
         // Only a real cluster has a use for the secrets.
         if self.engine.is_real() || self.is_as_saved() {

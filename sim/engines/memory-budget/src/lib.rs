@@ -26,5 +26,5 @@ pub use budget::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
 pub use threads::for_each_index;
 pub use watch::{
     WatchError, admit, budget, is_spent, limit_page, limits_address_space, parallel_max, poll, push, share,
-    spent, watch,
+    spent, uses_less_than_part, watch,
 };

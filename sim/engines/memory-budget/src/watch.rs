@@ -237,6 +237,12 @@ fn claim(bytes: u64) -> bool {
     !is_spent()
 }
 
+/// Returns true if the process uses less than one of so many `parts` of its budget, and so can afford a cache.
+pub fn uses_less_than_part(parts: u64) -> bool {
+    let Some(watch) = WATCH.get() else { return true };
+    watch.tightest().is_none_or(|(_, max)| watch.usage().resident < max / parts)
+}
+
 /// Returns the number of runs that fit at once if each needs `bytes`, but at least 1.
 pub fn parallel_max(bytes: u64) -> usize {
     let max = WATCH.get().and_then(Watch::tightest).map_or(u64::MAX, |(_, max)| max);

@@ -137,6 +137,39 @@ impl ClusterWatch {
         }
     }
 
+    /// Returns a copy, unless there is a judge that cannot be copied: one of real servers, of contracts or of metrics.
+    pub(super) fn copy(&self) -> Option<ClusterWatch> {
+        (self.real.is_none() && self.contracts.is_none() && self.monitor.is_none()).then(|| ClusterWatch {
+            id: self.id,
+            scenario: self.scenario.clone(),
+            real: None,
+            checkers: self.checkers.clone(),
+            contracts: None,
+            load: self.load.clone(),
+            impact: self.impact.clone(),
+            outside: self.outside.clone(),
+            producer_ids: self.producer_ids.clone(),
+            poison: self.poison.clone(),
+            errors: self.errors.clone(),
+            lag: self.lag.clone(),
+            stuck: self.stuck.clone(),
+            supervision: self.supervision.clone(),
+            timeline: self.timeline.clone(),
+            services: self.services.clone(),
+            monitor: None,
+            story: self.story.clone(),
+            coverage: self.coverage.clone(),
+            history: self.history.clone(),
+            recorder: self.recorder.clone(),
+            unrecovered: self.unrecovered.clone(),
+            reached: self.reached.clone(),
+            wrong_clocks: self.wrong_clocks.clone(),
+            starting: self.starting.clone(),
+            traces: self.traces.clone(),
+            recent: self.recent.clone(),
+        })
+    }
+
     /// The recorder, if it follows every step.
     pub fn full_recorder(&mut self) -> Option<&mut Recorder> {
         self.recorder.as_deref_mut().filter(|recorder| recorder.is_full())

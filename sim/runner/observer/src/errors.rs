@@ -30,7 +30,7 @@ const OF_WARM_UP: [&str; 9] = [
 ];
 
 /// The errors of one cluster's clients. Its size is bounded, however many there are.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct ErrorLog {
     /// The end of the warm-up.
     warm: Time,

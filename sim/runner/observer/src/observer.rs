@@ -59,6 +59,26 @@ impl RunObserver {
         }
     }
 
+    /// Returns a copy that goes on by itself, unless a judge cannot be copied or has failed.
+    pub fn copy(&self) -> Option<RunObserver> {
+        if self.disk_error.is_some() || self.pushback.is_some() {
+            return None;
+        }
+        Some(RunObserver {
+            hosts: self.hosts.clone(),
+            clusters: self.clusters.iter().map(ClusterWatch::copy).collect::<Option<_>>()?,
+            across: self.across.clone(),
+            halted: self.halted.clone(),
+            untold: self.untold.clone(),
+            app_orders: self.app_orders.clone(),
+            disk_error: None,
+            cues: self.cues.clone(),
+            cued: self.cued,
+            pushback: None,
+            stops_at_budget: self.stops_at_budget,
+        })
+    }
+
     /// The judges of the first cluster. A run with only one has no others.
     pub fn first(&self) -> &ClusterWatch {
         self.of(ClusterId::FIRST)

@@ -17,7 +17,7 @@ pub struct PoisonFate {
 }
 
 /// The poison records of a cluster.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct PoisonLog {
     /// The records of each workload that has met any, by the workload's index.
     pub by_workload: SortedMap<usize, SortedMap<(TopicPartition, Offset), PoisonFate>>,

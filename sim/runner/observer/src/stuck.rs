@@ -18,7 +18,7 @@ struct Client {
 }
 
 /// The progress of a cluster's clients and services.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct StuckClients {
     by_host: Vec<Client>,
     /// The time of the latest sample.

@@ -1,5 +1,6 @@
 //! Ends a proof's repetition as soon as its question is decided.
 
+use trial_explain::RerunQuestion;
 use trial_node::{Span, Time};
 use trial_run_record::{FaultSpan, RunRecord};
 use trial_world::ClusterId;
@@ -9,17 +10,22 @@ use super::{AnyRun, RunError};
 /// The least time between two looks at a run. Later it is this part of the run so far, since a look costs more then.
 const PAUSE_MIN: Span = Span::from_secs(2);
 const PAUSE_PART: u64 = 8;
+/// A run that goes on for longer than this after its planned end is slow to recover.
+const RECOVERY_USUAL: Span = Span::from_secs(10);
 
 impl AnyRun {
-    /// Returns [`RunError::Decided`] if a look is due and shows that the harm stays.
+    /// Returns [`RunError::Decided`] if a look is due and has the answer.
     pub(super) fn ask_question(&mut self) -> Result<(), RunError> {
         let now = self.world.now();
-        let Some(question) =
-            self.rerun.as_mut().and_then(|it| it.question.as_mut()).filter(|it| it.ask_at_ns <= now.0)
-        else {
+        let is_due = |question: &RerunQuestion| question.ask_at_ns <= now.0;
+        if !self.rerun.as_ref().and_then(|it| it.question.as_ref()).is_some_and(is_due) {
             return Ok(());
-        };
-        question.ask_at_ns = now.0 + (now.0 / PAUSE_PART).max(PAUSE_MIN.0);
+        }
+
+        let is_late_at = self.planned() + RECOVERY_USUAL;
+        let Some(question) = self.rerun.as_mut().and_then(|it| it.question.as_mut()) else { return Ok(()) };
+        let next = now.0 + (now.0 / PAUSE_PART).max(PAUSE_MIN.0);
+        question.ask_at_ns = if now.0 < question.ask_until_ns { next } else { next.max(is_late_at.0) };
 
         let question = question.clone();
         let record = self.record_so_far(now);

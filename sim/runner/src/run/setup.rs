@@ -218,9 +218,7 @@ fn watch_cluster(
     wall_start_ms: i64,
     options: &RunOptions,
 ) -> ClusterWatch {
-    let mut properties = scenario.selected_properties();
-    properties.retain(|property| options.rerun.as_ref().is_none_or(|needs| needs.checks(*property)));
-    let mut checkers = Checkers::new(&properties);
+    let mut checkers = Checkers::new(&scenario.selected_properties());
     checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
     if scenario.has_promise {
         checkers.follow_reads();

@@ -139,13 +139,19 @@ impl RunSpec {
             return Ok(scenario);
         }
 
-        let edited = scenario.with_settings(&self.changes.set).map_err(SpecError::of(SET.flag))?;
+        // Each step reads the whole scenario again.
+        let Changes { set, without_faults, .. } = &self.changes;
+        let mut edited = scenario.clone();
+        if !set.is_empty() {
+            edited = edited.with_settings(set).map_err(SpecError::of(SET.flag))?;
+        }
         if self.session.is_some() && edited.behavior().kafka() != scenario.behavior().kafka() {
             return Err(SpecError::SessionHasVersion);
         }
+        if !without_faults.is_empty() {
+            edited = edited.without_faults(without_faults).map_err(SpecError::of(WITHOUT_FAULT.flag))?;
+        }
 
-        let mut edited =
-            edited.without_faults(&self.changes.without_faults).map_err(SpecError::of(WITHOUT_FAULT.flag))?;
         // A session's operator may have injected more faults, which only its replay brings up.
         if self.session.is_none() {
             Changes::check_removed(&edited.removed_faults, edited.faults.len())?;

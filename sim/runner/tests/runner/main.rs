@@ -1,6 +1,7 @@
 //! Tests of the runner's seams, without the binary.
 
 mod aimed;
+mod branches;
 mod clusters;
 mod decisions;
 mod disks;

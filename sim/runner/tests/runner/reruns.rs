@@ -1,7 +1,7 @@
 //! The shortcuts of a proof's repetitions change no answer.
 
-use trial_explain::{ProofScope, Repeater, Repetition};
-use trial_run_record::{Explanation, RunRecord};
+use trial_explain::{CuresWanted, ProofScope, Repeater, Repetition};
+use trial_run_record::{Explanation, RunRecord, Trouble};
 use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::{Scenario, Setting};
 
@@ -21,7 +21,7 @@ struct InTurn {
 
 impl Repeater for InTurn {
     fn repeat(&mut self, runs: &[Repetition]) -> Option<Vec<Option<RunRecord>>> {
-        let repeat = |Repetition { seed, edit, needs }: &Repetition| {
+        let repeat = |Repetition { seed, edit, needs, .. }: &Repetition| {
             let settings: Vec<Setting> = edit.set.iter().map(|it| it.try_into().unwrap()).collect();
             let scenario =
                 self.scenario.with_settings(&settings).ok()?.without_faults(&edit.without_faults).ok()?;
@@ -42,15 +42,15 @@ impl Repeater for InTurn {
     }
 }
 
-fn prove(takes_shortcuts: bool) -> (Explanation, InTurn) {
-    let scenario = Scenario::from_toml("outage.toml", OUTAGE).unwrap();
+fn prove(text: &str, takes_shortcuts: bool) -> (Explanation, InTurn) {
+    let scenario = Scenario::from_toml("outage.toml", text).unwrap();
     let options = RunOptions { seed: 1, detail: Detail::Full, ..RunOptions::default() };
     let mut record = Run::new(scenario.clone(), options).unwrap().finish(&mut |_| {}).unwrap().record;
 
     let scope = ProofScope {
         reruns_max: 100,
         chains: 1,
-        seeks_cures: true,
+        cures: CuresWanted::Several,
         has_other_seeds: true,
         has_all_figures: takes_shortcuts,
     };
@@ -61,9 +61,18 @@ fn prove(takes_shortcuts: bool) -> (Explanation, InTurn) {
 
 #[test]
 fn runs_that_stop_early_prove_the_same_and_causes_are_told_on_the_way() {
-    let [(whole, _), (quick, repeater)] = [false, true].map(prove);
+    let [(whole, _), (quick, repeater)] = [false, true].map(|it| prove(OUTAGE, it));
     assert!(repeater.stopped > 0);
     assert_eq!((&quick.chains, &quick.cures), (&whole.chains, &whole.cures));
     assert_eq!(quick.chains[0].faults, [2]);
     assert_eq!(repeater.proved[0], "broker-1 was killed at 8 s (fault 2)");
+}
+
+#[test]
+fn a_wait_that_breaks_no_bound_is_seen_early_too() {
+    let (unbounded, _) = OUTAGE.split_once("expect.").unwrap();
+    let [(whole, _), (quick, repeater)] = [false, true].map(|it| prove(unbounded, it));
+    assert!(matches!(quick.chains[0].trouble, Some(Trouble::Outage { .. })) && repeater.stopped > 0);
+    assert_eq!((&quick.chains, &quick.cures), (&whole.chains, &whole.cures));
+    assert_eq!(quick.chains[0].faults, [2]);
 }

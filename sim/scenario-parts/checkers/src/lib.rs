@@ -70,6 +70,7 @@ mod testing;
 mod transaction;
 mod violation;
 
+use dyn_clone::{DynClone, clone_trait_object};
 use trial_log::UnifiedLog;
 use trial_node::trace::ShareChange;
 use trial_node::{
@@ -101,8 +102,12 @@ use model::{ClusterModel, QuorumModel, ReplicaChanges};
 use transaction::TransactionChecks;
 use violation::Findings;
 
+clone_trait_object!(ClientProperty);
+clone_trait_object!(ClusterProperty);
+clone_trait_object!(QuorumProperty);
+
 /// A property of the clients' history.
-trait ClientProperty {
+trait ClientProperty: DynClone {
     /// The event kinds to receive. Filtering pays off because most properties need only a few.
     fn concerns(&self) -> EventKinds {
         EventKinds::ALL
@@ -114,7 +119,7 @@ trait ClientProperty {
 }
 
 /// A property of partition replicas.
-trait ClusterProperty {
+trait ClusterProperty: DynClone {
     /// The kinds of change to receive. Most changes are just appends or high watermark updates.
     fn concerns(&self) -> ReplicaChanges {
         ReplicaChanges::ALL
@@ -124,7 +129,7 @@ trait ClusterProperty {
 }
 
 /// A property of the metadata quorum.
-trait QuorumProperty {
+trait QuorumProperty: DynClone {
     /// Checks a change to one node's quorum state.
     fn changed(
         &mut self,
@@ -235,6 +240,7 @@ fn places(concerned: impl Iterator<Item = bool>) -> Vec<u8> {
 }
 
 /// The checkers of one run.
+#[derive(Clone)]
 pub struct Checkers {
     history: History,
     client: Vec<(Property, EventKinds, Box<dyn ClientProperty>)>,

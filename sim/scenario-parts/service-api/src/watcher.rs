@@ -1,5 +1,6 @@
 //! The judge that a service brings to each run.
 
+use dyn_clone::DynClone;
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Effect, Offset, Pending, Property, Time, TopicPartition};
 use trial_run_record::promise::Stage;
@@ -10,10 +11,12 @@ use trial_workloads::ClientNode;
 
 use crate::ServiceNode;
 
-/// Follows a service through one run. Like every observer, it changes nothing.
+dyn_clone::clone_trait_object!(Watcher);
+
+/// Follows a service through one run. Like every observer, it changes nothing. It is cloned where a run branches.
 ///
 /// The methods stand in the order in which a run calls them. Only [`Watcher::findings`] is required.
-pub trait Watcher: Send {
+pub trait Watcher: DynClone + Send {
     /// Returns true to see the clients and brokers of other clusters too, and to go on judging once its own is lost.
     fn follows_all_clusters(&self) -> bool {
         false

@@ -1,6 +1,6 @@
 //! Workloads that write and read with the schemas of a registry.
 
-use trial_explain::{ProofScope, Repeater, Repetition};
+use trial_explain::{CuresWanted, ProofScope, Repeater, Repetition};
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::{Scenario, Setting};
@@ -293,7 +293,7 @@ fn each_story_has_its_cause_and_cure() {
         let scope = ProofScope {
             reruns_max: 60,
             chains: 1,
-            seeks_cures: true,
+            cures: CuresWanted::Several,
             has_other_seeds: true,
             has_all_figures: false,
         };
