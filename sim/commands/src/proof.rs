@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use signal_hook::consts::SIGINT;
 use trial_campaign::proof::{ProofProgress, Prover};
 use trial_campaign::{Job, Pool};
-use trial_explain::ProofScope;
+use trial_explain::{CuresWanted, ProofScope};
 use trial_reports::{CutShort, ProofEffort, RunEdit, RunRecord};
 use trial_runner::RunSpec;
 use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited};
@@ -77,21 +77,25 @@ impl Proving<'_> {
             return;
         }
 
-        if let Err(error) = self.prove(record, CHAINS_OF_RUN, is_told) {
+        if let Err(error) = self.prove(record, (CHAINS_OF_RUN, CuresWanted::Several), is_told) {
             complain!("note: no cause was proved: {error:#}");
         }
     }
 
     /// Proves the chains that `record` has, however large the run is.
-    pub fn answer(&self, record: &mut RunRecord) -> Result<()> {
-        if self.limit.no_reruns { Ok(()) } else { self.prove(record, CHAINS_ASKED, false) }
+    pub fn answer(&self, record: &mut RunRecord, cures: CuresWanted) -> Result<()> {
+        if self.limit.no_reruns { Ok(()) } else { self.prove(record, (CHAINS_ASKED, cures), false) }
     }
 
-    fn prove(&self, record: &mut RunRecord, chains: usize, is_verdict_told: bool) -> Result<()> {
+    fn prove(
+        &self,
+        record: &mut RunRecord,
+        (chains, cures): (usize, CuresWanted),
+        is_verdict_told: bool,
+    ) -> Result<()> {
         let reruns_max = self.limit.reruns.unwrap_or(affordable_reruns(record).max(RERUNS_MIN));
         let has_other_seeds = self.stored.session.is_none();
-        let scope =
-            ProofScope { reruns_max, chains, seeks_cures: true, has_other_seeds, has_all_figures: true };
+        let scope = ProofScope { reruns_max, chains, cures, has_other_seeds, has_all_figures: true };
         let scenario = self.stored.scenario()?;
 
         // The corpus may have come from a pipe, so the workers read a copy.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use trial_explain::WhyQuestion;
+use trial_explain::{CuresWanted, WhyQuestion};
 use trial_node::Time;
 use trial_reports::layout::{Length, Summary};
 use trial_reports::{Answer, Explanation, Mishandling, RunRecord, best_fix, other_problems};
@@ -151,7 +151,8 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
             say!("{line}");
         }
     }
-    proving.answer(&mut record)?;
+    let shows_one_fix = out::length() == Length::Brief && !args.json && folder.is_none();
+    proving.answer(&mut record, if shows_one_fix { CuresWanted::Best } else { CuresWanted::Several })?;
 
     let why = record.why.clone().unwrap_or_default();
     let is_open = question.is_none() && !args.json && !args.proof.no_reruns;
@@ -243,7 +244,7 @@ fn brief(why: &Explanation, record: &RunRecord, question: Option<&WhyQuestion>) 
         untold.for_each(|guess| out.paragraph("", guess));
     }
     other_problems(first, others).iter().for_each(|problem| out.paragraph("ALSO", problem));
-    out.line("more", "--details prints every problem, the result of each test, and which faults mattered");
+    out.line("more", "--details looks for more fixes, and prints every problem, test and fault");
     out
 }
 

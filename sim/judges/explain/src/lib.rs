@@ -45,7 +45,9 @@ pub use describe::list;
 pub use event::*;
 pub use load::{group_of, load_changes};
 pub use parting::{Parting, parting};
-pub use proof::{ProofScope, Repeater, Repetition, RerunNeeds, RerunQuestion, prove, setting_tables};
+pub use proof::{
+    CuresWanted, ProofScope, Repeater, Repetition, RerunNeeds, RerunQuestion, prove, setting_tables,
+};
 pub use recorder::{Detail, Recorder};
 pub use recording::*;
 pub use snapshot::{Selection, Snapshot, frames};

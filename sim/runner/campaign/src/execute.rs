@@ -6,10 +6,11 @@ use std::time::Instant;
 
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Build, SpecError};
-use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec, json_line};
+use trial_runner::{Detail, Finished, PreparedRun, RunCopies, RunError, SharedStart, json_line};
 use trial_slot::Slot;
 
 use crate::Abort;
+use crate::cache::{WorkerCache, start_key};
 use crate::job::{Breakdown, Extent, Job, JobOutput, TopicShape};
 use crate::real::{RealJob, RealWorker};
 
@@ -24,17 +25,17 @@ pub static SESSION_JOBS: Slot<ReplayJob> = Slot::new("the replay of sessions");
 /// repeated for its causes.
 pub(crate) fn execute(
     job: &Job,
-    last: &mut LastSpec,
+    cache: &mut WorkerCache,
     build: &Build,
     progress: &mut dyn FnMut(),
     unexplained: &dyn Fn(JobOutput),
 ) -> Result<JobOutput, Breakdown> {
     let began = Instant::now();
-    let prepared = last.prepare(job)?;
+    let prepared = cache.prepare(job)?;
     let repeat = job.explain.then(|| prepared.clone());
 
     let (Finished { mut record, reached, shortened_settle, .. }, topics) =
-        judge(job, prepared, build, progress)?;
+        judge(job, prepared, &mut cache.copies, build, progress)?;
     build.stamp(&mut record, began.elapsed());
     cut_down(&mut record, job.extent);
     let mut output = JobOutput {
@@ -52,7 +53,7 @@ pub(crate) fn execute(
         // No chain of causes needs the alerts, and evaluating them is slow.
         repeat.options.monitoring = None;
 
-        let (again, _) = run(job, repeat, build, progress)?;
+        let (again, _) = run(job, repeat, &mut cache.copies, build, progress)?;
         record.why = again.record.why.filter(|_| again.record.trace_hash == record.trace_hash);
         output.json = json_line(&record);
         output.typed = record.typed_facts();
@@ -86,18 +87,19 @@ pub(crate) fn execute_real(
 fn judge(
     job: &Job,
     prepared: PreparedRun,
+    copies: &mut RunCopies,
     build: &Build,
     progress: &mut dyn FnMut(),
 ) -> Result<(Finished, Vec<TopicShape>), Breakdown> {
     if job.gives_up_after_loss {
         let mut hasty = prepared.clone();
         hasty.options.gives_up_after_loss = true;
-        let (finished, topics) = run(job, hasty, build, progress)?;
+        let (finished, topics) = run(job, hasty, copies, build, progress)?;
         if finished.shortened_settle.is_none() || finished.record.verdict == Verdict::Pass {
             return Ok((finished, topics));
         }
     }
-    run(job, prepared, build, progress)
+    run(job, prepared, copies, build, progress)
 }
 
 fn cut_down(record: &mut RunRecord, extent: Extent) {
@@ -134,44 +136,21 @@ pub fn with_causes(error: &dyn Error) -> String {
     chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
-/// The spec of a worker's last repetition, without its seed. Reading a scenario can take a fifth of a short run, and
-/// a proof tries each change in several seeds.
-#[derive(Default)]
-pub(crate) struct LastSpec(Option<(RunSpec, PreparedRun)>);
-
-impl LastSpec {
-    fn prepare(&mut self, job: &Job) -> Result<PreparedRun, Breakdown> {
-        let spec = RunSpec { seed: 0, ..job.spec.clone() };
-        let known = self.0.take().filter(|(last, _)| job.rerun.is_some() && *last == spec);
-        let mut prepared = known.map_or_else(|| prepare(job), |(_, prepared)| Ok(prepared))?;
-        self.0 = job.rerun.is_some().then(|| (spec, prepared.clone()));
-
-        prepared.options.seed = job.spec.seed;
-        prepared.options.events_max = job.events_max;
-        prepared.options.rerun.clone_from(&job.rerun);
-        Ok(prepared)
-    }
-}
-
-fn prepare(job: &Job) -> Result<PreparedRun, Breakdown> {
-    let corpus = job.corpus_copy.as_ref().or(job.spec.corpus.as_ref()).map(std::fs::read);
-    let corpus = corpus.transpose().map_err(|error| Breakdown::Refused(format!("--payload: {error}")))?;
-
-    let files = Preloaded { corpus: corpus.map(Into::into), exporter: None };
-    let capture = Capture { coverage: job.coverage, all_rows: job.all_rows, ..Capture::default() };
-    Ok(PreparedRun::new(&job.spec, files, capture)?)
-}
-
 /// Returns the finished run, and the topics if it replayed a session without recording it.
 fn run(
     job: &Job,
     prepared: PreparedRun,
+    copies: &mut RunCopies,
     build: &Build,
     progress: &mut dyn FnMut(),
 ) -> Result<(Finished, Vec<TopicShape>), Breakdown> {
-    let (finished, topics) = match &job.spec.session {
-        None => (prepared.run(&mut |_, _| progress())?, Vec::new()),
-        Some(session) => SESSION_JOBS.get()(job, session, prepared, build, progress)?,
+    let (finished, topics) = match (&job.spec.session, &job.forks) {
+        (Some(session), _) => SESSION_JOBS.get()(job, session, prepared, build, progress)?,
+        (None, Some(forks)) => {
+            let start = SharedStart { key: start_key(job), forks };
+            (prepared.run_from((copies, start), &mut |_, _| progress())?, Vec::new())
+        }
+        (None, None) => (prepared.run(&mut |_, _| progress())?, Vec::new()),
     };
 
     // Part of a run is of no use to a pool, which repeats it with more memory.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use trial_impact::coverage::Reached;
-use trial_node::Span;
+use trial_node::{Span, Time};
 use trial_reports::{RunRecord, TypedFacts};
 use trial_runner::RunSpec;
 use trial_runner::session::InputRef;
@@ -38,6 +38,8 @@ pub struct Job {
     pub events_max: Option<u64>,
     /// Set for a repetition in a proof.
     pub rerun: Option<trial_explain::RerunNeeds>,
+    /// Set if other jobs may differ from this one only in their faults. It has the times at which they are likely to.
+    pub forks: Option<Vec<Time>>,
     /// Set for a run on Apache Kafka.
     pub real: Option<RealJob>,
 }
@@ -60,6 +62,7 @@ impl Job {
             gives_up_after_loss: false,
             events_max: None,
             rerun: None,
+            forks: None,
             real: None,
         }
     }

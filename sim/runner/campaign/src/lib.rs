@@ -13,6 +13,7 @@
 
 #![allow(clippy::disallowed_types, reason = "the pool measures wall time; no run sees it")]
 
+mod cache;
 pub mod campaign;
 pub mod command;
 mod error;

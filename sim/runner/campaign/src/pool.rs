@@ -16,6 +16,8 @@ use crate::real::RealChoices;
 
 /// The number of jobs per worker that may run ahead of a slow one.
 const LOOKAHEAD: usize = 8;
+/// The number of seeds of which a worker is expected to have copies.
+const COPIED_SEEDS_MAX: usize = 9;
 /// The interval at which silent workers are looked for.
 const TICK: Duration = Duration::from_millis(250);
 
@@ -51,6 +53,8 @@ struct Worker {
     is_fresh: bool,
     /// The chain of its last job, whose cluster it still has.
     chain: Option<u64>,
+    /// The seeds of the latest jobs that have left it copies to branch from.
+    copied_seeds: VecDeque<u64>,
     /// Multiplies the time after which it counts as hung. The start of real brokers can take minutes on a busy machine.
     patience: u32,
 }
@@ -197,6 +201,15 @@ impl Pool {
     }
 
     fn dispatch(&mut self) -> io::Result<()> {
+        // An idle worker first takes a job whose start it may have. No job waits for such a worker.
+        for (id, worker) in self.workers.iter_mut().filter(|(_, worker)| worker.silence.is_none()) {
+            let is_begun = |job: &Job| job.forks.is_some() && worker.copied_seeds.contains(&job.spec.seed);
+            if let Some(task) = self.tasks.iter_mut().find(|task| task.is_waiting() && is_begun(&task.job)) {
+                worker.begin(&task.job)?;
+                task.worker = Some(*id);
+            }
+        }
+
         for index in 0..self.tasks.len() {
             if self.tasks[index].is_waiting()
                 && let Some(id) = self.worker_for(self.tasks[index].job.chain())?
@@ -227,6 +240,7 @@ impl Pool {
             silence: None,
             is_fresh: true,
             chain: None,
+            copied_seeds: VecDeque::new(),
             patience: 1,
         };
         tracing::debug!("process {} started: trial worker", worker.process.id());
@@ -354,6 +368,11 @@ impl Worker {
         // If the worker has died, its reader reports that.
         writeln!(self.process.stdin.as_mut().expect("it is piped"), "{line}").ok();
         self.chain = job.chain();
+        if job.forks.as_ref().is_some_and(|it| !it.is_empty()) && !self.copied_seeds.contains(&job.spec.seed)
+        {
+            self.copied_seeds.truncate(COPIED_SEEDS_MAX - 1);
+            self.copied_seeds.push_front(job.spec.seed);
+        }
         self.patience = if job.real.is_some() { 10 } else { 1 };
         self.silence = Some(Duration::ZERO);
         Ok(())

@@ -63,9 +63,14 @@ struct Workers<'a, 'p> {
 impl Repeater for Workers<'_, '_> {
     fn repeat(&mut self, runs: &[Repetition]) -> Option<Vec<Option<RunRecord>>> {
         let Prover { pool, stop, progress } = &mut *self.prover;
-        for Repetition { seed, edit, needs } in runs {
+        for Repetition { seed, edit, needs, forks } in runs {
             let spec = RunSpec { seed: *seed, ..edited(&self.template.spec, edit) };
-            pool.submit(Job { spec, rerun: Some(needs.clone()), ..self.template.clone() });
+            pool.submit(Job {
+                spec,
+                rerun: Some(needs.clone()),
+                forks: Some(forks.clone()),
+                ..self.template.clone()
+            });
         }
 
         let mut records = Vec::new();

@@ -7,7 +7,8 @@ use std::{panic, process, thread};
 
 use trial_runner::spec::Build;
 
-use crate::execute::{LastSpec, execute, execute_real};
+use crate::cache::WorkerCache;
+use crate::execute::{execute, execute_real};
 use crate::job::{Breakdown, Job, Reply};
 use crate::real::REAL_JOBS;
 
@@ -38,7 +39,7 @@ pub fn work(build: &Build) -> io::Result<()> {
         process::exit(0)
     })?;
 
-    let mut last = LastSpec::default();
+    let mut cache = WorkerCache::default();
     let mut real_worker = None;
     for line in lines {
         let mut reported = Instant::now();
@@ -56,7 +57,7 @@ pub fn work(build: &Build) -> io::Result<()> {
                 let new = || REAL_JOBS.get()(|choices| send(&Reply::Trying(choices)));
                 execute_real((&job, real), &mut **real_worker.get_or_insert_with(new), build, &mut progress)
             }
-            None => execute(&job, &mut last, build, &mut progress, &unexplained),
+            None => execute(&job, &mut cache, build, &mut progress, &unexplained),
         };
         send(&match result {
             Ok(output) => Reply::Done(output),

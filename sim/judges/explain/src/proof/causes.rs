@@ -22,7 +22,7 @@ use super::harm::{Harm, Relief};
 use super::lab::{Draw, Lab, Outcome};
 use super::light::LightRun;
 use super::luck::{Answer, Confirmation, Family, Sample};
-use super::screening::Screening;
+use super::screening::{Screening, is_reported};
 use super::shares::{Share, rest_max};
 use super::suspect::{Change, Standing, Suspect, keep_usable};
 use super::sweep::Sweep;
@@ -125,8 +125,7 @@ impl<'a> Investigation<'a> {
         if self.has_other_seeds {
             self.light = LightRun::find(lab, self.harm, (&self.base, &baseline), self.began_ns)?;
             // A suspect that passes is run again at full size, so this pays only if light runs are much cheaper.
-            self.screens_lightly =
-                self.light.as_ref().is_some_and(|it| it.baseline.events * 2 <= baseline.events);
+            self.screens_lightly = self.light.as_ref().is_some_and(|it| it.is_much_lighter);
         }
 
         self.test_likely(lab)?;
@@ -170,6 +169,7 @@ impl<'a> Investigation<'a> {
     fn find_baseline(&mut self, lab: &mut Lab<'_>) -> Result<Rc<RunRecord>, CutShort> {
         let late = self.tested.iter().filter(|it| it.is_late).map(|it| &it.suspect.changes[0]);
         for base in [Change::all(late).edit, RunEdit::default()] {
+            lab.add_trunk(&base);
             let Some(run) = lab.run_one(Draw::Own, &base)?.filter(|run| self.harm.shows_in(run)) else {
                 continue;
             };
@@ -335,10 +335,14 @@ impl<'a> Investigation<'a> {
         let is_trigger = is_event && (is_linked || is_plausible && self.is_near(suspects[0]));
 
         let change = &finding.change.edit;
+        // Light runs can dismiss what the report would not mention, once a setting explains the harm.
+        let is_minor =
+            self.screens_lightly && self.blames_setting() && !suspects.iter().any(|it| is_reported(it));
         let by_seeds = match self.test_lightly(lab, change)? {
-            Some(confirmation) => Answer::Passed(confirmation),
-            None if self.has_other_seeds => self.test(lab, Family::Seeds, change)?,
-            None => Answer::TooRare,
+            Answer::Passed(confirmation) => Answer::Passed(Confirmation { is_light: true, ..confirmation }),
+            Answer::Failed if is_minor => Answer::Failed,
+            _ if self.has_other_seeds => self.test(lab, Family::Seeds, change)?,
+            _ => Answer::TooRare,
         };
         let answer = match by_seeds {
             // In other seeds an event hits other replicas, and other events do its harm. A setting has no such excuse.
@@ -371,15 +375,16 @@ impl<'a> Investigation<'a> {
         sample.test(lab, self.harm, change)
     }
 
-    /// Returns the confirmation of a change that passes at once in light runs.
-    fn test_lightly(&self, lab: &mut Lab<'_>, change: &RunEdit) -> Result<Option<Confirmation>, CutShort> {
+    /// Tests a change in light runs. Their sample grows only if they are much cheaper than full ones.
+    fn test_lightly(&self, lab: &mut Lab<'_>, change: &RunEdit) -> Result<Answer, CutShort> {
         let light = self.light.as_ref().filter(|light| !light.lightening.collides_with(change));
-        let Some((light, harm)) = light.zip(self.harm.in_light_runs()) else { return Ok(None) };
-        let sample = Sample::begin(lab, &harm, light.lightening.edit.and(&self.base), Family::Seeds)?;
-        Ok(match sample.test_first(lab, &harm, change)? {
-            Some(Answer::Passed(passed)) => Some(Confirmation { is_light: true, ..passed }),
-            _ => None,
-        })
+        let Some((light, harm)) = light.zip(self.harm.in_light_runs()) else { return Ok(Answer::TooRare) };
+
+        let mut sample = Sample::begin(lab, &harm, light.lightening.edit.and(&self.base), Family::Seeds)?;
+        match light.is_much_lighter {
+            true => sample.test(lab, &harm, change),
+            false => Ok(sample.test_first(lab, &harm, change)?.unwrap_or(Answer::TooRare)),
+        }
     }
 
     /// Takes away all suspects that did not matter alone. If the harm then goes, it puts back each one that is

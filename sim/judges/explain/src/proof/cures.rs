@@ -26,6 +26,7 @@ use super::moved::MovedFaults;
 use super::question::was_stopped;
 use super::suspect::{Change, Standing};
 use super::work::shirks;
+use super::{CuresWanted, ProofScope};
 
 const CURES_MAX: usize = 3;
 const REMEDY_RANK: u8 = 2;
@@ -65,6 +66,12 @@ struct OtherDraws {
     are_few: bool,
 }
 
+impl OtherDraws {
+    fn full(runs: Vec<Unchanged>) -> OtherDraws {
+        OtherDraws { runs, light: None, are_few: true }
+    }
+}
+
 /// The result of trying a change in several draws.
 enum Trial {
     /// It works in all of them, with these runs.
@@ -77,20 +84,32 @@ enum Trial {
 pub(super) fn find(
     investigation: &mut Investigation<'_>,
     lab: &mut Lab<'_>,
-    has_other_seeds: bool,
+    scope: ProofScope,
     moved: &[MovedFaults],
     cures: &mut Vec<Cure>,
 ) -> Result<(), CutShort> {
     let original = lab.run_one(Draw::Own, &RunEdit::default())?.ok_or(CutShort::NotRepeatable)?;
-    let family = if has_other_seeds { Family::Seeds } else { Family::Retimings };
+    let family = if scope.has_other_seeds { Family::Seeds } else { Family::Retimings };
 
     // A cure for all troubles of this kind turns the run green, so one for this trouble alone is the second choice.
     for harm in
         [Some(investigation.harm.at_any_time()), investigation.harm.in_own_places()].into_iter().flatten()
     {
         if cures.is_empty() {
-            Search { investigation, harm, family, original: original.clone(), others: None, moved, cures }
-                .run(lab)?;
+            let original = original.clone();
+            let wanted = scope.cures;
+            Search {
+                investigation,
+                harm,
+                family,
+                original,
+                wanted,
+                others: None,
+                hard: Vec::new(),
+                moved,
+                cures,
+            }
+            .run(lab)?;
         }
     }
     Ok(())
@@ -102,7 +121,10 @@ struct Search<'s, 'a> {
     family: Family,
     /// The unchanged run in its own draw.
     original: Rc<RunRecord>,
+    wanted: CuresWanted,
     others: Option<OtherDraws>,
+    /// The draws in which a change has failed that worked in the run's own. With any, a few draws show too little.
+    hard: Vec<Unchanged>,
     moved: &'s [MovedFaults],
     cures: &'s mut Vec<Cure>,
 }
@@ -117,7 +139,7 @@ impl Search<'_, '_> {
         let (first, mut candidates): (Vec<_>, Vec<_>) =
             candidates.into_iter().partition(|it| it.rank < REMEDY_RANK && !it.change.trades_safety);
         self.try_each(lab, first)?;
-        if self.cures.len() < CURES_MAX {
+        if self.wants_more() {
             candidates.extend(self.of_remedies(lab)?);
         }
         let (mut later, best): (Vec<_>, Vec<_>) =
@@ -132,12 +154,19 @@ impl Search<'_, '_> {
         self.try_each(lab, later)
     }
 
+    fn wants_more(&self) -> bool {
+        // A cure of several changes may yet give way to one of its parts.
+        let is_final = |cure: &Cure| cure.edit.set.len() + cure.edit.mend.len() == 1;
+        let has_best = self.wanted == CuresWanted::Best && self.cures.first().is_some_and(is_final);
+        self.cures.len() < CURES_MAX && !has_best
+    }
+
     fn try_each(&mut self, lab: &mut Lab<'_>, mut candidates: Vec<Candidate>) -> Result<(), CutShort> {
         candidates.stable_sort_by_key(|it| (it.change.trades_safety, it.rank));
         for candidate in candidates {
             let is_known = self.cures.iter().any(|cure| touches_all_of(&candidate.change.edit, &cure.edit));
             let is_needless = candidate.is_last_resort && !self.cures.is_empty();
-            if self.cures.len() < CURES_MAX && !is_known && !is_needless {
+            if self.wants_more() && !is_known && !is_needless {
                 self.try_candidate(lab, candidate)?;
             }
         }
@@ -245,6 +274,7 @@ impl Search<'_, '_> {
     /// Returns the other draws, which are chosen for the first candidate.
     fn others(&mut self, lab: &mut Lab<'_>) -> Result<OtherDraws, CutShort> {
         let others = match self.others.take() {
+            Some(others) if others.are_few && !self.hard.is_empty() => self.many_draws(lab)?,
             Some(others) => others,
             None => {
                 self.first_draws(lab, self.investigation.light.as_ref().map(|it| it.lightening.clone()))?
@@ -335,18 +365,29 @@ impl Search<'_, '_> {
             return Ok(Trial::FailsIn((Draw::Own, self.original.clone())));
         }
 
+        // Many draws are only made for a change that can still pass.
+        if let failed @ Trial::FailsIn(_) = self.try_in(lab, &OtherDraws::full(self.hard.clone()), change)? {
+            return Ok(failed);
+        }
+
         let mut others = self.others(lab)?;
         if others.light.as_ref().is_some_and(|light| light.collides_with(&change.edit)) {
             others = self.first_draws(lab, None)?;
         }
 
-        // A failure in light runs may come from their being light. One at full size shows that the seed matters, and
-        // then a few seeds show too little, also for later changes.
+        // A failure in a light run may come from its being light, so that seed is tried at full size.
         let mut trial = self.try_in(lab, &others, change)?;
-        while matches!(trial, Trial::FailsIn(_)) && others.are_few {
-            others =
-                if others.light.is_some() { self.first_draws(lab, None)? } else { self.many_draws(lab)? };
-            trial = self.try_in(lab, &others, change)?;
+        if let (Trial::FailsIn((draw, _)), Some(_)) = (&trial, &others.light) {
+            let before = lab.run_one(*draw, &RunEdit::default())?;
+            let runs = Vec::from_iter(before.map(|before| (*draw, before)));
+            trial = self.try_in(lab, &OtherDraws::full(runs), change)?;
+            if let Trial::Works(_) = trial {
+                others = self.first_draws(lab, None)?;
+                trial = self.try_in(lab, &others, change)?;
+            }
+        }
+        if let Trial::FailsIn(failing) = &trial {
+            self.hard.push(failing.clone());
         }
         self.others = Some(others);
 

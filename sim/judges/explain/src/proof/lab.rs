@@ -2,18 +2,20 @@
 
 use std::rc::Rc;
 
-use trial_node::Span;
+use trial_node::{Span, Time};
 use trial_run_record::{CutShort, RunEdit, RunRecord};
 use trial_scenarios::Scenario;
-use trial_sorted::{Sort, SortedMap, SortedSet};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::quantity::format_span;
 
 use super::ProofScope;
-use super::question::{INNER_CHECKS, RerunNeeds, RerunQuestion, was_stopped};
+use super::question::{RerunNeeds, RerunQuestion, was_stopped};
 
 /// The jitter that each retimed draw has more than the one before it.
 const RETIMING_STEP: Span = Span::from_micros(170);
 const RETIMED_SETTING: &str = "network.jitter";
+/// The most faults of a run before which it is copied.
+const FORKS_MAX: usize = 6;
 
 /// A run to make: the scenario of the proof with a seed and a change.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +26,8 @@ pub struct Repetition {
     pub edit: RunEdit,
     /// The part of the run that is needed. A repeater may always make the whole run.
     pub needs: RerunNeeds,
+    /// The times of the faults that later repetitions may lack, which are otherwise the same as this one.
+    pub forks: Vec<Time>,
 }
 
 /// Interface between a proof and whatever carries out runs.
@@ -60,8 +64,8 @@ pub(super) struct Lab<'a> {
     used: u32,
     /// False for a session and for several clusters, which can only be judged at their end.
     can_stop: bool,
-    /// True if the run failed one of the [`INNER_CHECKS`].
-    has_inner_fault: bool,
+    /// The changes on top of which faults are taken out, without any faults of their own.
+    trunks: SortedSet<RunEdit>,
     /// The number of repetitions at which it refuses more.
     pub(super) limit: u32,
 }
@@ -81,7 +85,6 @@ impl<'a> Lab<'a> {
             && !was_stopped(original);
         let unchanged =
             is_same_run.then(|| ((original.seed, RunEdit::default()), Some(slim(original.clone()))));
-        let mut violated = original.violations.iter().filter_map(|it| it.kafka_property());
 
         Lab {
             scenario,
@@ -91,7 +94,7 @@ impl<'a> Lab<'a> {
             used: 0,
             announced: SortedSet::new(),
             can_stop: scope.has_other_seeds && !scenario.has_several_clusters(),
-            has_inner_fault: violated.any(|it| INNER_CHECKS.contains(&it)),
+            trunks: SortedSet::from([RunEdit::default()]),
             limit: 0,
         }
     }
@@ -133,23 +136,24 @@ impl<'a> Lab<'a> {
                 .is_none_or(|run| !was_stopped(run) || question.is_some_and(|it| it.is_decided_by(run)))
         };
         let wanted = Vec::from_iter(runs.iter().map(|(draw, edit)| self.repetition(*draw, edit)));
-        let mut new =
-            Vec::from_iter(wanted.iter().filter(|it| !self.known.get(it).is_some_and(is_enough)).cloned());
-        new.stable_sort();
-        new.dedup();
+        let forks = runs.iter().map(|(_, edit)| self.forks(edit));
+        let new =
+            wanted.iter().cloned().zip(forks).filter(|(run, _)| !self.known.get(run).is_some_and(is_enough));
+        let new = SortedMap::from_iter(new);
         if new.len() > self.left() {
             return Err(CutShort::Limit);
         }
 
-        // A cure must meet all checks, but a run that lacks a fault only ever tests a cause.
-        let repetitions = new.iter().cloned().map(|(seed, edit)| {
-            let question = question.filter(|_| self.can_stop).cloned();
-            let skips_inner_checks = !edit.without_faults.is_empty() && !self.has_inner_fault;
-            Repetition { seed, edit, needs: RerunNeeds { question, skips_inner_checks } }
+        let needs = RerunNeeds { question: question.filter(|_| self.can_stop).cloned() };
+        let repetitions = new.iter().map(|((seed, edit), forks)| Repetition {
+            seed: *seed,
+            edit: edit.clone(),
+            needs: needs.clone(),
+            forks: forks.clone(),
         });
         let records = self.repeater.repeat(&Vec::from_iter(repetitions)).ok_or(CutShort::Interrupted)?;
         self.used += new.len() as u32;
-        self.known.extend(new.into_iter().zip(records.into_iter().map(|record| record.map(slim))));
+        self.known.extend(new.into_keys().zip(records.into_iter().map(|record| record.map(slim))));
         Ok(wanted.iter().map(|run| self.known[run].clone()).collect())
     }
 
@@ -171,6 +175,24 @@ impl<'a> Lab<'a> {
         self.run(&Vec::from_iter(draws.iter().map(|draw| (*draw, edit.clone()))))
     }
 
+    /// Announces that faults will be taken out of the runs with this change.
+    pub(super) fn add_trunk(&mut self, edit: &RunEdit) {
+        self.trunks.insert(with_all_faults(edit));
+    }
+
+    /// Lists the times at which other runs may leave the one with `edit`: those of all faults up to the first that it lacks.
+    fn forks(&self, edit: &RunEdit) -> Vec<Time> {
+        if !self.trunks.contains(&with_all_faults(edit)) {
+            return Vec::new();
+        }
+
+        let faults = self.scenario.faults.iter().map(|it| Time::ZERO + it.get_ref().at);
+        let times = Vec::from_iter(faults);
+        let lacking = edit.without_faults.iter().filter_map(|it| self.scenario.removed_faults.index(*it));
+        let last = lacking.filter_map(|index| times.get(index).copied()).min().unwrap_or(Time::MAX);
+        SortedSet::from_iter(times.into_iter().filter(|at| *at <= last)).into_iter().take(FORKS_MAX).collect()
+    }
+
     fn repetition(&self, draw: Draw, edit: &RunEdit) -> (u64, RunEdit) {
         match draw {
             Draw::Own => (self.seed, edit.clone()),
@@ -182,6 +204,10 @@ impl<'a> Lab<'a> {
             }
         }
     }
+}
+
+fn with_all_faults(edit: &RunEdit) -> RunEdit {
+    RunEdit { without_faults: Vec::new(), ..edit.clone() }
 }
 
 /// Drops the large parts that no measure reads, since hundreds of records are kept.

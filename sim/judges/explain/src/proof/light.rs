@@ -3,7 +3,8 @@
 //!
 //! A run costs what its records cost, and most harms need only a few. One that never recovers also idles for minutes.
 //! So the runs with other seeds are light ones. Each cause and cure is still tried at full size, in the run's own
-//! seed, and a change that passed there but fails in light runs is tested again in other seeds at full size.
+//! seed, and a change that passed there but fails in light runs is tested again at full size. The exception is a minor
+//! suspect, once another setting explains the harm.
 
 use std::rc::Rc;
 
@@ -55,6 +56,8 @@ pub(super) struct LightRun {
     pub(super) lightening: Lightening,
     /// The light run in its own seed.
     pub(super) baseline: Rc<RunRecord>,
+    /// True if it has at most half the events of the full run.
+    pub(super) is_much_lighter: bool,
 }
 
 impl LightRun {
@@ -74,13 +77,15 @@ impl LightRun {
         let end = early_end(lab.scenario, &harm, began_ns);
         for lightening in lightenings(lab.scenario, &harm, full, end) {
             let edit = lightening.edit.and(base);
+            lab.add_trunk(&edit);
             let Some(baseline) = lab.run_one(Draw::Own, &edit)? else { break };
             if baseline.events * 4 > full.events * 3 {
                 break;
             }
 
             if harm.shows_in(&baseline) && shows_in_other_seeds(lab, &harm, &edit)? {
-                return Ok(Some(LightRun { lightening, baseline }));
+                let is_much_lighter = baseline.events * 2 <= full.events;
+                return Ok(Some(LightRun { lightening, baseline, is_much_lighter }));
             }
         }
         Ok(None)

@@ -200,7 +200,8 @@ impl Confirmation {
         let largest =
             unchanged.iter().map(|(_, run)| harm.size(run)).fold(harm.size(harm.original), u64::max);
         let runs = Vec::from_iter(unchanged.iter().map(|(draw, _)| (*draw, changed.clone())));
-        let outcomes = lab.ask(&runs, harm.question(largest / 2).as_ref())?;
+        let outcomes =
+            lab.ask(&runs, harm.is_no_better(largest, unchanged.iter().map(|(_, run)| &**run)).as_ref())?;
         for ((_, before), outcome) in unchanged.iter().zip(outcomes) {
             let has_harm = match harm.shows_in(before) {
                 true => harm.effect(before, outcome.as_deref()) < Relief::Shrinks,

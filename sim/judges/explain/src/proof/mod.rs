@@ -13,7 +13,8 @@
 //!
 //! A proof gets at most 400 runs, and no more than add up to 60 million events.
 //!
-//! A rerun stops as soon as it shows that the harm stays. One that reaches both 500,000 events and ten times the events
+//! A rerun that only lacks a fault goes on from a copy of an earlier one, and any rerun stops as soon as it shows that its
+//! change has not helped. One that reaches both 500,000 events and ten times the events
 //! of the original run is abandoned, and nothing is concluded from it.
 
 mod addresses;
@@ -86,12 +87,23 @@ pub struct ProofScope {
     pub reruns_max: u32,
     /// The number of chains to prove, from the first.
     pub chains: usize,
-    /// True to seek cures for the first chain's harm.
-    pub seeks_cures: bool,
+    /// The cures to seek for the first chain's harm.
+    pub cures: CuresWanted,
     /// False for a session, whose recorded requests fit no other seed.
     pub has_other_seeds: bool,
     /// True if the record has its series and its timeline, so that it can stand for the unchanged run.
     pub has_all_figures: bool,
+}
+
+/// The cures that a proof seeks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CuresWanted {
+    /// Only causes matter.
+    None,
+    /// The one that [`CuresWanted::Several`] would list first.
+    Best,
+    /// Up to three.
+    Several,
 }
 
 /// Replaces the guesses in `record.why` with proofs, and adds cures. `scenario` is that of the run, with any random
@@ -131,7 +143,7 @@ impl ChainProver<'_> {
     fn prove_chain(&mut self, why: &mut Explanation, index: usize) {
         let chain = why.chains[index].clone();
         let Some(harm) = Harm::of(&chain, self.record).filter(|_| !chain.harm.is_empty()) else { return };
-        let seeks_cures = self.scope.seeks_cures && index == 0;
+        let seeks_cures = self.scope.cures != CuresWanted::None && index == 0;
         let suspects = self.suspects(why, &chain, &harm);
 
         // However many suspects there are, some repetitions remain for the cures.
@@ -161,14 +173,7 @@ impl ChainProver<'_> {
             } else {
                 Vec::new()
             };
-            let ended = cures::find(
-                &mut investigation,
-                &mut self.lab,
-                self.scope.has_other_seeds,
-                &moved,
-                &mut cures,
-            )
-            .err();
+            let ended = cures::find(&mut investigation, &mut self.lab, self.scope, &moved, &mut cures).err();
             why.cures = (ended.or(self.cut_short).is_none() || !cures.is_empty()).then_some(cures);
             self.cut_short = ended.or(self.cut_short);
         }

@@ -1,36 +1,18 @@
 //! Tells a repetition what the proof needs of it, so that it does no more than that.
 //!
-//! Only the answer that a harm stays can come early. That it is gone always takes a whole run.
+//! Only the answer that a change has not helped can come early. That the harm is gone always takes a whole run.
 
 use serde::{Deserialize, Serialize};
-use trial_node::Property;
 use trial_run_record::{OtherTroubles, RunRecord, Subject};
 
+use super::harm::{LongestOutages, Waiters};
 use crate::damage::{Piece, figure};
-
-/// The checks that replay the brokers' own state. No measure of a harm depends on them.
-pub(super) const INNER_CHECKS: [Property; 6] = [
-    Property::CoordinatorReplay,
-    Property::LogFiles,
-    Property::MetadataAgreement,
-    Property::QuorumDurable,
-    Property::QuorumMonotonic,
-    Property::RebuiltState,
-];
 
 /// The part of a run that a proof needs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct RerunNeeds {
     /// The run may stop once this is decided. Its record must then have `stopped` set.
     pub question: Option<RerunQuestion>,
-    pub(super) skips_inner_checks: bool,
-}
-
-impl RerunNeeds {
-    /// Returns true if the run has to check this property.
-    pub fn checks(&self, property: Property) -> bool {
-        !(self.skips_inner_checks && INNER_CHECKS.contains(&property))
-    }
 }
 
 /// Asks whether a harm grows beyond a size.
@@ -38,9 +20,15 @@ impl RerunNeeds {
 pub struct RerunQuestion {
     /// The time before which it is not worth asking, in ns.
     pub ask_at_ns: u64,
+    /// The time after which it is only worth asking a run that is slow to recover, in ns.
+    pub ask_until_ns: u64,
     pub(super) measure: Measure,
     pub(super) others: OtherTroubles,
     pub(super) above: u64,
+    /// A larger harm than this decides nothing.
+    pub(super) at_most: u64,
+    /// A run that has longer outages than these is spoiled, whatever becomes of the harm.
+    pub(super) spoiled_above: Option<LongestOutages>,
 }
 
 /// A figure that only grows during a run.
@@ -51,6 +39,8 @@ pub(super) enum Measure {
     /// The highest lag of this group.
     Lag(String),
     Figure(Subject),
+    /// The longest wait of these clients that is near the one of their trouble.
+    Wait(Waiters),
 }
 
 impl Measure {
@@ -62,7 +52,7 @@ impl Measure {
 }
 
 impl RerunQuestion {
-    /// Returns true if the harm is that large already in this part of a run.
+    /// Returns true if this part of a run has the answer already.
     pub fn is_decided_by(&self, run: &RunRecord) -> bool {
         let size = match &self.measure {
             Measure::Violation(property) => run
@@ -74,12 +64,14 @@ impl RerunQuestion {
                 run.lags.iter().find(|lag| lag.group == *group).map_or(0, |lag| lag.bound.figure(&lag.peak()))
             }
             Measure::Figure(subject) => figure(subject, &self.others, run),
+            Measure::Wait(waiters) => waiters.longest_own_wait(run),
         };
-        size > self.above
+        (self.above < size && size <= self.at_most)
+            || self.spoiled_above.is_some_and(|most| most.is_exceeded_in(run))
     }
 }
 
-/// Returns true if a repetition ended early because the harm stayed.
+/// Returns true if a repetition ended early because its change had not helped.
 pub(super) fn was_stopped(run: &RunRecord) -> bool {
     run.stopped.is_some()
 }

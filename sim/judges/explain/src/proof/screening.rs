@@ -93,7 +93,8 @@ impl Investigation<'_> {
         let mut changes = Vec::from_iter(changes);
 
         let mut screenings = Vec::new();
-        if let Some(LightRun { lightening, baseline }) = self.light.as_ref().filter(|_| self.screens_lightly)
+        if let Some(LightRun { lightening, baseline, .. }) =
+            self.light.as_ref().filter(|_| self.screens_lightly)
         {
             let mut unreported = changes.clone();
             unreported.retain(|(index, change)| {
@@ -127,6 +128,6 @@ impl Investigation<'_> {
 }
 
 /// Returns true if the report says so when the suspect changes nothing.
-fn is_reported(suspect: &Suspect) -> bool {
+pub(super) fn is_reported(suspect: &Suspect) -> bool {
     suspect.kind.is_event() || suspect.standing == Standing::Linked
 }

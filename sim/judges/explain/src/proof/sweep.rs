@@ -1,7 +1,8 @@
 //! Finds the few among hundreds of suspects whose change ends a harm, by testing them in groups.
 //!
 //! One run makes the boldest valid change of each member. If the harm stays, the whole group is ruled out. Otherwise
-//! each half is tested, down to single suspects. A member that does the same harm in a new way can hide another.
+//! each half is tested, down to single suspects. A member that does the same harm in a new way can hide another, so a
+//! run ends early only if its harm is just as it was.
 //!
 //! A sweep takes at most a third of the runs that remain.
 
@@ -10,6 +11,7 @@ use trial_scenarios::Scenario;
 
 use super::harm::{Harm, Relief};
 use super::lab::{Draw, Lab};
+use super::question::was_stopped;
 use super::space::other_reservations;
 use super::suspect::{Change, Suspect, edited_file, keep_usable};
 
@@ -40,14 +42,19 @@ impl<'a> Sweep<'a> {
             // The lab remembers the outcomes of the groups whose turn has not come.
             let first = self.groups.iter().take(GROUPS_AT_ONCE);
             let runs = Vec::from_iter(first.map(|group| (Draw::Own, base.and(&boldest(group)))));
+            let question = harm.is_untouched(baseline);
             if !lab.knows(&runs[0].1) {
                 let left = lab.left();
-                lab.run(&runs)?;
+                lab.ask(&runs, question.as_ref())?;
                 self.allowance -= left - lab.left();
             }
 
-            let outcome = lab.run_one(Draw::Own, &runs[0].1)?;
+            let outcome = lab.ask_one(&runs[0].1, question.as_ref())?;
             let mut group = self.groups.remove(0);
+            if outcome.as_deref().is_some_and(was_stopped) {
+                continue;
+            }
+
             let reservations = |run: &RunRecord| other_reservations(self.scenario, run);
             let is_judged = outcome
                 .as_ref()

@@ -8,6 +8,7 @@ use trial_run_record::{
     Blame, CauseRole, DecidedSetting, Expectation, ExpectationId, FaultSpan, FaultWeight, Outage, OutageKind,
     Proof, RunEdit, Subject, Timeline, Trouble, ViolationFacts, ViolationRecord,
 };
+use trial_sorted::SortedSet;
 
 use super::*;
 
@@ -27,6 +28,7 @@ struct MadeUp<'a> {
     harmed: &'a dyn Fn(&Repetition) -> u64,
     /// The records per second of its load.
     rate: u32,
+    wanted: CuresWanted,
     made: usize,
     /// The number of runs after which the user presses Ctrl-C.
     patience: usize,
@@ -96,7 +98,7 @@ impl MadeUp<'_> {
         let scope = ProofScope {
             reruns_max,
             chains: 1,
-            seeks_cures: true,
+            cures: self.wanted,
             has_other_seeds: true,
             has_all_figures: false,
         };
@@ -114,7 +116,14 @@ impl Repeater for MadeUp<'_> {
 }
 
 fn losing(harmed: &dyn Fn(&Repetition) -> u64) -> MadeUp<'_> {
-    MadeUp { trouble: Trouble::Lost, harmed, rate: 10, made: 0, patience: usize::MAX }
+    MadeUp {
+        trouble: Trouble::Lost,
+        harmed,
+        rate: 10,
+        wanted: CuresWanted::Several,
+        made: 0,
+        patience: usize::MAX,
+    }
 }
 
 fn explain_loss(is_lost: impl Fn(&Repetition) -> bool) -> Explanation {
@@ -352,6 +361,32 @@ fn a_light_load_neither_makes_nor_hides_a_cause() {
 
     let (needs_load, _) = explain_heavy_loss(|run| !sets(run, "acks=all") && !is_light(run));
     assert!(proof(&needs_load).causes[0].evidence.ends_with("and in none of them with this change."));
+}
+
+#[test]
+fn a_cause_that_fails_in_one_light_seed_is_confirmed_in_more_of_those() {
+    let (why, full) = explain_heavy_loss(|run| has(run, 2) || run.seed == 4);
+    assert_eq!(causes(&why), [("2", CauseRole::Needed)]);
+    assert!(proof(&why).causes[0].evidence.contains("in 8 of 8 other seeds too, and in 1 of them"));
+    assert!(full.iter().all(|run| run.seed == 1));
+}
+
+#[test]
+fn a_cure_that_fails_in_one_seed_is_tried_at_full_size_only_in_that() {
+    let (why, full) = explain_heavy_loss(|run| !sets(run, "acks=all") || run.seed == 4);
+    assert_eq!(cures(&why), [""; 0]);
+    assert_eq!(SortedSet::from_iter(full.iter().map(|run| run.seed)), SortedSet::from([1, 4]));
+}
+
+#[test]
+fn the_best_cure_is_the_first_of_several_and_takes_fewer_runs() {
+    let harmed = |run: &Repetition| u64::from(!sets(run, "acks=all") && !sets(run, "flush.messages=1"));
+    let [(best, fewer), (several, more)] = [CuresWanted::Best, CuresWanted::Several].map(|wanted| {
+        let mut system = MadeUp { wanted, ..losing(&harmed) };
+        (cures(&system.prove("acks=1", Vec::new(), 400)), system.made)
+    });
+    assert_eq!((&best[..], several.len()), (&several[..1], 2));
+    assert!(fewer < more);
 }
 
 #[test]

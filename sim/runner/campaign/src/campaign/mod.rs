@@ -336,7 +336,7 @@ impl Campaign {
         let scenario = Scenario::from_toml(SCENARIO, &self.planner.text(plan))?;
         let random = Case::new(&scenario, plan.seed, &self.setup.alerts);
         let Some(case) = random.written_out(pool)? else { return Ok(None) };
-        let Some(why) = case.prove(&group.failure, pool, true)? else { return Ok(None) };
+        let Some(why) = case.prove(&group.failure, pool)? else { return Ok(None) };
 
         let text = format!("# Run with --seed {}\n{}", plan.seed, case.text());
         let file = OutputFolder::at(&self.folder_of(group)).put(EXAMPLE, text.as_bytes())?;

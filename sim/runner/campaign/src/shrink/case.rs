@@ -7,12 +7,13 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
-use trial_node::Span;
+use trial_node::{Span, Time};
 use trial_reports::RunRecord;
 use trial_runner::session::InputRef;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_runner::{ReadScenario, RunSpec, built_in};
 use trial_scenarios::{RemovedFaults, Scenario, ScenarioError};
+use trial_sorted::SortedSet;
 use trial_text::format::counted;
 use trial_text::quantity::{format_span, parse_span};
 
@@ -20,6 +21,9 @@ use crate::RealJob;
 use crate::command::absolute;
 use crate::job::{Excerpt, Job, TopicShape};
 use trial_scenarios::write::{pin_variant, render, tables, tables_mut};
+
+/// The most copies that one candidate leaves, before the last faults that it shares.
+const FORKS_MAX: usize = 3;
 
 /// Everything that determines a run, in a form that is easy to edit.
 #[derive(Clone, Debug)]
@@ -139,7 +143,27 @@ impl Case {
 
     pub(super) fn job(&self) -> Job {
         let excerpt = Excerpt { inputs: self.inputs().to_vec(), record_to: None };
-        Job { excerpt, explain: true, real: self.real.clone(), ..Job::new(self.spec()) }
+        Job {
+            excerpt,
+            explain: true,
+            real: self.real.clone(),
+            forks: Some(Vec::new()),
+            ..Job::new(self.spec())
+        }
+    }
+
+    /// Lists the times at which other candidates that are made from `base` may leave this one.
+    pub(super) fn forks_beside(&self, base: &Case) -> Vec<Time> {
+        if (&self.file, self.duration, self.seed) != (&base.file, base.duration, base.seed) {
+            return Vec::new();
+        }
+
+        // Whatever follows the first difference is this candidate's alone.
+        let changed = base.faults.iter().filter(|entry| !self.faults.contains(entry));
+        let last = changed.map(|entry| entry.at).min();
+        let shared = base.faults.iter().map(|entry| entry.at).filter(|at| Some(*at) <= last);
+        let times = Vec::from_iter(SortedSet::from_iter(shared.map(|at| Time::ZERO + at)));
+        times[times.len().saturating_sub(FORKS_MAX)..].to_vec()
     }
 
     pub(super) fn fingerprint(&self) -> u64 {

@@ -2,14 +2,14 @@
 
 use std::sync::atomic::AtomicBool;
 
-use trial_explain::ProofScope;
+use trial_explain::{CuresWanted, ProofScope};
 use trial_faults::FaultKind;
 use trial_reports::{CauseRole, Explanation, SuspectKind};
 
 use super::Case;
 use super::undo::Undo;
 use crate::proof::{Prover, RERUNS_MIN, affordable_reruns};
-use crate::{CampaignError, Job, Pool, RunFailure};
+use crate::{CampaignError, Extent, Job, JobResult, Pool, RunFailure};
 
 /// The proved causes of a failure, in terms that outlast the edits of shrinking.
 #[derive(Default)]
@@ -21,12 +21,13 @@ pub(super) struct KeptCauses {
 }
 
 impl KeptCauses {
+    /// `known` is the answer to the case's [`Case::job_to_prove`], if it has been run.
     pub(super) fn of(
         case: &Case,
-        failure: &RunFailure,
+        (failure, known): (&RunFailure, Option<&JobResult>),
         pool: &mut Pool,
     ) -> Result<KeptCauses, CampaignError> {
-        let why = case.prove(failure, pool, false)?;
+        let why = case.prove_run(failure, known, pool, CuresWanted::None)?;
         let proofs = why.iter().flat_map(|why| &why.chains).filter_map(|chain| chain.proof.as_ref());
 
         let mut kept = KeptCauses::default();
@@ -62,29 +63,46 @@ impl Case {
         Ok(answer.ok().map(|run| self.with_faults_of(&run.record).unwrap_or_else(|| self.clone())))
     }
 
-    /// Runs the case, and proves the causes of one of its failures. The result has only that failure's chain.
+    /// Runs the case, and proves the causes and cures of one of its failures. The result has only that failure's chain.
     pub(crate) fn prove(
         &self,
         failure: &RunFailure,
         pool: &mut Pool,
-        seeks_cures: bool,
+    ) -> Result<Option<Explanation>, CampaignError> {
+        self.prove_run(failure, None, pool, CuresWanted::Several)
+    }
+
+    /// Returns the job whose record a proof can take for the unchanged run.
+    pub(super) fn job_to_prove(&self) -> Job {
+        Job { extent: Extent::Figures, ..self.job() }
+    }
+
+    fn prove_run(
+        &self,
+        failure: &RunFailure,
+        known: Option<&JobResult>,
+        pool: &mut Pool,
+        cures: CuresWanted,
     ) -> Result<Option<Explanation>, CampaignError> {
         // Real brokers record no causes.
         if !failure.has_verdict() || self.real.is_some() {
             return Ok(None);
         }
-        let answer = pool.run(self.job())?;
-        let (Some(chain), Ok(run)) = (failure.chain(&answer).cloned(), answer) else { return Ok(None) };
+        let answer = match known {
+            Some(answer) => answer,
+            None => &pool.run(self.job_to_prove())?,
+        };
+        let (Some(chain), Ok(run)) = (failure.chain(answer), answer) else { return Ok(None) };
 
-        let mut record = run.record;
+        let mut record = run.record.clone();
         record.why.iter_mut().for_each(|why| why.chains = vec![chain.clone()]);
         let reruns_max = affordable_reruns(&record).max(RERUNS_MIN);
         let scope = ProofScope {
             reruns_max,
             chains: 1,
-            seeks_cures,
+            cures,
             has_other_seeds: self.session.is_none(),
-            has_all_figures: false,
+            has_all_figures: true,
         };
 
         // Ctrl-C ends a campaign as a whole, and it can be continued.

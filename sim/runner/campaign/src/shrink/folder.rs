@@ -102,7 +102,7 @@ impl Shrunk {
         let why =
             match why.filter(|why| why.chains.first().is_some_and(|it| self.failure.is_explained_by(it))) {
                 Some(why) => Some(why),
-                None => match self.case.prove(&self.failure, pool, true) {
+                None => match self.case.prove(&self.failure, pool) {
                     Err(CampaignError::OutOfTime) => None,
                     why => why?,
                 },

@@ -120,7 +120,7 @@ impl Shrinker<'_> {
         };
         // The other half is for its proof, and for further cases.
         let deadline = search.pool.ration(0.5);
-        let searched = search.keep_causes().and_then(|()| search.run(&mut progress));
+        let searched = search.keep_causes(&answer).and_then(|()| search.run(&mut progress));
         search.pool.deadline = deadline;
         let is_hurried = matches!(searched, Err(CampaignError::OutOfTime));
         if !is_hurried {
@@ -167,7 +167,7 @@ impl Shrinker<'_> {
 
     /// Runs the case. If it expects or allows the violation to keep, it stops doing so.
     fn first_run(&mut self, case: &mut Case, violation: Option<&str>) -> Result<JobResult, CampaignError> {
-        let answer = self.pool.run(case.job())?;
+        let answer = self.pool.run(case.job_to_prove())?;
         match &answer {
             Err(Breakdown::Refused(why) | Breakdown::OutOfMemory(why)) => {
                 Err(CampaignError::Refused(why.clone()))
@@ -175,7 +175,7 @@ impl Shrinker<'_> {
             Err(Breakdown::Undecided(why, _)) => Err(CampaignError::Undecided(why.clone())),
             Ok(run) if !run.record.violations.is_empty() && Goal::new(&answer, violation, case).is_err() => {
                 section(&mut case.file, "expect").retain(|key, _| key == "checkers");
-                self.pool.run(case.job())
+                self.pool.run(case.job_to_prove())
             }
             _ => Ok(answer),
         }

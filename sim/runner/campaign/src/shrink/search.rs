@@ -255,8 +255,8 @@ impl<'a> Search<'a> {
             {
                 let fingerprint = case.fingerprint();
                 if !self.tried.contains(&fingerprint) && seen.insert(fingerprint) {
-                    self.pool
-                        .submit(Job { explain: self.goal.failure().depends_on_settings(), ..case.job() });
+                    let explain = self.goal.failure().depends_on_settings();
+                    self.pool.submit(Job { explain, forks: Some(case.forks_beside(&base)), ..case.job() });
                     submitted.push_back((index, case, fingerprint));
                 }
             }
@@ -272,9 +272,10 @@ impl<'a> Search<'a> {
         Ok(found)
     }
 
-    /// Proves the causes of the best case, and holds all smaller ones to them.
-    pub(super) fn keep_causes(&mut self) -> Result<(), CampaignError> {
-        self.causes = KeptCauses::of(&self.best, self.goal.failure(), self.pool)?;
+    /// Proves the causes of the best case, and holds all smaller ones to them. `first` is the run of the original.
+    pub(super) fn keep_causes(&mut self, first: &JobResult) -> Result<(), CampaignError> {
+        let known = (self.best.fingerprint() == self.original.fingerprint()).then_some(first);
+        self.causes = KeptCauses::of(&self.best, (self.goal.failure(), known), self.pool)?;
 
         // A later fault may do the same harm for another reason.
         for edit in std::mem::take(&mut self.causes.undone_by) {

@@ -1,5 +1,6 @@
 //! Recognizes a change that only hides a harm, or trades it for another.
 
+use serde::{Deserialize, Serialize};
 use trial_node::Property;
 use trial_run_record::{OutageKind, RunRecord, Subject, Trouble, ViolationRecord};
 
@@ -56,8 +57,33 @@ impl Harm<'_> {
 /// Returns true if producers or consumers now wait so much longer that a wait of `size_ns` has only moved, or if
 /// the records that were waited for are now skipped.
 pub(super) fn waits_elsewhere(before: &RunRecord, after: &RunRecord, size_ns: u64) -> bool {
-    let has_moved = [write_outage_ns, group_outage_ns]
-        .iter()
-        .any(|longest| longest(after) > longest(before) + size_ns / 2);
-    has_moved || skips_more(before, after)
+    LongestOutages::beside(before, size_ns).is_exceeded_in(after) || skips_more(before, after)
+}
+
+/// Limits on the outages of producers and of groups, in ns.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(in crate::proof) struct LongestOutages {
+    write_ns: u64,
+    group_ns: u64,
+}
+
+impl LongestOutages {
+    /// Returns the limits beyond which a wait of `size_ns` in `run` has only moved.
+    pub(super) fn beside(run: &RunRecord, size_ns: u64) -> LongestOutages {
+        LongestOutages {
+            write_ns: write_outage_ns(run) + size_ns / 2,
+            group_ns: group_outage_ns(run) + size_ns / 2,
+        }
+    }
+
+    pub(super) fn max(self, other: LongestOutages) -> LongestOutages {
+        LongestOutages {
+            write_ns: self.write_ns.max(other.write_ns),
+            group_ns: self.group_ns.max(other.group_ns),
+        }
+    }
+
+    pub(in crate::proof) fn is_exceeded_in(self, run: &RunRecord) -> bool {
+        write_outage_ns(run) > self.write_ns || group_outage_ns(run) > self.group_ns
+    }
 }

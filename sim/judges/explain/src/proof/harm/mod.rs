@@ -1,5 +1,6 @@
 //! Measures one harm in any run.
 
+mod asking;
 mod evasion;
 mod waits;
 mod words;
@@ -11,9 +12,11 @@ use trial_run_record::{
     Trouble, ViolationRecord,
 };
 
-use super::question::{Measure, RerunQuestion, was_stopped};
+use super::question::was_stopped;
 use crate::damage::{Piece, figure, symptom_behind};
+pub(super) use evasion::LongestOutages;
 use evasion::waits_elsewhere;
+pub(super) use waits::Waiters;
 
 /// A harm is all but gone if it has shrunk to this part.
 const TRACE_SHARE: u64 = 10;
@@ -27,8 +30,7 @@ pub(super) struct Harm<'a> {
     /// The expectations that the chain explains.
     expectations: &'a [ExpectationId],
     pub(super) original: &'a RunRecord,
-    /// The partitions that were out, for an outage of some.
-    partitions: Vec<String>,
+    waiters: Waiters,
     /// The damage that is not part of it.
     others: OtherTroubles,
     began_ns: u64,
@@ -53,21 +55,12 @@ pub(super) enum Relief {
 impl<'a> Harm<'a> {
     pub(super) fn of(chain: &'a Chain, original: &'a RunRecord) -> Option<Harm<'a>> {
         let trouble = as_outage(chain.trouble.as_ref()?, original);
-        let partitions = match &trouble {
-            Trouble::Outage { partition: Some(partition), .. } => vec![partition.clone()],
-            Trouble::Outage { kind: OutageKind::Topic, name, from_ns, .. } => {
-                let same = original.outages.iter().find(|it| it.name == *name && it.from_ns == *from_ns);
-                same.map(|outage| outage.partitions.clone()).unwrap_or_default()
-            }
-            _ => Vec::new(),
-        };
-
         let harm = Harm {
+            waiters: Waiters::of(&trouble, original),
             trouble,
             properties: &chain.explains,
             expectations: &chain.expectations,
             original,
-            partitions,
             // The record of a whole run does not tell the topics of its clusters apart.
             others: if original.clusters.is_empty() {
                 chain.apart_from.clone()
@@ -90,34 +83,6 @@ impl<'a> Harm<'a> {
     pub(super) fn in_own_places(&self) -> Option<Harm<'a>> {
         let others = OtherTroubles { periods: Vec::new(), ..self.others.clone() };
         (!others.is_empty()).then(|| Harm { others, ..self.at_any_time() })
-    }
-
-    /// Asks whether the harm gets larger than `size`, if a part of a run can show that. Losses and things that never
-    /// recover show only at the end.
-    pub(super) fn question(&self, size: u64) -> Option<RerunQuestion> {
-        let (measure, bound) = match &self.trouble {
-            Trouble::Violation { .. } if self.is_loss() || self.is_about_availability() => return None,
-            Trouble::Violation { property } => (Measure::Violation(property.clone()), 0),
-            Trouble::Lag { group } => (Measure::Lag(group.clone()), self.lag(self.original)?.bound.limit()),
-            Trouble::Failed => (Measure::Figure(Subject::Failed), 0),
-            Trouble::Unmet { .. } => {
-                let Expectation { id, subject, .. } = self.expectation_in(self.original)?;
-                (Measure::of(subject)?, id.bound_of_key()?)
-            }
-            _ => return None,
-        };
-
-        let above = size.max(bound);
-        let ask_at_ns = self.began_ns + self.length(self.original).map_or(0, |_| above);
-        Some(RerunQuestion { ask_at_ns, measure, others: self.others.clone(), above })
-    }
-
-    /// Asks whether a change leaves so much of the harm in `baseline` that it is no cause and has no share.
-    pub(super) fn stays(&self, baseline: &RunRecord) -> Option<RerunQuestion> {
-        self.question(
-            self.length(baseline)
-                .map_or(self.size(baseline) / 2, |whole| super::shares::rest_max(whole).max(whole / 2)),
-        )
     }
 
     /// Returns true if it is about how much a run achieves, and so depends on the run's length.
@@ -158,6 +123,11 @@ impl<'a> Harm<'a> {
             ),
             _ => false,
         }
+    }
+
+    /// Returns true if the harm is one outage or stall, whose time is known.
+    fn is_dated_wait(&self) -> bool {
+        matches!(self.trouble, Trouble::Outage { .. } | Trouble::Stall { .. })
     }
 
     /// Returns the lag in `run` of the group that fell behind, if that is the harm.
@@ -298,7 +268,9 @@ impl<'a> Harm<'a> {
     pub(super) fn effect(&self, before: &RunRecord, after: Option<&RunRecord>) -> Relief {
         let Some(after) = after else { return Relief::Unclear };
         let (was, is) = (self.size(before), self.size(after));
-        if was_stopped(after) || is.saturating_mul(2) > was {
+        let stays = is.saturating_mul(2) > was;
+        let is_spoiled = || self.is_dated_wait() && LongestOutages::beside(before, was).is_exceeded_in(after);
+        if stays || (was_stopped(after) && !is_spoiled()) {
             Relief::Stays
         } else if self.breaks_otherwise(before, after)
             || (self.is_wait()
