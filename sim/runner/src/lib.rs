@@ -54,4 +54,4 @@ pub use run::{
 pub use spec::RunSpec;
 pub use trial_explain::Detail;
 pub use trial_observer::{AppOrder, ClusterWatch, Member, MemberConfig, ProcessAction, RunObserver};
-pub use trial_world::Wire;
+pub use trial_world::{BatchHashing, Wire};

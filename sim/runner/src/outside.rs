@@ -12,7 +12,7 @@ use trial_scenarios::plan;
 use trial_scenarios::properties;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
-use trial_world::{ClusterId, Engine, Platform};
+use trial_world::{BatchHashing, ClusterId, Engine, Platform};
 
 use crate::OutsideHost;
 use crate::run::{AnyRun, Run, RunError};
@@ -90,6 +90,11 @@ impl Run {
         for (host, _) in self.watch.hosts.all() {
             self.world.core(host).disk.swap_to(swap.clone());
         }
+    }
+
+    /// Chooses how batches enter the trace hash. Call it before the run starts.
+    pub fn hash_batches(&mut self, batches: BatchHashing) {
+        self.world.hash_batches(batches);
     }
 
     /// Starts to collect the failures for [`Run::take_failures`].

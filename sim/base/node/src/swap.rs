@@ -6,13 +6,15 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 /// A shared [`SwapSpace`].
 pub type Swap = Arc<dyn SwapSpace>;
 
 /// Keeps bytes outside memory.
 pub trait SwapSpace: Debug + Send + Sync {
     /// Keeps a copy of `bytes` until the result is dropped. Returns `None` if there is no room.
-    fn store(self: Arc<Self>, bytes: &[u8]) -> Option<Arc<dyn Swapped>>;
+    fn store(self: Arc<Self>, bytes: Bytes) -> Option<Arc<dyn Swapped>>;
 }
 
 /// Bytes outside memory.

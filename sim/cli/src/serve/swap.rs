@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Once};
 
+use bytes::Bytes;
 use trial_commands::out::complain;
 use trial_disk::SwapFile;
 use trial_node::{SwapSpace, Swapped};
@@ -40,7 +41,7 @@ impl BoundedSwap {
 }
 
 impl SwapSpace for BoundedSwap {
-    fn store(self: Arc<Self>, bytes: &[u8]) -> Option<Arc<dyn Swapped>> {
+    fn store(self: Arc<Self>, bytes: Bytes) -> Option<Arc<dyn Swapped>> {
         let has_room = free_bytes(&self.file).is_ok_and(|free| free > self.free_bytes_min);
         let stored = has_room.then(|| self.swap.clone().store(bytes)).flatten();
         if stored.is_none() {
@@ -69,7 +70,7 @@ mod tests {
     #[test]
     fn the_file_takes_nothing_once_the_disk_is_low() {
         let swap = || BoundedSwap::new(tempfile::tempfile().unwrap()).unwrap();
-        assert!(Arc::new(swap()).store(b"x").is_some());
-        assert!(Arc::new(BoundedSwap { free_bytes_min: u64::MAX, ..swap() }).store(b"x").is_none());
+        assert!(Arc::new(swap()).store("x".into()).is_some());
+        assert!(Arc::new(BoundedSwap { free_bytes_min: u64::MAX, ..swap() }).store("x".into()).is_none());
     }
 }

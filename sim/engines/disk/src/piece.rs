@@ -3,8 +3,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use trial_node::Swapped;
+
+use crate::buffer_pool::ReadBuffer;
 
 /// A shorter read from outside memory takes this many bytes, because logs are scanned header by header.
 const READ_AHEAD: usize = 4_096;
@@ -63,16 +65,12 @@ impl Piece {
 
     /// Appends a range of the bytes to `out`.
     #[inline]
-    pub(super) fn copy_to(&self, range: Range<usize>, out: &mut BytesMut, ahead: &mut ReadAhead) {
+    pub(super) fn copy_to(&self, range: Range<usize>, out: &mut ReadBuffer, ahead: &mut ReadAhead) {
         match self {
-            Piece::Resident(bytes) => out.extend_from_slice(&bytes[range]),
-            Piece::Swapped(extent) if range.len() < READ_AHEAD => {
-                out.extend_from_slice(ahead.read(extent, range))
-            }
+            Piece::Resident(bytes) => out.put(&bytes[range]),
+            Piece::Swapped(extent) if range.len() < READ_AHEAD => out.put(ahead.read(extent, range)),
             Piece::Swapped(extent) => {
-                let filled = out.len();
-                out.resize(filled + range.len(), 0);
-                extent.source.read_into((extent.start + range.start) as u64, &mut out[filled..]);
+                extent.source.read_into((extent.start + range.start) as u64, out.next(range.len()));
             }
         }
     }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 
-use super::buffer_pool::BufferPool;
+use super::buffer_pool::{BufferPool, ReadBuffer};
 use super::piece::{Piece, ReadAhead};
 pub(super) use swapping::CHUNK_OVERHEAD;
 
@@ -142,14 +142,14 @@ impl Rope {
             let long = len >= LONG;
             let mut out = match long {
                 true => buffer_pool.take(len as usize),
-                false => BytesMut::with_capacity(len as usize),
+                false => ReadBuffer::new(len as usize),
             };
             self.copy_to(first, position..position + len, &mut out, &mut buffer_pool.ahead);
             return if long { buffer_pool.lend(out) } else { out.freeze() };
         }
 
         // The joined chunk replaces its parts, so that reading these bytes again copies nothing.
-        let mut joined = BytesMut::with_capacity(touched as usize);
+        let mut joined = ReadBuffer::new(touched as usize);
         self.copy_to(first, start..start + touched, &mut joined, &mut buffer_pool.ahead);
         let bytes = joined.freeze();
 
@@ -161,7 +161,7 @@ impl Rope {
     }
 
     /// Appends a range that begins in the chunk `first` to `out`.
-    fn copy_to(&self, first: usize, range: Range<u64>, out: &mut BytesMut, ahead: &mut ReadAhead) {
+    fn copy_to(&self, first: usize, range: Range<u64>, out: &mut ReadBuffer, ahead: &mut ReadAhead) {
         for chunk in self.chunks[first..].iter().take_while(|chunk| chunk.start < range.end) {
             let from = range.start.saturating_sub(chunk.start) as usize;
             let to = (range.end.min(chunk.end()) - chunk.start) as usize;

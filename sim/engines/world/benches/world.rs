@@ -2,12 +2,15 @@
 //!
 //! Criterion's elements are delivered messages, counting both requests and responses.
 
+use bytes::Bytes;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Request, Response, Span, Time};
 use trial_wire::messages::{FetchRequest, FetchResponse, HeartbeatRequest, HeartbeatResponse};
 use trial_wire::messages::{fetch_request, fetch_response};
-use trial_wire::{RequestKind, ResponseKind, StrBytes};
-use trial_world::{Engine, HostControl, HostSpec, Ignore, MachineProfile, Wire, World, WorldConfig};
+use trial_wire::{BatchBuilder, Compression, RequestKind, ResponseKind, StrBytes};
+use trial_world::{
+    BatchHashing, Engine, HostControl, HostSpec, Ignore, MachineProfile, Wire, World, WorldConfig,
+};
 
 /// The API that the nodes call.
 #[derive(Clone, Copy)]
@@ -16,6 +19,8 @@ enum Talk {
     Heartbeat,
     /// An empty single-partition fetch, like an idle follower's.
     Fetch,
+    /// A fetch that returns a batch of 1 MiB.
+    Records,
 }
 
 #[derive(Clone)]
@@ -30,6 +35,7 @@ struct Config {
 struct Talker {
     talk: Talk,
     correlation_id: i32,
+    records: Bytes,
 }
 
 impl Talker {
@@ -43,7 +49,7 @@ impl Talker {
                     .with_member_id(StrBytes::from_static_str("member-1"));
                 (4, RequestKind::Heartbeat(heartbeat))
             }
-            Talk::Fetch => {
+            Talk::Fetch | Talk::Records => {
                 let partition = fetch_request::FetchPartition::default().with_fetch_offset(42);
                 let topic = fetch_request::FetchTopic::default().with_partitions(vec![partition]);
                 let fetch = FetchRequest::default().with_max_wait_ms(500).with_topics(vec![topic]);
@@ -65,7 +71,15 @@ impl Node for Talker {
         if let Some(to) = config.to {
             io.connect(to);
         }
-        Ok(Talker { talk: config.talk, correlation_id: 0 })
+        let records = match config.talk {
+            Talk::Heartbeat | Talk::Fetch => Bytes::new(),
+            Talk::Records => {
+                let mut builder = BatchBuilder::new(Compression::None);
+                builder.push(0, None, Some(&vec![7; 1 << 20]), &[]);
+                builder.build().bytes().clone()
+            }
+        };
+        Ok(Talker { talk: config.talk, correlation_id: 0, records })
     }
 
     fn handle(&mut self, _now: Now, input: Input, io: &mut Io<'_>) {
@@ -74,7 +88,9 @@ impl Node for Talker {
             Input::Request { conn, request } => {
                 let body = match *request.body {
                     RequestKind::Fetch(_) => {
-                        let partition = fetch_response::PartitionData::default().with_high_watermark(42);
+                        let partition = fetch_response::PartitionData::default()
+                            .with_high_watermark(42)
+                            .with_records(Some(self.records.clone()));
                         let topic = fetch_response::FetchableTopicResponse::default()
                             .with_partitions(vec![partition]);
                         ResponseKind::Fetch(FetchResponse::default().with_responses(vec![topic]))
@@ -129,6 +145,20 @@ fn ping_pong(criterion: &mut Criterion) {
     }
 }
 
+fn large_batches(criterion: &mut Criterion) {
+    let mut group = criterion.benchmark_group("world/large_batches");
+    for (name, batches) in [("whole", BatchHashing::Whole), ("by_checksum", BatchHashing::ByChecksum)] {
+        let mut world = world(Wire::Typed, Talk::Records);
+        world.hash_batches(batches);
+        group.bench_function(name, |bencher| {
+            bencher.iter(|| {
+                let until = world.now() + Span::from_millis(1);
+                world.run_until(until, &mut Ignore).expect("the nodes do not fail");
+            });
+        });
+    }
+}
+
 fn snapshot(criterion: &mut Criterion) {
     let world = world(Wire::Typed, Talk::Heartbeat);
     criterion.bench_function("world/clone", |bencher| {
@@ -136,5 +166,5 @@ fn snapshot(criterion: &mut Criterion) {
     });
 }
 
-criterion_group!(benches, ping_pong, snapshot);
+criterion_group!(benches, ping_pong, large_batches, snapshot);
 criterion_main!(benches);

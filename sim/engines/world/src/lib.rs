@@ -66,5 +66,7 @@ pub use observer::{Delivery, Ignore, Lifecycle, Observer, Step, StepFacts, StepI
 pub use outside::Arrival;
 pub use platform::{Exit, LinkFault, Platform};
 pub use step::hash_notice;
-pub use trace::{Checkpoint, Divergence, EventRecord, HashedKind, TraceHash, diff_checkpoints, diff_events};
+pub use trace::{
+    BatchHashing, Checkpoint, Divergence, EventRecord, HashedKind, TraceHash, diff_checkpoints, diff_events,
+};
 pub use world::{Counters, HostId, HostState, RunEnd, World};

@@ -17,7 +17,7 @@ use crate::machine::{Busy, Machine};
 use crate::net::EndState;
 use crate::observer::Observer;
 use crate::step::{hash_message, hash_notice};
-use crate::trace::HashedKind;
+use crate::trace::{BatchHashing, HashedKind};
 use crate::world::{HostId, HostState, World};
 
 /// An input for an outside host.
@@ -45,6 +45,11 @@ impl<N: Node> World<N> {
         machine.outside = true;
         machine.core.state = HostState::Running;
         self.add_machine(machine, None)
+    }
+
+    /// Chooses how batches are hashed from now on. It changes nothing but the hash.
+    pub fn hash_batches(&mut self, batches: BatchHashing) {
+        self.sim.trace.batches = batches;
     }
 
     /// Makes a host that has not started yet an outside host. It keeps its ports.

@@ -3,7 +3,7 @@
 
 use std::ops::ControlFlow;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use trial_node::{Effect, Input, Io, Message, Node, Span, Time};
 use trial_wire::ApiKey;
 use trial_wire::api::latest;
@@ -23,7 +23,7 @@ use crate::net::EndState;
 use crate::observer::{Delivery, Observer, Step, StepInput};
 use crate::queue::Event;
 use crate::sim::Sim;
-use crate::trace::{HashedKind, TraceHash, put_history, put_measure, put_text};
+use crate::trace::{BatchHashing, HashedKind, TraceHash, outline, put_history, put_measure, put_text};
 use crate::world::{HostId, HostState, World};
 
 /// More steps than this at one instant count as a livelock.
@@ -457,6 +457,7 @@ pub(crate) fn hash_message(
             | u64::from(version as u16) << 32
             | u64::from(api as i16 as u16) << 48
     };
+    let batches = trace.batches;
     let size = match message {
         Message::Request(request) => 'size: {
             let api = request_api(&request.body);
@@ -468,11 +469,16 @@ pub(crate) fn hash_message(
             if !has_body(api, version) {
                 break 'size request_overhead(api, 0, &request.client_id);
             }
-            encode_request(&request.body, version, out)?;
+            let omitted = match batches {
+                BatchHashing::Whole => encode_request(&request.body, version, out).map(|()| 0)?,
+                BatchHashing::ByChecksum => outline::put_request(&mut request.body, version, out)?,
+            };
             if wire == Wire::Bytes {
-                *request.body = decode_request(api, version, Bytes::copy_from_slice(&out[start..]))?;
+                let mut bytes = BytesMut::new();
+                encode_request(&request.body, version, &mut bytes)?;
+                *request.body = decode_request(api, version, Bytes::copy_from_slice(&bytes))?;
             }
-            out.len() - start + request_overhead(api, version, &request.client_id)
+            out.len() - start + omitted + request_overhead(api, version, &request.client_id)
         }
         Message::Response(response) => {
             let api = response_api(&response.body);
@@ -480,14 +486,19 @@ pub(crate) fn hash_message(
             let about = about(api, version, response.correlation_id);
             let (out, apart) = trace.begin_around(now, host, HashedKind::SendResponse, conn, about);
             let start = out.len();
+            let omitted = match batches {
+                BatchHashing::Whole => {
+                    encode_response_vectored(&response.body, version, out, apart)?;
+                    apart.iter().map(|(_, records)| records.len()).sum()
+                }
+                BatchHashing::ByChecksum => outline::put_response(&mut response.body, version, out)?,
+            };
             if wire == Wire::Bytes {
-                encode_response(&response.body, version, out)?;
-                *response.body = decode_response(api, version, Bytes::copy_from_slice(&out[start..]))?;
-            } else {
-                encode_response_vectored(&response.body, version, out, apart)?;
+                let mut bytes = BytesMut::new();
+                encode_response(&response.body, version, &mut bytes)?;
+                *response.body = decode_response(api, version, Bytes::copy_from_slice(&bytes))?;
             }
-            let apart: usize = apart.iter().map(|(_, records)| records.len()).sum();
-            out.len() - start + apart + response_overhead(api, version)
+            out.len() - start + omitted + response_overhead(api, version)
         }
         Message::HttpRequest(request) => {
             let out = trace.begin(now, host, HashedKind::SendHttp, conn, 0);

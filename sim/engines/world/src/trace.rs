@@ -2,6 +2,7 @@
 //! which two runs diverge.
 
 mod event_text;
+pub(crate) mod outline;
 
 use std::fmt::{self, Write as _};
 
@@ -95,6 +96,15 @@ pub enum HashedKind {
     SendHttp,
 }
 
+/// The way in which the batches of a message enter the hash.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BatchHashing {
+    /// With every byte.
+    Whole,
+    /// By their headers, which have the checksum of their records.
+    ByChecksum,
+}
+
 /// Size of an event's header: previous hash, time, host, kind and two kind-specific numbers.
 const HEAD: usize = 48;
 
@@ -103,6 +113,7 @@ const HEAD: usize = 48;
 pub struct TraceHash {
     hash: u128,
     events: u64,
+    pub(crate) batches: BatchHashing,
     checkpoint_every: u64,
     checkpoints: Vec<Checkpoint>,
     record: Option<(u64, u64)>,
@@ -119,6 +130,7 @@ impl TraceHash {
         TraceHash {
             hash: u128::from(seed),
             events: 0,
+            batches: BatchHashing::Whole,
             checkpoint_every,
             checkpoints: Vec::new(),
             record: None,

@@ -170,7 +170,7 @@ impl<T: FixedSize> PagedList<T> {
                 entry.encode(&mut bytes);
             }
             assert_eq!(bytes.len(), PAGE_LEN * T::SIZE, "an entry has a fixed size");
-            if let Some(block) = swap.clone().store(&bytes) {
+            if let Some(block) = swap.clone().store(bytes.freeze()) {
                 *page = Page::Swapped(block);
             }
         }

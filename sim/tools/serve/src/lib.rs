@@ -22,10 +22,11 @@
 //! therefore the trace hash. A session on different ports would be a different run, and could not be replayed
 //! without its sockets.
 //!
-//! **Recent records are fetched without a copy.** A log chunk becomes the records of a Fetch response. It is hashed in
-//! place and written straight to the socket with the rest of the frame (`encode_response_frame_vectored` in
+//! **Recent records are fetched without a copy.** A log chunk becomes the records of a Fetch response. Only its headers are
+//! hashed, and it is written straight to the socket with the rest of the frame (`encode_response_frame_vectored` in
 //! `sim/base/wire`, and the edge of `sim/real/sockets`). Only small chunks are merged first, into buffers recycled from
-//! earlier reads (`sim/engines/disk/src/buffer_pool.rs`).
+//! earlier reads (`sim/engines/disk/src/buffer_pool.rs`). Older records are read into such buffers from the temporary
+//! file. `sendfile` cannot serve those: a socket would keep the file's pages, whose places are used again.
 //!
 //! **Any panic ends the session, even one caused by client input.** The decoder of requests checks each
 //! length before it allocates, and it is fuzzed. Anything that gets through is a bug that should be visible,

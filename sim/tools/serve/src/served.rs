@@ -14,7 +14,7 @@ use trial_wire::message::MessageError;
 use crate::duplicates::{self, Reply, Resends, Strictness, TestCall, TestWatch};
 use crate::hints::VersionHints;
 use crate::patterns::pattern_notes;
-use crate::session::RecordedCheckpoint;
+use crate::session::{self, RecordedCheckpoint};
 use crate::{
     BrokerListeners, CertificateLogin, ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster,
 };
@@ -37,7 +37,9 @@ impl ServedRun {
     /// # Errors
     /// [`RunError`].
     pub fn new(prepared: PreparedRun, wall_start_ms: i64) -> Result<ServedRun, RunError> {
-        Ok(ServedRun::of(prepared.open_to_clients(wall_start_ms)?))
+        let mut run = prepared.open_to_clients(wall_start_ms)?;
+        run.hash_batches(session::batch_hashing(session::VERSION));
+        Ok(ServedRun::of(run))
     }
 
     pub(crate) fn of(run: Run) -> ServedRun {

@@ -92,6 +92,9 @@ pub(crate) fn serve_socket(
     if stream.set_nodelay(true).is_err() {
         return;
     }
+    #[cfg(target_os = "linux")]
+    stop_pacing_on_loopback(&stream);
+
     let client = Client { peer, broker, subject: None, options, events };
     let Some(tls) = client.options.tls.clone() else {
         return client.open(Stream::Plain(stream), None, permit);
@@ -108,6 +111,15 @@ pub(crate) fn serve_socket(
             }
         }
     });
+}
+
+/// Loopback has no congestion. But where BBR is the system's default, it spaces packets out with timers, which doubles
+/// the CPU time of a large response. Reno does not, and every Linux has it. If the call fails, the server is only slower.
+#[cfg(target_os = "linux")]
+fn stop_pacing_on_loopback(stream: &TcpStream) {
+    if stream.peer_addr().is_ok_and(|peer| peer.ip().to_canonical().is_loopback()) {
+        socket2::SockRef::from(stream).set_tcp_congestion(b"reno").ok();
+    }
 }
 
 /// Sends an event to the cluster thread, if it is still serving.
@@ -161,5 +173,20 @@ impl SocketOwner for Client {
 
     fn translate(&self, response: &mut ResponseKind) {
         self.options.advertised.translate(response);
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_local_client_is_not_paced() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let stream = runtime.block_on(TcpStream::connect(listener.local_addr().unwrap())).unwrap();
+
+        stop_pacing_on_loopback(&stream);
+        assert!(socket2::SockRef::from(&stream).tcp_congestion().unwrap().starts_with(b"reno"));
     }
 }

@@ -3,11 +3,12 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use trial_node::disk::PARTIAL_READ_MIN;
 use trial_node::{Swap, Swapped};
 
 use super::{Chunk, LONG, Rope};
+use crate::buffer_pool::ReadBuffer;
 use crate::piece::{Piece, ReadAhead};
 
 /// A rough figure for the memory that a chunk holds besides its bytes, such as the rest of its request.
@@ -40,7 +41,7 @@ impl Rope {
         while let Some(&Chunk { start, .. }) = left.first() {
             let count = left.partition_point(|chunk| chunk.end() - start < PARTIAL_READ_MIN).max(1);
             let bytes = self.block(start..left[count - 1].end());
-            let Some(block) = swap.clone().store(&bytes) else { break };
+            let Some(block) = swap.clone().store(bytes.clone()) else { break };
             swapped.push(Chunk { start, piece: Piece::swapped(block, 0..bytes.len()) });
             left = &left[count..];
         }
@@ -60,7 +61,7 @@ impl Rope {
     pub(crate) fn detach(&mut self, range: Range<u64>, swap: Option<&Swap>) {
         let rest = self.split_off(range.end);
         for bytes in self.split_off(range.start).blocks() {
-            match swap.and_then(|swap| swap.clone().store(&bytes)) {
+            match swap.and_then(|swap| swap.clone().store(bytes.clone())) {
                 Some(block) => self.push_piece(Piece::swapped(block, 0..bytes.len())),
                 None => self.push(bytes),
             }
@@ -76,7 +77,7 @@ impl Rope {
     fn block(&self, range: Range<u64>) -> Bytes {
         let len = range.end - range.start;
         self.read_within(&mut 0, range.start, len).unwrap_or_else(|| {
-            let mut out = BytesMut::with_capacity(len as usize);
+            let mut out = ReadBuffer::new(len as usize);
             self.copy_to(self.find(range.start), range, &mut out, &mut ReadAhead::default());
             out.freeze()
         })

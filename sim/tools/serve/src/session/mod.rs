@@ -22,6 +22,9 @@
 //! | 7 | end of input; the run continues without clients | time |
 //! | 8 | outcome | event count (8), trace hash (16), 1 if passed or 0 if failed |
 //!
+//! The versions differ only in the trace hash. In version 1, which releases up to 0.5.0 wrote, it covers every byte of a
+//! batch. In version 2, a batch's header with its checksum stands for the records.
+//!
 //! If the recording process died, the session ends at the last complete entry.
 //!
 //! Inputs of the same instant stay together in a replay, because a run does not advance within an instant
@@ -41,6 +44,8 @@ mod replay;
 mod tests;
 mod writer;
 
+use trial_runner::BatchHashing;
+
 pub use difference::ReplayDifference;
 pub use entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
 pub use excerpt::{list_inputs, replay_excerpt};
@@ -54,5 +59,10 @@ pub use replay::{Mismatch, OnMismatch, ReplayError, Replayed, SessionEnding, rep
 pub use trial_runner::session::{InputRef, MAGIC};
 pub use writer::Journal;
 
-/// The file format version.
-pub const VERSION: u32 = 1;
+/// The version of the format in which sessions are recorded. All earlier ones can be replayed.
+pub const VERSION: u32 = 2;
+
+/// Returns the way in which a version of the format hashes batches.
+pub(crate) fn batch_hashing(version: u32) -> BatchHashing {
+    if version == 1 { BatchHashing::Whole } else { BatchHashing::ByChecksum }
+}

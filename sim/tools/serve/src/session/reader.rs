@@ -46,6 +46,7 @@ pub struct SessionReader<R> {
     input: R,
     /// Bytes read so far.
     offset: u64,
+    version: u32,
     header: String,
 }
 
@@ -66,10 +67,10 @@ impl<R: Read> SessionReader<R> {
                 what: "the file is truncated",
             });
         };
-        if version != VERSION {
+        if !(1..=VERSION).contains(&version) {
             return Err(SessionReadError::Version { found: version });
         }
-        let mut session = SessionReader { input, offset: start.len() as u64, header: String::new() };
+        let mut session = SessionReader { input, offset: start.len() as u64, version, header: String::new() };
         let offset = session.offset;
         match session.next()? {
             Some(SessionEntry::Header(header)) => session.header = header,
@@ -81,6 +82,11 @@ impl<R: Read> SessionReader<R> {
             }
         }
         Ok(session)
+    }
+
+    /// The version of the file's format.
+    pub fn version(&self) -> u32 {
+        self.version
     }
 
     /// The cluster description.
