@@ -1,6 +1,7 @@
 //! The allocator of the binary.
 //!
 //! The compiler puts the allocator's entry points into the crate that declares it, and `sim/cli` is not optimized.
+//! With musl on x86-64, this crate also links `memory.c`, which replaces the slow `memmove` and `memcmp` there.
 
 use mimalloc::MiMalloc;
 
