@@ -93,11 +93,23 @@ impl Scenario {
 
     /// Returns the number by which `--set` finds this cluster's workload at `index`, unless a service added it.
     pub fn workload_number(&self, index: usize) -> Option<usize> {
-        if !self.has_several_clusters() {
-            return Some(index + 1);
+        if self.has_several_clusters() {
+            self.workload_numbers().get(index).copied()
+        } else {
+            Some(index + 1)
         }
-        let mut places = self.locate("workload").into_iter();
-        Some(1 + places.position(|(cluster, own)| (cluster.place.index, own) == (self.place.index, index))?)
+    }
+
+    /// Lists the [`Scenario::workload_number`] of each workload. Those that have none come last, and are left out.
+    pub(crate) fn workload_numbers(&self) -> Vec<usize> {
+        if !self.has_several_clusters() {
+            return Vec::from_iter(1..=self.workloads.len());
+        }
+        let places = (1..).zip(self.locate("workload"));
+        places
+            .filter(|(_, (cluster, _))| cluster.place.index == self.place.index)
+            .map(|(number, _)| number)
+            .collect()
     }
 
     /// Returns true if a fault's roles are looked up in this cluster.

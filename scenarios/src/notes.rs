@@ -4,6 +4,7 @@ use trial_client::network::NetworkConfig;
 use trial_metadata::config::ConfigScope;
 use trial_node::Span;
 use trial_service_api::{Reservation, ReservationKind};
+use trial_sorted::SortedSet;
 
 use crate::Scenario;
 use crate::tables::cluster::number;
@@ -81,13 +82,12 @@ impl Scenario {
         let of_nodes = of_nodes.filter(|it| !ConfigScope::Broker.has_effect(it, kafka));
         let unused = unused
             .chain(of_nodes.filter(|it| *it != crate::Recovery::THREADS || self.cluster.recovery.is_none()));
-        let names = Vec::from_iter(trial_sorted::SortedSet::from_iter(unused.cloned())).join(", ");
+        let names = Vec::from_iter(SortedSet::from_iter(unused.cloned())).join(", ");
         (!names.is_empty()).then(|| format!("these configs have no effect on a simulated run: {names}"))
     }
 
     fn ignored_note(&self) -> Option<String> {
-        let of_services =
-            trial_sorted::SortedSet::from_iter(self.inventories().flat_map(|it| &it.ignored_configs));
+        let of_services = SortedSet::from_iter(self.inventories().flat_map(|it| &it.ignored_configs));
         let names = Vec::from_iter(self.ignored_properties.iter().chain(of_services).cloned()).join(", ");
         (!names.is_empty()).then(|| format!("these client properties have no effect here: {names}"))
     }
@@ -118,7 +118,8 @@ impl Scenario {
 
     fn assigning_note(&self) -> Option<String> {
         let roles = || self.enabled_workloads().filter_map(|workload| workload.consumer());
-        let has_members = |group: &&str| roles().any(|role| !role.assigns && role.group == Some(*group));
+        let joined = SortedSet::from_iter(roles().filter(|role| !role.assigns).filter_map(|role| role.group));
+        let has_members = |group: &&str| joined.contains(group);
         let group = roles().filter(|role| role.assigns).filter_map(|role| role.group).find(has_members)?;
         Some(format!(
             "while group {group} has members, its coordinator refuses the commits of the consumers with assign = true \
@@ -127,12 +128,13 @@ impl Scenario {
     }
 
     fn new_partitions_note(&self) -> Option<String> {
+        let growing = self.growing_topics();
         self.workloads.iter().map(|workload| workload.get_ref()).find_map(|workload| {
             let topic = workload.topics().pop()?;
-            let step = self.admin.iter().find(|step| step.get_ref().add_partitions.contains_key(topic))?;
+            let (grows_at, _) = growing.get(topic)?;
             let age = number(workload.producer()?.config, "metadata.max.age.ms")
                 .map_or(NetworkConfig::default().metadata_max_age, Span::from_millis);
-            (age >= self.duration && workload.lifetime().start < Some(step.get_ref().at)).then(|| {
+            (age >= self.duration && workload.lifetime().start < Some(*grows_at)).then(|| {
                 format!(
                     "producers look for new partitions of {topic} only every {} ms, so they may not use them in \
                      this run; lower their metadata.max.age.ms",

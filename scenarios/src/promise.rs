@@ -115,9 +115,9 @@ impl Scenario {
     pub fn actors(&self) -> Vec<Actor> {
         let mut actors = Vec::new();
         for cluster in self.split() {
-            let workloads = cluster.hosted_workloads().into_iter().enumerate();
-            for (index, (workload, hosts)) in workloads.filter(|(_, (it, _))| it.is_enabled()) {
-                actors.extend(cluster.workload_number(index).map(|number| actor_of(workload, number, hosts)));
+            let workloads = cluster.hosted_workloads().into_iter().zip(cluster.workload_numbers());
+            for ((workload, hosts), number) in workloads.filter(|((it, _), _)| it.is_enabled()) {
+                actors.push(actor_of(workload, number, hosts));
             }
             actors.extend(cluster.inventories().flat_map(|it| it.actors.clone()));
         }
@@ -130,6 +130,8 @@ impl Scenario {
     /// could reach it only through new partitions.
     pub(crate) fn adopt_promise(&mut self) {
         self.has_promise = true;
+        let growing =
+            trial_sorted::SortedSet::from_iter(self.growing_topics().into_keys().map(str::to_owned));
         for workload in self.workloads.iter_mut().map(|it| it.get_mut()) {
             if let Workload::Pipeline(entry) = workload
                 && entry.semantics == Promise::ExactlyOnce
@@ -138,11 +140,11 @@ impl Scenario {
                 entry.consumer.entry("isolation.level".to_owned()).or_insert(level);
             }
 
-            let grows =
-                |topic| self.admin.iter().any(|step| step.get_ref().add_partitions.contains_key(topic));
             let config = match workload {
                 Workload::Consume(entry) => &mut entry.config,
-                Workload::Pipeline(entry) if entry.clients.start.is_some() || grows(&entry.from) => {
+                Workload::Pipeline(entry)
+                    if entry.clients.start.is_some() || growing.contains(&entry.from) =>
+                {
                     &mut entry.consumer
                 }
                 _ => continue,

@@ -11,7 +11,7 @@ use toml::{Table, Value};
 use trial_sorted::{SortedMap, SortedSet};
 
 use crate::Scenario;
-use crate::write::{section, tables_mut};
+use crate::write::{document, section, tables_mut};
 pub use set::{Setting, UNSET};
 
 /// A change that does not fit the scenario.
@@ -111,7 +111,7 @@ impl Scenario {
         if settings.iter().any(Setting::is_unset) {
             set::remove_unset(&mut file);
         }
-        self.reread(&file.to_string())
+        self.reread(&document(&file))
     }
 
     /// Returns notes on the settings that have no effect or can be read in two ways.
@@ -152,7 +152,7 @@ impl Scenario {
                 }
             }
         }
-        Ok(Scenario { removed_faults: removed, ..self.reread(&file.to_string())? })
+        Ok(Scenario { removed_faults: removed, ..self.reread(&document(&file))? })
     }
 
     /// Replaces a nemesis by the scenario that it `drew` in one run, if there is one.
@@ -163,7 +163,7 @@ impl Scenario {
 
     /// Returns the scenario as a file, with every change that was made to it.
     pub fn current_text(&self) -> String {
-        self.whole_file().to_string()
+        document(&self.whole_file())
     }
 
     /// Lists the values that the file gives in these tables, by their key for `--set`.

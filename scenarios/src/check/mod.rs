@@ -2,10 +2,13 @@
 
 mod names;
 
+use std::cell::LazyCell;
+
 use toml::Spanned;
 use trial_service_api::Problem;
 
 use crate::Scenario;
+use crate::admin::Subjects;
 use crate::services::DeployError;
 use crate::tables::cluster::NODES_MAX;
 use crate::tables::workload::CLIENTS_MAX;
@@ -147,8 +150,9 @@ impl Scenario {
         self.check_regions(problems);
         if self.hosts_are_known() {
             problems.of_each(&self.topics, |_, topic, problems| self.check_assignments(topic, problems));
+            let subjects = LazyCell::new(|| Subjects::of(self));
             problems.of_each(&self.admin, |_, step, problems| {
-                problems.extend_about("admin: ", step.misfits(self))
+                problems.extend_about("admin: ", step.misfits(&subjects))
             });
             self.check_faults(problems);
             self.check_node_configs(problems);

@@ -5,11 +5,10 @@ use trial_metadata::config::ConfigScope;
 use trial_node::TopicPartition;
 use trial_node::config::Value;
 use trial_service_api::ScenarioView;
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::nearest;
 
 use crate::Scenario;
-use crate::admin::most_partitions;
 use crate::check::{Basis, Mistake};
 use crate::tables::region::unknown_place;
 use crate::text::meant;
@@ -39,7 +38,9 @@ impl Scenario {
         }
         hosts.push(crate::plan::OUTSIDE.to_owned());
 
+        let growing = self.growing_topics();
         KnownNames {
+            sorted_hosts: hosts.iter().cloned().collect(),
             hosts,
             brokers: self.cluster.nodes,
             controllers: self.cluster.controllers,
@@ -51,7 +52,9 @@ impl Scenario {
             topics: self
                 .app_topics()
                 .chain(self.partition_counts())
-                .map(|(name, count)| (name.clone(), most_partitions(self, &name, count)))
+                .map(|(name, count)| {
+                    (name.clone(), growing.get(name.as_str()).map_or(count, |(_, most)| count.max(*most)))
+                })
                 .collect(),
             // Only its code knows the names that a user's application has.
             groups: self.apps.is_empty().then(|| self.groups().map(str::to_owned).collect()),
@@ -86,6 +89,8 @@ pub(crate) fn is_coordinator_topic(name: &str) -> bool {
 pub struct KnownNames {
     /// Host names, brokers first.
     pub hosts: Vec<String>,
+    /// The same, for looking one up.
+    pub sorted_hosts: SortedSet<String>,
     /// The number of brokers.
     pub brokers: u32,
     /// The number of dedicated controllers, which follow the brokers.
@@ -103,9 +108,9 @@ pub struct KnownNames {
     /// Partition count by topic.
     pub topics: SortedMap<String, u32>,
     /// Group ids, or `None` to allow any.
-    pub groups: Option<Vec<String>>,
+    pub groups: Option<SortedSet<String>>,
     /// Transactional ids, or `None` to allow any.
-    pub transactional_ids: Option<Vec<String>>,
+    pub transactional_ids: Option<SortedSet<String>>,
     /// A broker's log directories. Empty if the whole disk is a single log directory.
     pub log_dirs: Vec<String>,
 }
@@ -139,7 +144,7 @@ impl KnownNames {
         self.groups.as_ref()?;
         let group = when.group.clone().and_then(|group| self.unknown(&Target::GroupCoordinatorOf(group)));
         group.or_else(|| {
-            let topic = when.topic.as_ref()?;
+            let topic = when.topic.as_ref().filter(|topic| !self.topics.contains_key(*topic))?;
             let what = unknown_topic(topic, || self.topics.keys().map(String::as_str))?;
             Some(Mistake::based_on(Basis::Topics, topic, what))
         })
@@ -210,18 +215,17 @@ impl KnownNames {
     }
 
     fn unknown(&self, target: &Target) -> Option<Mistake> {
-        let absent = |name: &str, what: &str, known: &[String], basis| {
-            let near = nearest(name, known.iter().map(String::as_str));
-            let absent = !known.iter().any(|known| known == name);
-            absent.then(|| Mistake {
+        let absent = |name: &str, what: &str, known: &SortedSet<String>, basis| {
+            let near = || nearest(name, known.iter().map(String::as_str));
+            (!known.contains(name)).then(|| Mistake {
                 needle: name.to_owned(),
-                what: format!("there is no {what} {name:?}{}", meant(near)),
+                what: format!("there is no {what} {name:?}{}", meant(near())),
                 basis,
             })
         };
 
         match target {
-            Target::Host(name) if !self.hosts.contains(name) => {
+            Target::Host(name) if !self.sorted_hosts.contains(name) => {
                 let roles = ["controller", "all_controllers", "all_brokers", "all_clients"];
                 let near = nearest(name, self.hosts.iter().map(String::as_str).chain(roles));
                 let or_role = "; roles are \"controller\", { leader_of = \"orders-0\" } and others";
@@ -239,19 +243,19 @@ impl KnownNames {
             Target::Rack(rack) if self.racks.is_empty() => {
                 Some((rack.clone(), format!("there is no rack {rack:?}; set racks in [cluster]")).into())
             }
-            Target::Rack(rack) => absent(rack, "rack", &self.racks, None),
+            Target::Rack(rack) => absent(rack, "rack", &self.racks.iter().cloned().collect(), None),
             Target::Region(name) => Some(("region", unknown_place("region", name, &self.regions)?).into()),
             Target::Cluster(name) => {
                 Some(("cluster", unknown_place("cluster", name, &self.clusters)?).into())
             }
             Target::GroupCoordinatorOf(group) => {
-                absent(group, "group", self.groups.as_deref()?, Some(Basis::Groups))
+                absent(group, "group", self.groups.as_ref()?, Some(Basis::Groups))
             }
             Target::ShareCoordinatorOf(group, tp) => self
                 .unknown_partition(tp)
-                .or_else(|| absent(group, "group", self.groups.as_deref()?, Some(Basis::Groups))),
+                .or_else(|| absent(group, "group", self.groups.as_ref()?, Some(Basis::Groups))),
             Target::TransactionCoordinatorOf(id) => {
-                absent(id, "transactional.id", self.transactional_ids.as_deref()?, Some(Basis::Clients))
+                absent(id, "transactional.id", self.transactional_ids.as_ref()?, Some(Basis::Clients))
             }
             _ => None,
         }
@@ -267,10 +271,10 @@ impl KnownNames {
                     .into(),
             );
         }
-        if let Some(what) = unknown_topic(name, || self.topics.keys().map(String::as_str)) {
+        let Some(&count) = self.topics.get(name) else {
+            let what = unknown_topic(name, || self.topics.keys().map(String::as_str))?;
             return Some(Mistake::based_on(Basis::Topics, needle, what));
-        }
-        let count = *self.topics.get(name)?;
+        };
         (count > 0 && tp.partition as u32 >= count).then(|| {
             (needle, format!("there is no partition {tp}: {name} has {count}, numbered from 0")).into()
         })

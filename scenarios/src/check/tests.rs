@@ -37,6 +37,21 @@ fn refused(from: &str, to: &str, expected: Expect) {
 }
 
 #[test]
+fn refuses_the_first_fault_beyond_the_limit() {
+    let million = "[[fault]]\nat = '6s'\npause = 'broker-1'\nfor = '1us'\nevery = '2us'\ntimes = 1000000\n";
+    let just_enough = million.repeat(9) + &million.replace("1000000", "999999");
+    Scenario::from_toml("s.toml", &GOOD.replace("[expect]", &format!("{just_enough}[expect]"))).unwrap();
+
+    refused(
+        "[expect]",
+        &format!("{}[expect]", million.repeat(12)),
+        expect![
+            "s.toml:80: fault: a file can have 10000000 faults, with their repetitions; lower `times`, or split the file"
+        ],
+    );
+}
+
+#[test]
 fn accepts_a_valid_scenario() {
     let scenario = Scenario::from_toml("s.toml", GOOD).expect("valid input");
     assert_eq!((scenario.warmup, scenario.settle()), (Span::from_secs(5), Span::from_secs(485)));

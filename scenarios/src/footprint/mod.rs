@@ -15,12 +15,12 @@ mod flow;
 #[cfg(test)]
 mod tests;
 
-use crate::{Scenario, corpus, properties};
+use crate::{Scenario, Topic, corpus, properties};
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
 use trial_memory_budget::TooLarge;
 use trial_node::Span;
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::{Keys, ProduceEntry, Workload};
 
 pub use flow::{Flow, SampleRecord, Written, sample_of};
@@ -68,10 +68,11 @@ impl Footprint {
     pub fn of(scenario: &Scenario, corpus: Option<&(String, Bytes)>) -> Footprint {
         let mut footprint = Footprint::idle(scenario);
         for cluster in scenario.each_cluster() {
+            let around = Surroundings::of(cluster);
             for workload in cluster.workloads.iter().map(|workload| workload.get_ref()) {
                 match workload {
-                    Workload::Produce(entry) => footprint.add_records(cluster, workload, entry, corpus),
-                    _ if workload.transacts() => footprint.add_transactions(cluster, workload),
+                    Workload::Produce(entry) => footprint.add_records(&around, workload, entry, corpus),
+                    _ if workload.transacts() => footprint.add_transactions(&around, workload),
                     _ => {}
                 }
             }
@@ -149,12 +150,13 @@ impl Footprint {
 
     fn add_records(
         &mut self,
-        scenario: &Scenario,
+        around: &Surroundings<'_>,
         workload: &Workload,
         entry: &ProduceEntry,
         corpus: Option<&(String, Bytes)>,
     ) {
-        let topic = scenario.topics.iter().map(|topic| topic.get_ref()).find(|it| it.name == entry.topic);
+        let scenario = around.scenario;
+        let topic = around.topics.get(entry.topic.as_str()).copied();
         // The run itself reports an invalid config.
         let (Some(topic), Ok(producer)) =
             (topic, ProducerConfig::from_properties(&properties(&entry.config)))
@@ -162,7 +164,7 @@ impl Footprint {
             return;
         };
 
-        let (records, length) = predictable_load(scenario, workload);
+        let (records, length) = around.predictable_load(workload);
         let keyed = entry.key_distribution() != Keys::None;
         let given = match (&entry.records, corpus) {
             (Some(records), _) => Some(records.sample(&entry.topic, flow::SAMPLE_RECORDS)),
@@ -193,48 +195,65 @@ impl Footprint {
         };
         let written = flow.written(scenario);
 
-        let keeps_up = |other: &&Workload| {
-            other.processing_time().longest() == Span::ZERO && other.lifetime().stop.is_none()
-        };
-        let readers = scenario.workloads.iter().map(|other| other.get_ref()).filter(keeps_up);
-        let is_copied =
-            readers.filter_map(|other| other.pipeline()).any(|pipeline| pipeline.from == topic.name);
+        let is_copied = around.copied.contains(topic.name.as_str());
         self.history += written.records * RECORD_BYTES * if is_copied { 2.0 } else { 1.0 };
         self.history += written.kept_batches * f64::from(topic.replication_factor) * REPLICA_BATCH_BYTES;
         self.logs += written.kept_bytes;
     }
 
-    fn add_transactions(&mut self, scenario: &Scenario, workload: &Workload) {
-        let (scheduled, length) = predictable_load(scenario, workload);
-        let each = TRANSACTION_TIME + scenario.network.latency.times(12);
+    fn add_transactions(&mut self, around: &Surroundings<'_>, workload: &Workload) {
+        let (scheduled, length) = around.predictable_load(workload);
+        let each = TRANSACTION_TIME + around.scenario.network.latency.times(12);
         let possible = f64::from(workload.clients()) * length.0 as f64 / each.0 as f64;
         self.history += possible.min(scheduled as f64) * TRANSACTION_BYTES;
     }
 }
 
-/// Returns what a workload schedules, and in what time, until an admin step may throttle it or remove its records.
-fn predictable_load(scenario: &Scenario, workload: &Workload) -> (u64, Span) {
-    let steps = scenario.admin_steps().filter(|step| {
-        !(step.delete_topics.is_empty()
-            && step.delete_records.is_empty()
-            && step.topic_config.is_empty()
-            && step.broker_config.is_empty()
-            && step.client_quota.is_empty())
-    });
-    let end = steps.map(|step| step.at).chain(workload.lifetime().stop).fold(scenario.duration, Span::min);
-    let start = workload.lifetime().start.unwrap_or(Span::ZERO).max(scenario.warmup);
+/// The parts of a cluster's scenario on which the estimate of each workload depends.
+struct Surroundings<'a> {
+    scenario: &'a Scenario,
+    topics: SortedMap<&'a str, &'a Topic>,
+    /// The topics that a pipeline keeps up with.
+    copied: SortedSet<&'a str>,
+    /// The time at which an admin step may first throttle a workload or remove its records, or else the load ends.
+    predictable_until: Span,
+}
 
-    if end <= start { (0, Span::ZERO) } else { (workload.scheduled(scenario.warmup, end), end - start) }
+impl Surroundings<'_> {
+    fn of(scenario: &Scenario) -> Surroundings<'_> {
+        let keeps_up = |reader: &&Workload| {
+            reader.processing_time().longest() == Span::ZERO && reader.lifetime().stop.is_none()
+        };
+        let readers = scenario.workloads.iter().map(|workload| workload.get_ref()).filter(keeps_up);
+        let steps = scenario.admin_steps().filter(|step| {
+            !(step.delete_topics.is_empty()
+                && step.delete_records.is_empty()
+                && step.topic_config.is_empty()
+                && step.broker_config.is_empty()
+                && step.client_quota.is_empty())
+        });
+
+        Surroundings {
+            scenario,
+            topics: scenario.topics_by_name(),
+            copied: readers.filter_map(|reader| Some(reader.pipeline()?.from)).collect(),
+            predictable_until: steps.map(|step| step.at).fold(scenario.duration, Span::min),
+        }
+    }
+
+    /// Returns what a workload schedules while that is predictable, and in what time.
+    fn predictable_load(&self, workload: &Workload) -> (u64, Span) {
+        let warmup = self.scenario.warmup;
+        let end = workload.lifetime().stop.into_iter().fold(self.predictable_until, Span::min);
+        let start = workload.lifetime().start.unwrap_or(Span::ZERO).max(warmup);
+
+        if end <= start { (0, Span::ZERO) } else { (workload.scheduled(warmup, end), end - start) }
+    }
 }
 
 /// Returns the part of a range of sizes that counts as written. Records beyond the limits are refused, and those
 /// are the largest, so the rest is weighted by its smaller mean.
-fn sendable_part(
-    scenario: &Scenario,
-    topic: &crate::Topic,
-    entry: &ProduceEntry,
-    producer: &ProducerConfig,
-) -> f64 {
+fn sendable_part(scenario: &Scenario, topic: &Topic, entry: &ProduceEntry, producer: &ProducerConfig) -> f64 {
     let (min, max) = (f64::from(entry.value_bytes.min), f64::from(entry.value_bytes.max));
     if min == max {
         return 1.0;

@@ -30,7 +30,7 @@ pub use self::references::read_schema;
 use crate::check::{Basis, CheckError, Mistake};
 use crate::server_properties::{self, LeftOut};
 use crate::services::{Services, Undeployed};
-use crate::write::Draft;
+use crate::write::{Draft, document};
 use crate::{AppEntry, Scenario};
 
 use doubts::Doubts;
@@ -200,7 +200,7 @@ fn read_tree(
 ) -> Result<Scenario, ScenarioError> {
     let TreeOrigin { file, text, left_out, kafka } = source;
     let failed = |problems| ScenarioError::new(file, text, problems);
-    let as_written = root.to_value();
+    let as_written = (!text.is_empty()).then(|| root.to_value());
     name_after_file(&mut root, file);
     if matches!(purpose, Purpose::Test(_)) || app::has(&root, "app") {
         app::add_defaults(&mut root, text.len());
@@ -280,8 +280,8 @@ fn read_tree(
         clusters.iter_mut().for_each(|scenario| scenario.not_obeyed.clone_from(&names));
         table.insert("unsupported".to_owned(), names.into());
     }
-    if let Some(table) = standard.as_table().filter(|_| standard != as_written || text.is_empty()) {
-        let source = table.to_string();
+    if let Some(table) = standard.as_table().filter(|_| as_written.as_ref() != Some(&standard)) {
+        let source = document(table);
         clusters.iter_mut().for_each(|scenario| scenario.source.clone_from(&source));
     }
 

@@ -6,6 +6,7 @@ use trial_service_api::secret::Script;
 use super::{AllowList, Mask, Reader};
 use crate::Scenario;
 use crate::change::ChangeError;
+use crate::write::document;
 use crate::write::tables_mut;
 
 impl Scenario {
@@ -15,8 +16,9 @@ impl Scenario {
     /// # Errors
     /// [`ChangeError::Invalid`] if the scenario is invalid without them.
     pub fn without_secrets(self) -> Result<Scenario, ChangeError> {
-        let masked = self.masked_text(&self.mask());
-        if masked == self.current_text() { Ok(self) } else { self.reread(&masked) }
+        let file = self.whole_file();
+        let masked = self.masked(file.clone(), &self.mask());
+        if masked == file { Ok(self) } else { self.reread(&document(&masked)) }
     }
 
     /// Returns the mask that hides all secrets but the passwords of the scenario's users.
@@ -26,13 +28,16 @@ impl Scenario {
 
     /// Returns the scenario as a file with only the values that Trial acts on, and with `mask` applied to those.
     pub fn masked_text(&self, mask: &Mask) -> String {
-        self.masked_file(mask).to_string()
+        document(&self.masked_file(mask))
     }
 
     /// Like [`Scenario::masked_text`], as a table.
     pub fn masked_file(&self, mask: &Mask) -> Table {
+        self.masked(self.whole_file(), mask)
+    }
+
+    fn masked(&self, mut file: Table, mask: &Mask) -> Table {
         let allowed = AllowList::of(self, mask.clone());
-        let mut file = self.whole_file();
         mask_entries(self, &mut file, mask);
 
         for (table, script) in self.scripts() {
@@ -66,7 +71,7 @@ impl Scenario {
                 rewrite(value, |text| (script.mask)(text, &self.source, &AllowList::of(self, mask.clone())));
             }
         }
-        file.to_string()
+        document(&file)
     }
 
     /// Lists the tables whose entries hold a script.

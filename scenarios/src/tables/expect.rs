@@ -4,7 +4,7 @@ use serde::Deserialize;
 use trial_checkers::CauseKind;
 use trial_client::errors;
 use trial_node::{KafkaFault, Span, TraceEvent};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::{nearest, quantity};
 
 use crate::Scenario;
@@ -177,11 +177,15 @@ impl Scenario {
             }
         }
 
+        let groups =
+            SortedSet::from_iter(self.workloads.iter().filter_map(|w| Some(w.get_ref().pipeline()?.group)));
         for pipeline in &expect.pipelines {
-            let groups = || self.workloads.iter().filter_map(|w| Some(w.get_ref().pipeline()?.group));
             let group = &pipeline.group;
-            if !groups().any(|g| g == group) {
-                let what = format!("no pipeline uses group {group:?}{}", meant(nearest(group, groups())));
+            if !groups.contains(group.as_str()) {
+                let what = format!(
+                    "no pipeline uses group {group:?}{}",
+                    meant(nearest(group, groups.iter().copied()))
+                );
                 problems.add_based_on(Basis::Groups, "pipelines", what);
             }
         }

@@ -9,6 +9,9 @@ use crate::check::Problems;
 pub const NO_SLOW_DISK: &str = "slow_disk needs disk costs; set fsync, disk or page_cache in [machine], \
                                        for example fsync = \"1ms\"";
 
+/// The most faults in a file, with each repetition counted. A run needs over 2 KB for each.
+const FAULTS_MAX: u64 = 10_000_000;
+
 impl Scenario {
     /// Builds the fault plan.
     pub fn plan(&self) -> FaultPlan {
@@ -25,7 +28,16 @@ impl Scenario {
 
     pub(crate) fn check_faults(&self, problems: &mut Problems) {
         let names = self.names();
+        let mut total = 0;
         problems.of_each(&self.faults, |_, entry, problems| {
+            // An entry that repeats too often has an error of its own.
+            let times = entry.repeats.filter(|it| too_often(*it).is_none()).map_or(1, |it| u64::from(it.times));
+            total += times;
+            if (FAULTS_MAX + 1..=FAULTS_MAX + times).contains(&total) {
+                let what = format!("fault: a file can have {FAULTS_MAX} faults, with their repetitions; lower `times`, or split the file");
+                problems.add("times", what);
+            }
+
             if !self.is_cluster_of(entry) && self.cluster_index(entry.cluster.as_deref()).is_some() {
                 return;
             }

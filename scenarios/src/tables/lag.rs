@@ -4,7 +4,7 @@ use serde::{Deserialize, Deserializer, de};
 use toml::Value;
 use trial_node::Span;
 use trial_service_api::LagBound;
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::{nearest, quantity};
 
 use crate::Scenario;
@@ -80,10 +80,11 @@ impl Scenario {
     pub(crate) fn check_lag_bounds(&self, problems: &mut Problems) {
         let expect = &self.expect;
         let known = Vec::from_iter(self.each_cluster().flat_map(Scenario::groups));
+        let sorted = SortedSet::from_iter(known.iter().copied());
         let bounded = expect.lag_max.named().map(|group| ("lag_max", group));
 
         for (key, group) in bounded.chain(expect.falls_behind.iter().map(|group| ("falls_behind", group))) {
-            if !known.contains(&group.as_str()) {
+            if !sorted.contains(group.as_str()) {
                 let hint = match nearest(group, known.iter().copied()) {
                     None if !known.is_empty() => format!("; the groups are {}", known.join(", ")),
                     near => meant(near),

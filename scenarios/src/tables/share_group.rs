@@ -4,14 +4,14 @@ use serde::Deserialize;
 use trial_metadata::config::{ConfigError, ConfigLink, ConfigScope};
 use trial_node::KafkaVersion;
 use trial_node::config::{Value, properties};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::nearest;
 use trial_workloads::Workload;
 
-use crate::Scenario;
 use crate::check::{Basis, Mistake, Problems};
 use crate::tables::cluster::wrong_configs;
 use crate::text::meant;
+use crate::{Scenario, Topic};
 
 const OFFSET_RESET: &str = "share.auto.offset.reset";
 const STATE_REPLICAS: &str = "share.coordinator.state.topic.replication.factor";
@@ -104,13 +104,17 @@ impl Scenario {
     }
 
     /// Finds what keeps a share workload from running in this cluster.
-    pub(crate) fn wrong_worker(&self, workload: &Workload) -> Option<(&'static str, String)> {
+    pub(crate) fn wrong_worker(
+        &self,
+        workload: &Workload,
+        consumer_groups: &SortedSet<&str>,
+    ) -> Option<(&'static str, String)> {
         let group = workload.worker()?.group;
         if let Some(what) = self.lacks_share_groups() {
             return Some(("kind", what));
         }
         let what = format!("group {group:?} is a consumer group too; give the share group a name of its own");
-        self.consumer_groups().any(|other| other == group).then_some(("group", what))
+        consumer_groups.contains(group).then_some(("group", what))
     }
 
     fn lacks_share_groups(&self) -> Option<String> {
@@ -126,19 +130,23 @@ impl Scenario {
     }
 
     pub(crate) fn check_share_groups(&self, problems: &mut Problems) {
-        problems.of_each(&self.share_groups, |index, entry, problems| {
+        let consumer_groups = SortedSet::from_iter(self.consumer_groups());
+        let worker_groups = SortedSet::from_iter(self.worker_groups());
+        let unknown = |name: &str| self.unknown_share_group(name, &consumer_groups, &worker_groups);
+        let topics = self.topics_by_name();
+
+        let mut seen = SortedSet::new();
+        problems.of_each(&self.share_groups, |_, entry, problems| {
             if let Some(what) = self.lacks_share_groups() {
                 // A share workload has said so already.
-                return problems.extend(self.worker_groups().next().is_none().then_some(("name", what)));
+                return problems.extend(worker_groups.is_empty().then_some(("name", what)));
             }
 
             let name = &entry.name;
-            if self.share_groups[..index].iter().any(|other| other.get_ref().name == *name) {
+            if !seen.insert(name) {
                 problems.add("name", format!("there is another [[share_group]] {name:?}; merge them"));
             }
-            problems.extend(
-                self.unknown_share_group(name).map(|what| Mistake::based_on(Basis::Groups, "name", what)),
-            );
+            problems.extend(unknown(name).map(|what| Mistake::based_on(Basis::Groups, "name", what)));
 
             let mut wrong = wrong_configs(self.behavior(), ConfigScope::Group, &entry.config);
             for (key, what) in &mut wrong {
@@ -152,7 +160,9 @@ impl Scenario {
                 }
             }
             if wrong.is_empty() {
-                problems.extend(self.wrong_dead_letter_topic(entry).map(|what| (DEAD_LETTER_TOPIC, what)));
+                problems.extend(
+                    self.wrong_dead_letter_topic(entry, &topics).map(|what| (DEAD_LETTER_TOPIC, what)),
+                );
                 problems
                     .extend(entry.config.iter().filter_map(|(key, value)| self.beyond_bounds(key, value)));
             }
@@ -160,7 +170,7 @@ impl Scenario {
         });
 
         for expected in &self.expect.share_groups {
-            let what = self.unknown_share_group(&expected.group);
+            let what = unknown(&expected.group);
             problems.extend(what.map(|what| Mistake::based_on(Basis::Groups, "share_groups", what)));
         }
     }
@@ -192,18 +202,22 @@ impl Scenario {
     }
 
     /// Without share workloads, any name may be that of real clients.
-    fn unknown_share_group(&self, name: &str) -> Option<String> {
-        if self.consumer_groups().any(|group| group == name) {
+    fn unknown_share_group(
+        &self,
+        name: &str,
+        consumer_groups: &SortedSet<&str>,
+        worker_groups: &SortedSet<&str>,
+    ) -> Option<String> {
+        if consumer_groups.contains(name) {
             return Some(format!(
                 "{name:?} is a consumer group; a share group needs a workload with kind = \"share\""
             ));
         }
-        let mut groups = self.worker_groups();
-        let first = groups.clone().next().filter(|_| self.apps.is_empty())?;
-        let near = nearest(name, groups.clone()).unwrap_or(first);
-        groups
-            .all(|group| group != name)
-            .then(|| format!("no share workload uses group {name:?}{}", meant(Some(near))))
+        if worker_groups.is_empty() || worker_groups.contains(name) || !self.apps.is_empty() {
+            return None;
+        }
+        let near = nearest(name, self.worker_groups()).or_else(|| self.worker_groups().next());
+        Some(format!("no share workload uses group {name:?}{}", meant(near)))
     }
 
     /// Checks a group's value against the brokers' bounds, such as `group.share.min.record.lock.duration.ms`.
@@ -226,11 +240,15 @@ impl Scenario {
     }
 
     /// Kafka accepts such a topic, and then drops the dead letters with a line in the broker's log.
-    fn wrong_dead_letter_topic(&self, entry: &ShareGroup) -> Option<String> {
+    fn wrong_dead_letter_topic(
+        &self,
+        entry: &ShareGroup,
+        topics: &SortedMap<&str, &Topic>,
+    ) -> Option<String> {
         let name = entry.config.get(DEAD_LETTER_TOPIC).map(Value::text).filter(|name| !name.is_empty())?;
         let of_brokers = |key: &str| self.cluster.config.get(key).map(Value::text);
         let prefix = of_brokers("errors.deadletterqueue.topic.name.prefix").unwrap_or("dlq.".to_owned());
-        let topic = self.topics.iter().map(|topic| topic.get_ref()).find(|topic| topic.name == name);
+        let topic = topics.get(name.as_str());
         let is_true = |value: Option<String>| value.is_some_and(|it| it.eq_ignore_ascii_case("true"));
 
         let what = match topic {

@@ -76,9 +76,12 @@ impl SymptomEntry {
         } else if !kind.lasts() && self.max > Some(Span::ZERO) {
             found.push(("max", "this kind has no length; to forbid it, write max = \"0s\"".to_owned()));
         }
-        let errors = Vec::from_iter(ErrorCode::all().map(|code| code.protocol_name()));
-        let errors = errors.iter().map(String::as_str).chain(errors::names().map(|name| -> &str { name }));
-        found.extend(unknown("error", "client error", self.error.as_deref(), &Vec::from_iter(errors)));
+        if self.error.is_some() {
+            let errors = Vec::from_iter(ErrorCode::all().map(|code| code.protocol_name()));
+            let errors =
+                errors.iter().map(String::as_str).chain(errors::names().map(|name| -> &str { name }));
+            found.extend(unknown("error", "client error", self.error.as_deref(), &Vec::from_iter(errors)));
+        }
         found.extend(unknown("reason", "reason", self.reason.as_deref(), &Vec::from_iter(Reason::ids())));
 
         let event = self.event.as_deref().unwrap_or_default();

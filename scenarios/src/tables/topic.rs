@@ -73,19 +73,29 @@ impl Scenario {
         resolved(&SortedMap::new()).into_iter().chain(changed).collect()
     }
 
+    /// Returns the `[[topic]]` entries by name. Of two with one name, the first counts.
+    pub(crate) fn topics_by_name(&self) -> SortedMap<&str, &Topic> {
+        let mut topics = SortedMap::new();
+        for topic in self.topics.iter().map(|topic| topic.get_ref()) {
+            topics.entry(topic.name.as_str()).or_insert(topic);
+        }
+        topics
+    }
+
     pub(crate) fn check_topics(&self, problems: &mut Problems) {
         let mut seen = SortedSet::new();
+        let created = SortedSet::from_iter(self.admin_steps().flat_map(|step| &step.create_topics));
         problems.of_each(&self.topics, |_, topic, problems| {
             if !seen.insert(&topic.name) {
                 problems.add("name", format!("topic {:?} is listed twice", topic.name));
             }
-            self.check_topic(topic, problems);
+            self.check_topic(topic, created.contains(&topic.name), problems);
             self.check_topic_configs(topic, problems);
             self.check_tiering(topic, problems);
         });
     }
 
-    fn check_topic(&self, topic: &Topic, problems: &mut Problems) {
+    fn check_topic(&self, topic: &Topic, is_created_by_step: bool, problems: &mut Problems) {
         if !is_topic_name(&topic.name) {
             let what =
                 "up to 249 ASCII letters, digits, dots, dashes or underscores, and do not start with __";
@@ -96,8 +106,7 @@ impl Scenario {
                 format!("partitions = {}: must be from 1 to {}", topic.partitions, Topic::PARTITIONS_MAX);
             problems.add("partitions", what);
         }
-        let is_created_at_once = !topic.assignments.is_empty()
-            || self.admin_steps().any(|step| step.create_topics.contains(&topic.name));
+        let is_created_at_once = !topic.assignments.is_empty() || is_created_by_step;
         if is_created_at_once && topic.partitions > Topic::PARTITIONS_AT_ONCE {
             let what = format!(
                 "partitions = {}: a topic with assignments or in create_topics is made by one request, so it can have at most {}",

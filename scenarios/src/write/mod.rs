@@ -144,6 +144,13 @@ pub fn render(file: &Table, faults: &FaultPlan) -> String {
     if faults.entries.is_empty() { draft.to_string() } else { format!("{draft}\n{}", faults.to_toml()) }
 }
 
+/// Writes a table as `to_string` does. That moves the rest of its text for each header, which is slow for a large file.
+pub(crate) fn document(file: &Table) -> String {
+    let mut buffer = toml::ser::Buffer::new();
+    serde::Serialize::serialize(file, toml::Serializer::new(&mut buffer)).expect("a table is valid TOML");
+    buffer.to_string()
+}
+
 fn entries(table: &Table) -> Vec<Entry> {
     let is_void =
         |key: &str, value: &Value| VOID_KEYS.contains(&key) && value.as_table().is_some_and(Table::is_empty);

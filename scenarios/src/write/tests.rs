@@ -8,6 +8,16 @@ fn configs(name: &str, value: &str) -> Configs {
     Configs::from([(name.to_owned(), value.to_owned())])
 }
 
+#[test]
+fn a_document_has_the_text_that_toml_gives_a_table() {
+    for text in
+        ["", "a = 1", "[a.b]\nc = 1", "z = 1\n[a]\nb = { c = 2 }\nd = 3\n[[e]]\n[[e]]\nf = [{ g = 4 }]\n[h]"]
+    {
+        let file: Table = text.parse().unwrap();
+        assert_eq!(document(&file), file.to_string());
+    }
+}
+
 fn draft(broker_config: Configs) -> Draft {
     let cluster = ClusterSpec {
         controllers: 1,

@@ -7,8 +7,7 @@ use trial_wire::messages::create_acls_request::AclCreation;
 use trial_wire::messages::delete_acls_request::DeleteAclsFilter;
 use trial_wire::messages::{CreateAclsRequest, DeleteAclsRequest};
 
-use super::AdminEntry;
-use crate::Scenario;
+use super::{AdminEntry, Subjects};
 use crate::check::Mistake;
 use crate::tables::acl::AclEntry;
 
@@ -29,17 +28,18 @@ impl AdminEntry {
         requests.into_iter().map(call).collect()
     }
 
-    pub(super) fn wrong_acls(&self, scenario: &Scenario) -> Vec<Mistake> {
+    pub(super) fn wrong_acls(&self, subjects: &Subjects<'_>) -> Vec<Mistake> {
         let entries = || self.add_acls.iter().chain(&self.remove_acls);
-        let mut errors = Vec::from_iter(entries().next().and_then(|_| scenario.missing_authorizer()));
+        let mut errors =
+            Vec::from_iter(entries().next().and_then(|_| subjects.scenario.missing_authorizer()));
         errors.extend(entries().filter_map(|entry| entry.acls().err()));
 
-        // Kafka reports success for a filter that matches nothing. Disabled steps count, so that any can be left out.
+        // Kafka reports success for a filter that matches nothing.
         for entry in &self.remove_acls {
-            let steps = scenario.admin.iter().map(|it| it.get_ref()).filter(|it| it.at <= self.at);
-            let known = scenario.acls.iter().map(|it| it.get_ref()).chain(steps.flat_map(|it| &it.add_acls));
-            let known = Vec::from_iter(known.flat_map(expanded));
-            if !expanded(entry).iter().all(|acl| known.contains(acl)) {
+            if !expanded(entry)
+                .iter()
+                .all(|acl| subjects.acls_from.get(acl).is_some_and(|from| *from <= self.at))
+            {
                 let acl = entry.in_words();
                 errors.push((
                     "remove_acls",

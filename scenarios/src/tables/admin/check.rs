@@ -1,17 +1,12 @@
 //! Checks `[[admin]]`.
 
-use std::cell::LazyCell;
-
 use trial_metadata::config::ConfigScope;
 use trial_metadata::quota::QuotaKey;
 use trial_node::Span;
 use trial_sorted::SortedMap;
 use trial_text::nearest;
 
-use super::{
-    AdminEntry, declared, no_such_topic, partitions_at, unknown_partition, unknown_topic_or_partition,
-    wrong_replicas,
-};
+use super::{AdminEntry, Subjects, wrong_replicas};
 use crate::Scenario;
 use crate::check::{Basis, Mistake, is_coordinator_topic};
 use crate::plan::broker_names;
@@ -24,14 +19,15 @@ const NO_OPERATION: &str = "no operation given; set delete_topics, create_topics
 
 impl AdminEntry {
     /// Returns the entry's validation errors.
-    pub(crate) fn misfits(&self, scenario: &Scenario) -> Vec<Mistake> {
+    pub(crate) fn misfits(&self, subjects: &Subjects<'_>) -> Vec<Mistake> {
+        let scenario = subjects.scenario;
         let mut errors =
-            [self.unknown_names(scenario), self.wrong_settings(scenario), self.wrong_topic_changes(scenario)]
+            [self.unknown_names(subjects), self.wrong_settings(scenario), self.wrong_topic_changes(subjects)]
                 .concat();
-        errors.extend(self.reset_offsets.iter().filter_map(|reset| reset.request(scenario, self.at).err()));
-        errors.extend(self.wrong_acls(scenario));
+        errors.extend(self.reset_offsets.iter().filter_map(|reset| reset.request(subjects, self.at).err()));
+        errors.extend(self.wrong_acls(subjects));
         errors.extend(self.roll.iter().flat_map(|roll| roll.misfits(self, scenario)));
-        if errors.is_empty() && self.roll.is_none() && self.operations(scenario).is_empty() {
+        if errors.is_empty() && self.roll.is_none() && self.operations(subjects).is_empty() {
             errors.push(Mistake::based_on(Basis::OwnEntry, "at", NO_OPERATION.to_owned()));
         }
         errors.extend(scenario.too_late(self.at).map(Mistake::from));
@@ -41,18 +37,17 @@ impl AdminEntry {
         errors
     }
 
-    fn unknown_names(&self, scenario: &Scenario) -> Vec<Mistake> {
-        let brokers = broker_names(scenario);
-        let known = LazyCell::new(|| scenario.names());
+    fn unknown_names(&self, subjects: &Subjects<'_>) -> Vec<Mistake> {
+        let brokers = broker_names(subjects.scenario);
         let topics = self.delete_topics.iter().chain(self.topic_config.keys());
         let partitions = self.reassign.keys().chain(&self.cancel_reassignment);
         let either = self.delete_records.keys().chain(&self.elect_unclean);
         let hosts = self.via.iter().chain(&self.unregister_broker).map(std::slice::from_ref);
         let hosts = hosts.chain(self.reassign.values().map(Vec::as_slice));
         topics
-            .filter_map(|name| no_such_topic(scenario, name))
-            .chain(partitions.filter_map(|name| unknown_partition(&known, name)))
-            .chain(either.filter_map(|name| unknown_topic_or_partition(scenario, name)))
+            .filter_map(|name| subjects.no_such_topic(name))
+            .chain(partitions.filter_map(|name| subjects.unknown_partition(name)))
+            .chain(either.filter_map(|name| subjects.unknown_topic_or_partition(name)))
             .chain(hosts.filter_map(|names| wrong_replicas(&brokers, names)))
             .collect()
     }
@@ -69,9 +64,9 @@ impl AdminEntry {
     }
 
     /// Validates the operations that create, grow or trim topics.
-    fn wrong_topic_changes(&self, scenario: &Scenario) -> Vec<Mistake> {
+    fn wrong_topic_changes(&self, subjects: &Subjects<'_>) -> Vec<Mistake> {
         let mut errors = Vec::new();
-        for name in self.create_topics.iter().filter(|name| declared(scenario, name).is_none()) {
+        for name in self.create_topics.iter().filter(|name| subjects.declared.get(name.as_str()).is_none()) {
             let what = match is_coordinator_topic(name) {
                 true => format!("brokers create {name} when it is first needed; remove it"),
                 false => format!("describe {name:?} in a [[topic]]; it will not exist before this step"),
@@ -80,8 +75,9 @@ impl AdminEntry {
         }
 
         for (name, total) in &self.add_partitions {
-            let least = declared(scenario, name).map_or(1, |topic| topic.partitions).saturating_add(1);
-            if let Some(error) = no_such_topic(scenario, name) {
+            let least =
+                subjects.declared.get(name.as_str()).map_or(1, |topic| topic.partitions).saturating_add(1);
+            if let Some(error) = subjects.no_such_topic(name) {
                 errors.push(error);
             } else if *total < least || i32::try_from(*total).is_err() {
                 let what = format!(
@@ -92,7 +88,7 @@ impl AdminEntry {
         }
 
         for name in self.delete_records.keys() {
-            if partitions_at(scenario, name, self.at).iter().any(|tp| is_coordinator_topic(&tp.topic)) {
+            if subjects.partitions_at(name, self.at).iter().any(|tp| is_coordinator_topic(&tp.topic)) {
                 let what = format!("Kafka refuses to delete records of an internal topic; remove {name}");
                 errors.push((name, what).into());
             }

@@ -5,6 +5,7 @@ mod check;
 mod placement;
 mod reset;
 mod roll;
+mod subjects;
 
 use serde::Deserialize;
 use trial_client::NewTopic;
@@ -12,12 +13,12 @@ use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigTarget, Elec
 use trial_faults::{Fault, FaultAction, Leadership, parse_partition};
 use trial_node::config::{Value, properties};
 use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::{nearest, quantity};
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{Operation, ScheduledCall};
 
-use crate::check::{Basis, KnownNames, Mistake, unknown_topic};
+use crate::check::Mistake;
 use crate::plan::{broker_names, topic_name};
 use crate::tables::acl::AclEntry;
 use crate::text::meant;
@@ -26,6 +27,7 @@ use crate::{Scenario, Topic};
 pub use placement::assignments;
 pub use reset::ResetEntry;
 pub use roll::{RollEntry, RollWait};
+pub(crate) use subjects::Subjects;
 
 /// The client id that stands for the default quota, as in Kafka's tools.
 const DEFAULT_CLIENT: &str = "<default>";
@@ -96,9 +98,9 @@ pub struct AdminEntry {
 
 impl AdminEntry {
     /// Lists the entry's operations in the order in which they run.
-    fn operations(&self, scenario: &Scenario) -> Vec<Operation> {
-        let resets = self.reset_offsets.iter().filter_map(|reset| reset.request(scenario, self.at).ok());
-        self.calls(scenario)
+    fn operations(&self, subjects: &Subjects<'_>) -> Vec<Operation> {
+        let resets = self.reset_offsets.iter().filter_map(|reset| reset.request(subjects, self.at).ok());
+        self.calls(subjects)
             .into_iter()
             .map(Operation::Call)
             .chain(resets.map(Operation::ResetOffsets))
@@ -106,9 +108,9 @@ impl AdminEntry {
     }
 
     /// Converts the entry to admin client calls.
-    fn calls(&self, scenario: &Scenario) -> Vec<AdminCall> {
-        let brokers = &broker_names(scenario);
-        let mut calls = self.topic_calls(scenario);
+    fn calls(&self, subjects: &Subjects<'_>) -> Vec<AdminCall> {
+        let brokers = &broker_names(subjects.scenario);
+        let mut calls = self.topic_calls(subjects);
 
         let moves = self.reassign.iter().map(|(name, target)| (name, Some(node_ids(brokers, target))));
         let cancelled = self.cancel_reassignment.iter().map(|name| (name, None));
@@ -145,13 +147,13 @@ impl AdminEntry {
 
         calls.extend(self.acl_calls());
         calls.extend(self.delete_records.iter().flat_map(|(name, before)| {
-            partitions_at(scenario, name, self.at)
+            subjects
+                .partitions_at(name, self.at)
                 .into_iter()
                 .map(|tp| AdminCall::DeleteRecords(tp, Offset(*before)))
         }));
         if !self.elect_unclean.is_empty() {
-            let partitions =
-                self.elect_unclean.iter().flat_map(|name| partitions_at(scenario, name, self.at));
+            let partitions = self.elect_unclean.iter().flat_map(|name| subjects.partitions_at(name, self.at));
             calls.push(AdminCall::ElectLeaders(ElectionType::Unclean, Some(partitions.collect())));
         }
         calls.extend(
@@ -161,7 +163,7 @@ impl AdminEntry {
     }
 
     /// Returns the calls that delete, create and grow topics, in that order.
-    fn topic_calls(&self, scenario: &Scenario) -> Vec<AdminCall> {
+    fn topic_calls(&self, subjects: &Subjects<'_>) -> Vec<AdminCall> {
         let mut calls = Vec::new();
         if !self.delete_topics.is_empty() {
             calls.push(AdminCall::DeleteTopics(
@@ -169,8 +171,10 @@ impl AdminEntry {
             ));
         }
         if !self.create_topics.is_empty() {
-            let topics = self.create_topics.iter().filter_map(|name| declared(scenario, name));
-            calls.push(AdminCall::CreateTopics(topics.map(|topic| new_topic(scenario, topic)).collect()));
+            let topics = self.create_topics.iter().filter_map(|name| subjects.declared.get(name.as_str()));
+            calls.push(AdminCall::CreateTopics(
+                topics.map(|topic| new_topic(subjects.scenario, topic)).collect(),
+            ));
         }
         if !self.add_partitions.is_empty() {
             let totals = self.add_partitions.iter().map(|(name, total)| (topic_name(name), *total as i32));
@@ -188,56 +192,38 @@ impl Scenario {
 
     /// Returns the topics that exist before the load starts: all but those whose first step creates them.
     pub fn initial_topics(&self) -> impl Iterator<Item = &Topic> {
-        self.topics.iter().map(|topic| topic.get_ref()).filter(|topic| {
-            let first = |names: fn(&AdminEntry) -> &[String]| {
-                let steps = self.admin.iter().map(|step| step.get_ref());
-                steps.filter(|step| names(step).contains(&topic.name)).map(|step| step.at).min()
-            };
-            let deleted = first(|step| &step.delete_topics);
+        let first = |names: fn(&AdminEntry) -> &[String]| {
+            let mut times = SortedMap::new();
+            for step in self.admin.iter().map(|step| step.get_ref()) {
+                for name in names(step) {
+                    let first = times.entry(name).or_insert(step.at);
+                    *first = step.at.min(*first);
+                }
+            }
+            times
+        };
+        let deleted = first(|step| &step.delete_topics);
+        let created = first(|step| &step.create_topics);
+        let awaited = SortedSet::from_iter(self.admin_steps().flat_map(|step| &step.create_topics));
+
+        self.topics.iter().map(|topic| topic.get_ref()).filter(move |Topic { name, .. }| {
             // Disabled steps count here, so that leaving out a deletion does not delay the topic.
-            let is_deleted_first = deleted.is_some() && deleted <= first(|step| &step.create_topics);
-            is_deleted_first || self.admin_steps().all(|step| !step.create_topics.contains(&topic.name))
+            let is_deleted_first = deleted.contains_key(name) && deleted.get(name) <= created.get(name);
+            is_deleted_first || !awaited.contains(name)
         })
     }
-}
 
-/// Returns the partitions that the topic called `name` has at time `at`, or else the partition of that name.
-fn partitions_at(scenario: &Scenario, name: &str, at: Span) -> Vec<TopicPartition> {
-    let Some(initial) = initial_partitions(scenario, name) else {
-        let partition = parse_partition(name).ok();
-        return partition
-            .filter(|tp| initial_partitions(scenario, &tp.topic).is_some())
-            .into_iter()
-            .collect();
-    };
-    let steps = || scenario.admin.iter().map(|step| step.get_ref()).filter(|step| step.at <= at);
-    let creations = steps().filter(|step| step.create_topics.iter().any(|topic| topic == name));
-    let created = creations.map(|step| step.at).max();
-    let totals =
-        steps().filter(|step| Some(step.at) >= created).filter_map(|step| step.add_partitions.get(name));
-    // The bound keeps an absurd count, which is refused elsewhere, from filling the memory.
-    let count = totals.copied().fold(initial, u32::max).min(1_000_000);
-    (0..count as i32).map(|index| TopicPartition::new(name.to_owned(), index)).collect()
-}
-
-/// Returns the number of partitions that a declared or internal topic is created with.
-fn initial_partitions(scenario: &Scenario, name: &str) -> Option<u32> {
-    scenario.partition_counts().find_map(|(topic, count)| (topic == name).then_some(count))
-}
-
-/// Returns the error for a name that is neither a declared nor an internal topic.
-fn no_such_topic(scenario: &Scenario, name: &str) -> Option<Mistake> {
-    let topics: Vec<String> = scenario.partition_counts().map(|(topic, _)| topic).collect();
-    Some(Mistake::based_on(Basis::Topics, name, unknown_topic(name, || topics.iter().map(String::as_str))?))
-}
-
-fn unknown_topic_or_partition(scenario: &Scenario, name: &str) -> Option<Mistake> {
-    let no_topic = no_such_topic(scenario, name)?;
-    if parse_partition(name).is_ok() { unknown_partition(&scenario.names(), name) } else { Some(no_topic) }
-}
-
-fn declared<'a>(scenario: &'a Scenario, name: &str) -> Option<&'a Topic> {
-    scenario.topics.iter().map(|topic| topic.get_ref()).find(|topic| topic.name == name)
+    /// Returns the time of the first entry that adds partitions to each topic, and the highest total of all such entries.
+    pub(crate) fn growing_topics(&self) -> SortedMap<&str, (Span, u32)> {
+        let mut topics = SortedMap::new();
+        for step in self.admin.iter().map(|step| step.get_ref()) {
+            for (name, total) in &step.add_partitions {
+                let (_, most) = topics.entry(name.as_str()).or_insert((step.at, *total));
+                *most = *total.max(most);
+            }
+        }
+        topics
+    }
 }
 
 /// Describes a scenario's topic to the admin client.
@@ -250,12 +236,6 @@ pub fn new_topic(scenario: &Scenario, topic: &Topic) -> NewTopic {
         assignments: topic.assignments.iter().map(|replicas| node_ids(&brokers, replicas)).collect(),
         configs: properties(&topic.config),
     }
-}
-
-/// Returns the most partitions that a topic has at any time in the run.
-pub(crate) fn most_partitions(scenario: &Scenario, topic: &str, initial: u32) -> u32 {
-    let totals = scenario.admin.iter().filter_map(|entry| entry.get_ref().add_partitions.get(topic));
-    totals.copied().fold(initial, u32::max)
 }
 
 /// Maps broker names to node ids, with which they end.
@@ -276,13 +256,6 @@ pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<Mis
         }
     }
     names.is_empty().then(|| ("[]".to_owned(), "a partition needs at least one replica".to_owned()).into())
-}
-
-fn unknown_partition(known: &KnownNames, name: &str) -> Option<Mistake> {
-    match parse_partition(name) {
-        Ok(tp) => known.unknown_partition(&tp),
-        Err(what) => Some((name, what).into()),
-    }
 }
 
 fn changes(config: &SortedMap<String, Value>) -> Vec<AlterConfig> {
@@ -317,11 +290,12 @@ pub fn calls(scenario: &Scenario) -> Vec<ScheduledCall> {
         .collect();
 
     let brokers = broker_names(scenario);
+    let subjects = Subjects::of(scenario);
     for entry in scenario.admin_steps() {
         let at = Time::ZERO + entry.at;
         let timeout = entry.timeout;
         let via = node_ids(&brokers, entry.via.as_slice()).pop();
-        calls.extend(entry.operations(scenario).into_iter().map(|call| ScheduledCall {
+        calls.extend(entry.operations(&subjects).into_iter().map(|call| ScheduledCall {
             at,
             call,
             via,

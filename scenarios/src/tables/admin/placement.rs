@@ -27,7 +27,14 @@ pub fn assignments(scenario: &Scenario) -> SortedMap<TopicPartition, Vec<Vec<Nod
     entries.stable_sort_by_key(|entry| entry.at);
     let tp = |name: &str| parse_partition(name).expect("partition names were validated");
     for entry in entries {
-        placed.retain(|tp, _| !entry.delete_topics.iter().any(|name| name == tp.topic.as_str()));
+        for name in &entry.delete_topics {
+            let partition = |index| TopicPartition::new(name.clone(), index);
+            for deleted in Vec::from_iter(
+                placed.range(partition(i32::MIN)..=partition(i32::MAX)).map(|(tp, _)| tp.clone()),
+            ) {
+                placed.remove(&deleted);
+            }
+        }
         for (name, target) in &entry.reassign {
             let placed = placed.entry(tp(name)).or_default();
             placed.moved = true;

@@ -7,8 +7,7 @@ use trial_sorted::SortedSet;
 use trial_text::{folded, nearest, quantity};
 use trial_wire::StrBytes;
 
-use super::{partitions_at, unknown_topic_or_partition};
-use crate::Scenario;
+use super::Subjects;
 use crate::check::{Basis, Mistake};
 use crate::text::meant;
 
@@ -33,11 +32,10 @@ pub struct ResetEntry {
 
 impl ResetEntry {
     /// Builds the request for a step at time `at`.
-    pub(super) fn request(&self, scenario: &Scenario, at: Span) -> Result<OffsetReset, Mistake> {
+    pub(super) fn request(&self, subjects: &Subjects<'_>, at: Span) -> Result<OffsetReset, Mistake> {
         let wrong = |what: &str| Mistake::from(("reset_offsets", format!("reset_offsets: {what}")));
-        let workloads = scenario.workloads.iter().map(|workload| workload.get_ref());
-        let members = workloads.filter(|w| w.consumer().is_some_and(|role| role.group == Some(&self.group)));
-        let read: Vec<String> = members.map(|workload| workload.topics()[0].to_owned()).collect();
+        let scenario = subjects.scenario;
+        let read = subjects.reads.get(self.group.as_str()).map_or(&[][..], Vec::as_slice);
         if read.is_empty() && scenario.worker_groups().any(|group| group == self.group) {
             return Err(wrong(&format!(
                 "{:?} is a share group; this step is for consumer groups",
@@ -51,12 +49,12 @@ impl ResetEntry {
                 ..wrong(&format!("there is no group {:?}{near}", self.group))
             });
         }
-        if let Some(error) = self.topics.iter().find_map(|name| unknown_topic_or_partition(scenario, name)) {
+        if let Some(error) = self.topics.iter().find_map(|name| subjects.unknown_topic_or_partition(name)) {
             return Err(error);
         }
-        let topics = if self.topics.is_empty() { &read } else { &self.topics };
+        let topics = if self.topics.is_empty() { read } else { &self.topics };
         let partitions: SortedSet<_> =
-            topics.iter().flat_map(|name| partitions_at(scenario, name, at)).collect();
+            topics.iter().flat_map(|name| subjects.partitions_at(name, at)).collect();
         Ok(OffsetReset {
             group: StrBytes::from_string(self.group.clone()),
             partitions: partitions.into_iter().collect(),

@@ -139,6 +139,7 @@ fn a_topic_may_be_named_like_a_partition() {
                 [[topic]]\nname = 'a'\npartitions = 2\nreplication_factor = 3\n\
                 [[topic]]\nname = 'a-2024'\npartitions = 1\nreplication_factor = 3\n";
     let both = Scenario::to_serve("s.toml", text).unwrap();
-    assert_eq!(partitions_at(&both, "a-2024", Span::ZERO), [TopicPartition::new("a-2024", 0)]);
-    assert_eq!(partitions_at(&both, "a-1", Span::ZERO), [TopicPartition::new("a", 1)]);
+    let subjects = Subjects::of(&both);
+    assert_eq!(subjects.partitions_at("a-2024", Span::ZERO), [TopicPartition::new("a-2024", 0)]);
+    assert_eq!(subjects.partitions_at("a-1", Span::ZERO), [TopicPartition::new("a", 1)]);
 }

@@ -168,7 +168,7 @@ impl Scenario {
         }
 
         // Many draws leave an aspect as it is, and reading costs more than some runs.
-        let text = file.to_string();
+        let text = crate::write::document(&file);
         if text == self.source {
             return self.clone();
         }

@@ -2,13 +2,13 @@
 
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_sorted::SortedMap;
-use trial_workloads::{InvalidField, Pipeline, ProducerRole, Workload};
+use trial_sorted::{SortedMap, SortedSet};
+use trial_workloads::{InvalidField, ProducerRole, Workload};
 
 use super::group;
 use crate::check::{Basis, Mistake};
 use crate::tables::cluster::number;
-use crate::{ProtocolChoice, Scenario};
+use crate::{ProtocolChoice, Scenario, Topic};
 
 /// Limit on the records or transactions one workload may schedule, which the checkers count in 32 bits.
 const MOST_PLANNED: u64 = 4_000_000_000;
@@ -26,16 +26,39 @@ fn place(config: &SortedMap<String, Value>, key: &'static str) -> &'static str {
     if config.contains_key(key) { key } else { "" }
 }
 
+/// The workloads before the one that is checked.
+#[derive(Default)]
+pub(super) struct Earlier<'a> {
+    /// The first workload of each group.
+    groups: SortedMap<&'a str, &'a Workload>,
+    /// The groups of the pipelines from one topic to another.
+    routes: SortedMap<(&'a str, &'a str), SortedSet<&'a str>>,
+}
+
+impl<'a> Earlier<'a> {
+    pub fn add(&mut self, workload: &'a Workload) {
+        if let Some(group) = group(workload) {
+            self.groups.entry(group).or_insert(workload);
+        }
+        if let Some(pipeline) = workload.pipeline() {
+            self.routes.entry((pipeline.from, pipeline.to)).or_default().insert(pipeline.group);
+        }
+    }
+}
+
 impl Scenario {
     /// Checks a workload against the cluster and the workloads before it.
-    pub(super) fn misfits(&self, index: usize) -> impl Iterator<Item = Mistake> {
-        let workload = self.workloads[index].get_ref();
-        let before = || self.workloads[..index].iter().map(|workload| workload.get_ref());
+    pub(super) fn misfits(
+        &self,
+        workload: &Workload,
+        topics: &SortedMap<&str, &Topic>,
+        earlier: &Earlier<'_>,
+    ) -> impl Iterator<Item = Mistake> {
         let misfits = [
             (None, self.wrong_timing(workload)),
             (Some(Basis::LoadLength), self.excessive_load(workload)),
-            (None, self.wrong_topics(workload, before())),
-            (None, conflicting_group(workload, before())),
+            (None, wrong_topics(workload, topics, earlier)),
+            (None, conflicting_group(workload, earlier)),
             (None, self.beyond_limits(workload)),
         ];
         misfits.into_iter().filter_map(|(basis, misfit)| {
@@ -82,29 +105,6 @@ impl Scenario {
         })
     }
 
-    fn wrong_topics<'a>(
-        &self,
-        workload: &Workload,
-        mut before: impl Iterator<Item = &'a Workload>,
-    ) -> Option<InvalidField> {
-        let topics = || self.topics.iter().map(|topic| topic.get_ref());
-        let partitions = |name: &str| Some(topics().find(|topic| topic.name == name)?.partitions);
-        if let Err(misfit) = workload.check_topics(&partitions) {
-            return Some(misfit);
-        }
-        let pipeline = workload.pipeline()?;
-        let same = |other: Pipeline<'_>| {
-            (other.from, other.to) == (pipeline.from, pipeline.to) && other.group != pipeline.group
-        };
-        let what = format!(
-            "two pipelines from {} to {}: their outputs would be indistinguishable; use separate topics",
-            pipeline.from, pipeline.to
-        );
-        before
-            .any(|other| other.pipeline().is_some_and(same))
-            .then_some(InvalidField { needle: "to =", what })
-    }
-
     fn beyond_limits(&self, workload: &Workload) -> Option<InvalidField> {
         let transactional = workload.producer().filter(|producer| producer.transactional_id.is_some());
         if let Some(ProducerRole { config, .. }) = transactional {
@@ -143,14 +143,29 @@ impl Scenario {
     }
 }
 
-/// Rejects a pipeline's group that a workload with another job also uses.
-fn conflicting_group<'a>(
+fn wrong_topics(
     workload: &Workload,
-    mut before: impl Iterator<Item = &'a Workload>,
+    topics: &SortedMap<&str, &Topic>,
+    earlier: &Earlier<'_>,
 ) -> Option<InvalidField> {
+    if let Err(misfit) = workload.check_topics(&|name| Some(topics.get(name)?.partitions)) {
+        return Some(misfit);
+    }
+
+    let pipeline = workload.pipeline()?;
+    earlier.routes.get(&(pipeline.from, pipeline.to))?.iter().find(|group| **group != pipeline.group)?;
+    let what = format!(
+        "two pipelines from {} to {}: their outputs would be indistinguishable; use separate topics",
+        pipeline.from, pipeline.to
+    );
+    misfit("to =", what)
+}
+
+/// Rejects a pipeline's group that a workload with another job also uses.
+fn conflicting_group(workload: &Workload, earlier: &Earlier<'_>) -> Option<InvalidField> {
     let own = group(workload)?;
     // The others have been compared with the first one too.
-    before.find(|other| group(other) == Some(own)).filter(|first| first.pipeline() != workload.pipeline())?;
+    earlier.groups.get(own).filter(|first| first.pipeline() != workload.pipeline())?;
     misfit(
         "group",
         format!(

@@ -6,12 +6,12 @@ mod schemas;
 mod skip;
 
 use trial_node::OpenError;
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::{Corpus, InvalidField, Pipeline, Workload};
 
-use crate::Scenario;
 use crate::check::{Basis, Mistake, Problems, unknown_topic};
 use crate::plan::{ClientNumbers, client_workload, workload_host_names};
+use crate::{Scenario, Topic};
 
 pub(crate) const CLIENTS_MAX: u32 = 1_000;
 
@@ -66,18 +66,16 @@ impl Scenario {
             first.lifetime().stop.zip(second.lifetime().start).is_some_and(|(stop, start)| stop < start)
         };
 
-        let mut earlier = Vec::<(&Workload, _)>::new();
+        let mut earlier = SortedMap::<_, Vec<&Workload>>::new();
         for workload in self.enabled_workloads() {
             let Some(own) = group(workload).zip(workload.consumer().and_then(|it| it.instance_id())) else {
                 continue;
             };
-            if earlier
-                .iter()
-                .any(|(other, id)| *id == own && !precedes(other, workload) && !precedes(workload, other))
-            {
+            let others = earlier.entry(own.clone()).or_default();
+            if others.iter().any(|other| !precedes(other, workload) && !precedes(workload, other)) {
                 return Some(own);
             }
-            earlier.push((workload, own));
+            others.push(workload);
         }
         None
     }
@@ -89,19 +87,30 @@ impl Scenario {
 
     pub(crate) fn check_workloads(&self, problems: &mut Problems) {
         // A benchmark has a workload for each of thousands of topics, so these are worked out only once.
-        let declared = SortedSet::from_iter(self.topics.iter().map(|it| it.get_ref().name.as_str()));
+        let declared = self.topics_by_name();
+        let consumer_groups = SortedSet::from_iter(self.consumer_groups());
         let hosts_are_known = self.hosts_are_known();
+        let numbers = hosts_are_known.then(|| ClientNumbers::of(self).0);
 
+        let mut earlier = fit::Earlier::default();
         problems.of_each(&self.workloads, |index, workload, problems| {
-            self.check_workload(index, &declared, problems);
-            if hosts_are_known {
-                problems.extend(self.wrong_skipped_record(index));
+            self.check_workload(index, &declared, &consumer_groups, problems);
+            problems.extend(self.misfits(workload, &declared, &earlier));
+            earlier.add(workload);
+            if let Some(numbers) = &numbers {
+                problems.extend(skip::wrong_record(workload, numbers[index]));
                 problems.extend(self.wrong_bootstrap(workload));
             }
         });
     }
 
-    fn check_workload(&self, index: usize, declared: &SortedSet<&str>, problems: &mut Problems) {
+    fn check_workload(
+        &self,
+        index: usize,
+        declared: &SortedMap<&str, &Topic>,
+        consumer_groups: &SortedSet<&str>,
+        problems: &mut Problems,
+    ) {
         let workload = self.workloads[index].get_ref();
         let clients = workload.clients();
         if (1..=CLIENTS_MAX).contains(&clients) {
@@ -115,18 +124,18 @@ impl Scenario {
         let of_services = of_services.flat_map(|it| &it.internal_topics).map(|(name, _)| name.as_str());
         let names = || self.topics.iter().map(|it| it.get_ref().name.as_str()).chain(of_services.clone());
         let dead_letters = workload.poison().and_then(|it| it.dead_letter_topic.as_deref());
-        for topic in workload.topics().into_iter().chain(dead_letters).filter(|it| !declared.contains(it)) {
+        for topic in workload.topics().into_iter().chain(dead_letters).filter(|it| !declared.contains_key(it))
+        {
             let unknown = unknown_topic(topic, names);
             problems
                 .extend(unknown.map(|what| Mistake::based_on(Basis::Topics, format!("\"{topic}\""), what)));
         }
         problems.extend(self.conflicting_config(workload));
-        problems.extend(self.wrong_worker(workload));
+        problems.extend(self.wrong_worker(workload, consumer_groups));
         problems.extend(self.crowded_probe(index));
         problems.extend(self.wrong_user(workload));
         problems.extend(self.wrong_schemas(workload));
         problems.extend(workload.check().err().map(|InvalidField { needle, what }| (needle, what)));
-        problems.extend(self.misfits(index));
     }
 
     /// A probe deletes records and forces elections, so what another workload keeps in its topics would be lost.

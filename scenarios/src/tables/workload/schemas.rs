@@ -1,5 +1,6 @@
 //! Fits the workloads that use schemas to each other and to the registry.
 
+use trial_sorted::SortedMap;
 use trial_text::quantity::format_span;
 use trial_workloads::{KeyAndValue, Workload};
 
@@ -8,17 +9,19 @@ use crate::Scenario;
 impl Scenario {
     /// Tells each consume workload which parts of its topic's records are written with a schema.
     pub(crate) fn introduce_writers(&mut self) {
-        let writers = Vec::from_iter(self.enabled_workloads().filter_map(|workload| match workload {
-            Workload::Produce(entry) => Some((entry.topic.clone(), entry.has_schemas())),
-            _ => None,
-        }));
+        let mut written = SortedMap::<String, KeyAndValue<bool>>::new();
+        for workload in self.enabled_workloads() {
+            let Workload::Produce(entry) = workload else { continue };
+            let has_schemas = written.entry(entry.topic.clone()).or_default();
+            has_schemas.key |= entry.has_schemas().key;
+            has_schemas.value |= entry.has_schemas().value;
+        }
 
         for workload in &mut self.workloads {
             let Workload::Consume(reader) = workload.get_mut() else { continue };
-            for (_, has_schemas) in writers.iter().filter(|(topic, _)| *topic == reader.topic) {
-                reader.written_with_schemas.key |= has_schemas.key;
-                reader.written_with_schemas.value |= has_schemas.value;
-            }
+            let Some(has_schemas) = written.get(&reader.topic) else { continue };
+            reader.written_with_schemas.key |= has_schemas.key;
+            reader.written_with_schemas.value |= has_schemas.value;
         }
     }
 

@@ -68,13 +68,13 @@ pub(super) fn fit_to_random_faults(scenario: &Scenario, file: &mut Table) -> Sor
         });
     };
 
+    let skippers = Skippers::of(scenario);
     let expect = section(file, "expect");
-    sift(expect, "expect", does_all_work(scenario, None).then_some("acked_min"));
+    sift(expect, "expect", skippers.spare(None).then_some("acked_min"));
     expect.retain(|list, entries| {
         let mut expects_more = |entry: &mut Value| {
             let Some(entry) = entry.as_table_mut() else { return true };
-            let is_steady =
-                list == "pipelines" && does_all_work(scenario, entry.get("group").and_then(Value::as_str));
+            let is_steady = list == "pipelines" && skippers.spare(entry.get("group").and_then(Value::as_str));
             sift(entry, &format!("expect.{list}"), is_steady.then_some("outputs_min"));
             entry.keys().any(|key| !SELECTORS.contains(&key.as_str()))
         };
@@ -93,15 +93,34 @@ pub(super) fn fit_to_random_faults(scenario: &Scenario, file: &mut Table) -> Sor
     dropped
 }
 
-/// Returns true if a sound cluster does all the work under any faults that heal. A `group` leaves out other pipelines.
-fn does_all_work(scenario: &Scenario, group: Option<&str>) -> bool {
-    scenario.each_cluster().flat_map(|it| &it.workloads).all(|workload| match workload.get_ref() {
-        Workload::Pipeline(it) => {
-            it.semantics != Promise::AtMostOnce || group.is_some_and(|group| group != it.group)
+/// The workloads that may leave work undone on a sound cluster, under faults that heal.
+#[derive(Default)]
+struct Skippers<'a> {
+    /// Such a workload skips the transactions that fall due while one is stuck.
+    has_transactions: bool,
+    /// The groups of the pipelines that are at-most-once.
+    groups: SortedSet<&'a str>,
+}
+
+impl Skippers<'_> {
+    fn of(scenario: &Scenario) -> Skippers<'_> {
+        let mut skippers = Skippers::default();
+        for workload in scenario.each_cluster().flat_map(|it| &it.workloads) {
+            match workload.get_ref() {
+                Workload::Pipeline(it) if it.semantics == Promise::AtMostOnce => {
+                    skippers.groups.insert(&it.group);
+                }
+                Workload::Pipeline(_) => {}
+                other => skippers.has_transactions |= other.transacts(),
+            }
         }
-        // These skip the transactions that fall due while one is stuck.
-        other => !other.transacts(),
-    })
+        skippers
+    }
+
+    /// Returns true if all the work gets done. A `group` leaves out other pipelines.
+    fn spare(&self, group: Option<&str>) -> bool {
+        !self.has_transactions && group.map_or(self.groups.is_empty(), |group| !self.groups.contains(group))
+    }
 }
 
 pub(super) fn drop_and_attack_producers(file: &mut Table) {
