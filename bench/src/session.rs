@@ -763,7 +763,7 @@ pub fn judge(
         let first = series.partition_point(|interval| !interval.measured);
         let paced = *pace != Pace::Unlimited;
         let offered = offered(pace, measured);
-        let own = match steady::judge(&series[first..], offered, paced, is_steady) {
+        let own = match steady::judge(&series[first..], &load.groups, offered, paced, is_steady) {
             RunState::Overloaded
                 if matches!(end, End::Read { .. }) && lacks_only_the_newest(&series[first..], offered) =>
             {

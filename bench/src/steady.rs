@@ -4,7 +4,7 @@
 //! Runs with `--burst`, `--ramp` or `--backlog` are never extended.
 
 use trial_node::Span;
-use trial_reports::{BenchInterval, RunState};
+use trial_reports::{BenchInterval, GroupResult, RunState};
 use trial_workloads::Pace;
 
 /// Number of consecutive intervals examined; the first half is compared with the second.
@@ -46,15 +46,22 @@ pub fn is_trickle(load: &[BenchInterval], all: &[Vec<BenchInterval>]) -> bool {
 }
 
 /// Classifies a measurement. `offered` is the number of records scheduled, if the rate was constant. `paced`
-/// is false for unthrottled producers, whose buffers are always full.
-pub fn judge(measured: &[BenchInterval], offered: Option<u64>, paced: bool, steady: bool) -> RunState {
+/// is false for unthrottled producers, whose buffers are always full. `groups` have their lags at the end.
+pub fn judge(
+    measured: &[BenchInterval],
+    groups: &[GroupResult],
+    offered: Option<u64>,
+    paced: bool,
+    steady: bool,
+) -> RunState {
+    let worst_lag = groups.iter().map(|group| group.lag).max();
     let acked: u64 = measured.iter().map(|interval| interval.acked_records).sum();
     // A backlog from the warm-up can drain at a steady pace, which is not the load's.
     let is_catching_up = offered.is_some_and(|offered| acked > offered + (offered / 10).max(RATE_PART));
 
     if measured.is_empty() {
         RunState::Interrupted
-    } else if is_behind(measured, offered, paced, MISSING_PART) {
+    } else if is_behind(measured, worst_lag, offered, paced, MISSING_PART) {
         RunState::Overloaded
     } else if steady && !is_catching_up {
         RunState::Sustained
@@ -71,7 +78,7 @@ pub fn ends_in_pause(series: &[BenchInterval], pace: &Pace) -> bool {
         let so_far = &measured[..intervals];
         let length = Span(so_far.iter().map(|interval| interval.length_ns).sum());
         let offered = if let Pace::Steady(rate) = pace { Some(rate.records_in(length)) } else { None };
-        is_behind(so_far, offered, *pace != Pace::Unlimited, part)
+        is_behind(so_far, None, offered, *pace != Pace::Unlimited, part)
     };
 
     // The stricter bar keeps a slight overload from getting a second chance.
@@ -80,15 +87,23 @@ pub fn ends_in_pause(series: &[BenchInterval], pace: &Pace) -> bool {
         && (all.div_ceil(2)..all).rev().any(|intervals| !is_behind_after(intervals, 2 * MISSING_PART))
 }
 
-/// Returns true if more than one `part` of the load is missing or has piled up.
-fn is_behind(measured: &[BenchInterval], offered: Option<u64>, paced: bool, part: u64) -> bool {
+/// Returns true if more than one `part` of the load is missing or has piled up. `worst_lag` is that of one group, if known.
+fn is_behind(
+    measured: &[BenchInterval],
+    worst_lag: Option<u64>,
+    offered: Option<u64>,
+    paced: bool,
+    part: u64,
+) -> bool {
     let (Some(first), Some(last)) = (measured.first(), measured.last()) else { return false };
     let acked: u64 = measured.iter().map(|interval| interval.acked_records).sum();
     let allowed = offered.unwrap_or(acked) / part;
     // At a steady rate and latency, the number of waiting records is constant.
     let grew = |of: fn(&BenchInterval) -> u64| of(last).saturating_sub(of(first)) > allowed.max(1);
     let missing = offered.is_some_and(|offered| acked + allowed.max(1) < offered);
-    missing || (paced && grew(|interval| interval.backlog)) || grew(|interval| interval.lag)
+    // An interval has the sum of all lags, in which a record in flight counts once for each group.
+    let is_unread = grew(|interval| interval.lag) && worst_lag.is_none_or(|lag| lag > allowed.max(1));
+    missing || (paced && grew(|interval| interval.backlog)) || is_unread
 }
 
 #[cfg(test)]
@@ -125,15 +140,25 @@ mod tests {
     #[test]
     fn a_rate_is_sustained_only_if_nothing_piles_up() {
         let even: Vec<_> = (0..10).map(|_| interval(1_000, 5, 50, 10)).collect();
-        assert_eq!(judge(&even, Some(10_000), true, true), RunState::Sustained);
-        assert_eq!(judge(&even, Some(10_000), true, false), RunState::Unsteady);
-        assert_eq!(judge(&even, Some(8_000), true, true), RunState::Unsteady);
-        assert_eq!(judge(&even, Some(11_000), true, true), RunState::Overloaded, "a tenth is missing");
+        assert_eq!(judge(&even, &[], Some(10_000), true, true), RunState::Sustained);
+        assert_eq!(judge(&even, &[], Some(10_000), true, false), RunState::Unsteady);
+        assert_eq!(judge(&even, &[], Some(8_000), true, true), RunState::Unsteady);
+        assert_eq!(judge(&even, &[], Some(11_000), true, true), RunState::Overloaded, "a tenth is missing");
         let behind: Vec<_> = (0..10).map(|n| interval(1_000, 5, n * 20, 10)).collect();
-        assert_eq!(judge(&behind, Some(10_000), true, true), RunState::Overloaded);
-        assert_eq!(judge(&behind, None, false, true), RunState::Sustained, "its buffers may be full");
+        assert_eq!(judge(&behind, &[], Some(10_000), true, true), RunState::Overloaded);
+        assert_eq!(judge(&behind, &[], None, false, true), RunState::Sustained, "its buffers may be full");
         let unread: Vec<_> = (0..10).map(|n| interval(1_000, 5, 50, n * 100)).collect();
-        assert_eq!(judge(&unread, None, false, true), RunState::Overloaded, "consumers fall behind");
-        assert_eq!(judge(&[], None, false, true), RunState::Interrupted);
+        assert_eq!(judge(&unread, &[], None, false, true), RunState::Overloaded, "consumers fall behind");
+        assert_eq!(judge(&[], &[], None, false, true), RunState::Interrupted);
+    }
+
+    #[test]
+    fn many_groups_are_behind_only_if_one_of_them_is() {
+        let series = [interval(250, 5, 1, 1_000), interval(250, 5, 1, 1_300)];
+        let state = |lags: [u64; 2]| {
+            let groups = lags.map(|lag| GroupResult { lag, ..GroupResult::default() });
+            judge(&series, &groups, Some(500), true, true)
+        };
+        assert_eq!([state([1, 2]), state([1, 300])], [RunState::Sustained, RunState::Overloaded]);
     }
 }

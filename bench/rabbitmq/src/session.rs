@@ -192,6 +192,7 @@ impl<'a> RabbitSession<'a> {
             result.offered_per_1000_s = offered(&stage.paces[index], Span::from_secs(1_000));
             let of_load = steady::judge(
                 &series[first..],
+                &result.groups,
                 offered(&stage.paces[index], measured),
                 stage.paces[index] != Pace::Unlimited,
                 steady,
