@@ -24,8 +24,20 @@ fn main() -> Result<(), Box<dyn Error>> {
         fs::write(out.join("go.so"), [])?;
     }
 
-    let turns = ["channel", "files", "folders", "locks", "scheduler", "sockets", "start", "threads", "time"]
-        .map(|name| format!("preload/turns/{name}.c"));
+    let turns = [
+        "blocking",
+        "channel",
+        "files",
+        "folders",
+        "forks",
+        "locks",
+        "scheduler",
+        "sockets",
+        "start",
+        "threads",
+        "time",
+    ]
+    .map(|name| format!("preload/turns/{name}.c"));
     let libraries: [(&str, &[&str]); 5] = [
         ("clock.so", &clock),
         ("writes.so", &["preload/writes.c"]),

@@ -1,4 +1,4 @@
-//! Caches the class archive that Java has made from the jars.
+//! Caches what Java has made from the jars, such as a class archive.
 //!
 //! It ends with a checksum of its sources and its content, so a stale file counts as missing, as a damaged one does.
 
@@ -10,7 +10,7 @@ use crc32c::{crc32c, crc32c_append};
 use crate::release::cache_folder;
 use crate::{Environment, Jars, Java, repository, variable};
 
-/// The place in the cache for a class archive. Each JDK has one for each set of jars.
+/// The place in the cache for such a file. Each JDK has one of each kind for each set of jars.
 pub struct CachedArchive {
     path: Option<PathBuf>,
     sources: u32,
@@ -18,13 +18,18 @@ pub struct CachedArchive {
 
 impl CachedArchive {
     /// `recipe` stands for all else that decides the archive's content.
-    pub fn new(java: &Java, jars: &Jars, recipe: &str) -> CachedArchive {
-        CachedArchive::find(java, jars, recipe, &variable)
+    pub fn new(java: &Java, jars: &Jars, kind: &str, recipe: &str) -> CachedArchive {
+        CachedArchive::find(java, jars, (kind, recipe), &variable)
     }
 
-    pub(crate) fn find(java: &Java, jars: &Jars, recipe: &str, environment: Environment) -> CachedArchive {
+    pub(crate) fn find(
+        java: &Java,
+        jars: &Jars,
+        (kind, recipe): (&str, &str),
+        environment: Environment,
+    ) -> CachedArchive {
         let place = crc32c(format!("{:?} {:?}", java.path, jars.classpath).as_bytes());
-        let name = format!("classes/kafka-{}-{place:08x}", jars.release);
+        let name = format!("classes/{kind}-{}-{place:08x}", jars.release);
 
         // A JVM ignores its archive if a jar has another time.
         let times = Vec::from_iter(jars.classpath.iter().map(|jar| jar.metadata().ok()?.modified().ok()));

@@ -405,7 +405,7 @@ fn a_stale_or_damaged_class_archive_counts_as_missing() {
     let jars = crate::Jars { release: "4.1.1".to_owned(), classpath: vec![jar.clone()] };
     let archive = |build: &str| {
         let java = crate::Java { build: build.to_owned(), ..Default::default() };
-        crate::CachedArchive::find(&java, &jars, "", &|_| Some(folder.path().into()))
+        crate::CachedArchive::find(&java, &jars, ("kafka", ""), &|_| Some(folder.path().into()))
     };
 
     archive("17").write(b"classes");

@@ -39,7 +39,9 @@ static void *map(const char *variable, unsigned long bytes) {
     return address == -1 ? 0 : (void *)address;
 }
 
-__attribute__((constructor)) static void begin(void) {
+/* A fork of a template calls this again, with the variables of its own host. */
+EXPORT __attribute__((constructor)) void trial_attach_to_host(void) {
+    host = 0;
     if (!(disk = getenv("TRIAL_SERVER_DISK"))) return;
     journal = syscall(SYS_openat, HERE, getenv("TRIAL_SERVER_JOURNAL"), READ_WRITE | APPEND | CLOSE_ON_EXEC);
     if (!(host = map("TRIAL_SERVER_PAGE", sizeof *host))) return;

@@ -6,6 +6,7 @@
 //! A [`WriteWatch`] holds a process at a write to a database, a file or an HTTP service.
 //! [`PortRoutes`] lead its connections to other ports.
 //! A real broker runs under the seeded [`Scheduler`] instead, and gets [`HostControls`] for its disk.
+//! It is a fork of a [`Template`], which has done the slow part of the start.
 //!
 //! # Limits
 //!
@@ -43,5 +44,5 @@ pub use output::Line;
 pub use ports::PortRoutes;
 pub use process::Process;
 pub use server::{CAN_PRELOAD, DiskEffect, FileChange, FileEvent, HostControls};
-pub use turns::{Patience, Scheduler, SharedCore, TurnError, TurnFolder, Turns};
+pub use turns::{Child, Fork, Patience, Scheduler, SharedCore, Template, TurnError, TurnFolder, Turns};
 pub use writes::{WriteAim, WriteKind, WriteWatch};

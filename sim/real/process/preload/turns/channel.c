@@ -28,21 +28,29 @@ static void raise_here(int signal) {
   KERNEL(SYS_rt_sigprocmask, SET, &before, 0L, sizeof before);
 }
 
-static void await_turn(void) {
-  /* A sleep in `read` would also be interrupted when Trial takes our report. */
+void receive(void *bytes, size_t count) {
+  /* A sleep in `read` would also be interrupted when Trial takes our answer. */
   KERNEL(SYS_ppoll, &(Poll){channel, READABLE, 0}, 1L, 0L, 0L, 0L);
 
-  long length;
-  do length = KERNEL(SYS_read, channel, &turn, sizeof turn);
-  while (length < 0 && errno == EINTR);
+  for (size_t done = 0; done < count;) {
+    long length = KERNEL(SYS_read, channel, (char *)bytes + done, count - done);
+    if (length > 0) done += length;
+    else if (!length || errno != EINTR) give_up("Trial has ended\n");
+  }
+}
 
-  if (length != sizeof turn) give_up("Trial has ended\n");
+void answer(int64_t first, uint64_t second) {
+  uint64_t words[] = {first, second};
+  KERNEL(SYS_write, channel, words, sizeof words);
+}
+
+static void await_turn(void) {
+  receive(&turn, sizeof turn);
   if (turn.signal) raise_here(turn.signal);
 }
 
 void end_turn(int64_t wake_at, uint64_t schedule) {
-  uint64_t report[] = {wake_at, schedule};
-  KERNEL(SYS_write, channel, report, sizeof report);
+  answer(wake_at > 0 ? wake_at : 0, schedule);
   await_turn();
 }
 
@@ -69,6 +77,8 @@ void open_channel(const char *folder) {
   KERNEL(SYS_close, page);
   holder = (int *)address;
 
+  /* A fork has its template's. */
+  if (channel) KERNEL(SYS_close, channel);
   UnixAddress trial = {.family = UNIX};
   snprintf(trial.path, sizeof trial.path, "%s/channel", meeting);
   channel = KERNEL(SYS_socket, UNIX, STREAM | CLOSE_ON_EXEC, 0);

@@ -23,6 +23,13 @@ EXPORT int close(int number) {
 }
 
 EXPORT int open(const char *path, int flags, int mode) {
+  if (me && !is_application && !strcmp(path, "turns/fork")) {
+    freezer = me;
+    freeze();
+    show_holder(me->id);
+    path = "/dev/null";
+  }
+
   int number = REAL(open)(path, flags, mode);
   bool is_random = me && (!strcmp(path, "/dev/urandom") || !strcmp(path, "/dev/random"));
   return is_random ? track(number, (File){.kind = RANDOM}) : number;
@@ -30,13 +37,10 @@ EXPORT int open(const char *path, int flags, int mode) {
 ALSO(open64, open)
 
 EXPORT long read(int number, uint8_t *bytes, size_t count) {
-  enum { STDIN = 0, DONT_WAIT = 0x40 };
+  enum { STDIN = 0 };
   static uint64_t position;
-  if (file_of(number, SOCKET)) {
-    long length = KERNEL(SYS_recvfrom, number, bytes, count, DONT_WAIT, 0L, 0L);
-    if (length >= 0 || errno != EAGAIN) return length;
-  }
-  if (file_of(number, SOCKET) || (me && number == STDIN)) await_input(number);
+  if (file_of(number, SOCKET)) return recv(number, bytes, count, 0);
+  if (me && number == STDIN) await_file(number, READABLE);
 
   if (!file_of(number, RANDOM)) return REAL(read)(number, bytes, count);
   for (size_t index = 0; index < count; index++) bytes[index] = mix(mix(1, turn.seed), position++);

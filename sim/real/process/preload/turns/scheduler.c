@@ -17,22 +17,40 @@ static Thread *interrupted;
 /* The id of a thread that has left, and may still be running libc's clean-up. */
 static int departed;
 
+/* While Trial says so, one pool of threads in three is short of CPU. The others then get ahead of it by whole round trips. */
+static int64_t delay_of(const Thread *thread) {
+  const int64_t delay_max = 40 * MILLISECOND;
+  if (!turn.starvation || thread->is_helper || mix(thread->pool, turn.starvation) % 3) return 0;
+  return mix(thread->rank, turn.now) % delay_max;
+}
+
 static void make_ready(Thread *thread, bool has_timed_out) {
+  thread->held_until = turn.now + delay_of(thread);
   thread->wait = (Wait){.deadline = NEVER};
   thread->is_ready = true;
   thread->has_timed_out = has_timed_out;
 }
 
-Thread *add_thread(void) {
+static uint64_t next_rank(void) {
   static uint64_t count;
+  return mix(mix(0, turn.seed), count++);
+}
+
+void reseed(void) {
+  EACH(thread) thread->rank = next_rank();
+  schedule = 0;
+  picks_in_turn = 0;
+}
+
+Thread *add_thread(void) {
+  bool is_first = end == threads;
   Thread *thread = threads;
   while (thread < end && thread->is_used) thread++;
   if (thread == threads + THREADS_MAX) return 0;
   if (thread == end) end++;
 
-  *thread = (Thread){.is_used = true, .rank = mix(mix(0, turn.seed), count), .may_run = !count};
-  count++;
-  if (!thread->may_run) make_ready(thread, false);
+  *thread = (Thread){.is_used = true, .rank = next_rank(), .may_run = is_first};
+  if (!is_first) make_ready(thread, false);
   return thread;
 }
 
@@ -71,6 +89,7 @@ static bool wake_pollers(void) {
 static void pass_time(int64_t wake_at) {
   EACH(thread) {
     if (thread->wait.deadline < wake_at) wake_at = thread->wait.deadline;
+    if (thread->is_ready && thread->held_until > turn.now && thread->held_until < wake_at) wake_at = thread->held_until;
   }
   end_turn(wake_at, schedule);
 
@@ -81,16 +100,18 @@ static void pass_time(int64_t wake_at) {
   }
 }
 
+static bool may_be_picked(const Thread *thread) { return thread->is_ready && thread->held_until <= turn.now; }
+
 /* The JVM's helpers go first, and then the thread that has waited for them. So a compilation or a garbage collection that
  * comes a little earlier in one run does not change the order of the other threads. */
 static Thread *pick(void) {
   Thread *best = 0;
   EACH(thread) {
-    if (!thread->is_ready) continue;
+    if (!may_be_picked(thread)) continue;
     if (thread->is_helper) return thread;
     if (!best || mix(thread->rank, schedule) > mix(best->rank, schedule)) best = thread;
   }
-  if (interrupted && interrupted->is_ready) return interrupted;
+  if (interrupted && may_be_picked(interrupted)) return interrupted;
 
   interrupted = best;
   if (best) {
@@ -111,13 +132,18 @@ static Thread *find_next(void) {
   return next;
 }
 
-static void hand_over(Thread *next) {
+void hand_over(Thread *next) {
   __atomic_store_n(&next->may_run, 1, __ATOMIC_RELEASE);
   KERNEL(SYS_futex, &next->may_run, FUTEX_WAKE_PRIVATE, 1);
 }
 
-static void take_over(void) {
+void await_hand_over(void) {
   while (!__atomic_exchange_n(&me->may_run, 0, __ATOMIC_ACQUIRE)) KERNEL(SYS_futex, &me->may_run, FUTEX_WAIT_PRIVATE, 0, 0L);
+}
+
+static void take_over(void) {
+  await_hand_over();
+  if (freezer) freeze();
   show_holder(me->id);
 
   /* That clean-up frees memory and a stack, and so decides which addresses are used next. */

@@ -27,8 +27,7 @@ static UnixAddress place_at(const uint8_t *host, uint16_t port) {
   return place;
 }
 
-/* Trial then runs the application on the real clock. Any other program has no way out. */
-static void reach_out(const char *kind, const char *name) {
+void reach_out(const char *kind, const char *name) {
   char why[200];
   snprintf(why, sizeof why, "it connects to %s%.100s, which is outside the schedule\n", kind, name);
   if (is_application) give_up(why);
@@ -65,7 +64,7 @@ EXPORT int accept(int number, Address *peer, unsigned *length) {
   const File *file = file_of(number, SOCKET);
   if (!file) return REAL(accept)(number, peer, length);
 
-  await_input(number);
+  await_file(number, READABLE);
   File accepted = {SOCKET, file->port, next_port()};
   tell(accepted.peer_port, peer, length);
   return track(REAL(accept)(number, 0, 0), accepted);
@@ -86,11 +85,6 @@ EXPORT int connect(int number, const Address *address, unsigned length) {
   return is_blocking(number) ? 0 : fail(EINPROGRESS);
 }
 
-EXPORT long sendto(int number, const void *bytes, size_t count, int flags, const Address *address, unsigned length) {
-  if (me && address) reach_out("a port of UDP", "");
-  return REAL(sendto)(number, bytes, count, flags, address, length);
-}
-
 EXPORT int getsockname(int number, Address *address, unsigned *length) {
   const File *file = file_of(number, SOCKET);
   return file ? tell(file->port, address, length) : REAL(getsockname)(number, address, length);
@@ -104,19 +98,6 @@ EXPORT int getpeername(int number, Address *address, unsigned *length) {
 EXPORT int setsockopt(int number, int level, int name, const void *value, unsigned length) {
   return level != SOCKET_LEVEL && file_of(number, SOCKET) ? 0 : REAL(setsockopt)(number, level, name, value, length);
 }
-
-/* The kernel's version sends pages of its cache, whose sizes decide how much fits into the socket. */
-EXPORT long sendfile(int to, int from, long *offset, size_t count) {
-  extern long pread(int, void *, size_t, long);
-  static char buffer[1 << 16];
-  if (!offset || !file_of(to, SOCKET)) return REAL(sendfile)(to, from, offset, count);
-
-  long length = pread(from, buffer, count < sizeof buffer ? count : sizeof buffer, *offset);
-  if (length > 0) length = KERNEL(SYS_write, to, buffer, length);
-  if (length > 0) *offset += length;
-  return length;
-}
-ALSO(sendfile64, sendfile)
 
 /* The address of a host of the world is the text of the link `turns/host-NAME`. */
 EXPORT int getaddrinfo(const char *name, const char *service, const void *hints, void *found) {

@@ -60,8 +60,11 @@ EXPORT int pthread_join(Handle handle, void **result) {
 EXPORT int pthread_setname_np(Handle handle, const char *name) {
   static const char *const helpers[] = {
       "C1 Comp", "C2 Comp", "VM ", "Sweeper", "Service Thread", "Monitor", "Referen", "Finalizer", "Common-Cleaner"};
-  for (size_t index = 0; me && starts[me - threads].handle == handle && index < COUNT(helpers); index++) {
-    me->is_helper |= starts_with(name, helpers[index]);
+  if (me && starts[me - threads].handle == handle) {
+    for (size_t index = 0; index < COUNT(helpers); index++) me->is_helper |= starts_with(name, helpers[index]);
+    for (const char *letter = name; *letter; letter++) {
+      if (*letter < '0' || *letter > '9') me->pool = mix(me->pool, *letter);
+    }
   }
   return REAL(pthread_setname_np)(handle, name);
 }

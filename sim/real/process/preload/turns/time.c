@@ -90,9 +90,9 @@ static bool await_files(const Poll *files, size_t count, int64_t deadline) {
   return deadline > turn.now && block((Wait){.deadline = deadline, .files = files, .file_count = count});
 }
 
-void await_input(int file) {
-  Poll input = {file, READABLE, 0};
-  while (is_blocking(file) && !KERNEL(SYS_ppoll, &input, 1L, &(Timespec){0, 0}, 0L, 0L)) await_files(&input, 1, NEVER);
+void await_file(int file, short wanted) {
+  Poll poll = {file, wanted, 0};
+  while (is_blocking(file) && !KERNEL(SYS_ppoll, &poll, 1L, &(Timespec){0, 0}, 0L, 0L)) await_files(&poll, 1, NEVER);
 }
 
 EXPORT int poll(Poll *files, size_t count, int millis) {

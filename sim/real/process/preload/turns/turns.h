@@ -25,7 +25,7 @@ extern size_t strlen(const char *);
 #define MILLISECOND 1000000L
 #define SECOND 1000000000L
 #define NEVER INT64_MAX
-enum { HERE = -100, PATH_BYTES = 4096, CLOSE_ON_EXEC = 02000000, UNIX = 1, STREAM = 1, READABLE = 1 };
+enum { HERE = -100, PATH_BYTES = 4096, CLOSE_ON_EXEC = 02000000, UNIX = 1, STREAM = 1, READABLE = 1, WRITABLE = 4 };
 
 typedef struct { long seconds, nanos; } Timespec;
 typedef struct { int file; short wanted, found; } Poll;
@@ -54,7 +54,7 @@ static inline uint64_t mix(uint64_t hash, uint64_t value) {
 /* channel.c */
 
 /* Trial's message at the start of the present turn. It is all zero in a process that has not joined. */
-typedef struct { int64_t now, wall_offset, seed, signal; } Turn;
+typedef struct { int64_t now, wall_offset, seed, signal, starvation; } Turn;
 extern Turn turn;
 
 /* The path of the folder in which it meets Trial. */
@@ -66,6 +66,10 @@ extern bool is_application;
 void open_channel(const char *folder);
 /* Tells Trial when the process needs its next turn at the latest, and waits for that turn. */
 void end_turn(int64_t wake_at, uint64_t schedule);
+/* The two ends of an exchange with Trial. A template gives this time for its next turn. */
+enum { IS_TEMPLATE = -1 };
+void answer(int64_t first, uint64_t second);
+void receive(void *bytes, size_t count);
 /* Tells the watchdog which thread runs. */
 void show_holder(int id);
 _Noreturn void give_up(const char *why);
@@ -79,6 +83,8 @@ typedef struct {
   Wait wait;
   uint64_t ticket; /* orders the waiters of one key */
   uint64_t rank;   /* drawn from the seed; with the schedule so far, it decides who is picked */
+  uint64_t pool;   /* a hash of its name without the digits */
+  int64_t held_until;
   int id;          /* the kernel's */
   int may_run;     /* the futex that it sleeps on */
   bool is_used, is_ready, has_timed_out, is_helper;
@@ -94,10 +100,22 @@ Thread *add_thread(void);
 /* Makes the caller that thread, and returns when it may run. */
 void enter(Thread *thread);
 void leave(void);
+/* Lets a thread run. The caller must not touch anything until it is handed the turn again. */
+void hand_over(Thread *next);
+void await_hand_over(void);
+/* Begins a new schedule, with the seed of the present turn. */
+void reseed(void);
 /* Lets other threads run. Returns false after a timeout. */
 bool block(Wait wait);
 /* Returns the number of threads that it has woken, those that have waited longest first. */
 int wake(const void *key, int most);
+
+/* forks.c */
+
+/* The thread that has asked for the process to become a template. Each thread that is handed the turn then calls `freeze`. */
+extern Thread *freezer;
+/* Returns in each fork, when the caller may run there. */
+void freeze(void);
 
 /* threads.c */
 
@@ -107,8 +125,17 @@ void adopt_main_thread(void);
 
 int64_t deadline_after(const Timespec *length);
 int64_t deadline_at(const Timespec *time);
-/* Lets other threads run until the file can be read, unless it never blocks. */
-void await_input(int file);
+/* Lets other threads run until the file is READABLE or WRITABLE, unless it never blocks. */
+void await_file(int file, short wanted);
+
+/* sockets.c */
+
+/* Trial then runs an application on the real clock. Any other program has no way out. */
+void reach_out(const char *kind, const char *name);
+
+/* blocking.c */
+
+EXPORT long recv(int number, void *bytes, size_t count, int flags);
 
 /* files.c */
 

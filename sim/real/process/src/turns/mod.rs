@@ -16,6 +16,7 @@
 
 mod cores;
 mod folder;
+mod template;
 mod watchdog;
 
 use std::fs::File;
@@ -32,6 +33,7 @@ use signal_hook::consts::SIGTERM;
 
 pub use cores::SharedCore;
 pub use folder::TurnFolder;
+pub use template::{Fork, Template};
 pub use watchdog::Patience;
 use watchdog::{LOOK_EVERY, Watchdog};
 
@@ -45,6 +47,8 @@ const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/turns.so"));
 const PROGRAM: &str = "TRIAL_TURNS_PROGRAM";
 /// The exit of a process that has met a limit of the library. Its last line says which.
 const GAVE_UP: Exit = Exit::Code(125);
+/// A template gives this as the time of its next turn.
+const IS_TEMPLATE: i64 = -1;
 /// The number of looks, a millisecond apart, for a new process to load the library.
 const LOOKS_AT_START: u32 = 60_000;
 const OUTPUT_MAX: usize = 1 << 20;
@@ -67,6 +71,15 @@ pub enum TurnError {
     GaveUp { why: String },
 }
 
+/// A process that takes turns, whether it was started or forked.
+pub trait Child {
+    /// Returns the exit once it has ended.
+    fn exit(&mut self) -> Option<Exit>;
+
+    /// Sends SIGKILL and waits until it is gone, so its sockets are closed and its file locks are free.
+    fn kill(&mut self);
+}
+
 /// Starts processes that take turns.
 pub struct Scheduler {
     library: SharedFile,
@@ -79,6 +92,10 @@ pub struct Turns {
     pub wake_at: Duration,
     /// A hash of the threads that have run so far, and of their times.
     pub schedule: u64,
+    /// True once it has asked to become a [`Template`]. It takes no more turns then.
+    pub is_template: bool,
+    /// While this is not zero, it picks some pools of threads, whose every wake-up comes late.
+    pub starvation: u64,
     channel: UnixStream,
     /// Has the id of the thread that runs.
     holder: File,
@@ -120,28 +137,9 @@ impl Scheduler {
         folder: &TurnFolder,
         seed: u64,
     ) -> Result<(Process, Turns), TurnError> {
-        let listener = folder.listen("channel")?;
-        let holder = folder.create_file("holder", &[0; 4])?;
-        let output = folder.create_file("output", &[])?;
-
+        let meeting = Meeting::prepare(folder)?;
         let mut process = Process::start(keeper, &self.attached(launch), None)?;
-        let channel = accept(&listener, &mut process)?;
-        channel.set_read_timeout(Some(LOOK_EVERY))?;
-
-        let turns = Turns {
-            wake_at: Duration::ZERO,
-            schedule: 0,
-            channel,
-            holder,
-            output,
-            kept_bytes: 0,
-            backlog: Backlog::default(),
-            patience: self.patience,
-            seed,
-            signal: 0,
-            count: 0,
-            core: None,
-        };
+        let turns = meeting.accept(&mut process, self.patience, seed)?;
         Ok((process, turns))
     }
 
@@ -165,13 +163,19 @@ impl Turns {
     pub fn begin(&mut self, now: Duration, wall_offset_ns: i64) {
         self.count += 1;
         let signal = std::mem::take(&mut self.signal);
-        let words = [now.as_nanos() as i64, wall_offset_ns, self.seed.cast_signed(), signal.into()];
+        let words = [
+            now.as_nanos() as i64,
+            wall_offset_ns,
+            self.seed.cast_signed(),
+            signal.into(),
+            self.starvation.cast_signed(),
+        ];
         // This fails only if the process has ended, which the next read shows.
         self.channel.write_all(words.map(i64::to_ne_bytes).as_flattened()).ok();
     }
 
     /// Waits until all threads wait, or until the process is gone and has closed its sockets.
-    pub fn finish(&mut self, process: &mut Process) -> Result<(), TurnError> {
+    pub fn finish(&mut self, process: &mut dyn Child) -> Result<(), TurnError> {
         // A sleep in `read` would also be interrupted when the process takes our message. The read shows any error.
         poll(
             &mut [PollFd::new(&self.channel, PollFlags::IN)],
@@ -192,6 +196,7 @@ impl Turns {
         }
 
         let [wake_at, schedule] = words.map(i64::from_ne_bytes);
+        self.is_template = wake_at == IS_TEMPLATE;
         self.wake_at = Duration::from_nanos(wake_at.max(0).cast_unsigned());
         self.schedule = schedule.cast_unsigned();
         Ok(())
@@ -235,7 +240,56 @@ impl Turns {
     }
 }
 
-fn accept(listener: &UnixListener, process: &mut Process) -> Result<UnixStream, TurnError> {
+impl Child for Process {
+    fn exit(&mut self) -> Option<Exit> {
+        Process::exit(self)
+    }
+
+    fn kill(&mut self) {
+        Process::kill(self);
+    }
+}
+
+/// The files that a new process looks for.
+struct Meeting {
+    listener: UnixListener,
+    holder: File,
+    output: File,
+}
+
+impl Meeting {
+    fn prepare(folder: &TurnFolder) -> io::Result<Meeting> {
+        Ok(Meeting {
+            listener: folder.listen("channel")?,
+            holder: folder.create_file("holder", &[0; 4])?,
+            output: folder.create_file("output", &[])?,
+        })
+    }
+
+    fn accept(self, process: &mut dyn Child, patience: Patience, seed: u64) -> Result<Turns, TurnError> {
+        let channel = accept(&self.listener, process)?;
+        channel.set_read_timeout(Some(LOOK_EVERY))?;
+
+        Ok(Turns {
+            wake_at: Duration::ZERO,
+            schedule: 0,
+            is_template: false,
+            starvation: 0,
+            channel,
+            holder: self.holder,
+            output: self.output,
+            kept_bytes: 0,
+            backlog: Backlog::default(),
+            patience,
+            seed,
+            signal: 0,
+            count: 0,
+            core: None,
+        })
+    }
+}
+
+fn accept(listener: &UnixListener, process: &mut dyn Child) -> Result<UnixStream, TurnError> {
     for _ in 0..LOOKS_AT_START {
         match listener.accept() {
             Ok((channel, _)) => return Ok(channel),

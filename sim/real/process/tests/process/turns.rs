@@ -5,7 +5,10 @@ use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use tempfile::TempDir;
-use trial_process::{Exit, Launch, Patience, Process, Scheduler, SharedCore, TurnError, TurnFolder, Turns};
+use trial_process::{
+    Child, Exit, Fork, Launch, Patience, Process, Scheduler, SharedCore, Template, TurnError, TurnFolder,
+    Turns,
+};
 
 use crate::clock::compile;
 use crate::keeper;
@@ -14,8 +17,8 @@ const WALL_OFFSET_NS: i64 = 1_000_000_000_000_000_000;
 
 const AS_APPLICATION: &str = "-DAPPLICATION";
 
-struct Program {
-    process: Process,
+struct Program<P = Process> {
+    process: P,
     turns: Turns,
     now: Duration,
     folder: TurnFolder,
@@ -48,6 +51,40 @@ impl Program {
         Ok(Program { process, turns, now: Duration::from_secs(1), folder, _home: home })
     }
 
+    fn into_template(mut self) -> (Template, TempDir) {
+        while !self.turns.is_template {
+            assert_eq!(self.process.exit(), None);
+            self.now = self.turns.wake_at.max(self.now + Scheduler::TICK);
+            self.turn().unwrap();
+        }
+        (Template::new(self.process, self.turns).unwrap(), self._home)
+    }
+}
+
+impl Program<Fork> {
+    /// Runs a fork until it has nothing more to do.
+    fn fork(template: &Template, seed: u64) -> (Program<Fork>, Vec<String>) {
+        let home = tempfile::tempdir().unwrap();
+        let folder = TurnFolder::open(home.path()).unwrap();
+        let launch = Launch {
+            program: "".into(),
+            args: Vec::new(),
+            env: Vec::new(),
+            folder: Some(home.path().to_owned()),
+        };
+        let (process, turns) = template.fork(&launch, &folder, seed).unwrap();
+
+        let mut fork = Program { process, turns, now: Duration::from_secs(5), folder, _home: home };
+        while fork.turns.wake_at < Duration::from_secs(10) {
+            fork.now = fork.turns.wake_at.max(fork.now + Scheduler::TICK);
+            fork.turn().unwrap();
+        }
+        let lines = fork.turns.take_lines().unwrap().into_iter().map(|line| line.text).collect();
+        (fork, lines)
+    }
+}
+
+impl<P: Child> Program<P> {
     fn turn(&mut self) -> Result<(), TurnError> {
         self.turns.begin(self.now, WALL_OFFSET_NS);
         self.turns.finish(&mut self.process)
@@ -78,6 +115,60 @@ fn only_the_seed_decides_a_race() {
 
     assert_eq!(first, again);
     assert!(first.iter().zip(&other).all(|(ours, theirs)| ours != theirs), "{first:?} {other:?}");
+}
+
+#[test]
+fn a_fork_has_the_threads_of_its_template_and_nothing_of_an_earlier_fork() {
+    let (template, _home) = Program::start("template", 0).into_template();
+    let [first, again, other] = [1, 1, 2].map(|seed| {
+        let (mut fork, lines) = Program::fork(&template, seed);
+        let [state, order, random, _] = lines.try_into().unwrap();
+        // The second number is the first byte of a program.
+        assert_eq!(state, "2 127");
+        assert!(fork._home.path().join("file").exists());
+
+        assert_eq!(fork.process.exit(), None);
+        fork.process.kill();
+        assert_eq!(fork.process.exit(), Some(Exit::Signal(9)));
+        [order, random, fork.turns.schedule.to_string()]
+    });
+
+    assert_eq!(first, again);
+    assert!(first.iter().zip(&other).all(|(ours, theirs)| ours != theirs), "{first:?} {other:?}");
+}
+
+#[test]
+fn a_fork_shuts_down_while_another_lives() {
+    let (template, _home) = Program::start("template", 0).into_template();
+    let [(mut first, _), (mut second, _)] = [1, 2].map(|seed| Program::fork(&template, seed));
+    drop(template);
+
+    for fork in [&mut first, &mut second] {
+        assert_eq!(fork.process.exit(), None);
+        fork.turns.terminate();
+        assert_eq!(fork.run_out(), ["5"]);
+    }
+}
+
+#[test]
+fn starvation_delays_whole_pools_but_no_helper_of_the_jvm() {
+    let late = |starvation| {
+        let mut program = Program::start("pools", 1);
+        program.turns.starvation = starvation;
+        program.run_out()
+    };
+    assert_eq!(late(0), [""; 0]);
+
+    let all = [1, 2, 3].map(late);
+    assert!(all.iter().any(|it| (1..8).contains(&it.len())), "{all:?}");
+    for pair in all.iter().flat_map(|it| it.chunks(2)) {
+        assert_eq!(pair, [1, 2].map(|number| format!("{}-{number}", &pair[0][..1])));
+    }
+}
+
+#[test]
+fn a_blocking_write_or_read_lets_the_other_end_run() {
+    assert_eq!(Program::start("flood", 1).run_out(), ["4194304"]);
 }
 
 #[test]

@@ -15,8 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -133,6 +135,77 @@ static void call(const char *host) {
   printf("%s %d %d\n", answer, !!getenv("PATH"), status.st_mtime != seconds(CLOCK_REALTIME));
 }
 
+enum { FLOOD = 1 << 20, WRITES = 4 };
+
+static void *drain(void *listener) {
+  static char bytes[WRITES * FLOOD];
+  int client = accept(*(int *)listener, 0, 0);
+  long first = readv(client, &(struct iovec){bytes, 1}, 1);
+  printf("%ld\n", first + recv(client, bytes + 1, sizeof bytes - 1, MSG_WAITALL));
+  for (long index = 0; index < 3 * FLOOD; index++) assert(bytes[index] == (char)(index % FLOOD % 251));
+  return 0;
+}
+
+/* Writes more than a socket holds in each of the usual ways, while another thread reads. */
+static void flood(void) {
+  static char bytes[FLOOD];
+  for (long index = 0; index < FLOOD; index++) bytes[index] = index % 251;
+  struct sockaddr_in address = {AF_INET, htons(20000), {htonl(INADDR_LOOPBACK)}, {0}};
+  int listener = socket(AF_INET, SOCK_STREAM, 0), server = socket(AF_INET, SOCK_STREAM, 0);
+  assert(!bind(listener, (void *)&address, sizeof address) && !listen(listener, 1));
+  assert(!connect(server, (void *)&address, sizeof address));
+  pthread_t reader = spawn(drain, &listener);
+  usleep(1000);
+
+  assert(write(server, bytes, FLOOD) == FLOOD && send(server, bytes, FLOOD, 0) == FLOOD);
+  assert(writev(server, (struct iovec[]){{bytes, 7}, {bytes + 7, FLOOD / 2}, {bytes + 7 + FLOOD / 2, FLOOD / 2 - 7}}, 3) == FLOOD);
+  int file = open("file", O_RDWR | O_CREAT, 0600);
+  assert(!ftruncate(file, FLOOD));
+  for (off_t offset = 0; offset < FLOOD;) assert(sendfile(server, file, &offset, FLOOD - offset) > 0);
+  pthread_join(reader, 0);
+}
+
+static int memory, inherited;
+
+static void *answer_ping(void *unused) {
+  static __thread int own = 1;
+  own++;
+  sem_wait(&ping);
+  memory += own;
+  return unused;
+}
+
+/* Each fork changes its memory, moves on in an old file, and joins an old thread. Then it races, and waits to be ended. */
+static void *fork_here(void *unused) {
+  pthread_t old = spawn(answer_ping, 0);
+  usleep(1000);
+  assert(!close(open("turns/fork", O_RDONLY)));
+
+  char first[2] = "";
+  assert(!sem_post(&ping) && !pthread_join(old, 0) && read(inherited, first, 1) == 1);
+  printf("%d %d\n", memory, first[0]);
+  race();
+  fflush(stdout);
+  shut_down();
+  return unused;
+}
+
+static void *print_delay(void *name) {
+  pthread_setname_np(pthread_self(), name);
+  struct timespec before, after;
+  clock_gettime(CLOCK_MONOTONIC, &before);
+  for (int round = 0; round < 10; round++) usleep(1000);
+  clock_gettime(CLOCK_MONOTONIC, &after);
+  if ((after.tv_sec - before.tv_sec) * 1000 + (after.tv_nsec - before.tv_nsec) / 1000000 > 11) printf("%s\n", (char *)name);
+  return 0;
+}
+
+/* Prints the names of the threads that wake late. */
+static void pools(void) {
+  char *names[] = {"a-1", "a-2", "b-1", "b-2", "c-1", "c-2", "d-1", "d-2", "VM Thread"};
+  for (size_t index = 0; index < sizeof names / sizeof *names; index++) pthread_join(spawn(print_delay, names[index]), 0);
+}
+
 enum { FILES = 64 };
 
 static void *poll_many(void *files) {
@@ -176,6 +249,9 @@ int main(int count, char **words) {
   else if (!strcmp(words[1], "impatient")) impatient();
   else if (!strcmp(words[1], "shut-down")) shut_down();
   else if (!strcmp(words[1], "serve")) serve();
+  else if (!strcmp(words[1], "flood")) flood();
+  else if (!strcmp(words[1], "pools")) pools();
+  else if (!strcmp(words[1], "template")) inherited = open("threads", O_RDONLY), pthread_join(spawn(fork_here, 0), 0);
   else if (!strcmp(words[1], "crowd")) crowd();
   else if (!strcmp(words[1], "list")) list();
   else if (!strcmp(words[1], "longest")) wait_longest();
