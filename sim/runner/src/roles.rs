@@ -93,8 +93,13 @@ impl Roles for ClusterView<'_> {
     }
 
     fn share_coordinator_of(&self, group: &str, tp: &TopicPartition) -> Option<String> {
-        let topic_id = self.newest()?.image().topic_named(&tp.topic)?.id;
-        let key = trial_coordinator::share_key(group, topic_id, tp.partition);
+        let mut topic_id = None;
+        self.partitions(&mut |p| {
+            if p.topic == &tp.topic {
+                topic_id = Some(p.id.topic_id);
+            }
+        });
+        let key = trial_coordinator::share_key(group, topic_id?, tp.partition);
         self.coordinator(trial_coordinator::SHARE_GROUP_STATE, &key)
     }
 

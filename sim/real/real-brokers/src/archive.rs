@@ -10,7 +10,7 @@ use std::time::Duration;
 use trial_kafka_jars::CachedArchive;
 use trial_process::{Exit, Keeper, Scheduler};
 
-use crate::clock::SeededClock;
+use crate::clock::{Origin, SeededClock};
 use crate::error::Result;
 use crate::kafka::{BROKER, FORMAT, JVM_FLAGS, Kafka, SEEDED_FLAGS, TURN_FLAGS, write_jvm_files};
 use crate::server::Site;
@@ -48,7 +48,7 @@ impl Kafka {
             SEEDED_FLAGS,
             CONFIG,
         );
-        let cached = CachedArchive::new(&self.java, &self.jars, &format!("{recipe:?}"));
+        let cached = CachedArchive::new(&self.java, &self.jars, "kafka", &format!("{recipe:?}"));
         let bytes = match cached.read() {
             Some(bytes) => Some(bytes),
             None => self.make_archive(clock, keeper, site)?.inspect(|bytes| cached.write(bytes)),
@@ -76,7 +76,7 @@ impl Kafka {
 
         let broker = [&[LIST], &BROKER[..]].concat();
         for (words, code) in [(&FORMAT[..], 0), (&broker, TERMINATED), (&DUMP, 0)] {
-            let (exit, _) = clock.run_alone(keeper, &self.command(&site, words), &site, LIFE)?;
+            let (exit, _) = clock.run_alone(Origin::New(keeper), &self.command(&site, words), &site, LIFE)?;
             if exit != Some(Exit::Code(code)) {
                 return Ok(None);
             }

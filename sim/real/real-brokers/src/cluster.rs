@@ -13,7 +13,7 @@ use trial_wire::Header;
 use trial_world::Lifecycle;
 use trial_world::servers::{Network, RealProgram, RealServers, ServerError, Survey};
 
-use crate::clock::{Clock, RealClock, SeededClock};
+use crate::clock::{Clock, Origin, RealClock, SeededClock};
 use crate::error::{BrokersError, Result};
 use crate::exceptions::Exception;
 use crate::guest::Program;
@@ -60,6 +60,8 @@ pub struct ClusterStatus {
     pub is_seeded: bool,
     /// The reason why they do not, although they were meant to.
     pub why_real_clock: Option<String>,
+    /// The reason why each of them starts a new JVM, although it takes turns.
+    pub why_cold: Option<String>,
     /// True if a server has ever computed for seconds without rest while the clock ran.
     pub was_overloaded: bool,
     /// True if that was so recent that the cluster may still be recovering from it.
@@ -162,6 +164,9 @@ impl Cluster {
         else {
             return Ok(());
         };
+        if let Some(clock) = self.clock.seeded().filter(|_| !self.plan.programs.is_empty()) {
+            kafka.provide_archive(clock, &self.launcher.keeper, &server.site)?;
+        }
         for plan in &self.plan.programs {
             self.programs.push(Program::new(plan, &self.plan, (&self.launcher, kafka), &server.site)?);
         }
@@ -185,6 +190,10 @@ impl Cluster {
         ClusterStatus {
             is_seeded: self.launcher.is_seeded(),
             why_real_clock: self.why_real_clock.clone(),
+            why_cold: match &self.launcher.software {
+                Software::Kafka(kafka) => kafka.template.failure().map(str::to_owned),
+                Software::Other(_) => None,
+            },
             was_overloaded: overloaded_at.is_some(),
             is_overloaded: overloaded_at.is_some_and(|at| self.clock.now().since(at) < RECOVERY),
             features,
@@ -218,6 +227,7 @@ impl Cluster {
     pub(crate) fn change_network(&mut self, has_formed: bool) {
         self.relay.close_all(&mut self.sockets);
         self.servers.values_mut().flat_map(|server| &mut server.shadow).for_each(Shadow::reconnect);
+        self.servers.values_mut().for_each(|server| server.end_starvation(Time::MAX));
         self.surveyor.restart();
         self.clock.restart();
         self.watch_at = Time::ZERO;
@@ -232,15 +242,21 @@ impl Cluster {
         };
 
         let Launcher { software, upgrade, keeper, report, .. } = &self.launcher;
+        let mut template = None;
         let mut launch = match software {
             Software::Other(other) => other.prepare(&sites, &server.site, keeper)?,
             Software::Kafka(first) => {
                 let kafka = upgrade.as_ref().filter(|_| server.has_shut_down).unwrap_or(first);
                 if let Some(clock) = self.clock.seeded() {
-                    kafka.provide_archive(clock, keeper, &server.site)?;
+                    kafka.provide_template(keeper, &server.site);
+                    template = kafka.template.get();
+                    if template.is_none() {
+                        kafka.provide_archive(clock, keeper, &server.site)?;
+                    }
                 }
+                let origin = template.map_or(Origin::New(keeper), Origin::Fork);
                 let format = |launch: &Launch| match self.clock.seeded() {
-                    Some(clock) => clock.format(keeper, launch, &server.site),
+                    Some(clock) => clock.format(origin, launch, &server.site),
                     None => run_command(keeper, launch, "format", &server.site),
                 };
                 let launch = kafka.prepare(&self.plan, &sites, &server.site, &mut server.rng, &format)?;
@@ -254,7 +270,7 @@ impl Cluster {
         if self.launcher.preloads() {
             server.disk.controls.attach(&mut launch);
         }
-        server.start(keeper, &launch, &self.clock)
+        server.start(keeper, template, &launch, &self.clock)
     }
 
     pub(crate) fn hand_over(&mut self, node: NodeId, input: Input) -> Result<()> {
@@ -341,6 +357,7 @@ impl Cluster {
     fn watch(&mut self, network: &mut dyn Network) -> Result<()> {
         let now = self.run_time();
         for (node, server) in &mut self.servers {
+            server.end_starvation(now);
             let Some(exit) = server.take_exit(now)? else { continue };
             let reason = server.halt_reason(exit)?;
             if !self.has_formed {
@@ -372,6 +389,7 @@ impl Cluster {
                 node: *node,
                 client_port: site.plan.role.is_broker.then_some(site.ports.client),
                 quorum: server.quorum_state(&self.plan),
+                signs: server.shadow.as_ref().map(Shadow::signs),
             },
         );
         self.surveyor.begin_round(now, &mut self.sockets, &Vec::from_iter(awake))?;
@@ -439,8 +457,10 @@ impl RealServers for Cluster {
         self.server(node).output.log(now, &format!("TRIAL {event}"))?;
         match event {
             Lifecycle::Started => self.start_server(node)?,
-            Lifecycle::Paused | Lifecycle::Resumed => {
-                self.server(node).set_paused(*event == Lifecycle::Paused)
+            Lifecycle::Paused => self.server(node).set_paused(true),
+            Lifecycle::Resumed => {
+                self.server(node).set_paused(false);
+                self.server(node).begin_starvation(now);
             }
             Lifecycle::Killed | Lifecycle::PoweredOff => {
                 self.server(node).kill(now)?;

@@ -24,6 +24,8 @@ const EXPECTED: [&str; 16] = [
 ];
 /// A start on a broken disk ends with one of these, and Kafka drops the I/O error behind it.
 const UNREADABLE_DISK: [&str; 2] = ["No readable meta.properties", "`meta.properties` could not be loaded"];
+/// A follower logs its leader's error code after this. The leader logs the cause, such as a failed read, and is judged by that.
+const LEADERS_ERROR: &str = "] Error for partition ";
 const LEVELS: [&str; 6] = ["TRACE ", "DEBUG ", "INFO ", "WARN ", "ERROR ", "FATAL "];
 /// The different exceptions that are kept for one server.
 const KINDS_MAX: usize = 20;
@@ -77,8 +79,8 @@ impl Exceptions {
     fn close(&mut self) {
         let new = std::mem::take(&mut self.open);
         let class = class_of(&new.cause);
-        let is_expected =
-            EXPECTED.iter().any(|it| class.starts_with(it)) && !class.ends_with("UnknownServerException");
+        let is_unknown = class.ends_with("UnknownServerException") && !new.message.contains(LEADERS_ERROR);
+        let is_expected = EXPECTED.iter().any(|it| class.starts_with(it)) && !is_unknown;
         if class.is_empty() || is_expected || UNREADABLE_DISK.iter().any(|it| new.cause.contains(it)) {
             return;
         }
@@ -145,6 +147,17 @@ mod tests {
     #[test]
     fn a_start_on_a_broken_disk_is_expected() {
         assert_eq!(found("java.lang.RuntimeException: No readable meta.properties files found."), [""; 0]);
+    }
+
+    #[test]
+    fn an_unknown_error_counts_unless_a_follower_only_repeats_it() {
+        let after =
+            |line| found(&format!("{line}\norg.apache.kafka.common.errors.UnknownServerException: no")).len();
+        assert_eq!(
+            after("ERROR ReplicaFetcherThread: [ReplicaFetcher] Error for partition a-0 at offset 2"),
+            0
+        );
+        assert_eq!(after("ERROR KafkaApis: [KafkaApi-1] Unexpected error handling request"), 1);
     }
 
     #[test]

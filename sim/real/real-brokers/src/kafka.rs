@@ -17,6 +17,7 @@ use crate::error::Result;
 use crate::plan::ClusterPlan;
 use crate::ports::{CLIENT_PORT, loopback};
 use crate::server::Site;
+use crate::template::SharedTemplate;
 
 const CLUSTER_ID: &str = "TrialRealClusterAAAAAA";
 const META: &str = "meta.properties";
@@ -85,6 +86,7 @@ pub struct Kafka {
     pub(crate) java: Java,
     /// The names of the jars that go first.
     pub(crate) patches: Vec<String>,
+    pub(crate) template: SharedTemplate,
 }
 
 /// A server's progress in the metadata quorum. A greater one has newer metadata.
@@ -103,6 +105,7 @@ impl Kafka {
     pub fn of_release(release: &str, parts: Parts, progress: &mut dyn FnMut(&str)) -> Result<Kafka> {
         Ok(Kafka {
             patches: Vec::new(),
+            template: SharedTemplate::default(),
             java: trial_kafka_jars::java()?,
             jars: Jars::of_release(release, parts, progress)?,
         })
@@ -112,6 +115,7 @@ impl Kafka {
     pub fn of_installation(home: &Path, parts: Parts) -> Result<Kafka> {
         Ok(Kafka {
             patches: Vec::new(),
+            template: SharedTemplate::default(),
             java: trial_kafka_jars::java()?,
             jars: Jars::of_installation(home, parts)?,
         })
@@ -120,6 +124,7 @@ impl Kafka {
     /// Puts a jar, or those in a folder, first on the class path.
     pub fn patch(&mut self, path: &Path) -> Result<()> {
         self.patches.insert(0, path.file_name().unwrap_or_default().display().to_string());
+        self.template = SharedTemplate::default();
         Ok(self.jars.put_first(path)?)
     }
 

@@ -8,8 +8,9 @@
 //!
 //! - [`Software`] says how to format and start a server: `kafka` knows that, and `other` reads it from a file.
 //! - `relay` carries all traffic between the processes and the world, which applies the network's faults.
-//! - `surveyor` asks the brokers for their state, past the world.
+//! - `surveyor` asks the brokers for their state, past the world. `agenda` leaves out the questions whose answers are known.
 //! - `clock` keeps the time. Kafka on Linux takes turns with the world, so its runs repeat and leave a [`Trail`].
+//! - `template` makes the warm JVM that such servers are forked from.
 //! - `shadow` rebuilds the state of such a server between its turns, for the checkers.
 //! - `disk` breaks disks.
 //! - A [`Guest`] is any other JVM on the same schedule and network.
@@ -18,6 +19,7 @@
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes run in real time")]
 
+mod agenda;
 mod archive;
 mod clock;
 mod cluster;
@@ -40,6 +42,7 @@ mod server;
 mod shadow;
 mod sockets;
 mod surveyor;
+mod template;
 #[cfg(test)]
 mod tests;
 mod throttle;

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use trial_node::view::BrokerView;
-use trial_node::{HaltReason, Rng, Time};
-use trial_process::{Exit, Keeper, Launch, Process, Scheduler, Turns, run_to_end};
+use trial_node::{HaltReason, Rng, Span, Time};
+use trial_process::{Child, Exit, Fork, Keeper, Launch, Process, Scheduler, Template, Turns, run_to_end};
 use trial_user_files::OutputFolder;
 
-use crate::clock::Clock;
+use crate::clock::{Clock, Origin};
 use crate::disk::Disk;
 use crate::error::{BrokersError, Result, last_lines};
 use crate::kafka::{QuorumState, quorum_state};
@@ -19,6 +19,8 @@ use crate::ports::Ports;
 use crate::shadow::Shadow;
 
 pub(crate) const COMMAND_PATIENCE: Duration = Duration::from_secs(300);
+/// The time after a pause in which threads lag. It is enough to learn of the elections that were missed.
+const STARVATION: Span = Span::from_secs(2);
 
 /// The folder and the ports of a server.
 #[derive(Clone, Debug)]
@@ -50,19 +52,43 @@ impl Site {
     }
 }
 
+pub(crate) enum ServerProcess {
+    Started(Box<Process>),
+    /// It always takes turns.
+    Forked(Fork),
+}
+
+impl ServerProcess {
+    /// Returns true if it computes while the real clock runs.
+    pub fn is_busy(&mut self) -> bool {
+        match self {
+            ServerProcess::Started(process) => process.is_busy(),
+            ServerProcess::Forked(_) => false,
+        }
+    }
+
+    pub fn child(&mut self) -> &mut dyn Child {
+        match self {
+            ServerProcess::Started(process) => &mut **process,
+            ServerProcess::Forked(fork) => fork,
+        }
+    }
+}
+
 pub(crate) struct Server {
     pub site: Site,
     pub disk: Disk,
     /// Set if it takes turns.
     pub shadow: Option<Shadow>,
     pub output: Output,
-    pub process: Option<Process>,
+    pub process: Option<ServerProcess>,
     pub turns: Option<Turns>,
     /// The error of its wall clock.
     pub skew_ns: i64,
     /// Draws the ids of its directories, and the seed of each process.
     pub rng: Rng,
     pub is_paused: bool,
+    starves_until: Time,
     /// True if its present process has been told to shut down.
     pub is_terminating: bool,
     /// True once any of its processes has obeyed that.
@@ -89,6 +115,7 @@ impl Server {
             turns: None,
             skew_ns: 0,
             is_paused: false,
+            starves_until: Time::ZERO,
             is_terminating: false,
             has_shut_down: false,
             stopper: None,
@@ -103,15 +130,22 @@ impl Server {
         self.process.is_some() && !self.is_paused
     }
 
-    pub fn start(&mut self, keeper: &Keeper, launch: &Launch, clock: &Clock) -> Result<()> {
+    pub fn start(
+        &mut self,
+        keeper: &Keeper,
+        template: Option<&Template>,
+        launch: &Launch,
+        clock: &Clock,
+    ) -> Result<()> {
         self.site.check_ports()?;
         self.shadow.iter_mut().try_for_each(Shadow::restart)?;
         if let Some(clock) = clock.seeded() {
-            let (process, turns) = clock.start(keeper, launch, &self.site, self.rng.next_u64())?;
+            let origin = template.map_or(Origin::New(keeper), Origin::Fork);
+            let (process, turns) = clock.start(origin, launch, &self.site, self.rng.next_u64())?;
             self.process = Some(process);
             self.turns = Some(turns);
         } else {
-            self.process = Some(Process::start(keeper, launch, None)?);
+            self.process = Some(ServerProcess::Started(Box::new(Process::start(keeper, launch, None)?)));
         }
 
         self.is_paused = false;
@@ -122,7 +156,7 @@ impl Server {
 
     pub fn kill(&mut self, now: Time) -> Result<()> {
         if let Some(process) = &mut self.process {
-            process.kill();
+            process.child().kill();
         }
         self.take_exit(now).map(drop)
     }
@@ -130,8 +164,8 @@ impl Server {
     pub fn terminate(&mut self) {
         match (&mut self.turns, &mut self.process) {
             (Some(turns), _) => turns.terminate(),
-            (None, Some(process)) => process.terminate(),
-            (None, None) => {}
+            (None, Some(ServerProcess::Started(process))) => process.terminate(),
+            (None, _) => {}
         }
     }
 
@@ -140,9 +174,23 @@ impl Server {
         match &mut self.process {
             // It only runs when it is given a turn.
             _ if self.turns.is_some() => {}
-            Some(process) if is_paused => process.pause(),
-            Some(process) => process.resume(),
-            None => {}
+            Some(ServerProcess::Started(process)) if is_paused => process.pause(),
+            Some(ServerProcess::Started(process)) => process.resume(),
+            _ => {}
+        }
+    }
+
+    /// Lets a process come back from a pause as from a machine that is overloaded: some of its threads lag for a while.
+    pub fn begin_starvation(&mut self, now: Time) {
+        if let Some(turns) = &mut self.turns {
+            turns.starvation = self.rng.next_u64();
+            self.starves_until = now + STARVATION;
+        }
+    }
+
+    pub fn end_starvation(&mut self, now: Time) {
+        if let Some(turns) = self.turns.as_mut().filter(|_| now >= self.starves_until) {
+            turns.starvation = 0;
         }
     }
 
@@ -157,10 +205,11 @@ impl Server {
     /// Saves the new output. Returns the exit if the process has just ended.
     pub fn take_exit(&mut self, now: Time) -> Result<Option<Exit>> {
         let Some(process) = &mut self.process else { return Ok(None) };
-        let exit = process.exit();
-        let lines = match &mut self.turns {
-            Some(turns) => turns.take_lines()?,
-            None => process.take_lines(),
+        let exit = process.child().exit();
+        let lines = match (&mut self.turns, process) {
+            (Some(turns), _) => turns.take_lines()?,
+            (None, ServerProcess::Started(process)) => process.take_lines(),
+            (None, ServerProcess::Forked(_)) => Vec::new(),
         };
         lines.into_iter().try_for_each(|line| self.output.read(now, line.text))?;
 

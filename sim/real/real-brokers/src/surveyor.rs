@@ -20,6 +20,7 @@ use trial_wire::messages::{
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName, Uuid, older};
 use trial_world::servers::{LogOffsets, PartitionState, Survey};
 
+use crate::agenda::{Agenda, Signs};
 use crate::error::Result;
 use crate::kafka::QuorumState;
 use crate::plan::ServerPlan;
@@ -41,6 +42,8 @@ pub(crate) struct Awake {
     /// `None` for a controller.
     pub client_port: Option<u16>,
     pub quorum: QuorumState,
+    /// `None` on the real clock.
+    pub signs: Option<Signs>,
 }
 
 #[derive(Default)]
@@ -56,6 +59,11 @@ pub(crate) struct Surveyor {
     pub survey: Survey,
     round: Option<Round>,
     next_round: Time,
+    agenda: Agenda,
+    /// The offsets of the last round.
+    marks: Marks,
+    /// False as long as each last stable offset is the high watermark.
+    has_transactions: bool,
     /// The broker that was last asked for the metadata, and the progress that any other must have.
     informant: Option<NodeId>,
     floor: QuorumState,
@@ -93,10 +101,12 @@ enum Mark {
     End,
 }
 
+type Marks = SortedMap<TopicPartition, SortedMap<Mark, Offset>>;
+
 struct Round {
     began: Time,
     has_metadata: bool,
-    marks: SortedMap<TopicPartition, SortedMap<Mark, Offset>>,
+    marks: Marks,
 }
 
 impl Surveyor {
@@ -112,6 +122,7 @@ impl Surveyor {
     /// Follows the clock back to zero, between two rounds.
     pub fn restart(&mut self) {
         self.next_round = Time::ZERO;
+        self.agenda = Agenda::default();
     }
 
     /// Sees a request of a client.
@@ -119,6 +130,8 @@ impl Surveyor {
         match request {
             RequestKind::OffsetCommit(commit) => self.groups.extend([commit.group_id.clone()]),
             RequestKind::TxnOffsetCommit(commit) => self.groups.extend([commit.group_id.clone()]),
+            RequestKind::Produce(produce) => self.has_transactions |= produce.transactional_id.is_some(),
+            RequestKind::DeleteRecords(_) => self.agenda.unsettle(self.next_round),
             _ => {}
         }
     }
@@ -144,14 +157,47 @@ impl Surveyor {
                 _ => {}
             }
         }
-        if let Some(informant) = self.choose_informant(&ready) {
+
+        let last_informant = self.informant;
+        let informant = self.choose_informant(&ready);
+        if informant != last_informant || !self.survey.is_current {
+            self.agenda.unsettle(now);
+        }
+        if !self.agenda.is_whole(now, &Vec::from_iter(ready.iter().map(|it| (it.node, it.signs.as_ref())))) {
+            self.ask_for_news(now, sockets, &ready);
+            return Ok(());
+        }
+
+        if let Some(informant) = informant {
             let request = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(false);
             self.ask(sockets, informant, request.into(), 12, None);
         }
         for server in ready {
-            self.ask_for_offsets(sockets, server.node);
+            let marks = [Mark::Start, Mark::LastStable, Mark::HighWatermark, Mark::End];
+            self.ask_for_offsets(sockets, server.node, &marks[..if self.is_kafka { 4 } else { 3 }]);
+            self.ask_for_commits(sockets, server.node);
         }
         Ok(())
+    }
+
+    /// Begins the round with the last one's answers, and asks only for those that may have changed.
+    fn ask_for_news(&mut self, now: Time, sockets: &mut Sockets, ready: &[&Awake]) {
+        let mut marks = std::mem::take(&mut self.marks);
+        for (node, signs) in ready.iter().filter_map(|it| Some((it.node, it.signs.as_ref()?))) {
+            let led = self
+                .survey
+                .partitions
+                .iter()
+                .filter(|(tp, it)| it.leader == node && !self.internal.contains(&tp.topic));
+            let led = Vec::from_iter(led.map(|(tp, _)| tp));
+            let wanted = outdated_marks(&led, signs, self.has_transactions, &mut marks);
+            self.ask_for_offsets(sockets, node, wanted);
+
+            if self.agenda.has_new_commits(now, node, signs) {
+                self.ask_for_commits(sockets, node);
+            }
+        }
+        self.round = Some(Round { began: now, has_metadata: true, marks });
     }
 
     /// Returns the survey if the round is over. Nobody waits for a process that is starting or paused.
@@ -166,16 +212,19 @@ impl Surveyor {
         }
 
         let round = self.round.take()?;
-        let offsets = round.marks.into_iter().filter_map(|(tp, marks)| {
+        self.marks = round.marks;
+        let offsets = self.marks.iter().filter_map(|(tp, marks)| {
             let high_watermark = *marks.get(&Mark::HighWatermark)?;
             let or_else = |mark, guess| marks.get(&mark).copied().or((!self.is_kafka).then_some(guess));
             let offsets = LogOffsets {
                 log_start_offset: or_else(Mark::Start, Offset::ZERO)?,
-                last_stable_offset: or_else(Mark::LastStable, high_watermark)?,
+                last_stable_offset: or_else(Mark::LastStable, high_watermark)
+                    .or((!self.has_transactions).then_some(high_watermark))?,
                 high_watermark,
-                log_end_offset: or_else(Mark::End, high_watermark)?,
+                // An end that was read from the files is a little older than the answers.
+                log_end_offset: or_else(Mark::End, high_watermark)?.max(high_watermark),
             };
-            Some((tp, offsets))
+            Some((tp.clone(), offsets))
         });
         self.survey.offsets = offsets.collect();
         self.survey.is_current = round.has_metadata;
@@ -306,12 +355,9 @@ impl Surveyor {
         Ok(())
     }
 
-    fn ask_for_offsets(&mut self, sockets: &mut Sockets, node: NodeId) {
+    fn ask_for_offsets(&mut self, sockets: &mut Sockets, node: NodeId, marks: &[Mark]) {
         let led = self.partitions_by_topic(|state| state.leader == node);
-        let marks = [Mark::Start, Mark::LastStable, Mark::HighWatermark]
-            .into_iter()
-            .chain(self.is_kafka.then_some(Mark::End));
-        for mark in marks.filter(|_| !led.is_empty()) {
+        for &mark in marks.iter().filter(|_| !led.is_empty()) {
             let timestamp = if mark == Mark::Start { EARLIEST } else { LATEST };
             let partition = |index: &i32| {
                 ListOffsetsPartition::default()
@@ -330,8 +376,10 @@ impl Surveyor {
                 .with_topics(topics.collect());
             self.ask(sockets, node, request.into(), 7, Some(mark));
         }
+    }
 
-        // All but the coordinator refuse, which saves finding it.
+    /// All but the coordinator refuse, which saves finding it.
+    fn ask_for_commits(&mut self, sockets: &mut Sockets, node: NodeId) {
         for group in self.groups.clone() {
             let topics = self.partitions_by_topic(|_| true).into_iter();
             let topics = topics.map(|(name, indexes)| {
@@ -446,5 +494,58 @@ impl Surveyor {
                 };
             }
         }
+    }
+}
+
+/// Returns the marks that the leader of these partitions must be asked for, and removes them from the `known` ones.
+fn outdated_marks(
+    led: &[&TopicPartition],
+    signs: &Signs,
+    has_transactions: bool,
+    known: &mut Marks,
+) -> &'static [Mark] {
+    let mark = |tp: &TopicPartition, mark| known.get(tp)?.get(&mark).copied();
+    let is_whole = led.iter().all(|tp| signs.ends.contains_key(*tp) && mark(tp, Mark::Start).is_some());
+    let last = if has_transactions { Mark::LastStable } else { Mark::HighWatermark };
+    let is_settled = |tp: &&TopicPartition| {
+        [last, Mark::HighWatermark, Mark::End].iter().all(|it| mark(tp, *it).as_ref() == signs.ends.get(*tp))
+    };
+
+    let wanted: &[Mark] = match (is_whole, has_transactions) {
+        (false, _) => &[Mark::Start, Mark::LastStable, Mark::HighWatermark, Mark::End],
+        _ if led.iter().all(is_settled) => return &[],
+        (true, true) => &[Mark::LastStable, Mark::HighWatermark],
+        (true, false) => &[Mark::HighWatermark],
+    };
+    for tp in led {
+        let Some(marks) = known.get_mut(*tp) else { continue };
+        marks.retain(|mark, _| is_whole && *mark == Mark::Start);
+        marks.extend(signs.ends.get(*tp).filter(|_| is_whole).map(|end| (Mark::End, *end)));
+    }
+    wanted
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Mark::{End, HighWatermark, LastStable, Start};
+    use super::*;
+
+    #[test]
+    fn a_leader_is_asked_until_its_marks_have_reached_the_end_of_its_log() {
+        let tp = TopicPartition::new("a".to_owned(), 0);
+        let signs = Signs { ends: [(tp.clone(), Offset(9))].into(), ..Signs::default() };
+        let ask = |has_transactions, answers: &[(Mark, i64)]| {
+            let answers = answers.iter().map(|(mark, offset)| (*mark, Offset(*offset))).collect();
+            let mut known = Marks::from([(tp.clone(), answers)]);
+            let wanted = outdated_marks(&[&tp], &signs, has_transactions, &mut known);
+            (wanted, Vec::from_iter(known[&tp].values().map(|it| it.0)))
+        };
+        let with = |stable, high, end| [(Start, 1), (LastStable, stable), (HighWatermark, high), (End, end)];
+
+        assert!(ask(true, &with(9, 9, 9)) == (&[], vec![1, 9, 9, 9]));
+        assert!(ask(false, &with(8, 8, 8)) == (&[HighWatermark], vec![1, 9]));
+        assert!(ask(false, &with(8, 8, 9)) == (&[HighWatermark], vec![1, 9]));
+        assert!(ask(true, &with(5, 9, 9)) == (&[LastStable, HighWatermark], vec![1, 9]));
+        assert!(ask(false, &[(HighWatermark, 9)]) == (&[Start, LastStable, HighWatermark, End], vec![]));
     }
 }

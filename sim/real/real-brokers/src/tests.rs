@@ -123,6 +123,7 @@ fn a_survey_never_goes_back_to_a_broker_that_is_cut_off() {
     let broker = |node, epoch, leader: Option<i32>, end| Awake {
         node: NodeId(node),
         client_port: None,
+        signs: None,
         quorum: QuorumState { epoch: LeaderEpoch(epoch), leader: leader.map(NodeId), log_end: end },
     };
     let mut surveyor = Surveyor::default();

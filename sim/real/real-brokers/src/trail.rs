@@ -117,6 +117,8 @@ impl Cluster {
             .checksum()
             .wrapping_add(self.launcher.upgrade.as_ref().map_or(0, |it| it.jars.checksum()));
         let has_archive = self.servers.values().any(|server| kafka.archive_flag(&server.site).is_some());
+        let has_template = kafka.template.get().is_some();
+        let presence = |is_there| if is_there { "present" } else { "missing" }.to_owned();
 
         let tools = [
             (TRIAL, self.launcher.build.clone()),
@@ -126,7 +128,8 @@ impl Cluster {
                 format!("{:04x}", kafka.java.options),
             ),
             ("the jars' checksum", format!("{jars:08x}")),
-            ("the class archive", if has_archive { "present" } else { "missing" }.to_owned()),
+            ("the class archive", presence(has_archive || has_template)),
+            ("the warm JVM", presence(has_template)),
         ];
         tools.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }

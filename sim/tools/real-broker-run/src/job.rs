@@ -11,7 +11,7 @@ use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_sorted::SortedMap;
 
 use crate::{
-    Chain, Experiment, Failure, Fitting, Keeper, Launcher, RealError, Software, find_kafka, insight,
+    Chain, Experiment, Failure, Fitting, Kafka, Keeper, Launcher, RealError, Software, find_kafka, insight,
 };
 
 /// The part for the campaigns' [`REAL_JOBS`](trial_campaign::REAL_JOBS).
@@ -26,11 +26,13 @@ struct Worker {
     number: Option<u64>,
     chain: Chain,
     scout: Scout,
+    /// The build of the last job, whose warm JVM outlasts the chain.
+    kafka: Option<Kafka>,
 }
 
 impl Worker {
     fn new(announce: fn(RealChoices)) -> Worker {
-        Worker { announce, number: None, chain: Chain::default(), scout: Scout::default() }
+        Worker { announce, number: None, chain: Chain::default(), scout: Scout::default(), kafka: None }
     }
 }
 
@@ -43,7 +45,7 @@ impl RealWorker for Worker {
         progress: &mut dyn FnMut(),
     ) -> Result<(RunRecord, Reached, RealChoices), Breakdown> {
         if job.chain.is_none() || job.chain != self.number {
-            *self = Worker { number: job.chain, ..Worker::new(self.announce) };
+            *self = Worker { number: job.chain, kafka: self.kafka.take(), ..Worker::new(self.announce) };
         }
 
         let plans = Vec::from_iter([own].into_iter().chain(&job.rivals));
@@ -59,7 +61,9 @@ impl RealWorker for Worker {
 
         (self.announce)(RealChoices { plan, earlier_runs: self.chain.runs() });
         let chosen = experiment(plans[plan])?;
-        let kafka = find_kafka(&job.kafka, Some(&chosen.scenario), &mut |_| ())?;
+        let mut kafka = find_kafka(&job.kafka, Some(&chosen.scenario), &mut |_| ())?;
+        self.kafka.iter().for_each(|earlier| kafka.share_template(earlier));
+        self.kafka = Some(kafka.clone());
         let keeper = Keeper::of_this_program()
             .map_err(|error| Breakdown::Refused(format!("cannot find Trial's own binary: {error}")))?;
         let launcher = Launcher::new(Software::Kafka(kafka), keeper, build.to_string());

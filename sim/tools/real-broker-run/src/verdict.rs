@@ -71,6 +71,10 @@ pub(crate) fn judge(
         record.remarks.push(format!("the brokers ran on the real clock, so this run does not repeat: {why}"));
     }
 
+    if let Some(why) = &status.why_cold {
+        record.remarks.push(format!("each broker started a new JVM, which is slower: {why}"));
+    }
+
     let mut software = launcher.software.name();
     if let Some(next) = &launcher.upgrade {
         software += &format!(" rolled to {}", next.release());

@@ -6,7 +6,7 @@ mod seeded;
 use trial_node::Time;
 
 pub(crate) use real::RealClock;
-pub(crate) use seeded::{BOOT, MILLISECOND, SeededClock, TICK};
+pub(crate) use seeded::{BOOT, MILLISECOND, Origin, SeededClock, TICK};
 
 pub(crate) enum Clock {
     Real(RealClock),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use trial_node::{NodeId, Span, Time};
 use trial_sorted::SortedMap;
 
-use crate::server::Server;
+use crate::server::{Server, ServerProcess};
 
 const LOOK_EVERY: Span = Span::from_millis(10);
 /// A server that computes this long without rest can miss its heartbeats.
@@ -52,7 +52,7 @@ impl RealClock {
             if now.since(*idle_at) > OVERLOAD {
                 self.overloaded_at = Some(now);
             }
-            if !server.process.as_mut().is_some_and(|process| process.is_busy()) {
+            if !server.process.as_mut().is_some_and(ServerProcess::is_busy) {
                 *idle_at = now;
             }
         }

@@ -5,23 +5,36 @@
 //! Architecture invariant: Trial touches no socket or file of a server during a turn, and reads no real clock.
 
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
 use trial_node::{NodeId, Span, Time};
 use trial_process::{
-    Exit, Keeper, Launch, Line, Patience, Process, Scheduler, SharedCore, TurnError, TurnFolder, Turns,
+    Child, Exit, Keeper, Launch, Line, Patience, Scheduler, SharedCore, Template, TurnError, TurnFolder,
+    Turns,
 };
 use trial_sorted::SortedMap;
 use trial_world::WorldConfig;
 
 use crate::error::{BrokersError, Result, last_lines};
-use crate::server::{COMMAND_PATIENCE, Server, Site};
+use crate::server::{COMMAND_PATIENCE, Server, ServerProcess, Site};
+use crate::template::write_command;
 
 pub(crate) const MILLISECOND: u64 = 1_000_000;
 pub(crate) const TICK: u64 = Scheduler::TICK.as_nanos() as u64;
 /// The servers' monotonic time at the start. Kafka takes a time of zero to be long ago.
 pub(crate) const BOOT: u64 = 100_000_000 * MILLISECOND;
+
+/// The time that a template has for its warm-up, which ends before [`BOOT`].
+const WARM_UP: Duration = Duration::from_secs(300);
+
+/// The way in which a JVM comes to be.
+#[derive(Clone, Copy)]
+pub(crate) enum Origin<'a> {
+    New(&'a Keeper),
+    Fork(&'a Template),
+}
 
 /// Its fields are in nanoseconds of the servers' monotonic clock.
 pub(crate) struct SeededClock {
@@ -63,45 +76,68 @@ impl SeededClock {
 
     pub fn start(
         &self,
-        keeper: &Keeper,
+        origin: Origin<'_>,
         launch: &Launch,
         site: &Site,
         seed: u64,
-    ) -> Result<(Process, Turns)> {
+    ) -> Result<(ServerProcess, Turns)> {
         let folder = TurnFolder::open(&site.home)?;
         self.core.release();
-        self.scheduler.start(keeper, launch, &folder, seed).map_err(|cause| failure(site, cause))
+
+        let started = match origin {
+            Origin::New(keeper) => {
+                let started = self.scheduler.start(keeper, launch, &folder, seed);
+                started.map(|(process, turns)| (ServerProcess::Started(Box::new(process)), turns))
+            }
+            Origin::Fork(template) => {
+                write_command(launch, site)?;
+                template.fork(launch, &folder, seed).map(|(fork, turns)| (ServerProcess::Forked(fork), turns))
+            }
+        };
+        started.map_err(|cause| failure(site, cause))
+    }
+
+    /// Runs a command until it asks to be forked. It has the same seed and the same times in all runs.
+    pub fn make_template(&self, keeper: &Keeper, launch: &Launch, site: &Site) -> Result<Template> {
+        let started = self.scheduler.start(keeper, launch, &TurnFolder::open(&site.home)?, 0);
+        let (mut process, mut turns) = started.map_err(|cause| failure(site, cause))?;
+
+        let boot = Duration::from_nanos(BOOT);
+        run_between(boot - WARM_UP..boot, &mut process, &mut turns).map_err(|cause| failure(site, cause))?;
+        if turns.is_template {
+            return Ok(Template::new(process, turns)?);
+        }
+
+        process.kill();
+        let exit = process.exit().expect("it was killed");
+        Err(command_failed("warm up a JVM for", site, exit, &turns.take_lines()?))
     }
 
     /// Runs Kafka's format tool, which writes the time into its records.
-    pub fn format(&self, keeper: &Keeper, launch: &Launch, site: &Site) -> Result<()> {
-        let (exit, lines) = self.run_alone(keeper, launch, site, COMMAND_PATIENCE)?;
+    pub fn format(&self, origin: Origin<'_>, launch: &Launch, site: &Site) -> Result<()> {
+        let (exit, lines) = self.run_alone(origin, launch, site, COMMAND_PATIENCE)?;
         let Some(exit) = exit.filter(|exit| *exit != Exit::Code(0)) else { return Ok(()) };
-        let last_lines = last_lines(lines.iter().map(|line| line.text.as_str()));
-        Err(BrokersError::CommandFailed { task: "format", host: site.plan.host.clone(), exit, last_lines })
+        Err(command_failed("format", site, exit, &lines))
     }
 
     /// Runs a command that gets SIGTERM after `life`. It takes none of the cluster's time, and has the same seed in all runs.
     pub fn run_alone(
         &self,
-        keeper: &Keeper,
+        origin: Origin<'_>,
         launch: &Launch,
         site: &Site,
         life: Duration,
     ) -> Result<(Option<Exit>, Vec<Line>)> {
-        let (mut process, mut turns) = self.start(keeper, launch, site, 0)?;
+        let (mut process, mut turns) = self.start(origin, launch, site, 0)?;
         let mut now = Duration::from_nanos(BOOT);
         for limit in [now + life, now + life + COMMAND_PATIENCE] {
-            while now < limit {
-                turns.begin(now, usual_wall_offset());
-                turns.finish(&mut process).map_err(|cause| failure(site, cause))?;
-                now = turns.wake_at.max(now + Scheduler::TICK);
-            }
+            now =
+                run_between(now..limit, process.child(), &mut turns).map_err(|cause| failure(site, cause))?;
             turns.terminate();
         }
 
-        process.kill();
-        Ok((process.exit(), turns.take_lines()?))
+        process.child().kill();
+        Ok((process.child().exit(), turns.take_lines()?))
     }
 
     /// Returns the time of the next turn, or `until` if that comes first.
@@ -140,11 +176,31 @@ impl SeededClock {
             if let Some(Server { turns: Some(turns), process: Some(process), site, .. }) =
                 servers.get_mut(&node)
             {
-                turns.finish(process).map_err(|cause| failure(site, cause))?;
+                turns.finish(process.child()).map_err(|cause| failure(site, cause))?;
             }
         }
         Ok(true)
     }
+}
+
+/// Gives a process all its turns in a range of time, and returns the time of the next.
+fn run_between(
+    times: Range<Duration>,
+    process: &mut dyn Child,
+    turns: &mut Turns,
+) -> std::result::Result<Duration, TurnError> {
+    let mut now = times.start;
+    while now < times.end && !turns.is_template {
+        turns.begin(now, usual_wall_offset());
+        turns.finish(process)?;
+        now = turns.wake_at.max(now + Scheduler::TICK);
+    }
+    Ok(now)
+}
+
+fn command_failed(task: &'static str, site: &Site, exit: Exit, lines: &[Line]) -> BrokersError {
+    let last_lines = last_lines(lines.iter().map(|line| line.text.as_str()));
+    BrokersError::CommandFailed { task, host: site.plan.host.clone(), exit, last_lines }
 }
 
 fn failure(site: &Site, cause: TurnError) -> BrokersError {

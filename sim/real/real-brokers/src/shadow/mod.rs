@@ -25,6 +25,7 @@ mod view;
 
 use std::path::Path;
 
+use trial_coordinator::CONSUMER_OFFSETS;
 use trial_metadata::{LeaderRecoveryState, MetadataImage, StaticConfig};
 use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, NodeId, Offset, TopicIdPartition, TopicPartition, TraceEvent};
@@ -32,6 +33,7 @@ use trial_process::{FileChange, FileEvent};
 use trial_sorted::SortedMap;
 use trial_world::servers::{Network, Sighting};
 
+use crate::agenda::Signs;
 use crate::error::{BrokersError, Result};
 use bugs::BugWatch;
 pub use bugs::{BugDamage, RealBug};
@@ -121,6 +123,24 @@ impl Shadow {
 
     pub fn has_replicas(&self) -> bool {
         !self.replicas.is_empty()
+    }
+
+    /// Returns the state on which its answers to a survey depend.
+    pub fn signs(&self) -> Signs {
+        let mut signs = Signs::default();
+        let mut starts = 0;
+        for (id, replica) in self.replicas.iter().filter(|(_, it)| it.term.is_some()) {
+            let Some(topic) = self.image.topic(id.topic_id) else { continue };
+            if topic.name.as_str() == CONSUMER_OFFSETS {
+                signs.commits += replica.log.end().0 + replica.high_watermark.0;
+            }
+            starts += replica.log_start.0;
+            signs.ends.insert(
+                TopicPartition { topic: topic.name.clone(), partition: id.partition },
+                replica.log.end(),
+            );
+        }
+        Signs { layout: (self.image.digest(), starts), ..signs }
     }
 
     /// Takes note that a fault has removed files. A process goes on using those that it has open.

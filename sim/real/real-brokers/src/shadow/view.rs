@@ -165,6 +165,12 @@ impl BrokerView for Shadow {
         }
     }
 
+    fn partition(&self, id: TopicIdPartition, each: &mut dyn FnMut(PartitionView<'_>)) {
+        if let Some((topic, state)) = self.image.topic(id.topic_id).zip(self.image.partition(id)) {
+            each(topic.view(id.partition, state));
+        }
+    }
+
     fn lost_replica(&self, _: TopicIdPartition) -> Option<ReplicaView<'_>> {
         None
     }
