@@ -10,6 +10,7 @@ use trial_scenarios::Branch;
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::counted;
 
+use super::aims::races;
 use super::plans::SeedPlan;
 use super::words::{Total, total};
 use super::{AllowedHarm, Campaign, CampaignSummary};
@@ -19,6 +20,8 @@ use crate::{Breakdown, JobResult, RealJob};
 
 /// The most plans on one cluster. A failure that needs its chain takes as many runs to repeat.
 const CHAIN: u64 = 8;
+/// The plans at the end of each chain that are races.
+const RACES: u64 = 2;
 /// The plans that the simulator tries for each that real brokers get.
 const SCOUTED: usize = 20;
 
@@ -187,6 +190,13 @@ impl Campaign {
         let Some(base) = first.and_then(|seed| self.planner.draw(0, seed)) else { return vec![plan] };
 
         let mut rng = Rng::named(plan.seed, "scout");
+        if self.setup.guided
+            && position % CHAIN >= CHAIN - RACES
+            && let Some(race) = races::draw(&self.planner.scenario, &mut Rng::named(plan.seed, "race"))
+        {
+            return vec![SeedPlan { aim: Some(race), ..plan }];
+        }
+
         let at = self.planner.scenario.warmup;
         let branch =
             |_| SeedPlan { branches: vec![Branch { at, seed: rng.next_u64() as u32 }], ..base.clone() };

@@ -101,6 +101,9 @@ impl Campaign {
         let needed = self.planner.aims.iter().filter(|aim| !aim.is_routine).count() as u64;
         let missed = left.iter().find(|aim| !aim.is_routine);
         let what = match missed {
+            _ if runs == needed && runs == planned => {
+                format!("no run had random faults, because the targeted ones took all {runs}; use more seeds")
+            }
             _ if runs <= needed => format!(
                 "the campaign ended after {}, and the targeted faults alone take {planned}; use more than {planned} seeds",
                 counted(runs, "run")

@@ -9,6 +9,7 @@ mod clients;
 mod copies;
 pub(super) mod features;
 mod load;
+pub(super) mod races;
 mod servers;
 #[cfg(test)]
 mod tests;
