@@ -2,15 +2,20 @@
 //!
 //! Criterion's elements are simulated RPCs for `leader-crash` and simulated seconds for `idle`.
 //! `scripts/measure/speed` prints both rates for both scenarios, using CPU time instead of wall time.
+//! The group `growth` sets up many topics, and runs many partitions. `rerun` has a late fault, with and without a copy of the start.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use trial_runner::{Finished, ReadScenario, Run, RunOptions};
+use trial_node::{Span, Time};
+use trial_runner::{Finished, ReadScenario, Run, RunCopies, RunOptions, SharedStart};
 use trial_scenarios::Scenario;
 
-fn run(scenario: &Scenario) -> Finished {
+fn fresh(scenario: &Scenario) -> Run {
     let options = RunOptions { seed: 1, ..RunOptions::default() };
-    let run = Run::new(scenario.clone(), options).expect("the built-in corpus is valid");
-    run.finish(&mut |_| ()).expect("the scenario runs")
+    Run::new(scenario.clone(), options).expect("the built-in corpus is valid")
+}
+
+fn run(scenario: &Scenario) -> Finished {
+    fresh(scenario).finish(&mut |_| ()).expect("the scenario runs")
 }
 
 fn cluster(criterion: &mut Criterion) {
@@ -29,5 +34,63 @@ fn cluster(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, cluster);
+fn rerun(criterion: &mut Criterion) {
+    let mut group = criterion.benchmark_group("rerun");
+    group.sample_size(10);
+    let scenario = read(
+        "duration = '40s'\ncluster.nodes = 3\ntopic = [{ name = 't', partitions = 3, replication_factor = 3 }]\n\
+         workload = [{ kind = 'produce', topic = 't', rate = '200/s' }, { kind = 'consume', topic = 't' }]\n\
+         fault = [{ at = '30s', kill = 'broker-2', for = '2s' }]",
+    );
+    group.bench_function("whole", |bencher| bencher.iter(|| run(&scenario)));
+
+    let mut copies = RunCopies::default();
+    let start = SharedStart { key: 1, forks: &[Time::ZERO + Span::from_secs(30)] };
+    let mut branch = || copies.finish(fresh(&scenario), start, &mut |_| ()).expect("the scenario runs");
+    branch();
+    group.bench_function("branched", |bencher| bencher.iter(&mut branch));
+    group.finish();
+}
+
+/// Each size is ten times the one before, so equal rates mean that the cost grows with the work.
+fn growth(criterion: &mut Criterion) {
+    let mut group = criterion.benchmark_group("growth");
+    group.sample_size(10);
+
+    for topics in [100, 1_000] {
+        let text = file(topics, 1);
+        group.throughput(Throughput::Elements(topics.into()));
+        group.bench_function(format!("set_up_topics/{topics}"), |bencher| {
+            bencher.iter(|| Run::new(read(&text), RunOptions::default()).expect("the scenario fits"))
+        });
+    }
+    for partitions in [1_000, 10_000] {
+        let scenario = read(&file(1, partitions));
+        group.throughput(Throughput::Elements(partitions.into()));
+        group.bench_function(format!("run_partitions/{partitions}"), |bencher| {
+            bencher.iter(|| run(&scenario))
+        });
+    }
+    group.finish();
+}
+
+/// Writes a scenario in which each topic has a producer and a group, and a broker loses power.
+fn file(topics: u32, partitions: u32) -> String {
+    let head =
+        "duration = '20s'\ncluster.nodes = 9\nfault = [{ at = '8s', power_off = 'broker-5', for = '10s' }]\n";
+    let topic = |number| {
+        format!(
+            "[[topic]]\nname = 't{number}'\npartitions = {partitions}\nreplication_factor = 3\n\
+             [[workload]]\nkind = 'produce'\ntopic = 't{number}'\nrate = '10/s'\n\
+             [[workload]]\nkind = 'consume'\ntopic = 't{number}'\ngroup = 'g{number}'\n"
+        )
+    };
+    head.to_owned() + &String::from_iter((0..topics).map(topic))
+}
+
+fn read(text: &str) -> Scenario {
+    Scenario::from_toml("growth.toml", text).expect("valid scenario")
+}
+
+criterion_group!(benches, cluster, rerun, growth);
 criterion_main!(benches);

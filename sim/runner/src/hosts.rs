@@ -13,7 +13,7 @@ use trial_scenarios::plan::{
     ClientNumbers, broker_properties, client_workload, cluster_id, endpoints, topic_name, workload_host_names,
 };
 use trial_service_api::Process;
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{
     ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, SetupWorkload, Share, ValueSize,
@@ -229,15 +229,20 @@ fn setup(scenario: &Scenario) -> SetupWorkload {
     }
 }
 
-/// Adds a workload's consumers to their group, or each as a reader of its own.
-fn add_readers(readers: &mut Vec<DeclaredReader>, role: &ConsumerRole<'_>, consumers: std::ops::Range<u32>) {
+/// Adds a workload's consumers to their group, or each as a reader of its own. `places` has each group's index.
+fn add_readers<'a>(
+    readers: &mut Vec<DeclaredReader>,
+    places: &mut SortedMap<&'a str, usize>,
+    role: &ConsumerRole<'a>,
+    consumers: std::ops::Range<u32>,
+) {
     let policy = role.config.get("auto.offset.reset").and_then(|reset| ResetPolicy::parse(&reset.text()));
     let resets_to_latest = policy == Some(ResetPolicy::Latest);
     let resets_by_duration = matches!(policy, Some(ResetPolicy::ByDuration(_)));
     let stores_early = role.config.get("enable.auto.offset.store").is_some_and(|it| it.text() == "true");
     for consumer in consumers {
-        match readers.iter_mut().find(|reader| role.group.is_some() && reader.group.as_deref() == role.group)
-        {
+        let place = role.group.map(|group| *places.entry(group).or_insert(readers.len()));
+        match place.and_then(|place| readers.get_mut(place)) {
             Some(group) => {
                 group.consumers.push(consumer);
                 group.resets_to_latest |= resets_to_latest;
@@ -266,12 +271,14 @@ pub fn load(scenario: &Scenario) -> DeclaredLoad {
         ..DeclaredLoad::default()
     };
 
+    let mut pipelines = SortedSet::new();
+    let mut places = SortedMap::new();
     for (workload, numbers) in scenario.workloads.iter().map(|w| w.get_ref()).zip(numbers) {
         if !workload.is_enabled() {
             continue;
         }
         if let Some(pipeline) = workload.pipeline()
-            && load.pipelines.iter().all(|known| known.group != pipeline.group)
+            && pipelines.insert(pipeline.group)
         {
             load.pipelines.push(trial_checkers::DeclaredPipeline {
                 group: pipeline.group.to_owned(),
@@ -282,7 +289,7 @@ pub fn load(scenario: &Scenario) -> DeclaredLoad {
         }
         if let Some(role) = workload.consumer() {
             let consumers = numbers.consumer..numbers.consumer + workload.clients();
-            add_readers(&mut load.readers, &role, consumers.clone());
+            add_readers(&mut load.readers, &mut places, &role, consumers.clone());
             if let Some(id) = role.instance_id() {
                 let ids = (0..workload.clients()).map(|client| format!("{id}-{client}"));
                 load.instance_ids.extend(consumers.clone().zip(ids));

@@ -68,7 +68,7 @@ impl ClusterView<'_> {
     /// Returns `None` while the quorum has no leader, because the list of stalls is then incomplete.
     fn waiting_hosts(&self) -> Option<SortedSet<u32>> {
         let mut hosts = SortedSet::new();
-        for Stall { pending, parts, .. } in self.pending(&mut self.first_sample()) {
+        for Stall { pending, parts, .. } in self.pending_work() {
             match pending.symptom {
                 Symptom::NoQuorumLeader => return None,
                 // Healthy clients have these between two commits, and the history does not show a service's progress.

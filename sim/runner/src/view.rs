@@ -189,10 +189,7 @@ impl<'a> ClusterView<'a> {
     pub fn committed_offsets(&self) -> SortedMap<(String, TopicPartition), Offset> {
         let mut committed = self.survey().map_or_else(SortedMap::new, |survey| survey.committed.clone());
         for (_, broker) in self.running() {
-            broker.hosted(&mut |p, replica| {
-                if !replica.leader || replica.leader_epoch != p.leader_epoch {
-                    return;
-                }
+            broker.led(&|topic| topic.as_str() == trial_coordinator::CONSUMER_OFFSETS, &mut |p, _| {
                 broker.coordinator_entries(p.id, &mut |entry| {
                     if let CoordinatorEntry::Offset { group, topic, partition, offset, .. } = entry {
                         let tp = TopicPartition::new(topic.to_owned(), partition);

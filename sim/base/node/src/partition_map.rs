@@ -9,6 +9,8 @@ use crate::TopicIdPartition;
 
 /// With this many hints per entry, about one partition in ten loses its hint to another.
 const HINTS_PER_ENTRY: usize = 4;
+/// The hint of a hash that no partition has had. Every server asks for every new partition, and hosts few of them.
+const ABSENT: u32 = u32::MAX;
 
 /// A value per partition, iterated in the order of their ids.
 ///
@@ -69,7 +71,7 @@ impl<T> PartitionMap<T> {
 
         self.entries.push((tp, value));
         if self.hints.len() < self.len() * HINTS_PER_ENTRY {
-            self.hints = vec![0; (self.len() * HINTS_PER_ENTRY).next_power_of_two()];
+            self.hints = vec![ABSENT; (self.len() * HINTS_PER_ENTRY).next_power_of_two()];
             for earlier in 0..place {
                 self.hint_at(earlier);
             }
@@ -101,8 +103,14 @@ impl<T> PartitionMap<T> {
 
     /// Lists the partitions of one topic, in order.
     pub fn keys_of(&self, topic_id: Uuid) -> Vec<TopicIdPartition> {
+        self.of_topic(topic_id).map(|(tp, _)| *tp).collect()
+    }
+
+    /// The partitions of one topic with their values, in order.
+    pub fn of_topic(&self, topic_id: Uuid) -> impl Iterator<Item = (&TopicIdPartition, &T)> {
         let id = |partition| TopicIdPartition { topic_id, partition };
-        self.places.range(id(i32::MIN)..=id(i32::MAX)).map(|(tp, _)| *tp).collect()
+        let places = self.places.range(id(i32::MIN)..=id(i32::MAX));
+        places.map(|(tp, place)| (tp, &self.entries[*place as usize].1))
     }
 
     /// Every value, in order.
@@ -121,6 +129,7 @@ impl<T> PartitionMap<T> {
         let hinted = *self.hints.get(self.hash(tp))? as usize;
         match self.entries.get(hinted) {
             Some((there, _)) if there == tp => Some(hinted),
+            _ if hinted == ABSENT as usize => None,
             _ => self.search(tp),
         }
     }

@@ -177,6 +177,20 @@ pub trait BrokerView {
         });
     }
 
+    /// Like [`BrokerView::hosted`], but only for the partitions that this broker leads in their current epoch. `topics`
+    /// chooses among their topics.
+    fn led(
+        &self,
+        topics: &dyn Fn(&TopicName) -> bool,
+        each: &mut dyn FnMut(PartitionView<'_>, ReplicaView<'_>),
+    ) {
+        self.hosted(&mut |partition, replica| {
+            if replica.leader && replica.leader_epoch == partition.leader_epoch && topics(partition.topic) {
+                each(partition, replica);
+            }
+        });
+    }
+
     /// Like [`BrokerView::partitions`], but only for those of which this broker has a replica.
     fn hosted(&self, each: &mut dyn FnMut(PartitionView<'_>, ReplicaView<'_>)) {
         self.partitions(&mut |partition| {

@@ -10,8 +10,13 @@ use crate::iter::{Cursor, CursorMut};
 /// Items in an order that the caller keeps. No chunk is empty, unless it is the only one.
 pub(crate) struct Chunks<T> {
     chunks: Vec<Vec<T>>,
-    len: usize,
+    len: u32,
+    /// The place of the last change, as [`Place::packed`] gives it. It is only a hint, and may be outdated.
+    recent: u32,
 }
+
+/// With more chunks than this, a search first looks at the place of the last change.
+const SHORT_CHUNKS_MAX: usize = 8;
 
 /// The position of an item, or of the gap before it. `index` may be the length of its chunk.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,6 +33,16 @@ impl Place {
     pub fn after(self) -> Place {
         Place { index: self.index + 1, ..self }
     }
+
+    #[inline]
+    fn packed(self) -> u32 {
+        (self.chunk << 10 | self.index) as u32
+    }
+
+    #[inline]
+    fn unpacked(packed: u32) -> Place {
+        Place { chunk: packed as usize >> 10, index: packed as usize & 1023 }
+    }
 }
 
 /// The outcome of a search: the place of the item, or the gap where it belongs.
@@ -35,11 +50,11 @@ pub(crate) type Found = Result<Place, Place>;
 
 impl<T> Chunks<T> {
     pub const fn new() -> Chunks<T> {
-        Chunks { chunks: Vec::new(), len: 0 }
+        Chunks { chunks: Vec::new(), len: 0, recent: 0 }
     }
 
     pub const fn len(&self) -> usize {
-        self.len
+        self.len as usize
     }
 
     pub fn get(&self, place: Place) -> &T {
@@ -47,6 +62,7 @@ impl<T> Chunks<T> {
     }
 
     pub fn get_mut(&mut self, place: Place) -> &mut T {
+        self.recent = place.packed();
         &mut self.chunks.as_mut_slice()[place.chunk].as_mut_slice()[place.index]
     }
 
@@ -74,6 +90,12 @@ impl<T> Chunks<T> {
         if beyond == 0 {
             return Err(Place::START);
         }
+        if beyond > SHORT_CHUNKS_MAX
+            && let Some(found) = self.search_recent(&compare)
+        {
+            return found;
+        }
+
         while beyond - chunk > 1 {
             let middle = (chunk + beyond) / 2;
             match compare(&chunks[middle].as_slice()[0]) {
@@ -96,6 +118,28 @@ impl<T> Chunks<T> {
             }
         }
         Err(Place { chunk, index })
+    }
+
+    /// Looks at the last change and just behind it. Large collections are mostly visited in order, and a key is often
+    /// read and then written.
+    #[inline(never)]
+    fn search_recent(&self, compare: &dyn Fn(&T) -> Ordering) -> Option<Found> {
+        let place = Place::unpacked(self.recent);
+        let items = self.chunks.as_slice().get(place.chunk)?.as_slice();
+        match compare(items.get(place.index)?) {
+            Ordering::Equal => return Some(Ok(place)),
+            Ordering::Greater => return None,
+            Ordering::Less => {}
+        }
+
+        let Some(next) = items.get(place.index + 1) else {
+            return (place.chunk + 1 == self.chunks.len()).then_some(Err(place.after()));
+        };
+        match compare(next) {
+            Ordering::Equal => Some(Ok(place.after())),
+            Ordering::Greater => Some(Err(place.after())),
+            Ordering::Less => None,
+        }
     }
 
     /// Turns the bounds of a range into two gaps. A range that ends before its start is empty.
@@ -156,7 +200,8 @@ impl<T> Chunks<T> {
         let count = self.chunks.len();
         if count == 0 {
             self.chunks = Vec::with_capacity(1);
-            self.chunks.insert(0, Vec::new());
+            // A large cluster has millions of maps with one entry, for which a vector would reserve four.
+            self.chunks.insert(0, Vec::with_capacity(if size_of::<T>() < 32 { 4 } else { 1 }));
         }
 
         let chunk = &mut self.chunks.as_mut_slice()[gap.chunk];
@@ -172,7 +217,8 @@ impl<T> Chunks<T> {
         }
 
         self.chunks.as_mut_slice()[gap.chunk].insert(gap.index, item);
-        self.len += 1;
+        self.len = self.len.checked_add(1).expect("a collection has fewer than 2^32 items");
+        self.recent = gap.packed();
         gap
     }
 
@@ -187,6 +233,7 @@ impl<T> Chunks<T> {
         self.len -= 1;
         if self.chunks.len() > 1 {
             self.merge_if_sparse(place);
+            self.recent = place.packed();
         }
         item
     }
@@ -236,9 +283,9 @@ impl<T> Chunks<T> {
             chunks.insert(0, cut.split_off(gap.index));
         }
 
-        let len = chunks.iter().map(Vec::len).sum();
+        let len = chunks.iter().map(Vec::len).sum::<usize>() as u32;
         self.len -= len;
-        Chunks { chunks, len }
+        Chunks { chunks, len, recent: 0 }
     }
 
     #[inline(never)]
@@ -247,7 +294,7 @@ impl<T> Chunks<T> {
             return self.chunks.remove(0);
         }
 
-        let mut all = Vec::with_capacity(self.len);
+        let mut all = Vec::with_capacity(self.len());
         for chunk in self.chunks.as_mut_slice() {
             all.append(chunk);
             *chunk = Vec::new();
@@ -315,7 +362,7 @@ impl<T: Clone> Clone for Chunks<T> {
         while chunks.len() < self.chunks.len() {
             chunks.insert(chunks.len(), self.chunks.as_slice()[chunks.len()].clone());
         }
-        Chunks { chunks, len: self.len }
+        Chunks { chunks, ..*self }
     }
 }
 
@@ -362,7 +409,7 @@ impl<T: Ord> Ord for Chunks<T> {
 
 impl<T: Hash> Hash for Chunks<T> {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        state.write_usize(self.len);
+        state.write_usize(self.len());
         for item in self.all() {
             item.hash(state);
         }

@@ -44,6 +44,10 @@ pub struct SimDisk {
     /// Freed slots are reused. Node 0 is the data folder.
     nodes: Vec<Option<Node>>,
     free: Vec<u32>,
+    /// The folder that was looked up last. A log opens several files in a row, among thousands of folders.
+    recent_folder: RecentFolder,
+    /// The last few names that files were given, newest first. All logs have the same ones, and so share their memory.
+    recent_names: Vec<Name>,
     /// Open files by id. Without swap space, ids are not reused within a process, so stale ids are detected.
     handles: Vec<Option<Handle>>,
     /// The nodes whose `dirty` flag is set, for the flusher.
@@ -65,6 +69,27 @@ pub struct SimDisk {
     pub(crate) unfaithful: bool,
     /// The limit on what the node can write. By default there is none.
     pub volumes: Option<Box<Volumes>>,
+}
+
+type Name = Arc<str>;
+
+/// A new log uses five names for its files, and one for its folder.
+const RECENT_NAMES_MAX: usize = 8;
+
+/// A path and the node there. Without a recent one it is the data folder, which never moves.
+#[derive(Clone, Debug)]
+struct RecentFolder {
+    path: String,
+    node: Option<u32>,
+}
+
+impl RecentFolder {
+    const ROOT: RecentFolder = RecentFolder { path: String::new(), node: Some(0) };
+
+    fn forget(&mut self) {
+        self.path.clear();
+        self.node = Some(0);
+    }
 }
 
 const NOT_OPEN: &str = "the file must be open in the current process";
@@ -125,8 +150,8 @@ struct File {
 
 #[derive(Clone, Debug, Default)]
 struct Folder {
-    names: SortedMap<String, u32>,
-    durable: SortedMap<String, u32>,
+    names: SortedMap<Name, u32>,
+    durable: SortedMap<Name, u32>,
     /// The operations that turn `durable` into `names`, in order.
     pending: Vec<NameOp>,
     /// The length of `pending` at the last write-back pass.
@@ -137,14 +162,14 @@ struct Folder {
 
 #[derive(Clone, Debug)]
 enum NameOp {
-    Set(String, u32),
-    Clear(String),
-    Rename(String, String),
+    Set(Name, u32),
+    Clear(Name),
+    Rename(Name, Name),
 }
 
 impl NameOp {
     /// Applies the operation and returns the node it unlinked, if any.
-    fn apply(&self, names: &mut SortedMap<String, u32>) -> Option<u32> {
+    fn apply(&self, names: &mut SortedMap<Name, u32>) -> Option<u32> {
         match self {
             NameOp::Set(name, node) => names.insert(name.clone(), *node),
             NameOp::Clear(name) => names.remove(name),
@@ -265,7 +290,7 @@ impl Folder {
         self.aged = self.aged.saturating_sub(n);
         // There are no hard links. Searching for one would cost each checkpoint a visit to every partition's name.
         debug_assert!(unnamed.iter().all(|node| {
-            let named = |names: &SortedMap<String, u32>| names.values().any(|other| other == node);
+            let named = |names: &SortedMap<Name, u32>| names.values().any(|other| other == node);
             let awaited = self.pending.iter().any(|op| matches!(op, NameOp::Set(_, other) if other == node));
             !(named(&self.durable) || named(&self.names) || awaited)
         }));
@@ -285,6 +310,8 @@ impl SimDisk {
         SimDisk {
             nodes: vec![Some(Node { dirty: false, kind: Kind::Folder(Arc::default()) })],
             free: Vec::new(),
+            recent_folder: RecentFolder::ROOT,
+            recent_names: Vec::new(),
             handles: Vec::new(),
             dirty: Vec::new(),
             dirty_bytes: 0,
@@ -375,6 +402,7 @@ impl SimDisk {
 
         self.note_power_loss();
         let torn = self.torn_nodes();
+        self.recent_folder.forget();
         for id in 0..self.nodes.len() as u32 {
             let Some(node) = &mut self.nodes[id as usize] else { continue };
             node.dirty = false;
@@ -557,6 +585,9 @@ impl SimDisk {
 
     /// Changes a folder's entries. The change becomes durable when the folder is synced.
     fn change(&mut self, folder: u32, op: NameOp) {
+        if self.recent_folder.node != Some(folder) {
+            self.recent_folder.forget();
+        }
         match &mut self.nodes[folder as usize].as_mut().expect("named nodes exist").kind {
             Kind::Folder(inner) => {
                 let inner = Arc::make_mut(inner);
@@ -627,14 +658,49 @@ impl SimDisk {
         Some(id)
     }
 
+    /// Like [`SimDisk::lookup`], for a path that is likely to be asked for again.
+    fn lookup_folder(&mut self, path: &str) -> Option<u32> {
+        if self.recent_folder.path != path {
+            self.recent_folder.node = self.lookup(path);
+            path.clone_into(&mut self.recent_folder.path);
+        }
+        self.recent_folder.node
+    }
+
+    /// Like [`SimDisk::lookup`], for a path whose folder is likely to be asked for again.
+    fn lookup_file(&mut self, path: &str) -> Option<u32> {
+        match path.rsplit_once('/') {
+            Some((_, "")) | None => self.lookup(path),
+            Some(_) => {
+                let (folder, name) = self.parent(path)?;
+                self.folder(folder).names.get(name).copied()
+            }
+        }
+    }
+
+    /// Returns a copy of `text`, which shares its memory with an equal name if that was used lately.
+    fn name(&mut self, text: &str) -> Name {
+        let place = self.recent_names.iter().position(|known| **known == *text).unwrap_or_else(|| {
+            self.recent_names.truncate(RECENT_NAMES_MAX - 1);
+            self.recent_names.push(text.into());
+            self.recent_names.len() - 1
+        });
+        self.recent_names[..=place].rotate_right(1);
+        Arc::clone(&self.recent_names[0])
+    }
+
     /// Returns the parent folder and the last component of `path`.
-    fn parent<'p>(&self, path: &'p str) -> Option<(u32, &'p str)> {
+    fn parent<'p>(&mut self, path: &'p str) -> Option<(u32, &'p str)> {
         let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
-        let id = self.lookup(folder)?;
+        let id = self.lookup_folder(folder)?;
         (self.is_folder(id) && !name.is_empty()).then_some((id, name))
     }
 
     fn make_folders(&mut self, path: &str) -> Result<u32, DiskError> {
+        if let Some(id) = self.lookup_folder(path).filter(|id| self.is_folder(*id)) {
+            return Ok(id);
+        }
+
         let mut id = 0;
         for name in path.split('/').filter(|name| !name.is_empty()) {
             id = match self.folder(id).names.get(name) {
@@ -642,7 +708,7 @@ impl SimDisk {
                 Some(_) => return Err(failed(path, "a file is where a folder should be")),
                 None => {
                     let next = self.allocate(Kind::Folder(Arc::default()));
-                    self.change(id, NameOp::Set(name.to_owned(), next));
+                    self.change(id, NameOp::Set(name.into(), next));
                     next
                 }
             };
@@ -652,7 +718,7 @@ impl SimDisk {
 
     /// Recursively unlinks everything in a folder.
     fn clear_folder(&mut self, id: u32) {
-        let children: Vec<(String, u32)> =
+        let children: Vec<(Name, u32)> =
             self.folder(id).names.iter().map(|(name, child)| (name.clone(), *child)).collect();
         for (name, child) in children {
             if self.is_folder(child) {
@@ -675,7 +741,7 @@ impl Disk for SimDisk {
     fn open(&mut self, path: &str, create: bool) -> Result<FileId, DiskError> {
         self.usage.operations += 1;
         self.usage.opens += 1;
-        let node = match self.lookup(path) {
+        let node = match self.lookup_file(path) {
             Some(node) if self.is_folder(node) => return Err(failed(path, "is a folder")),
             Some(node) => node,
             None if !create => return Err(not_found(path)),
@@ -683,7 +749,8 @@ impl Disk for SimDisk {
                 let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
                 let folder = self.make_folders(folder)?;
                 let node = self.allocate(Kind::File(Arc::default()));
-                self.change(folder, NameOp::Set(name.to_owned(), node));
+                let name = self.name(name);
+                self.change(folder, NameOp::Set(name, node));
                 node
             }
         };
@@ -803,14 +870,15 @@ impl Disk for SimDisk {
         }
 
         self.mirror.apply(|folder| folder.rename(from, to))?;
+        let (from_name, to_name) = (self.name(from_name), self.name(to_name));
         if source == target {
-            self.change(source, NameOp::Rename(from_name.to_owned(), to_name.to_owned()));
+            self.change(source, NameOp::Rename(from_name, to_name));
         } else {
             // Each folder has its own journal, so a move between folders could lose the file in both. No
             // journalling file system does that, and nodes never move files, so the move is durable at once.
-            self.change(target, NameOp::Set(to_name.to_owned(), node));
+            self.change(target, NameOp::Set(to_name, node));
             self.commit_folder(target);
-            self.change(source, NameOp::Clear(from_name.to_owned()));
+            self.change(source, NameOp::Clear(from_name));
             let Kind::Folder(folder) =
                 &mut self.nodes[source as usize].as_mut().expect("named nodes exist").kind
             else {
@@ -834,15 +902,17 @@ impl Disk for SimDisk {
         if self.is_folder(node) {
             self.clear_folder(node);
         }
-        self.change(folder, NameOp::Clear(name.to_owned()));
+        self.change(folder, NameOp::Clear(name.into()));
         Ok(())
     }
 
     fn list(&mut self, folder: &str) -> Result<Vec<String>, DiskError> {
         self.usage.operations += 1;
-        match self.lookup(folder) {
+        match self.lookup_folder(folder) {
             None => Ok(Vec::new()),
-            Some(id) if self.is_folder(id) => Ok(self.folder(id).names.keys().cloned().collect()),
+            Some(id) if self.is_folder(id) => {
+                Ok(self.folder(id).names.keys().map(|name| String::from(&**name)).collect())
+            }
             Some(_) => Err(failed(folder, "is a file")),
         }
     }
@@ -850,7 +920,7 @@ impl Disk for SimDisk {
     fn sync_folder(&mut self, folder: &str) -> Result<(), DiskError> {
         self.usage.operations += 1;
         self.usage.syncs += 1;
-        match self.lookup(folder) {
+        match self.lookup_folder(folder) {
             Some(id) if self.is_folder(id) => {
                 self.mirror.apply(|mirror| mirror.sync_folder(folder))?;
                 match self.faults.as_ref().is_some_and(|faults| faults.loses_sync(folder)) {

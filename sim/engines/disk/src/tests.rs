@@ -26,6 +26,30 @@ fn get(disk: &mut dyn Disk, path: &str) -> Option<String> {
 }
 
 #[test]
+fn a_folder_that_was_just_looked_up_can_appear_and_go() {
+    on_both_disks(|disk| {
+        assert_eq!(get(disk, "dir/t-0/file"), None);
+        put(disk, "dir/t-0/file", "first");
+        assert_eq!(get(disk, "dir/t-0/file").as_deref(), Some("first"));
+
+        disk.remove("dir").unwrap();
+        assert_eq!(get(disk, "dir/t-0/file"), None);
+    });
+
+    // Its name was never synced, and some of these power losses take it.
+    let is_lost = |seed| {
+        let mut disk = SimDisk::new();
+        put(&mut disk, "t-0/file", "");
+        disk.sync_folder("t-0").unwrap();
+        disk.lose_power(&mut Rng::named(seed, "power"));
+        let is_lost = get(&mut disk, "t-0/file").is_none();
+        assert_eq!(is_lost, disk.list("").unwrap().is_empty());
+        is_lost
+    };
+    assert!((0..8).filter(|seed| is_lost(*seed)).count() > 0);
+}
+
+#[test]
 fn files_support_append_read_and_truncate() {
     on_both_disks(|disk| {
         let missing = DiskError::NotFound { path: "a/b/c".into() };

@@ -10,11 +10,14 @@ use trial_wire::messages::{SnapshotFooterRecord, SnapshotHeaderRecord};
 use trial_wire::{Batch, BatchBuilder, Batches, Compression};
 
 use crate::Broker;
+use crate::pool::{MetadataPool, ReplayedBatch};
 
 /// Bytes to read from the log at a time.
 const READ_BYTES: u32 = 1 << 20;
 /// The maximum decompressed size of a batch, in bytes.
 const BATCH_BYTES_MAX: usize = 64 << 20;
+/// A batch with fewer records is replayed by every server, so that it does not push larger ones out of the pool.
+const SHARED_RECORDS_MIN: i32 = 64;
 /// Records per snapshot batch.
 const SNAPSHOT_BATCH_RECORDS: usize = 1_000;
 
@@ -83,10 +86,16 @@ impl Broker {
         while let Some(batch) = batches.next_trusted() {
             let batch = batch?;
             let header = *batch.header();
-            replay(&batch, &mut self.published.image, delta, &mut |image, offset, record| {
-                // The active controller has reported these faults.
-                self.published.signatures.observe(self.config.behavior, image, offset, record);
-            })?;
+            replay(
+                &batch,
+                &self.config.metadata_pool,
+                &mut self.published.image,
+                delta,
+                &mut |image, offset, record| {
+                    // The active controller has reported these faults.
+                    self.published.signatures.observe(self.config.behavior, image, offset, record);
+                },
+            )?;
             self.published.last_timestamp = Some(header.max_timestamp);
             self.published.next_offset = Offset(header.next_offset());
             self.published.last_epoch = LeaderEpoch(header.partition_leader_epoch);
@@ -109,7 +118,7 @@ impl Broker {
         let mut image = MetadataImage::sharing(&self.config.metadata_pool.partitions);
         let mut loaded = MetadataDelta::default();
         for batch in Batches::new(content) {
-            replay(&batch?, &mut image, &mut loaded, &mut |_, _, _| {})?;
+            replay(&batch?, &self.config.metadata_pool, &mut image, &mut loaded, &mut |_, _, _| {})?;
         }
 
         let old = std::mem::replace(&mut self.published.image, image);
@@ -222,6 +231,7 @@ impl Broker {
 /// Applies a batch to the image, skipping control batches. `observe` sees each record before it is applied.
 fn replay(
     batch: &Batch,
+    pool: &MetadataPool,
     image: &mut MetadataImage,
     delta: &mut MetadataDelta,
     observe: &mut dyn FnMut(&MetadataImage, Offset, &MetadataRecord),
@@ -229,6 +239,22 @@ fn replay(
     if batch.header().is_control() {
         return Ok(());
     }
+
+    let digest = image.digest();
+    let is_shared = batch.header().record_count >= SHARED_RECORDS_MIN;
+    if is_shared && let Some(replayed) = pool.replayed(digest, batch.bytes()) {
+        for (offset, record, partition) in replayed.iter() {
+            observe(image, *offset, record);
+            let done = match partition {
+                Some(partition) => image.adopt(partition, delta),
+                None => image.replay(record, delta),
+            };
+            done.map_err(|source| LoadError::Replay { offset: offset.0, source })?;
+        }
+        return Ok(());
+    }
+
+    let mut replayed = ReplayedBatch::new();
     for record in batch.open(BATCH_BYTES_MAX)?.iter() {
         let record = record?;
         let offset = record.offset;
@@ -236,6 +262,13 @@ fn replay(
         let record = MetadataRecord::decode(value).map_err(|source| LoadError::Record { offset, source })?;
         observe(image, Offset(offset), &record);
         image.replay(&record, delta).map_err(|source| LoadError::Replay { offset, source })?;
+        if is_shared {
+            let partition = image.replayed(&record);
+            replayed.push((Offset(offset), record, partition));
+        }
+    }
+    if is_shared {
+        pool.tell_replayed(digest, batch.bytes(), replayed);
     }
     Ok(())
 }
@@ -262,4 +295,53 @@ fn snapshot(records: &[MetadataRecord], epoch: LeaderEpoch, last_timestamp: i64)
     let footer = ControlRecord::SnapshotFooter(SnapshotFooterRecord::default());
     out.extend_from_slice(footer.batch(offset, epoch.0, last_timestamp).bytes());
     out.freeze()
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_metadata::{PartitionChange, PartitionRegistration};
+    use trial_node::{NodeId, TopicIdPartition};
+    use trial_wire::{TopicName, Uuid};
+
+    use super::*;
+
+    /// Returns the image and the delta that `batches` lead to, and what an observer sees on the way.
+    fn replayed(
+        pool: &MetadataPool,
+        batches: &[&[MetadataRecord]],
+    ) -> (MetadataImage, MetadataDelta, Vec<(u128, Offset)>) {
+        let mut image = MetadataImage::sharing(&pool.partitions);
+        let mut delta = MetadataDelta::default();
+        let mut seen = Vec::new();
+        for records in batches {
+            for batch in Batches::new(snapshot(records, LeaderEpoch(1), 0)) {
+                let mut observe =
+                    |image: &MetadataImage, offset, _: &MetadataRecord| seen.push((image.digest(), offset));
+                replay(&batch.unwrap(), pool, &mut image, &mut delta, &mut observe).unwrap();
+            }
+        }
+        (image, delta, seen)
+    }
+
+    #[test]
+    fn a_server_cannot_tell_that_another_has_replayed_a_batch() {
+        let topic_id = Uuid::from_u128(7);
+        let ids = || (0..SHARED_RECORDS_MIN).map(|partition| TopicIdPartition { topic_id, partition });
+        let created_on = |node| {
+            let topic = MetadataRecord::Topic { name: TopicName("orders".into()), topic_id };
+            let registration = PartitionRegistration { replicas: vec![NodeId(node)], ..Default::default() };
+            let partitions =
+                ids().map(|id| MetadataRecord::Partition { id, registration: registration.clone() });
+            Vec::from_iter([topic].into_iter().chain(partitions))
+        };
+        let change = |id| PartitionChange { id, leader: Some(NodeId(2)), ..Default::default() };
+        let elections = Vec::from_iter(ids().chain(ids()).map(change).map(MetadataRecord::PartitionChange));
+
+        // The same elections meet two different images.
+        let pool = MetadataPool::default();
+        for node in [1, 1, 3, 3] {
+            let batches = [&created_on(node)[..], &elections];
+            assert!(replayed(&pool, &batches) == replayed(&MetadataPool::default(), &batches), "on {node}");
+        }
+    }
 }

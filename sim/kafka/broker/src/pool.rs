@@ -7,15 +7,20 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use trial_metadata::PartitionPool;
-use trial_node::LeaderEpoch;
+use trial_metadata::{MetadataRecord, PartitionPool, ReplayedPartition};
+use trial_node::{LeaderEpoch, Offset};
 use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 use trial_wire::messages::SharedList;
 use trial_wire::messages::metadata_response::MetadataResponsePartition;
 
 /// While a change spreads, some servers have the image before it and some the one after.
-const KEYS_MAX: usize = 2;
+const IMAGES_MAX: usize = 2;
+/// Servers fetch many batches at once, and each replays them all before the next server begins.
+const BATCHES_MAX: usize = 32;
+
+/// The records of a batch, each with the state that it gave a partition.
+pub(crate) type ReplayedBatch = Vec<(Offset, MetadataRecord, Option<ReplayedPartition>)>;
 
 /// A topic's partitions, as a Metadata response has them.
 type Listing = SharedList<MetadataResponsePartition>;
@@ -24,8 +29,9 @@ type Listing = SharedList<MetadataResponsePartition>;
 #[derive(Clone, Default)]
 pub struct MetadataPool {
     pub(crate) partitions: PartitionPool,
-    listings: Recent<u128, SortedMap<(Uuid, i16), Listing>>,
-    snapshots: Recent<(u128, LeaderEpoch, i64), Option<Bytes>>,
+    listings: Recent<u128, SortedMap<(Uuid, i16), Listing>, IMAGES_MAX>,
+    snapshots: Recent<(u128, LeaderEpoch, i64), Option<Bytes>, IMAGES_MAX>,
+    batches: Recent<(u128, Bytes), Option<Arc<ReplayedBatch>>, BATCHES_MAX>,
 }
 
 impl MetadataPool {
@@ -38,6 +44,16 @@ impl MetadataPool {
         make: impl FnOnce() -> Listing,
     ) -> Listing {
         self.listings.with(digest, |listings| listings.entry((topic, version)).or_insert_with(make).clone())
+    }
+
+    /// Returns what `batch` did to the image with this `digest`, if a server has [told](MetadataPool::tell_replayed).
+    pub(crate) fn replayed(&self, digest: u128, batch: &Bytes) -> Option<Arc<ReplayedBatch>> {
+        self.batches.with((digest, batch.clone()), |known| known.clone())
+    }
+
+    /// Keeps what `batch` did to the image with this `digest`, for the other servers.
+    pub(crate) fn tell_replayed(&self, digest: u128, batch: &Bytes, replayed: ReplayedBatch) {
+        self.batches.with((digest, batch.clone()), |known| *known = Some(Arc::new(replayed)));
     }
 
     /// Returns the snapshot of the image with this `digest`, whose last batch had this epoch and timestamp.
@@ -69,15 +85,15 @@ impl fmt::Debug for MetadataPool {
 
 /// The values of the last few keys.
 #[derive(Clone)]
-struct Recent<K, V>(Arc<Mutex<VecDeque<(K, V)>>>);
+struct Recent<K, V, const KEYS_MAX: usize>(Arc<Mutex<VecDeque<(K, V)>>>);
 
-impl<K, V> Default for Recent<K, V> {
+impl<K, V, const KEYS_MAX: usize> Default for Recent<K, V, KEYS_MAX> {
     fn default() -> Self {
         Recent(Arc::default())
     }
 }
 
-impl<K: PartialEq, V: Default> Recent<K, V> {
+impl<K: PartialEq, V: Default, const KEYS_MAX: usize> Recent<K, V, KEYS_MAX> {
     fn with<T>(&self, key: K, read: impl FnOnce(&mut V) -> T) -> T {
         let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let place = entries.iter().position(|(known, _)| *known == key).unwrap_or_else(|| {

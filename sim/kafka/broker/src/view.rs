@@ -204,6 +204,21 @@ impl BrokerView for Broker {
         }
     }
 
+    fn led(
+        &self,
+        topics: &dyn Fn(&TopicName) -> bool,
+        each: &mut dyn FnMut(PartitionView<'_>, ReplicaView<'_>),
+    ) {
+        for topic in self.published.image.topics().values().filter(|topic| topics(&topic.name)) {
+            for (id, replica) in self.replicas.leader_views(topic.id) {
+                let state = topic.partitions.get(&id.partition);
+                if let Some(state) = state.filter(|state| state.leader_epoch == replica.leader_epoch) {
+                    each(topic.view(id.partition, state), replica);
+                }
+            }
+        }
+    }
+
     fn hosted(&self, each: &mut dyn FnMut(PartitionView<'_>, ReplicaView<'_>)) {
         for (id, replica) in self.replicas.views() {
             if let Some(topic) = self.published.image.topic(id.topic_id)

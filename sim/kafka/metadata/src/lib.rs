@@ -23,7 +23,9 @@ pub use controller::{
 pub use feature::{
     BootstrapFeatures, FeatureError, METADATA_VERSION, METADATA_VERSION_FEATURE, supported_features,
 };
-pub use image::{ImageReplayError, MetadataDelta, MetadataImage, PartitionPool, TopicImage};
+pub use image::{
+    ImageReplayError, MetadataDelta, MetadataImage, PartitionPool, ReplayedPartition, TopicImage,
+};
 pub use record::{
     BrokerEndpoint, BrokerFeature, BrokerRegistration, BrokerRegistrationChange, ConfigResource,
     LOST_DIRECTORY, LeaderRecoveryState, MetadataDecodeError, MetadataRecord, PartitionChange,

@@ -103,7 +103,8 @@ impl ClusterWatch {
     ) -> ClusterWatch {
         let services = scenario.services.iter().map(|service| service.deployment.clone().watcher(options));
         let is_probe = |index: usize| matches!(scenario.workloads[index].get_ref(), Workload::Probe(_));
-        let mut hosts = table.of(id).filter(|_| scenario.has_probe());
+        let has_probe = scenario.has_probe();
+        let mut hosts = table.of(id).filter(|_| has_probe);
         let probe = hosts.find(|(_, row)| matches!(row.role, Role::Workload(index) if is_probe(index)));
 
         ClusterWatch {

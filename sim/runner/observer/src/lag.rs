@@ -64,19 +64,17 @@ fn positions_of(consumer: &ConsumerView) -> Vec<(TopicPartition, Offset)> {
 
 /// Adds the ends of the partitions that a broker leads.
 pub fn add_log_ends(broker: &Broker, ends: &mut SortedMap<TopicPartition, LogEnds>) {
-    broker.hosted(&mut |p, replica| {
-        if replica.leader && replica.leader_epoch == p.leader_epoch {
-            let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
-            ends.insert(
-                tp,
-                LogEnds {
-                    log_start_offset: replica.earliest_offset(),
-                    last_stable_offset: replica.last_stable_offset,
-                    high_watermark: replica.high_watermark,
-                    log_end_offset: replica.log_end_offset,
-                },
-            );
-        }
+    broker.led(&|_| true, &mut |p, replica| {
+        let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
+        ends.insert(
+            tp,
+            LogEnds {
+                log_start_offset: replica.earliest_offset(),
+                last_stable_offset: replica.last_stable_offset,
+                high_watermark: replica.high_watermark,
+                log_end_offset: replica.log_end_offset,
+            },
+        );
     });
 }
 

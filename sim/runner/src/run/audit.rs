@@ -137,7 +137,9 @@ impl ClusterView<'_> {
         // The auditor may have learned of partitions just before their topic was deleted.
         let mut existing = SortedSet::new();
         self.partitions(&mut |p| {
-            existing.insert(TopicPartition { topic: p.topic.clone(), partition: p.id.partition });
+            if self.watch.checkers.was_deleted(p.topic) {
+                existing.insert(TopicPartition { topic: p.topic.clone(), partition: p.id.partition });
+            }
         });
         let is_gone =
             |tp: &TopicPartition| self.watch.checkers.was_deleted(&tp.topic) && !existing.contains(tp);

@@ -1,5 +1,6 @@
 //! Waits for the clusters to recover after the last fault, and finds what has not.
 
+use std::cell::LazyCell;
 use std::collections::VecDeque;
 
 use trial_checkers::{CauseKind, ClusterState, Part, Stall};
@@ -164,13 +165,24 @@ impl ClusterView<'_> {
 
     /// Lists everything that has not recovered yet.
     pub(crate) fn pending(&self, samples: &mut MetadataSamples) -> Vec<Stall> {
+        self.pending_with(samples, ClusterState::default())
+    }
+
+    /// Like [`ClusterView::pending`], without the state of single replicas, which names no client.
+    pub(crate) fn pending_work(&self) -> Vec<Stall> {
+        self.pending_with(
+            &mut self.first_sample(),
+            ClusterState { skips_replicas: true, ..ClusterState::default() },
+        )
+    }
+
+    fn pending_with(&self, samples: &mut MetadataSamples, state: ClusterState<'_>) -> Vec<Stall> {
         let mut unfinished = self.pending_of_services();
         if self.lost_at().is_some() {
             return unfinished;
         }
 
-        let mut state =
-            ClusterState { metadata_due: samples.due(self.metadata_applied()), ..ClusterState::default() };
+        let mut state = ClusterState { metadata_due: samples.due(self.metadata_applied()), ..state };
         // External clients may reassign partitions too.
         if !self.has_outside_clients() && !self.watch.scenario.admin.is_empty() {
             state.assignments = trial_scenarios::admin::assignments(&self.watch.scenario);
@@ -180,7 +192,7 @@ impl ClusterView<'_> {
         }
 
         let run = self.run;
-        let ends = self.log_ends();
+        let ends = LazyCell::new(|| self.log_ends());
         let stranded = self.stranded();
         let mut workers = Vec::new();
         for (host, row) in self.hosts() {
@@ -283,7 +295,10 @@ impl ClusterView<'_> {
     fn note_client(
         &self,
         (host, client): (HostId, &ClientView),
-        ends: &SortedMap<TopicPartition, LogEnds>,
+        ends: &LazyCell<
+            SortedMap<TopicPartition, LogEnds>,
+            impl FnOnce() -> SortedMap<TopicPartition, LogEnds>,
+        >,
         state: &mut ClusterState<'_>,
     ) -> Vec<Pending> {
         let checkers = &self.watch.checkers;

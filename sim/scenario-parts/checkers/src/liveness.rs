@@ -4,6 +4,7 @@ use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionState};
 use trial_node::{LeaderEpoch, NodeId, Offset, Pending, Symptom, Time, TopicIdPartition, TopicPartition};
 use trial_sorted::SortedMap;
+use trial_wire::TopicName;
 
 use crate::cause::Scope;
 use crate::links::Part;
@@ -48,6 +49,8 @@ pub struct ClusterState<'a> {
     pub behind: Vec<Stall>,
     /// The groups whose members also produce, as those members see them.
     pub writing_groups: SortedMap<String, GroupSize>,
+    /// Leaves out leaders, replicas and the transactions in logs, which take a visit to every replica.
+    pub skips_replicas: bool,
 }
 
 /// The size of a consumer group.
@@ -133,9 +136,34 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<Stall> {
     }
 
     let mut holders: SortedMap<_, Vec<NodeId>> = SortedMap::new();
+    let mut at_brokers = Vec::new();
     for broker in &state.brokers {
-        broker.hosted(&mut |p, _| holders.entry(p.id).or_default().push(broker.node_id()));
+        if state.skips_replicas {
+            broker.led(&has_coordinators, &mut |p, _| {
+                pending_at_coordinator(state, *broker, p, &mut at_brokers)
+            });
+        } else {
+            let id = broker.node_id();
+            broker.hosted(&mut |p, replica| {
+                let mut is_assigned = false;
+                if let Some(newest) = newest {
+                    newest.partition(p.id, &mut |decided| is_assigned = decided.replicas.contains(&id));
+                }
+                if !is_assigned {
+                    holders.entry(p.id).or_default().push(id);
+                }
+
+                pending_in_log(*broker, p, &mut at_brokers);
+                if replica.leader && replica.leader_epoch == p.leader_epoch && has_coordinators(p.topic) {
+                    pending_at_coordinator(state, *broker, p, &mut at_brokers);
+                }
+            });
+        }
+        at_brokers.extend(
+            newest.and_then(|newest| stale_metadata(state, *broker, newest.quorum().epoch)).map(Stall::from),
+        );
     }
+
     let mut check = |p: PartitionView<'_>| {
         let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
         let found = pending_in(state, &tp, p, holders.get(&p.id).map_or(&[], Vec::as_slice));
@@ -143,16 +171,11 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<Stall> {
             .extend(found.into_iter().map(|it| Stall::from(Pending { partition: Some(tp.clone()), ..it })));
     };
     match newest {
+        _ if state.skips_replicas => {}
         Some(newest) => newest.partitions(&mut check),
         None => state.surveyed.iter().flatten().copied().for_each(check),
     }
-
-    for broker in &state.brokers {
-        pending_at(state, *broker, &mut pending);
-        pending.extend(
-            newest.and_then(|newest| stale_metadata(state, *broker, newest.quorum().epoch)).map(Stall::from),
-        );
-    }
+    pending.append(&mut at_brokers);
 
     if state.outstanding > 0 {
         let summary = format!("{} records are neither acknowledged nor failed", state.outstanding);
@@ -182,7 +205,8 @@ fn stale_metadata(state: &ClusterState<'_>, broker: &dyn BrokerView, epoch: Lead
     })
 }
 
-/// Lists the problems with one partition's leader and replicas. `holders` are the brokers that have one.
+/// Lists the problems with one partition's leader and replicas. `holders` are the brokers that have one, except
+/// those to which it is known to be assigned.
 fn pending_in(
     state: &ClusterState<'_>,
     name: &TopicPartition,
@@ -237,36 +261,41 @@ fn ids(ids: &[NodeId]) -> String {
     ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(",")
 }
 
-/// Lists one broker's open transactions, rebalances and unloaded coordinators.
-fn pending_at(state: &ClusterState<'_>, broker: &dyn BrokerView, pending: &mut Vec<Stall>) {
-    let id = broker.node_id();
-    broker.hosted(&mut |p, replica| {
-        let name = || TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
-        broker.open_transactions(p.id, &mut |open| {
-            let summary = format!(
-                "broker {id} has a transaction of producer {} open in {} since offset {}",
-                open.producer_id,
-                name(),
-                open.first_offset
-            );
-            pending.push(Stall::in_log(Pending::new(Symptom::TransactionOpenInLog, summary), name()));
-        });
-
-        let internal = matches!(p.topic.as_str(), CONSUMER_OFFSETS | TRANSACTION_STATE);
-        if !internal || !replica.leader || replica.leader_epoch != p.leader_epoch {
-            return;
-        }
-
-        if broker.coordinator(p.id).is_none() {
-            let summary = format!("broker {id} leads {} and has not loaded its coordinator", name());
-            pending.push(Stall::new(
-                Pending::new(Symptom::CoordinatorNotLoaded, summary),
-                vec![Part::Partition(name())],
-            ));
-        }
-        broker.coordinator_entries(p.id, &mut |entry| pending.extend(unfinished(broker, p.id, &entry)));
-        pending.extend(assignments_under_way(state, broker, p.id));
+/// Lists the transactions that are open in a broker's replica.
+fn pending_in_log(broker: &dyn BrokerView, p: PartitionView<'_>, pending: &mut Vec<Stall>) {
+    broker.open_transactions(p.id, &mut |open| {
+        let name = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
+        let summary = format!(
+            "broker {} has a transaction of producer {} open in {name} since offset {}",
+            broker.node_id(),
+            open.producer_id,
+            open.first_offset
+        );
+        pending.push(Stall::in_log(Pending::new(Symptom::TransactionOpenInLog, summary), name));
     });
+}
+
+fn has_coordinators(topic: &TopicName) -> bool {
+    matches!(topic.as_str(), CONSUMER_OFFSETS | TRANSACTION_STATE)
+}
+
+/// Lists the open transactions and rebalances of a coordinator whose partition the broker leads, or that it is not loaded.
+fn pending_at_coordinator(
+    state: &ClusterState<'_>,
+    broker: &dyn BrokerView,
+    p: PartitionView<'_>,
+    pending: &mut Vec<Stall>,
+) {
+    if broker.coordinator(p.id).is_none() {
+        let name = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
+        let summary = format!("broker {} leads {name} and has not loaded its coordinator", broker.node_id());
+        pending.push(Stall::new(
+            Pending::new(Symptom::CoordinatorNotLoaded, summary),
+            vec![Part::Partition(name)],
+        ));
+    }
+    broker.coordinator_entries(p.id, &mut |entry| pending.extend(unfinished(broker, p.id, &entry)));
+    pending.extend(assignments_under_way(state, broker, p.id));
 }
 
 /// Under KIP-848, a group is stable once its coordinator has sent the last assignment. A member that has yet to receive

@@ -135,6 +135,10 @@ impl State {
             list.iter().map(|entry| format!("{entry:?}")).collect()
         }
 
+        fn changed<T: Debug + PartialEq>(live: &[T], again: &[T]) -> Option<[Vec<String>; 2]> {
+            (live != again).then(|| [live, again].map(text))
+        }
+
         let aborted = self
             .aborted
             .iter()
@@ -144,10 +148,11 @@ impl State {
             line("log start and end", &self.ends, &again.ends),
             line("high watermark", &self.high_watermark, &again.high_watermark),
             line("last stable offset", &self.last_stable_offset, &again.last_stable_offset),
-            only("producers", text(&self.producers), text(&again.producers)),
-            only("open transactions", text(&self.open), text(&again.open)),
+            changed(&self.producers, &again.producers)
+                .and_then(|[live, again]| only("producers", live, again)),
+            changed(&self.open, &again.open).and_then(|[live, again]| only("open transactions", live, again)),
             aborted.and_then(|[live, again]| only("aborted transactions", live, again)),
-            only("leader epochs", text(&self.epochs), text(&again.epochs)),
+            changed(&self.epochs, &again.epochs).and_then(|[live, again]| only("leader epochs", live, again)),
         ]
         .into_iter()
         .flatten()
@@ -206,9 +211,7 @@ fn compare(
     };
 
     let is_compacted = live.config().compact;
-    // The active segment is never cleaned.
-    let names = disk.list(live.folder()).unwrap_or_default();
-    let cleanable_end = segment_bases(&names).last().copied().unwrap_or_default();
+    let folder = live.folder();
     let held_by_deleted = live.is_unstable_before_start();
     let mut live = State::of(live, &batches);
     let mut again = State::of(&again, &batches);
@@ -220,6 +223,9 @@ fn compare(
     live.forget_like(&again, may_have_expired);
     again.forget_like(&live, may_have_expired);
     if is_compacted {
+        // The active segment is never cleaned.
+        let names = disk.list(folder).unwrap_or_default();
+        let cleanable_end = segment_bases(&names).last().copied().unwrap_or_default();
         // The cleaner keeps a producer's last batch, but gives it the timestamp of the records that are left.
         let producers = live.producers.iter_mut().chain(&mut again.producers);
         producers.filter(|it| it.last_offset < cleanable_end).for_each(|it| it.last_timestamp = -1);

@@ -28,7 +28,7 @@ impl Cleanup {
         let is_on = |name| broker.config(Some(topic), name).is_some_and(|on| on.eq_ignore_ascii_case("true"));
         let is_tiered = is_on("remote.storage.enable");
         Cleanup {
-            compact: policy.contains("compact") && !is_tiered,
+            compact: is_compacted(broker, topic),
             delete: policy.contains("delete") || is_tiered,
             is_tiered,
             deletes_remote: is_on("remote.log.delete.on.disable") && !is_tiered,
@@ -36,6 +36,13 @@ impl Cleanup {
             retention_ms: limit(broker, Some(topic), "retention.ms"),
         }
     }
+}
+
+/// Like [`Cleanup::compact`], without reading the other configs.
+pub(crate) fn is_compacted(broker: &dyn BrokerView, topic: &TopicName) -> bool {
+    let config = |name| broker.config(Some(topic), name).unwrap_or_default();
+    config("cleanup.policy").contains("compact")
+        && !config("remote.storage.enable").eq_ignore_ascii_case("true")
 }
 
 /// `producer.id.expiration.ms`.

@@ -10,7 +10,7 @@ use trial_wire::messages::AlterPartitionRequest;
 use crate::cluster::{fenced_replica, isr_admission};
 use crate::data_loss::{Election, new_quorum_leader};
 use crate::model::{Change, Learned, ReplicaChanges};
-use crate::settings::{self, Cleanup};
+use crate::settings;
 use crate::{Checkers, coordinator_replay, deletion, log_files, quorum};
 
 impl Checkers {
@@ -131,7 +131,7 @@ impl Checkers {
     fn learn_policy(&mut self, broker: &dyn BrokerView, topic: TopicName) {
         if !is_internal(topic.as_str())
             && !self.compacted.contains(&topic)
-            && Cleanup::of(broker, &topic).compact
+            && settings::is_compacted(broker, &topic)
         {
             self.unread_keys.extend(self.model.start_compacting(&topic));
             self.compacted.insert(topic);

@@ -31,6 +31,7 @@ pub(super) struct Groups {
     pub long_transactions: Vec<Transaction>,
     open_transactions: SortedMap<HostId, Transaction>,
     by_consumer: SortedMap<u32, (usize, MemberSettings)>,
+    by_name: SortedMap<String, usize>,
     by_host: Vec<Option<usize>>,
     by_topic: SortedMap<TopicName, Vec<usize>>,
 }
@@ -73,11 +74,12 @@ impl Groups {
             || format!("consumers of {}", topics.join(", ")),
             trial_run_record::GroupFigures::name_of,
         );
-        let name = match self.all.iter().position(|group| group.record.name == name) {
-            Some(index) if id.is_some() => return index,
+        let name = match self.by_name.get(&name) {
+            Some(index) if id.is_some() => return *index,
             Some(_) => format!("{name} ({})", self.all.len() + 1),
             None => name,
         };
+        self.by_name.entry(name.clone()).or_insert(self.all.len());
         self.all.push(Group::new(name, id.map(str::to_owned)));
         self.all.len() - 1
     }

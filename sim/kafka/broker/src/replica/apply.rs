@@ -301,6 +301,7 @@ impl ReplicaManager {
 
         checkpoints.recovery_point_moved(recovery_point, log.recovery_point());
         log.set_cleaned_to(checkpointed(&checkpoints.cleaned_to));
+        log.share_config(&mut self.recent_log_config);
         log.assign_topic_id(ctx.disk, tp.topic_id)?;
 
         let mut partition = Partition::new(tp, topic, directory, log, topic_config.min_insync_replicas);
@@ -330,6 +331,7 @@ impl ReplicaManager {
                 self.after.note(partition, &mut self.sessions, flags);
             }
             partition.log.set_config(config);
+            partition.log.share_config(&mut self.recent_log_config);
             partition.min_insync_replicas = topic_config.min_insync_replicas;
             partition.throttled = throttled(&topic_config, partition.id, partition_ctx.me);
             // Lowering `min.insync.replicas` can let the high watermark advance.

@@ -206,27 +206,39 @@ pub(super) struct EndedSession {
 /// The broker's fetch session cache.
 #[derive(Clone, Debug)]
 pub(super) struct FetchSessions {
-    pub sessions: SortedMap<FetchKey, FetchSession>,
+    pub sessions: SortedMap<FetchKey, Box<FetchSession>>,
     slots: usize,
     /// The number of sessions, excluding temporary ones.
     pub cached: usize,
     last_temporary: i64,
+    /// No cached session was last used before this time.
+    least_used: Time,
+    /// No cached session of a consumer has fewer partitions.
+    least_partitions: usize,
     behavior: Behavior,
 }
 
 impl FetchSessions {
     /// Looks up a session by id. Id 0 never matches.
     pub fn of_id(&mut self, id: i32) -> Option<&mut FetchSession> {
-        self.sessions.get_mut(&FetchKey(i64::from(id)))
+        self.get_mut(FetchKey(i64::from(id)))
     }
 
     /// Creates a cache for up to `slots` sessions, not counting temporary ones.
     pub fn new(slots: usize, behavior: Behavior) -> FetchSessions {
-        FetchSessions { sessions: SortedMap::new(), slots, cached: 0, last_temporary: 0, behavior }
+        FetchSessions {
+            sessions: SortedMap::new(),
+            slots,
+            cached: 0,
+            last_temporary: 0,
+            least_used: Time::ZERO,
+            least_partitions: 0,
+            behavior,
+        }
     }
 
     pub fn get_mut(&mut self, key: FetchKey) -> Option<&mut FetchSession> {
-        self.sessions.get_mut(&key)
+        self.sessions.get_mut(&key).map(Box::as_mut)
     }
 
     /// The instant of a session's last request.
@@ -236,7 +248,7 @@ impl FetchSessions {
 
     #[cfg(test)]
     pub fn all(&self) -> impl Iterator<Item = &FetchSession> {
-        self.sessions.values()
+        self.sessions.values().map(Box::as_ref)
     }
 
     /// Removes a session.
@@ -292,7 +304,10 @@ impl FetchSessions {
 
                 session.update_partitions(metadata, request);
                 self.cached += usize::from(lasts);
-                self.sessions.insert(key, session);
+                if lasts {
+                    self.least_partitions = self.least_partitions.min(session.size_as_consumer());
+                }
+                self.sessions.insert(key, Box::new(session));
                 Ok(SessionUpdate { key, forgotten: Vec::new(), ended })
             }
             epoch => {
@@ -333,6 +348,7 @@ impl FetchSessions {
                     let partitions = &session.partitions;
                     session.queue.retain(|slot| partitions[*slot].queued);
                 }
+                self.least_partitions = self.least_partitions.min(session.size_as_consumer());
 
                 Ok(SessionUpdate { key, forgotten, ended: Vec::new() })
             }
@@ -377,6 +393,13 @@ impl FetchSessions {
             return true;
         }
 
+        // Each consumer that finds no room asks again with every fetch, and would search all sessions each time.
+        if replica.is_none() && size <= self.least_partitions && now.since(self.least_used) <= EVICTION_AGE {
+            return false;
+        }
+        self.least_used = self.cached().map(|session| session.last_used).min().unwrap_or(now);
+        self.least_partitions = self.cached().map(FetchSession::size_as_consumer).min().unwrap_or(usize::MAX);
+
         let stale = self
             .cached()
             .filter(|session| now.since(session.last_used) > EVICTION_AGE)
@@ -406,11 +429,16 @@ impl FetchSessions {
     }
 
     fn cached(&self) -> impl Iterator<Item = &FetchSession> {
-        self.sessions.range(FetchKey(1)..).map(|(_, session)| session)
+        self.sessions.range(FetchKey(1)..).map(|(_, session)| &**session)
     }
 }
 
 impl FetchSession {
+    /// The number of partitions that a consumer must exceed to evict this session. It cannot evict a follower's.
+    fn size_as_consumer(&self) -> usize {
+        if self.params.replica.is_some() { usize::MAX } else { self.partitions.len() }
+    }
+
     /// The partitions this session is registered with as a watcher.
     fn watched(&self) -> impl Iterator<Item = TopicIdPartition> {
         self.partitions.iter().filter(|(_, slot)| self.partitions[*slot].watching).map(|(tp, _)| tp)
@@ -502,6 +530,26 @@ mod tests {
         let (stale, ended) = begin(&mut sessions, None, 1, 123);
         assert_eq!((stale.is_some(), ended), (true, vec![large.unwrap()]), "unused for over two minutes");
         assert_eq!(sessions.cached, 2);
+    }
+
+    #[test]
+    fn a_session_that_shrinks_after_a_refusal_can_be_evicted() {
+        let mut sessions = FetchSessions::new(1, Behavior::default());
+        let key = begin(&mut sessions, None, 2, 0).0.unwrap();
+        assert_eq!(begin(&mut sessions, None, 2, 100), (None, vec![]));
+        let fetch = |sessions: &mut FetchSessions, epoch, forgotten| {
+            let topic =
+                trial_wire::messages::fetch_request::ForgottenTopic::default().with_partitions(forgotten);
+            let request = FetchRequest::default().with_session_id(key.0 as i32).with_session_epoch(epoch);
+            let request = request.with_forgotten_topics_data(vec![topic]);
+            let now = Time::ZERO + Span::from_secs(121);
+            sessions.begin(&Nothing, &mut Rng::named(1, "fetch"), now, params(None), &request).unwrap();
+        };
+
+        fetch(&mut sessions, 1, vec![]);
+        assert_eq!(begin(&mut sessions, None, 2, 121), (None, vec![]), "not larger");
+        fetch(&mut sessions, 2, vec![1]);
+        assert_eq!(begin(&mut sessions, None, 2, 121).1, [key]);
     }
 
     #[test]

@@ -234,7 +234,7 @@ impl<'a> Inspector<'a> {
     /// Counts the state that requests leave behind.
     pub fn tallies(self) -> [Tally; 8] {
         let manager = self.manager;
-        let sessions = || manager.sessions.sessions.values();
+        let sessions = || manager.sessions.sessions.values().map(Box::as_ref);
         let watched =
             |it: &FetchSession| it.partitions.iter().filter(|(_, at)| it.partitions[*at].watching).count();
         let sent = |purpose| manager.requests.iter().filter(|(_, it)| *it == purpose).count();

@@ -243,6 +243,8 @@ pub struct ReplicaManager {
     broker_epoch: i64,
     /// Boxed because they are large, and the map keeps spare room.
     partitions: PartitionMap<Box<Partition>>,
+    /// The config of the log that was opened or changed last. The next log nearly always has the same.
+    recent_log_config: Option<std::sync::Arc<trial_log::LogConfig>>,
     activity: activity::Activity,
     sessions: FetchSessions,
     fetch_waits: Deadlines<FetchKey>,
@@ -419,6 +421,7 @@ impl ReplicaManager {
             config,
             broker_epoch: -1,
             partitions: PartitionMap::default(),
+            recent_log_config: None,
             activity: activity::Activity::default(),
             fetch_waits: Deadlines::default(),
             produces: Purgatory::new(),
@@ -535,6 +538,12 @@ impl ReplicaManager {
     /// Every hosted replica, by id.
     pub fn views(&self) -> impl Iterator<Item = (TopicIdPartition, ReplicaView<'_>)> {
         self.partitions.values().map(|partition| (partition.id, partition.view()))
+    }
+
+    /// Like [`ReplicaManager::views`], for the leaders of one topic.
+    pub fn leader_views(&self, topic_id: Uuid) -> impl Iterator<Item = (TopicIdPartition, ReplicaView<'_>)> {
+        let leaders = self.partitions.of_topic(topic_id).filter(|(_, partition)| partition.is_leader());
+        leaders.map(|(id, partition)| (*id, partition.view()))
     }
 
     /// The final state of a leader replica that changed and then lost its directory since

@@ -16,7 +16,8 @@ use super::slots::Slot;
 /// This broker's role for a partition.
 #[derive(Clone, Debug)]
 pub(super) enum Role {
-    Leader(Leadership),
+    /// Most replicas follow, and should not pay for a leader's state.
+    Leader(Box<Leadership>),
     Follower,
 }
 
@@ -173,7 +174,7 @@ impl Partition {
             RoleChange { new_epoch: state.leader_epoch > self.leader_epoch, ..RoleChange::default() };
         let (mut leadership, new_leader) = match std::mem::replace(&mut self.role, Role::Follower) {
             Role::Leader(leadership) => (leadership, false),
-            Role::Follower => (Leadership::new(self.id, self.log.config().behavior), true),
+            Role::Follower => (Box::new(Leadership::new(self.id, self.log.config().behavior)), true),
         };
         // Another broker may have led the skipped epochs, and followers may have truncated to its log. Their
         // recorded positions are no longer valid.

@@ -1,8 +1,10 @@
 //! Resets consumer positions with ListOffsets, and checks them for log truncation with OffsetForLeaderEpoch
 //! (KIP-320).
 
+use std::collections::VecDeque;
+
 use trial_node::{Io, LeaderEpoch, NodeId, Now, Offset, Reason};
-use trial_sorted::SortedMap;
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::list_offsets::{EARLIEST, LATEST};
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
@@ -16,7 +18,7 @@ use crate::errors::is_invalid_metadata;
 use crate::network::Outgoing;
 
 use super::config::ResetPolicy;
-use super::partition::{FetchPosition, FetchState};
+use super::partition::{Assigned, FetchPosition, FetchState};
 use super::{Consumer, ConsumerEvent, PendingRequest};
 
 /// A partition in a pending ListOffsets or OffsetForLeaderEpoch request.
@@ -30,6 +32,31 @@ pub(super) struct OffsetLookup {
     leader: Option<(NodeId, LeaderEpoch)>,
 }
 
+/// The partitions that wait for a lookup, by their leader and by whether they need a validation. Until the connections
+/// are ready, each step sorts all of them again, so adding one must not take a search.
+#[derive(Default)]
+struct ByLeader {
+    lists: Vec<((NodeId, bool), Vec<usize>)>,
+    /// For each remainder of a node id, the place of the list that was used last.
+    hints: Vec<usize>,
+}
+
+impl ByLeader {
+    const HINTS: usize = 128;
+
+    fn add(&mut self, key: (NodeId, bool), index: usize) {
+        self.hints.resize(Self::HINTS, 0);
+        let place = &mut self.hints[key.0.0 as usize % Self::HINTS];
+        if self.lists.get(*place).is_none_or(|(there, _)| *there != key) {
+            *place = self.lists.iter().position(|(there, _)| *there == key).unwrap_or(self.lists.len());
+        }
+        match self.lists.get_mut(*place) {
+            Some((_, indexes)) => indexes.push(index),
+            None => self.lists.push((key, vec![index])),
+        }
+    }
+}
+
 impl Consumer {
     /// Sends offset requests for partitions that need a reset or validation.
     pub(super) fn ask_for_offsets(&mut self, now: Now, io: &mut Io<'_>) {
@@ -37,7 +64,7 @@ impl Consumer {
             return;
         }
 
-        let mut by_leader: SortedMap<(NodeId, bool), Vec<OffsetLookup>> = SortedMap::new();
+        let mut by_leader = ByLeader::default();
         let mut leader_unknown = false;
         for index in self.pending_lookups.clone() {
             let assigned = &self.partitions[index];
@@ -50,15 +77,9 @@ impl Consumer {
                 continue;
             }
 
-            let asked = OffsetLookup {
-                index,
-                state: assigned.state,
-                position: assigned.position,
-                leader: assigned.leader,
-            };
             let validate = assigned.state == FetchState::AwaitValidation;
             match assigned.leader {
-                Some((leader, _)) => by_leader.entry((leader, validate)).or_default().push(asked),
+                Some((leader, _)) => by_leader.add((leader, validate), index),
                 None => leader_unknown = true,
             }
         }
@@ -67,13 +88,18 @@ impl Consumer {
             self.network.metadata_mut().request_update();
         }
 
-        for ((leader, validate), asked) in by_leader {
+        by_leader.lists.stable_sort_by_key(|(key, _)| *key);
+        for ((leader, validate), indexes) in by_leader.lists {
             let api = if validate { ApiKey::OffsetForLeaderEpoch } else { ApiKey::ListOffsets };
             if !self.network.ready(now, io, leader) {
                 continue;
             }
             let Some(api_version) = self.network.version(leader, api) else { continue };
 
+            let asked = Vec::from_iter(indexes.into_iter().map(|index| {
+                let Assigned { state, position, leader, .. } = self.partitions[index];
+                OffsetLookup { index, state, position, leader }
+            }));
             let body = if validate { self.epochs_request(&asked) } else { self.offsets_request(now, &asked) };
             for asked in &asked {
                 self.partitions[asked.index].asking = true;
@@ -151,14 +177,14 @@ impl Consumer {
     /// Removes and returns the pending lookup for a partition in the response.
     fn answered(
         &self,
-        asked: &mut Vec<OffsetLookup>,
+        asked: &mut VecDeque<OffsetLookup>,
         topic: &TopicName,
         partition: i32,
     ) -> Option<OffsetLookup> {
         let slot = self.network.metadata().slot_by_name(topic)?;
         let index = *self.indexes.get(&(slot, partition))?;
         let at = asked.iter().position(|asked| asked.index == index)?;
-        Some(asked.remove(at))
+        asked.remove(at)
     }
 
     /// Marks a lookup as finished. Returns true if its result still applies.
@@ -173,9 +199,10 @@ impl Consumer {
     pub(super) fn handle_list_offsets(
         &mut self,
         now: Now,
-        mut asked: Vec<OffsetLookup>,
+        asked: Vec<OffsetLookup>,
         response: ListOffsetsResponse,
     ) {
+        let mut asked = VecDeque::from(asked);
         for topic in response.topics {
             for told in topic.partitions {
                 let Some(asked) = self.answered(&mut asked, &topic.name, told.partition_index) else {
@@ -194,7 +221,7 @@ impl Consumer {
                 }
             }
         }
-        self.retry_lookups(now, asked);
+        self.retry_lookups(now, asked.into());
     }
 
     /// Completes a reset, or the first of the two lookups of a reset by duration.
@@ -212,9 +239,10 @@ impl Consumer {
     pub(super) fn handle_epoch_end_offsets(
         &mut self,
         now: Now,
-        mut asked: Vec<OffsetLookup>,
+        asked: Vec<OffsetLookup>,
         response: OffsetForLeaderEpochResponse,
     ) {
+        let mut asked = VecDeque::from(asked);
         for topic in response.topics {
             for told in topic.partitions {
                 let Some(asked) = self.answered(&mut asked, &topic.topic, told.partition) else { continue };
@@ -227,7 +255,7 @@ impl Consumer {
                 }
             }
         }
-        self.retry_lookups(now, asked);
+        self.retry_lookups(now, asked.into());
     }
 
     /// Checks the position against the leader's end offset for the position's epoch.

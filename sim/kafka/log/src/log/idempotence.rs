@@ -10,7 +10,7 @@ impl UnifiedLog {
     /// Takes the known fault of Kafka that an append met, with a sentence of facts.
     #[inline]
     pub fn take_fault_met(&mut self) -> Option<(KafkaFault, String)> {
-        self.fault_met.take()
+        self.fault_met.take().map(|met| *met)
     }
 
     /// Validates a batch against its producer's state. Returns the original if the batch is a retry.
@@ -47,7 +47,7 @@ impl UnifiedLog {
                      producer.id.expiration.ms"
                 );
                 let fault = KafkaFault::ProducerForgotten;
-                self.fault_met = self.config.behavior.has(fault).then_some((fault, what));
+                self.fault_met = self.config.behavior.has(fault).then(|| Box::new((fault, what)));
             }
             Err(AppendError::OutOfOrderSequence { .. }) => {
                 // Reading the log takes disk time, which the first release did not spend.
@@ -75,7 +75,7 @@ impl UnifiedLog {
                         "producer {producer_id} retried sequence {base_sequence} and got \
                          OUT_OF_ORDER_SEQUENCE_NUMBER, because {why}"
                     );
-                    self.fault_met = Some((fault, what));
+                    self.fault_met = Some(Box::new((fault, what)));
                 }
             }
             _ => {}
@@ -120,7 +120,7 @@ impl UnifiedLog {
                  epoch {epoch}",
                 self.log_end_offset
             );
-            self.fault_met = Some((KafkaFault::LateMarker, what));
+            self.fault_met = Some(Box::new((KafkaFault::LateMarker, what)));
         }
         Ok(())
     }

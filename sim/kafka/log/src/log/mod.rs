@@ -20,6 +20,7 @@ mod truncate;
 mod validate;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, KafkaFault, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
@@ -226,7 +227,8 @@ pub struct ProducerDescription {
 #[derive(Clone, Debug)]
 pub struct UnifiedLog {
     folder: String,
-    config: LogConfig,
+    /// Logs with equal configs can [share](UnifiedLog::share_config) one.
+    config: Arc<LogConfig>,
     topic_id: Option<Uuid>,
     /// Sorted by base offset and never empty. The last segment is the active one.
     pub(crate) segments: Vec<LogSegment>,
@@ -236,7 +238,7 @@ pub struct UnifiedLog {
     recovery_point: Offset,
     epochs: LeaderEpochCache,
     producers: ProducerStateManager,
-    fault_met: Option<(KafkaFault, String)>,
+    fault_met: Option<Box<(KafkaFault, String)>>,
     /// Positions of the most recent batches in the active segment, where caught-up replicas and consumers
     /// read. The data itself always comes from the file.
     tail: VecDeque<TailBatch>,
@@ -307,7 +309,17 @@ impl UnifiedLog {
     /// Replaces the configuration; takes effect with the next append. Call [`UnifiedLog::forget_remote`] before
     /// tiering is switched off.
     pub fn set_config(&mut self, config: LogConfig) {
-        self.config = config;
+        if *self.config != config {
+            self.config = Arc::new(config);
+        }
+    }
+
+    /// Uses the memory of `recent` if that is an equal config, and otherwise puts this log's config there.
+    pub fn share_config(&mut self, recent: &mut Option<Arc<LogConfig>>) {
+        match recent {
+            Some(recent) if *recent == self.config => self.config = Arc::clone(recent),
+            _ => *recent = Some(Arc::clone(&self.config)),
+        }
     }
 
     /// The topic id from `partition.metadata`, if any.

@@ -118,7 +118,7 @@ impl UnifiedLog {
         let log_end_offset = segments.last().expect("just filled").next_offset();
         let mut log = UnifiedLog {
             folder: folder.to_owned(),
-            config: options.config,
+            config: options.config.into(),
             topic_id,
             segments,
             log_start_offset,

@@ -830,7 +830,7 @@ fn flushing_moves_the_recovery_point() {
     assert_eq!(f.disk.take_usage().syncs, 0, "nothing is left to do");
     f.log.roll(&mut f.disk, NOW).unwrap();
     f.fill(1, 0);
-    f.log.config.flush_messages = i64::MAX;
+    f.log.set_config(LogConfig { flush_messages: i64::MAX, ..*f.log.config() });
     f.fill(20, 0);
     f.log.roll(&mut f.disk, NOW).unwrap();
     f.fill(1, 0);

@@ -157,9 +157,12 @@ type Met = (KafkaFault, TopicIdPartition, String);
 
 /// Recognizes a leaderless partition that starts to wait for brokers that no longer store it.
 fn only_former_replicas_eligible(before: &PartitionRegistration, change: &PartitionChange) -> Option<Met> {
+    if change.leader.unwrap_or(before.leader) != NodeId::NONE {
+        return None;
+    }
     let former = change.elr.as_ref().unwrap_or(&before.elr).first()?;
     let after = before.merge(change);
-    (after.leader == NodeId::NONE && after.elr.iter().all(|id| !after.replicas.contains(id))).then(|| {
+    after.elr.iter().all(|id| !after.replicas.contains(id)).then(|| {
         let what = format!("the election waits for broker {former}, whose replica a reassignment removed");
         (KafkaFault::MovedReplicaStaysEligible, change.id, what)
     })

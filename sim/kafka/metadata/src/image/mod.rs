@@ -17,7 +17,7 @@ use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 pub use delta::MetadataDelta;
-pub use partitions::{PartitionPool, TopicPartitions};
+pub use partitions::{PartitionPool, ReplayedPartition, TopicPartitions};
 
 use digest::Entity;
 
@@ -182,6 +182,7 @@ impl MetadataImage {
     }
 
     /// A registered broker.
+    #[inline]
     pub fn broker(&self, id: NodeId) -> Option<&BrokerRegistration> {
         self.brokers.get(&id)
     }
@@ -197,6 +198,7 @@ impl MetadataImage {
     }
 
     /// A topic by its id.
+    #[inline]
     pub fn topic(&self, id: Uuid) -> Option<&TopicImage> {
         self.topics.get(&id).map(Arc::as_ref)
     }
@@ -207,6 +209,7 @@ impl MetadataImage {
     }
 
     /// A partition.
+    #[inline]
     pub fn partition(&self, id: TopicIdPartition) -> Option<&PartitionRegistration> {
         self.topic(id.topic_id)?.partitions.get(&id.partition)
     }

@@ -19,6 +19,13 @@ pub(super) struct Registered {
     pub digest: u128,
 }
 
+/// The state that a record gave a partition in one image. Equal images can [take it over](super::MetadataImage::adopt).
+#[derive(Clone, Debug)]
+pub struct ReplayedPartition {
+    pub(super) id: TopicIdPartition,
+    pub(super) state: Arc<Registered>,
+}
+
 /// The partitions of a topic, in the order of their numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TopicPartitions(Vec<(i32, Arc<Registered>)>);
@@ -92,7 +99,7 @@ impl TopicPartitions {
     }
 
     #[inline]
-    fn registered(&self, partition: i32) -> Option<&Arc<Registered>> {
+    pub(super) fn registered(&self, partition: i32) -> Option<&Arc<Registered>> {
         Some(&self.0[self.place_of(partition).ok()?].1)
     }
 

@@ -8,7 +8,7 @@ use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 use super::digest::{self, Entity};
-use super::partitions::Registered;
+use super::partitions::{Registered, ReplayedPartition};
 use super::{ImageReplayError, MetadataDelta, MetadataImage, TopicImage, TopicPartitions};
 use crate::record::{
     BrokerRegistration, BrokerRegistrationChange, ConfigResource, MetadataRecord, PartitionChange,
@@ -148,6 +148,29 @@ impl MetadataImage {
         Ok(())
     }
 
+    /// Returns the state of the partition that `record` has just created or changed, or `None` for other records.
+    pub fn replayed(&self, record: &MetadataRecord) -> Option<ReplayedPartition> {
+        let (MetadataRecord::Partition { id, .. }
+        | MetadataRecord::PartitionChange(PartitionChange { id, .. })) = record
+        else {
+            return None;
+        };
+        let state = self.topic(id.topic_id)?.partitions.registered(id.partition)?;
+        Some(ReplayedPartition { id: *id, state: Arc::clone(state) })
+    }
+
+    /// Has the effect of replaying the record that gave an equal image this partition.
+    ///
+    /// # Errors
+    /// If the topic does not exist, which means that the images were not equal.
+    pub fn adopt(
+        &mut self,
+        partition: &ReplayedPartition,
+        delta: &mut MetadataDelta,
+    ) -> Result<(), ImageReplayError> {
+        self.set_partition(partition.id, Arc::clone(&partition.state), delta)
+    }
+
     /// Updates the digest by subtracting the old entry and adding the new one.
     fn update_digest(&mut self, before: Option<Entity<'_>>, after: Option<Entity<'_>>) {
         if let Some(before) = before {
@@ -222,6 +245,15 @@ impl MetadataImage {
             Some(pool) => pool.share(id, registration),
             None => Registered::new(id, registration),
         };
+        self.set_partition(id, state, delta)
+    }
+
+    fn set_partition(
+        &mut self,
+        id: TopicIdPartition,
+        state: Arc<Registered>,
+        delta: &mut MetadataDelta,
+    ) -> Result<(), ImageReplayError> {
         let after = state.digest;
         let before = self.topic_mut(id.topic_id)?.partitions.insert(id.partition, state);
         self.digest = self.digest.wrapping_sub(before.map_or(0, |it| it.digest)).wrapping_add(after);

@@ -18,6 +18,7 @@ mod succession;
 mod sync;
 mod unowned;
 
+use trial_sorted::SortedMap;
 use trial_wire::messages::JoinGroupRequest;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
@@ -58,7 +59,7 @@ pub(super) enum AfterAppend {
     Synced {
         generation: i32,
         /// Each member's assignment.
-        assignments: Vec<(StrBytes, bytes::Bytes)>,
+        assignments: SortedMap<StrBytes, bytes::Bytes>,
     },
     /// Let a replaced static member continue in the current generation under its new id.
     StaticReplacement(Box<StaticReplacement>),

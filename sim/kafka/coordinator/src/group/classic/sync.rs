@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::Reason;
+use trial_sorted::SortedMap;
 use trial_wire::messages::{SyncGroupRequest, SyncGroupResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
@@ -97,9 +98,9 @@ impl ClassicGroup {
 
     /// Appends the leader's assignment. Members it omits get an empty assignment.
     fn log_assignments(&mut self, ctx: &mut GroupContext<'_, '_>, body: SyncGroupRequest) {
-        let given: Vec<_> =
+        let given: SortedMap<_, _> =
             body.assignments.into_iter().map(|given| (given.member_id, given.assignment)).collect();
-        let record = self.record(|id, _| assignment_of(&given, id));
+        let record = self.record(|id, _| given.get(id).cloned().unwrap_or_default());
         let then = super::AfterAppend::Synced { generation: self.generation, assignments: given };
         ctx.out.append(vec![record], AfterAppend::Classic(self.id.clone(), then));
     }
@@ -109,7 +110,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
         generation: i32,
-        assignments: Vec<(StrBytes, Bytes)>,
+        assignments: SortedMap<StrBytes, Bytes>,
         error: Option<ErrorCode>,
     ) {
         // Another rebalance may have started while the append was in flight.
@@ -127,7 +128,7 @@ impl ClassicGroup {
         }
 
         for (id, member) in &mut self.members {
-            member.assignment = assignment_of(&assignments, id);
+            member.assignment = assignments.get(id).cloned().unwrap_or_default();
         }
         self.enter(ctx, ClassicGroupState::Stable);
 
@@ -163,9 +164,4 @@ impl ClassicGroup {
             .with_protocol_name(self.protocol.clone())
             .with_assignment(self.members[member_id].assignment.clone())
     }
-}
-
-fn assignment_of(given: &[(StrBytes, Bytes)], member_id: &StrBytes) -> Bytes {
-    let found = given.iter().rev().find(|(id, _)| id == member_id);
-    found.map(|(_, assignment)| assignment.clone()).unwrap_or_default()
 }
