@@ -92,3 +92,28 @@ fn prepare(job: &Job, scenario: Scenario) -> Result<PreparedRun, Breakdown> {
     let capture = Capture { coverage: job.coverage, all_rows: job.all_rows, ..Capture::default() };
     Ok(PreparedRun::of(&job.spec, scenario, files, capture)?)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_written_faults_leave_the_key_as_it_is() {
+        let job = |text: &str| {
+            Job::new(RunSpec::new(ScenarioSource::File { path: "s.toml".into(), text: text.into() }, 1))
+        };
+        let key_after = |change: fn(&mut RunSpec)| {
+            let mut job = job("duration = '9s'");
+            change(&mut job.spec);
+            start_key(&job)
+        };
+        let key = key_after(|_| ());
+
+        assert_eq!(start_key(&job("duration = '9s'\nfault = [{ at = '6s', kill = 'broker-1' }]")), key);
+        assert_eq!(key_after(|spec| spec.changes.without_faults = vec![1]), key);
+        assert_ne!(start_key(&job("duration = '8s'")), key);
+        assert_ne!(key_after(|spec| spec.seed = 2), key);
+        assert_ne!(key_after(|spec| spec.changes.set = vec!["acks=1".parse().unwrap()]), key);
+        assert_ne!(key_after(|spec| spec.changes.mend = vec!["late-marker".into()]), key);
+    }
+}

@@ -113,7 +113,11 @@ impl Run {
     /// The time from which a run does things that depend on more than its past: it prepares to drain, or asks its question.
     fn branches_until(&self) -> Time {
         let question = self.rerun.as_ref().and_then(|needs| needs.question.as_ref());
-        let drains = Time(self.scenario.duration.0.saturating_sub(PROGRESS_STEP.0));
+        let mut drains = Time(self.scenario.duration.0.saturating_sub(PROGRESS_STEP.0));
+        // A run fixes its planned end after its last moment. A trigger or a roll can move that end later on.
+        if self.may_aim() || !self.rolls.is_empty() {
+            drains = drains.min(self.plan.last_heal());
+        }
         question.map_or(drains, |question| drains.min(Time(question.ask_at_ns)))
     }
 

@@ -66,6 +66,13 @@ fn triggers_and_elections_limit_what_is_shared() {
 }
 
 #[test]
+fn a_trigger_that_heals_after_the_load_keeps_no_other_armed() {
+    let long = AIMED.replace("6s", "20s");
+    let late = r#"{ at = "8s", when = { before = "Produce", nth = 50 }, kill = "broker-2", for = "3s" }"#;
+    assert_eq!(first_strides(&[&long, late, POWER_OFF], &[&[&long, late]]), [7_000]);
+}
+
+#[test]
 fn a_copy_serves_only_its_own_key() {
     let mut copies = RunCopies::default();
     let forks = [Time::ZERO + Span::from_secs(10)];
