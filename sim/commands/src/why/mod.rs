@@ -244,7 +244,8 @@ fn brief(why: &Explanation, record: &RunRecord, question: Option<&WhyQuestion>) 
         untold.for_each(|guess| out.paragraph("", guess));
     }
     other_problems(first, others).iter().for_each(|problem| out.paragraph("ALSO", problem));
-    out.line("more", "--details looks for more fixes, and prints every problem, test and fault");
+    let looks = if why.cures.is_some() { "looks for more fixes, and " } else { "" };
+    out.line("more", format!("--details {looks}prints every problem, test and fault"));
     out
 }
 

@@ -22,7 +22,7 @@ use super::harm::{Harm, Relief};
 use super::lab::{Draw, Lab, Outcome};
 use super::light::LightRun;
 use super::luck::{Answer, Confirmation, Family, Sample};
-use super::screening::{Screening, is_reported};
+use super::screening::Screening;
 use super::shares::{Share, rest_max};
 use super::suspect::{Change, Standing, Suspect, keep_usable};
 use super::sweep::Sweep;
@@ -335,12 +335,8 @@ impl<'a> Investigation<'a> {
         let is_trigger = is_event && (is_linked || is_plausible && self.is_near(suspects[0]));
 
         let change = &finding.change.edit;
-        // Light runs can dismiss what the report would not mention, once a setting explains the harm.
-        let is_minor =
-            self.screens_lightly && self.blames_setting() && !suspects.iter().any(|it| is_reported(it));
         let by_seeds = match self.test_lightly(lab, change)? {
             Answer::Passed(confirmation) => Answer::Passed(Confirmation { is_light: true, ..confirmation }),
-            Answer::Failed if is_minor => Answer::Failed,
             _ if self.has_other_seeds => self.test(lab, Family::Seeds, change)?,
             _ => Answer::TooRare,
         };

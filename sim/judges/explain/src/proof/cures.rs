@@ -535,7 +535,7 @@ impl Search<'_, '_> {
         costs.dedup();
         let cost = match (costs.is_empty(), change.trades_safety) {
             (true, true) => "The risk did not show in these runs.".to_owned(),
-            (true, false) => "Nothing that was measured got worse.".to_owned(),
+            (true, false) => "At its worst, nothing that was measured got much worse.".to_owned(),
             (false, _) => sentences(&costs),
         };
 

@@ -3,8 +3,7 @@
 //!
 //! A run costs what its records cost, and most harms need only a few. One that never recovers also idles for minutes.
 //! So the runs with other seeds are light ones. Each cause and cure is still tried at full size, in the run's own
-//! seed, and a change that passed there but fails in light runs is tested again at full size. The exception is a minor
-//! suspect, once another setting explains the harm.
+//! seed, and a change that passed there but fails in light runs is tested again at full size.
 
 use std::rc::Rc;
 

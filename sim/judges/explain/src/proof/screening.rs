@@ -128,6 +128,6 @@ impl Investigation<'_> {
 }
 
 /// Returns true if the report says so when the suspect changes nothing.
-pub(super) fn is_reported(suspect: &Suspect) -> bool {
+fn is_reported(suspect: &Suspect) -> bool {
     suspect.kind.is_event() || suspect.standing == Standing::Linked
 }

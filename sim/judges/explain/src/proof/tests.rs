@@ -173,7 +173,7 @@ fn only_what_the_harm_needs_is_a_cause() {
     );
     assert_eq!(
         why.cures.unwrap()[0].what,
-        "Set acks=all. With that, no record is lost in 6 of 6 seeds. Nothing that was measured got worse."
+        "Set acks=all. With that, no record is lost in 6 of 6 seeds. At its worst, nothing that was measured got much worse."
     );
 }
 
