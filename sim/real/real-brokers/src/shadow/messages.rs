@@ -75,13 +75,11 @@ impl Shadow {
         self.stage = self.stage.max(Stage::HasMetadataLog);
         match (message, &heard.asked) {
             (Message::Response(response), Some(asked)) => self.answered(asked, &response.body),
-            (Message::Request(request), _) => {
-                if let RequestKind::BrokerHeartbeat(heartbeat) = &*request.body
-                    && !heartbeat.want_fence
-                {
-                    self.has_started();
-                }
-            }
+            (Message::Request(request), _) => match &*request.body {
+                RequestKind::BrokerHeartbeat(heartbeat) if !heartbeat.want_fence => self.has_started(),
+                RequestKind::WriteTxnMarkers(_) => self.stage = self.stage.max(Stage::HasAllLogs),
+                _ => {}
+            },
             _ => {}
         }
     }

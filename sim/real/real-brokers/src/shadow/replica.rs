@@ -22,6 +22,8 @@ pub(super) struct Replica {
     pub acknowledged_in: Option<LeaderEpoch>,
     /// Set while it leads.
     pub term: Option<Term>,
+    /// The present or the last term of this process. It goes on in that for a moment after its metadata has ended it.
+    last_term: Option<Term>,
 }
 
 #[derive(Clone, Copy)]
@@ -58,8 +60,14 @@ impl Replica {
         self.confirm_isr(state.partition_epoch, state.isr.iter().copied());
         let end = self.log.end();
         let leads = may_lead && (state.leader == node || self.acknowledged_in == Some(state.leader_epoch));
-        self.term = leads
-            .then(|| Term { epoch: state.leader_epoch, inherited: self.term.map_or(end, |it| it.inherited) });
+        // A process can lag behind its metadata, and still copy from the leader that it is about to replace.
+        let is_copied =
+            || self.log.batch_at(end + -1).is_some_and(|last| last.leader_epoch < state.leader_epoch);
+        self.term = leads.then(|| Term {
+            epoch: state.leader_epoch,
+            inherited: self.term.filter(|_| !is_copied()).map_or(end, |it| it.inherited),
+        });
+        self.last_term = self.term.or(self.last_term);
 
         // A leader without followers commits as it appends, and may tell nobody.
         if leads && state.replicas == [node] {
@@ -69,10 +77,11 @@ impl Replica {
         self.high_watermark = self.high_watermark.clamp(self.log_start, end);
     }
 
-    /// Returns the furthest that a coordinator can have acted on the log. Unlike the high watermark, it is never late.
-    pub fn applied(&self, node: NodeId) -> Option<Offset> {
+    /// Returns a coordinator's epoch, and the furthest that it can have acted on the log. Unlike the high watermark, that is never late.
+    pub fn applied(&self, node: NodeId) -> Option<(LeaderEpoch, Offset)> {
+        let term = self.last_term?;
         let followers = self.isr.iter().filter(|member| **member != node);
         let ends = followers.map(|member| self.fetched.get(member).copied().unwrap_or_default());
-        Some(ends.fold(self.log.end(), Offset::min).max(self.term?.inherited))
+        Some((term.epoch, ends.fold(self.log.end(), Offset::min).max(term.inherited)))
     }
 }

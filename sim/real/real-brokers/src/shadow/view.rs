@@ -111,11 +111,15 @@ impl BrokerView for Shadow {
 
     fn coordinator(&self, tp: TopicIdPartition) -> Option<CoordinatorView> {
         let replica = self.replicas.get(&tp).filter(|_| self.is_of_topic(tp, TRANSACTION_STATE))?;
-        Some(CoordinatorView {
-            kind: CoordinatorKind::Transaction,
-            leader_epoch: replica.term?.epoch,
-            applied: replica.applied(self.node)?,
-        })
+        let (leader_epoch, applied) = match self.stage {
+            // A restarted leader sends the markers of all decisions in its log, even while its registration is refused.
+            Stage::HasAllLogs => {
+                let state = self.image.partition(tp).filter(|state| state.leader == self.node)?;
+                (state.leader_epoch, replica.log.end())
+            }
+            _ => replica.applied(self.node)?,
+        };
+        Some(CoordinatorView { kind: CoordinatorKind::Transaction, leader_epoch, applied })
     }
 
     fn quorum_changed(&self) -> bool {

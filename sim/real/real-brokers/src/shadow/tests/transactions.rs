@@ -40,11 +40,7 @@ fn begin(stage: &mut Stage, followers: &[i32]) {
     stage.acknowledge(1, 0);
 }
 
-fn commit(stage: &mut Stage, marker: ControlType, error_code: i16) {
-    use write_txn_markers_response::*;
-
-    begin(stage, &[2, 3]);
-    log_state(stage, PrepareCommit, &[2, 3]);
+fn append_marker(stage: &mut Stage, marker: ControlType) {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.base_offset(1).leader_epoch(0).producer(PRODUCER, 0, -1).transactional().control().push(
         0,
@@ -53,6 +49,14 @@ fn commit(stage: &mut Stage, marker: ControlType, error_code: i16) {
         &[],
     );
     stage.append(&ALL, ORDERS, &builder.build());
+}
+
+fn commit(stage: &mut Stage, marker: ControlType, error_code: i16) {
+    use write_txn_markers_response::*;
+
+    begin(stage, &[2, 3]);
+    log_state(stage, PrepareCommit, &[2, 3]);
+    append_marker(stage, marker);
 
     let result = WritableTxnMarkerPartitionResult::default().with_error_code(error_code);
     let topic = WritableTxnMarkerTopicResult::default().with_name(name(ORDERS)).with_partitions(vec![result]);
@@ -87,4 +91,52 @@ fn a_transaction_completes_although_its_marker_timed_out() {
     fires(Property::TransactionMarker, |stage, is_wrong| {
         commit(stage, ControlType::Commit, if is_wrong { timed_out } else { 0 })
     });
+}
+
+#[test]
+fn a_restarted_coordinator_acts_on_its_whole_log_before_it_has_registered() {
+    let restart_after = |state| {
+        let mut stage = Stage::new();
+        begin(&mut stage, &[2, 3]);
+        log_state(&mut stage, state, &[]);
+        stage.judges.checkers.broker_down(NodeId(1), false);
+        stage.shadows.get_mut(&1).unwrap().restart().unwrap();
+        stage.fetch((1, 2), METADATA, i64::MAX);
+
+        stage.send(1, Message::Request(request(1, WriteTxnMarkersRequest::default())));
+        let view = stage.shadows[&1].coordinator(STATE).map(|it| it.applied);
+        assert_eq!(view, Some(Offset(2)));
+
+        // It leads the marker's partition too, so it must register before that is committed.
+        stage.send(1, Message::Request(request(1, BrokerHeartbeatRequest::default().with_want_fence(false))));
+        append_marker(&mut stage, ControlType::Commit);
+        stage.acknowledge(1, 1);
+        Vec::from_iter(stage.violations().iter().map(|it| it.property))
+    };
+    assert_eq!(restart_after(PrepareCommit), []);
+    assert_eq!(restart_after(Ongoing), [Property::TransactionMarker]);
+}
+
+#[test]
+fn a_coordinator_acts_on_what_is_replicated_until_it_has_applied_its_deposition() {
+    let mut stage = Stage::new();
+    log_state(&mut stage, Ongoing, &[]);
+    let change = PartitionChange { id: STATE, leader: Some(NodeId(2)), ..PartitionChange::default() };
+    stage.decide(&MetadataRecord::PartitionChange(change));
+
+    let applied = [2, 3].map(|follower| {
+        stage.fetch((follower, 1), STATE, 0);
+        stage.shadows[&1].coordinator(STATE).map(|it| it.applied.0)
+    });
+    assert_eq!(applied, [Some(0), Some(1)]);
+}
+
+#[test]
+fn a_successor_inherits_what_it_still_copies_from_the_old_coordinator() {
+    let mut stage = Stage::new();
+    let change = PartitionChange { id: STATE, leader: Some(NodeId(2)), ..PartitionChange::default() };
+    stage.decide(&MetadataRecord::PartitionChange(change));
+
+    log_state(&mut stage, Ongoing, &[]);
+    assert_eq!(stage.shadows[&2].coordinator(STATE).map(|it| it.applied), Some(Offset(1)));
 }
