@@ -245,6 +245,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     pub(crate) real: Option<RealRun>,
     /// The parts of the scenario that were left out for a real cluster, as far as they can change the verdict.
     pub left_out: Vec<Reservation>,
+    /// The number of the plan's entries that somebody asked for, if a nemesis drew the rest in an earlier run.
+    pub asked_faults: Option<usize>,
     /// False if `expect.violations` need not occur, because their cause was skipped.
     pub demands_violations: bool,
     /// Set once the run has been cut short.

@@ -100,7 +100,8 @@ impl AnyRun {
     /// repetitions of a fault.
     pub(crate) fn missed_faults(&self) -> impl Iterator<Item = Reservation> {
         let mut by_entry = SortedMap::<usize, Vec<usize>>::new();
-        for (span, turn) in self.turns.iter().filter(|(_, turn)| !self.is_drawn(turn.entry)) {
+        let is_asked = |entry| !self.is_drawn(entry) && self.asked_faults.is_none_or(|count| entry < count);
+        for (span, turn) in self.turns.iter().filter(|(_, turn)| is_asked(turn.entry)) {
             by_entry.entry(turn.entry).or_default().push(*span);
         }
 

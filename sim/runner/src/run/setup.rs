@@ -92,6 +92,7 @@ impl<E: Engine<Member>> Run<E> {
             interventions: Default::default(),
             rolls: Vec::new(),
             left_out: Vec::new(),
+            asked_faults: None,
             aimed: Default::default(),
             drawing: None,
             plan,

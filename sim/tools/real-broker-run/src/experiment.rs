@@ -2,7 +2,7 @@
 
 use trial_node::{NodeId, Time};
 use trial_real_brokers::Launcher;
-use trial_run_record::{RealRecord, ReservationKind, RunRecord, Verdict};
+use trial_run_record::{RealRecord, Reservation, ReservationKind, RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
 use trial_runner::{Detail, Finished, Gates, Layout, PreparedRun, Rehearsal, Run, RunOptions};
 use trial_scenarios::Scenario;
@@ -32,6 +32,8 @@ pub struct Experiment {
     pub waits_for_states: bool,
     /// The scenario with the faults that its nemesis drew, if it has one.
     drawn: Option<String>,
+    /// With a nemesis, the number of the user's own faults, and the user's own parts among the trimmed ones.
+    own: Option<(usize, Vec<String>)>,
     options: RunOptions,
     rehearsal: Rehearsal,
     other_seeds: Vec<RunRecord>,
@@ -51,10 +53,13 @@ impl Experiment {
         let simulation = |scenario: &Scenario, seed| {
             Run::new(scenario.clone(), RunOptions { seed, history: false, ..options.clone() })
         };
-        let mut drawn = None;
+        let (mut drawn, mut own) = (None, None);
         if scenario.nemesis.is_some() {
             fitting.may_trim = true;
-            fit(&mut scenario.clone(), fitting)?;
+            let mut written = scenario.clone();
+            let trimmed = fit(&mut written, fitting)?;
+            own = Some((written.faults.len(), trimmed));
+
             drawn = simulation(&scenario, options.seed)?.finish(&mut |_| ())?.record.drawn_scenario;
             scenario = scenario.pinned(drawn.as_deref());
         }
@@ -75,7 +80,16 @@ impl Experiment {
             PreparedRun { scenario: scenario.clone(), engine: EngineKind::World, options }
                 .excuse_kafka_bugs(record, &mut |_, _| ());
         }
-        Ok(Experiment { scenario, trimmed, waits_for_states: false, drawn, options, rehearsal, other_seeds })
+        Ok(Experiment {
+            scenario,
+            trimmed,
+            waits_for_states: false,
+            drawn,
+            own,
+            options,
+            rehearsal,
+            other_seeds,
+        })
     }
 
     /// Returns true if a real run checks this expectation, if it is one. It does not demand that something happens.
@@ -117,11 +131,8 @@ impl Experiment {
             launch::start(launcher, chain, &mut scenario, self.options.seed, &self.rehearsal.layouts)?;
         let real = started.for_run(self.gates(launcher, started.status().is_seeded));
         let mut run = Run::new(scenario, RunOptions { real: Some(real), ..self.options.clone() })?;
-        run.left_out.extend(
-            self.trimmed
-                .iter()
-                .map(|it| ReservationKind::FaultSkipped.because(format!("both runs left out {it}"))),
-        );
+        run.asked_faults = self.own.as_ref().map(|(faults, _)| *faults);
+        run.left_out.extend(self.skipped());
         run.left_out.extend(started.reservation.clone());
 
         run.collect_failures();
@@ -154,6 +165,13 @@ impl Experiment {
             _ => {}
         }
         Ok(finished)
+    }
+
+    /// Warns of the user's own parts that were trimmed. Nobody has asked for a random fault.
+    fn skipped(&self) -> Vec<Reservation> {
+        let own = self.own.as_ref().map_or(&self.trimmed, |(_, trimmed)| trimmed);
+        let warn = |part| ReservationKind::FaultSkipped.because(format!("Trial left out {part}"));
+        own.iter().map(warn).collect()
     }
 
     /// A fault on a named server means something else if another one leads the quorum.
@@ -215,5 +233,27 @@ fn place_replicas(scenario: &mut Scenario, layout: &Layout) {
         {
             topic.assignments = lists;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_runner::ReadScenario;
+
+    use super::*;
+
+    #[test]
+    fn only_the_users_own_fault_is_missed() {
+        let text = "duration = '9s'\ncluster.nodes = 3\nnemesis = { kinds = ['misdirected_write'], every = '1s' }\n\
+                    fault = [{ at = '6s', transfer_leadership = { quorum = 'controller' } }]\n\
+                    topic = [{ name = 't', partitions = 1, replication_factor = 3 }]\n\
+                    workload = [{ kind = 'produce', topic = 't', rate = '1/s' }]";
+        let scenario = Scenario::from_toml("s.toml", text).unwrap();
+        let fitting = Fitting { insight: crate::insight(true, false), may_trim: false };
+        let experiment = Experiment::new(scenario, RunOptions::default(), fitting).unwrap();
+
+        assert!(experiment.trimmed.len() > 1, "{:?}", experiment.trimmed);
+        let [skipped] = &experiment.skipped()[..] else { panic!("{:?}", experiment.skipped()) };
+        assert!(skipped.what.contains("transfer_leadership at 6 s"), "{skipped:?}");
     }
 }
