@@ -102,7 +102,9 @@ impl Campaign {
         let missed = left.iter().find(|aim| !aim.is_routine);
         let what = match missed {
             _ if runs == needed && runs == planned => {
-                format!("no run had random faults, because the targeted ones took all {runs}; use more seeds")
+                format!(
+                    "no run had random faults, because the targeted ones took all of them; use more than {runs} seeds"
+                )
             }
             _ if runs <= needed => format!(
                 "the campaign ended after {}, and the targeted faults alone take {planned}; use more than {planned} seeds",

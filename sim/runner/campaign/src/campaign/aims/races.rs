@@ -4,7 +4,7 @@
 //! window is a few milliseconds away. The simulator also cannot point to a window in which only real Kafka goes wrong.
 //! So these faults wait for a request in the real run, or span a whole admin step.
 //!
-//! A race uses only the kinds of fault that the nemesis may use, on one host at a time, and none for longer than `lasts_max`.
+//! A race uses only the kinds of fault that the nemesis may use, and none for longer than `lasts_max`.
 
 use trial_faults::{
     Attack, DiskFault, DiskPart, Fault, FaultEntry, FaultKind, Links, NemesisConfig, Point, Target, Trigger,
@@ -20,6 +20,8 @@ use super::{AFTERMATH, Aim, AimedAt, RESTART};
 
 /// A delay of this length catches one request, and not its retry.
 const INSTANT: Span = Span::from_millis(1);
+/// The time in which a coordinator sends the markers of a decision.
+const MARKERS_LEAVE: Span = Span::from_millis(30);
 /// The most by which a fault outlasts the timer that it must outlast.
 const EXCESS_MAX: Span = Span::from_secs(2);
 /// Slows a broker's round trips to the controller, so that a crash can fall between two of them.
@@ -103,11 +105,12 @@ impl Races<'_> {
     }
 
     fn allows(&self, race: &Race) -> bool {
-        let NemesisConfig { attacks, brokers, data_dirs, lasts_max, .. } = &self.nemesis;
+        let NemesisConfig { attacks, data_dirs, lasts_max, .. } = &self.nemesis;
+        let has_successor = self.scenario.cluster.nodes > 1;
         let (needed, is_possible) = match race {
             Race::LateRequest(_) => (vec![Attack::LateWrite], true),
-            Race::LateMarkers(_) => (vec![Attack::StalledLink], brokers.len() > 1),
-            Race::Deposed(..) => (vec![Attack::Fault(FaultKind::Pause)], brokers.len() > 1),
+            Race::LateMarkers(_) => (vec![Attack::StalledLink], has_successor),
+            Race::Deposed(..) => (vec![Attack::Fault(FaultKind::Pause)], has_successor),
             Race::HalfMadeReplicas => (
                 [FaultKind::DiskFull, FaultKind::LinkDelay, FaultKind::Kill].map(Attack::Fault).into(),
                 !data_dirs.is_empty() && !self.admin_times().is_empty(),
@@ -136,7 +139,7 @@ impl Races<'_> {
 
     /// The longest time that one strike takes.
     fn longest(&self, race: &Race) -> Span {
-        (self.timer(race) + EXCESS_MAX).times(if let Race::LateMarkers(_) = race { 3 } else { 1 })
+        self.timer(race) + EXCESS_MAX
     }
 
     fn first_strike(&self) -> Span {
@@ -174,29 +177,37 @@ impl Races<'_> {
         {
             times.push(next);
         }
+
+        // A request can come late, and leave no time to recover. The next strike would then fail a second broker.
+        if self.scenario.must_survive().is_some() && !matches!(race, Race::LateRequest(_)) {
+            times = vec![*rng.pick(&times)];
+        }
         times.into_iter().flat_map(|at| self.strike(race, at, rng)).collect()
     }
 
     fn strike(&self, race: &Race, at: Span, rng: &mut Rng) -> Vec<FaultEntry> {
-        let length = self.timer(race)
-            + Span::from_millis(rng.between(EXCESS_MAX.as_millis() / 20, EXCESS_MAX.as_millis()));
+        // A late marker must land in the very next transaction, which may be short.
+        let excess_max = EXCESS_MAX.as_millis() / if let Race::LateMarkers(_) = race { 4 } else { 1 };
+        let length =
+            self.timer(race) + Span::from_millis(rng.between(EXCESS_MAX.as_millis() / 20, excess_max));
         let hold = |on| Fault::LinkDelay { on, add: length, jitter: Span::ZERO };
-        let broker = Target::Host(rng.pick(&self.nemesis.brokers).clone());
-        let before = |api, fault, lasts| {
+        let brokers = &self.nemesis.brokers[..self.scenario.cluster.nodes as usize];
+        let broker = Target::Host(rng.pick(brokers).clone());
+        let once = |point, api, fault, lasts| {
             vec![FaultEntry {
-                when: Some(Trigger::next(Point::Before, api)),
+                when: Some(Trigger::next(point, api)),
                 ..FaultEntry::once(at, fault, Some(lasts))
             }]
         };
 
         match race {
-            Race::LateRequest(api) => before(*api, hold(Links::OutOf(Target::Sender)), INSTANT),
-            // The decision is replicated first, which may take a round trip on the same link.
+            Race::LateRequest(api) => once(Point::Before, *api, hold(Links::OutOf(Target::Sender)), INSTANT),
+            // A coordinator answers once its decision is replicated, and then sends the markers.
             Race::LateMarkers(coordinator) => {
                 let link = Links::Between(vec![coordinator.clone(), broker]);
-                before(ApiKey::EndTxn, hold(link), length.times(2) + Span::from_millis(50))
+                once(Point::After, ApiKey::EndTxn, hold(link), MARKERS_LEAVE)
             }
-            Race::Deposed(role, api) => before(*api, Fault::Pause(role.clone()), length),
+            Race::Deposed(role, api) => once(Point::Before, *api, Fault::Pause(role.clone()), length),
             Race::HalfMadeReplicas => {
                 let part = DiskPart::LogDir(rng.pick(&self.nemesis.data_dirs).clone());
                 let full = Fault::Disk { on: broker.clone(), part, what: DiskFault::Full(None) };
@@ -227,7 +238,7 @@ mod tests {
     const CONSUMER: &str = "{ kind = 'consume', topic = 'in', group = 'g' }";
 
     /// Lists the races of many seeds, and checks that each gives a valid scenario.
-    fn races(reader: &str, config: &str, more: &str) -> Vec<String> {
+    fn drawn(reader: &str, config: &str, more: &str) -> Vec<Aim> {
         let text = format!(
             "duration = '30s'
             topic = [{{ name = 'in', partitions = 1, replication_factor = 3 }}, {{ name = 'out', partitions = 1, replication_factor = 3 }}]
@@ -240,7 +251,19 @@ mod tests {
         for aim in &aims {
             Scenario::from_toml("s.toml", &aim.text(&scenario, scenario.file())).unwrap();
         }
-        SortedSet::from_iter(aims.into_iter().map(|aim| aim.name)).into_iter().collect()
+        aims
+    }
+
+    fn races(reader: &str, config: &str, more: &str) -> Vec<String> {
+        SortedSet::from_iter(drawn(reader, config, more).into_iter().map(|aim| aim.name))
+            .into_iter()
+            .collect()
+    }
+
+    #[test]
+    fn a_guarantee_gets_one_strike_against_its_brokers() {
+        let most = |more| drawn(CONSUMER, "", more).iter().map(|aim| aim.faults.len()).max();
+        assert_eq!([most("[nemesis]"), most("promise = 'at-least-once'\n[nemesis]")], [Some(2), Some(1)]);
     }
 
     #[test]
