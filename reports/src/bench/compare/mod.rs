@@ -211,7 +211,8 @@ pub fn compare(sides: &[Side]) -> Result<Comparison, CompareError> {
             answer: record.answer.clone(),
             commit: record.commit.clone(),
             started: record.started.clone(),
-            has_settings: !record.settings.is_empty(),
+            // Of a scenario's run, only names are recorded.
+            has_settings: record.settings.iter().any(|setting| setting.of != "run"),
         }
     };
     let loads: Vec<ComparedLoad> = cases.iter().map(compared).collect();
