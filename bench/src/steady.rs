@@ -156,7 +156,13 @@ mod tests {
     fn many_groups_are_behind_only_if_one_of_them_is() {
         let series = [interval(250, 5, 1, 1_000), interval(250, 5, 1, 1_300)];
         let state = |lags: [u64; 2]| {
-            let groups = lags.map(|lag| GroupResult { lag, ..GroupResult::default() });
+            let groups = lags.map(|lag| GroupResult {
+                name: String::new(),
+                read_records: 0,
+                batch_bytes: 0,
+                lag,
+                end_to_end: Default::default(),
+            });
             judge(&series, &groups, Some(500), true, true)
         };
         assert_eq!([state([1, 2]), state([1, 300])], [RunState::Sustained, RunState::Overloaded]);

@@ -46,7 +46,7 @@ fn refuses_the_first_fault_beyond_the_limit() {
         "[expect]",
         &format!("{}[expect]", million.repeat(12)),
         expect![
-            "s.toml:80: fault: a file can have 10000000 faults, with their repetitions; lower `times`, or split the file"
+            "s.toml:80: fault: a file can have 10,000,000 faults, with their repetitions; lower `times`, or split the file"
         ],
     );
 }

@@ -34,7 +34,7 @@ impl Scenario {
             let times = entry.repeats.filter(|it| too_often(*it).is_none()).map_or(1, |it| u64::from(it.times));
             total += times;
             if (FAULTS_MAX + 1..=FAULTS_MAX + times).contains(&total) {
-                let what = format!("fault: a file can have {FAULTS_MAX} faults, with their repetitions; lower `times`, or split the file");
+                let what = format!("fault: a file can have {} faults, with their repetitions; lower `times`, or split the file", trial_text::format::count(FAULTS_MAX));
                 problems.add("times", what);
             }
 
