@@ -262,7 +262,8 @@ mod tests {
 
     #[test]
     fn a_guarantee_gets_one_strike_against_its_brokers() {
-        let most = |more| drawn(CONSUMER, "", more).iter().map(|aim| aim.faults.len()).max();
+        let most =
+            |more| drawn(CONSUMER, "", more).iter().map(|aim| aim.faults.matches("[[fault]]").count()).max();
         assert_eq!([most("[nemesis]"), most("promise = 'at-least-once'\n[nemesis]")], [Some(2), Some(1)]);
     }
 
