@@ -9,7 +9,7 @@ use trial_world::{Allowance, Resource, StallKind};
 
 use crate::arithmetic::candidate::Candidate;
 use crate::arithmetic::tuning::LARGE_BATCH;
-use crate::arithmetic::usage::THREADS;
+use crate::arithmetic::usage::{THREADS, Usage};
 use crate::error::Result;
 use crate::question::SizeQuestion;
 use crate::question::pins::{SOCKET_BUFFERS, set};
@@ -58,7 +58,12 @@ pub(crate) fn remedies(
     let lingers = |p99: u64| producer.linger.0 * 3 >= p99;
     let mut suspects = Vec::from_iter(failed.run.p99_ns.is_some_and(lingers).then_some(Bottleneck::Linger));
     if failed.run.verdict == GoalVerdict::TooBusy {
-        suspects = vec![Bottleneck::Cores];
+        // Larger batches cost nothing, so they come before cores if small ones take most of the CPU.
+        let batched = Bottleneck::BatchSize.raise(question, candidate, &failed.run)?.candidate;
+        let cores = |cluster| Usage::of(question, cluster, failed.run.state, failed.run.rate).cores;
+        suspects =
+            Vec::from_iter((cores(&batched) * 2.0 < cores(candidate)).then_some(Bottleneck::BatchSize));
+        suspects.push(Bottleneck::Cores);
     }
     suspects.extend((candidate.partitions < 2 * candidate.brokers).then_some(Bottleneck::Partitions));
     suspects.extend(failed.stalled_by.map(|kind| match kind {

@@ -8,6 +8,7 @@ use crate::answer::assumptions;
 use crate::question::SizeQuestion;
 use crate::question::pins::set;
 use crate::runs::lab::Lab;
+use crate::runs::remedy::{Bottleneck, remedies};
 use crate::tests::{
     assert_between, cheapest, cluster, concluded, edit, fewest_brokers, first_choice, machine, question,
     records, until,
@@ -34,6 +35,25 @@ fn the_named_number_of_producers_is_where_a_run_gets_too_busy() {
         Lab::new(question, &until("the end")).run(&experiment).unwrap().run.verdict == GoalVerdict::Holds
     };
     assert_eq!([most / 2, most * 2].map(holds), [true, false], "{most}");
+}
+
+#[test]
+fn busy_brokers_get_larger_batches_before_cores_if_small_ones_keep_them_busy() {
+    let first_remedy = |batch_size| {
+        let mut question = records(10e3, 1_000);
+        question.goal.cpu_max = 0.01;
+        edit(&mut question, |topic| (topic.producers, topic.groups) = (Some(1), Some(0.0)));
+        set(&mut question.pins.configs.producer, "batch.size", batch_size);
+        set(&mut question.pins.configs.producer, "linger.ms", 100);
+
+        let given = cluster(&question, 3);
+        let failed = Lab::new(question.clone(), &until("the end"))
+            .run(&given.at(ClusterHealth::Healthy, 10e3))
+            .unwrap();
+        assert_eq!(failed.run.verdict, GoalVerdict::TooBusy);
+        remedies(&question, &given, &failed).unwrap()[0].bottleneck
+    };
+    assert_eq!([1_000, 65_536].map(first_remedy), [Bottleneck::BatchSize, Bottleneck::Cores]);
 }
 
 #[test]
