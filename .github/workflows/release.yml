@@ -1,4 +1,5 @@
 # A tag vVERSION publishes the packages and the image. Started by hand on a branch, it builds them and publishes nothing.
+# See docs/dev/publishing.md.
 name: release
 
 on:
@@ -75,8 +76,11 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           pattern: packages-*
-          merge-multiple: true
-          path: target/packages
+          path: target/systems
+      - name: Merge the systems' packages, and add trial-swap's wheel for all other systems
+        run: |
+          scripts/merge-packages target/systems target/packages
+          sim/plugins/swap/python/build none target/packages
       - name: Require the packages for Linux on x86-64
         run: ls target/packages/trial_*_amd64.deb
       - name: Write the checksums, and unpack the image's binaries
