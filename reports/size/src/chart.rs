@@ -85,7 +85,7 @@ pub(super) fn p99_against_load(record: &SizeRecord) -> String {
 pub(super) fn price_against_p99(record: &SizeRecord) -> Option<String> {
     let ours = (
         "answer",
-        if record.recommended.is_some() { "cheapest" } else { "answer" }.to_owned(),
+        "answer".to_owned(),
         &record.cluster.name,
         record.cluster.usd_per_month,
         record.runs.last(),

@@ -50,7 +50,7 @@ pub struct Measurement {
     pub notes: Vec<String>,
     /// True if the cluster misses the goal in simulation.
     pub is_missed: bool,
-    /// The cluster to try next if the measurement misses it too. It was not run.
+    /// A dearer cluster that meets the goal in simulation, if the search has found one.
     pub fallback: Option<SizedCluster>,
 }
 

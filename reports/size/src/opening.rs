@@ -1,11 +1,11 @@
-//! The headline, and what follows the verdict: the cheapest cluster beside the recommended one, caveats and savings.
+//! The headline, and what follows the verdict: caveats and savings.
 
-use trial_reports::layout::{Block, Column, Labelled, Length, Table};
+use trial_reports::layout::{Labelled, Length};
 use trial_text::format::listed;
 
 use crate::estimates::{Resize, ResizeAdvice};
 use crate::outline::rule_in_words;
-use crate::{GoalVerdict, Restore, Saving, Simulated, SizeRecord, dollars, duration, rough_percent};
+use crate::{GoalVerdict, Restore, Saving, Simulated, SizeRecord, dollars};
 
 /// The goal while failed brokers catch up at the peak.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,20 +19,14 @@ pub enum Returning {
 }
 
 impl SizeRecord {
-    /// The record that is shown first: that of the recommended cluster, or else this one.
-    pub fn shown(&self) -> &SizeRecord {
-        self.recommended.as_deref().unwrap_or(self)
-    }
-
     /// Returns true if the cluster meets the goal or, if nothing was run, carries the load by arithmetic.
     pub fn suffices(&self) -> bool {
         self.met || (self.simulated == Simulated::Nothing && self.reason.is_none())
     }
 
-    /// Returns true if the exit code is 0. A search passes with a goal that may well be met, since it could have named
-    /// a larger cluster. A given cluster that misses the goal in simulation does not, since scripts use that as a gate.
+    /// Returns true if the exit code is 0: the cluster meets the goal, or a search knows a dearer one that does.
     pub fn passes(&self) -> bool {
-        self.suffices() || (self.is_recommended && self.is_undecided())
+        self.suffices() || self.measurement.as_ref().is_some_and(|measurement| measurement.fallback.is_some())
     }
 
     /// Returns true if the cluster misses the goal in simulation, but within the model's error.
@@ -42,7 +36,7 @@ impl SizeRecord {
 
     /// Records of earlier versions have no headline.
     pub(super) fn first_sentence(&self) -> String {
-        let headline = if self.headline.is_empty() { &self.answer } else { &self.shown().headline };
+        let headline = if self.headline.is_empty() { &self.answer } else { &self.headline };
         let Some(Resize { advice: Some(advice), moves, recommended_move, .. }) = &self.resize else {
             return headline.clone();
         };
@@ -94,9 +88,7 @@ impl SizeRecord {
 /// Lists the warnings, the assumptions and the savings. A brief answer has only the largest saving, and no sections
 /// that would show the rules of thumb.
 pub(super) fn caveats(record: &SizeRecord, length: Length) -> Labelled {
-    let shown = record.shown();
-    let mut saved =
-        savings(&record.savings, if record.recommended.is_some() { " on the cheapest" } else { "" });
+    let mut saved = savings(&record.savings, "");
     saved.extend(savings(&record.estimated_savings, " (not simulated)"));
     let mut unpriced = record.unpriced.clone();
     let mut rules = Vec::new();
@@ -104,14 +96,14 @@ pub(super) fn caveats(record: &SizeRecord, length: Length) -> Labelled {
         saved.truncate(1);
         // Managed services have capitalized names, and their missing prices leave the answer's own price whole.
         unpriced.retain(|name| !name.starts_with(char::is_uppercase));
-        rules.extend(shown.rules.iter().filter(|rule| rule.binds.is_some()).map(rule_in_words));
+        rules.extend(record.rules.iter().filter(|rule| rule.binds.is_some()).map(rule_in_words));
     }
 
     let mut lines = Labelled::default();
-    lines.add("WARNING", &shown.warnings);
-    let assumed = shown.assumptions.iter().map(|text| text.strip_prefix("Assumed: ").unwrap_or(text));
+    lines.add("WARNING", &record.warnings);
+    let assumed = record.assumptions.iter().map(|text| text.strip_prefix("Assumed: ").unwrap_or(text));
     lines.add("assumed", assumed);
-    if shown.suffices() || length == Length::Full {
+    if record.suffices() || length == Length::Full {
         lines.add("to save", saved);
     }
     lines.add("note", rules);
@@ -143,40 +135,4 @@ fn savings(all: &[Saving], basis: &str) -> Vec<String> {
     let guess =
         format!("{} if your records {ratio} (--payload measures yours){}.", words(largest), but(largest));
     [guess].into_iter().chain(sure).collect()
-}
-
-pub(super) fn beside_the_cheapest(cheapest: &SizeRecord) -> Option<Block> {
-    let recommended = cheapest.recommended.as_deref()?;
-    type Figure = fn(&SizeRecord) -> Option<String>;
-    let figures: [(&str, Figure); 6] = [
-        ("cluster", |of| Some(of.cluster.name.clone())),
-        ("a month", |of| of.cluster.usd_per_month.map(dollars)),
-        ("headroom in throughput", |of| of.throughput_headroom.map(headroom_words)),
-        ("rebuilding a broker", |of| of.rebuild_s().map(duration)),
-        ("goal while brokers return", |of| {
-            let words = match of.returning()? {
-                Returning::Holds => "holds",
-                Returning::NeedsThrottle => "holds only with a throttle",
-                Returning::Misses => "missed",
-            };
-            Some(words.to_owned())
-        }),
-        ("certainty", |of| of.chance.map(rough_percent)),
-    ];
-
-    let mut table = Table::new(["", "recommended", "cheapest"].map(Column::words));
-    for (name, figure) in figures {
-        if let Some((first, second)) = figure(recommended).zip(figure(cheapest)) {
-            table.push([name.to_owned(), first, second]);
-        }
-    }
-    Some(Block::Table(table))
-}
-
-fn headroom_words(headroom: f64) -> String {
-    match headroom {
-        ..0.005 => "none".to_owned(),
-        ..2.0 => format!("{:.0} %", headroom * 100.0),
-        _ => format!("{:.0} x the peak", (headroom + 1.0).floor()),
-    }
 }

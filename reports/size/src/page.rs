@@ -16,7 +16,7 @@ pub const SIZE_FILE: &str = "size.json";
 pub fn files(record: &SizeRecord) -> ReportFiles {
     let json = serde_json::to_string_pretty(record).expect("a record has string keys only");
     let mut files = vec![(SIZE_FILE.to_owned(), json + "\n")];
-    files.extend(to_strimzi(record.shown()).map(|yaml| (STRIMZI_FILE.to_owned(), yaml)));
+    files.extend(to_strimzi(record).map(|yaml| (STRIMZI_FILE.to_owned(), yaml)));
     files.push((PAGE_FILE.to_owned(), to_html(record)));
     files
 }
@@ -30,20 +30,18 @@ pub fn to_html(record: &SizeRecord) -> String {
         (false, true) => ("pass", "✓ meets the goal in simulation"),
         (false, false) => ("fail", "✗ misses the goal"),
     };
-    let shown = record.shown();
     let headline = record.first_sentence();
     let sections = Vec::from_iter(sections(record));
 
-    let mut out = page_start(&format!("Sizing: {}", shown.cluster.name), include_str!("style.css"));
+    let mut out = page_start(&format!("Sizing: {}", record.cluster.name), include_str!("style.css"));
     out += &menu(&sections);
     out += &format!(
         "<header>\n<p><span class=\"badge {class}\">{badge}</span></p>\n<h1 class=\"answer\">{}</h1>\n",
         prose(&unbroken(&headline))
     );
-    out += &verdict::reasons(shown).to_html();
-    out += &lead(shown);
-    out += &verdict::figures(shown, &headline).to_html();
-    out.extend(opening::beside_the_cheapest(record).map(|table| table.to_html()));
+    out += &verdict::reasons(record).to_html();
+    out += &lead(record);
+    out += &verdict::figures(record, &headline).to_html();
     out += &opening::caveats(record, Length::Full).to_html();
     out += "</header>\n";
     out.extend(sections.iter().map(ToHtml::to_html));

@@ -48,11 +48,9 @@ pub fn to_brief_text(record: &SizeRecord, asked: &[SectionKind], notes: &[String
 
 fn answer(record: &SizeRecord, caveats: &Labelled) -> String {
     let headline = record.first_sentence();
-    let shown = record.shown();
     let parts = [
         format!("{headline}\n"),
-        verdict::reasons(shown).to_text() + &verdict::figures(shown, &headline).to_text(),
-        opening::beside_the_cheapest(record).map(|table| table.to_text()).unwrap_or_default(),
+        verdict::reasons(record).to_text() + &verdict::figures(record, &headline).to_text(),
         caveats.to_text(),
     ];
     Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("\n")

@@ -54,7 +54,11 @@ fn why(record: &SizeRecord) -> Option<String> {
 fn measure(record: &SizeRecord, measurement: &Measurement) -> String {
     let fallback = measurement.fallback.as_ref().map(|cluster| {
         let price = cluster.usd_per_month.map(|usd| format!(" for {} a month", dollars(usd)));
-        format!(" If it is too slow, try {}{} (not simulated).", cluster.name, price.unwrap_or_default())
+        format!(
+            " If it is too slow, {}{} meets the goal in simulation.",
+            cluster.name,
+            price.unwrap_or_default()
+        )
     });
     format!(
         "The goal lies within the model's error, so only a measurement can decide.{} Before you commit, run this against \

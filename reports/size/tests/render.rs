@@ -166,18 +166,10 @@ fn the_picture_holds_each_use_against_its_limit() {
 }
 
 #[test]
-fn the_recommended_cluster_comes_first_with_the_cheapest_beside_it() {
-    let mut stronger = SizeRecord { headline: "Buy this.".to_owned(), ..earlier() };
-    stronger.cluster.usd_per_month = Some(420.0);
-    stronger.topics = vec![TopicCost { name: MARKUP.to_owned(), ..TopicCost::default() }; 30];
-    let record =
-        SizeRecord { headline: "Buy that.".to_owned(), recommended: Some(Box::new(stronger)), ..earlier() };
+fn the_page_folds_many_topics_and_keeps_their_names_as_text() {
+    let topics = vec![TopicCost { name: MARKUP.to_owned(), ..TopicCost::default() }; 30];
+    let record = SizeRecord { topics, ..earlier() };
 
-    let said = first_lines(&to_text(&record));
-    assert!(
-        said.starts_with("Buy this.") && said.contains("cost $420") && said.contains("a month $420 $392"),
-        "{said}"
-    );
     let page = to_html(&record);
     assert!(
         page.contains("19 other topics") && page.contains("&lt;script&gt;") && !page.contains("<script>")

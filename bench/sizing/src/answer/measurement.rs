@@ -1,15 +1,15 @@
 //! Says if the goal for latency lies within the model's error, and writes the benchmark that decides it.
 
-use trial_size_report::{ClusterHealth, GoalVerdict, Measurement, SizeRecord, SizedCluster, SizingRun};
+use trial_size_report::{ClusterHealth, GoalVerdict, Measurement, SizeRecord, SizingRun};
 use trial_text::format::{count, listed};
 use trial_wire::Compression;
 
 use crate::arithmetic::candidate::Candidate;
-use crate::arithmetic::strain::Strain;
-use crate::choice::market::{Bar, Market};
+use crate::error::Result;
 use crate::question::SizeQuestion;
 use crate::runs::exam::Miss;
-use crate::runs::search::Quest;
+use crate::runs::lab::Lab;
+use crate::runs::search::{CandidateSearch, Quest};
 
 /// Long enough for the collector's and the disks' stalls to come many times.
 const DURATION: &str = "5m";
@@ -22,9 +22,6 @@ const CLIENTS_MAX: u64 = 1_000;
 
 /// The most partitions that it takes.
 const PARTITIONS_MAX: u64 = 10_000;
-
-/// The cluster to try next has at most this share of the delays.
-const FALLBACK_DELAY: f64 = 0.8;
 
 /// Returns `None` if real machines are expected to agree with the runs.
 pub(crate) fn of(
@@ -47,22 +44,21 @@ pub(crate) fn of(
     } else {
         record.runs.iter().any(may_miss)
     };
-    is_open.then(|| Measurement {
-        is_missed,
-        fallback: if is_missed && !question.pins.is_one_cluster() {
-            fallback(question, chosen)
-        } else {
-            None
-        },
-        ..benchmark(question, chosen)
-    })
+    is_open.then(|| Measurement { is_missed, ..benchmark(question, chosen) })
 }
 
-/// The cheapest dearer cluster that arithmetic expects to meet the goal in the model.
-fn fallback(question: &SizeQuestion, chosen: &Candidate) -> Option<SizedCluster> {
-    let Quest { wanted, bar, .. } = Quest::SURE;
-    let below = Bar { delay: bar.delay.min(Strain::of(question, chosen).delay * FALLBACK_DELAY), ..bar };
-    Some(Market::of(question).ok()?.choose(wanted, below, f64::INFINITY)?.candidate.describe(question))
+/// Searches for a cluster that meets the goal in simulation, whatever its price. The exit code says if there is one.
+pub(crate) fn add_fallback(lab: &Lab<'_>, record: &mut SizeRecord) -> Result<()> {
+    let mut search = CandidateSearch::default();
+    search.run(lab, Quest::SURE, &mut |_| {})?;
+    if !search.has_passed() {
+        search.try_strongest(lab)?;
+    }
+
+    if let (Some(measurement), true) = (&mut record.measurement, search.has_passed()) {
+        measurement.fallback = search.best.map(|cluster| cluster.describe(&lab.question));
+    }
+    Ok(())
 }
 
 /// The command with its instructions. Only the configs that shape batches are named, since others may be secret.

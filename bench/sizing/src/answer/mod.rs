@@ -39,11 +39,19 @@ pub fn answer(asked: &SizeQuestion, supervisor: &dyn Supervisor) -> Result<SizeR
     }
 
     let mut record = record_of(asked, &lab, &chosen, &mut search)?;
-    record.is_recommended =
-        !asked.pins.is_one_cluster() && (record.met || record.is_undecided()) && !record.interrupted;
+    let is_search = !asked.pins.is_one_cluster();
+    if is_search && record.is_undecided() && !record.interrupted {
+        record.interrupted = was_interrupted(measurement::add_fallback(&lab, &mut record))?;
+    }
+    record.is_recommended = is_search && (record.met || record.is_undecided()) && !record.interrupted;
+
     if record.is_recommended && record.is_undecided() {
-        let unproven = "The exit code is 0, but this cluster is not shown to meet the goal. \
-                        Measure it, or add --bad-end for one that meets it in simulation with a margin.";
+        let unproven = match record.passes() {
+            true => {
+                "The exit code is 0, since a dearer cluster meets the goal in simulation. This one does not, so measure it."
+            }
+            false => "The exit code is 1, since no cluster that was tried meets the goal in simulation.",
+        };
         record.warnings.insert(0, unproven.to_owned());
     }
     Ok(record)

@@ -35,13 +35,11 @@ pub enum SectionKind {
 
 /// Returns the sections that have something to show, those for the person who pays first. They are about the
 /// recommended cluster.
-pub(super) fn sections(cheapest: &SizeRecord) -> impl Iterator<Item = Section> {
-    sections_by_kind(cheapest).map(|(_, section)| section)
+pub(super) fn sections(record: &SizeRecord) -> impl Iterator<Item = Section> {
+    sections_by_kind(record).map(|(_, section)| section)
 }
 
-pub(super) fn sections_by_kind(cheapest: &SizeRecord) -> impl Iterator<Item = (SectionKind, Section)> {
-    let record = cheapest.shown();
-    let others = if cheapest.recommended.is_some() { "Alternatives to the cheapest" } else { "Alternatives" };
+pub(super) fn sections_by_kind(record: &SizeRecord) -> impl Iterator<Item = (SectionKind, Section)> {
     let sections = [
         ("resize", "Shrink, keep or grow", SectionKind::Answer, resize::blocks(record)),
         ("bill", "Where the money goes", SectionKind::Background, money::bill(record)),
@@ -51,7 +49,7 @@ pub(super) fn sections_by_kind(cheapest: &SizeRecord) -> impl Iterator<Item = (S
         ("consumers", "Consumers", SectionKind::Answer, questions::consumers(record)),
         ("replay", "Replay from cold data", SectionKind::Answer, questions::replays(record)),
         ("expansion", "Adding brokers", SectionKind::Answer, questions::expansion(record)),
-        ("alternatives", others, SectionKind::Alternatives, alternatives::blocks(cheapest)),
+        ("alternatives", "Alternatives", SectionKind::Alternatives, alternatives::blocks(record)),
         ("latency", "p99 against load", SectionKind::Background, load::latency(record)),
         ("limits", "What limits it", SectionKind::Background, load::limits(record)),
         ("failure", "After a failure", SectionKind::Background, failures::blocks(record)),

@@ -163,7 +163,7 @@ fn alternatives_are_only_priced_unless_json_is_asked_for() {
         [&none, &usual, &all].map(parts),
         [[false, false, false, true], [true, true, false, true], [true, true, true, false]]
     );
-    assert_eq!(all.shown().cluster, usual.cluster);
+    assert_eq!(all.cluster, usual.cluster);
 }
 
 #[test]

@@ -114,11 +114,6 @@ impl Schemas {
         });
     }
 
-    /// Returns true if every request has its answer.
-    pub fn is_idle(&self) -> bool {
-        self.calls.values().all(|progress| matches!(progress, Progress::Answered { .. }))
-    }
-
     /// Asks a question, and carries out its requests with `send` until it is answered. It does not retry.
     ///
     /// # Panics
