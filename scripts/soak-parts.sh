@@ -41,7 +41,7 @@ real-cluster    Trial as a client of Apache Kafka: broker kills, restrictions, O
 kafka-versions  every command with --bootstrap against each supported kind of Kafka
 real-brokers    confirm, test --real, upgrade --real and their refusals, on brokers that Trial starts
 real-repeats    twelve scenarios with every kind of fault, Connect and a mirror give the same run three times on Apache Kafka, some on other releases and Java 21
-real-bugs       campaigns find four fixed bugs on old releases of Apache Kafka, and not on 4.4.0
+real-bugs       campaigns find six fixed bugs on old releases of Apache Kafka, and not on 4.4.0
 real-catalog    the catalog in the simulator and on Apache Kafka; PART="K N" runs the Kth of N parts
 incidents       trial import finds the faults of ten plans in the files of Kafka 3.9, 4.1 and 4.4, in three layouts
 mechanisms      trial why names the causes of errors that Java and librdkafka log on Apache Kafka, for 13 staged mechanisms
