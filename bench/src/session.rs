@@ -763,11 +763,18 @@ pub fn judge(
         let first = series.partition_point(|interval| !interval.measured);
         let paced = *pace != Pace::Unlimited;
         let offered = offered(pace, measured);
+        let do_producers_keep_up = load.failed.is_empty()
+            && offered.is_some_and(|offered| steady::has_usual_backlog(&series[first..], offered));
+
         let own = match steady::judge(&series[first..], &load.groups, offered, paced, is_steady) {
             RunState::Overloaded
                 if matches!(end, End::Read { .. }) && lacks_only_the_newest(&series[first..], offered) =>
             {
                 RunState::Unsteady
+            }
+            // Only the consumers are left to judge.
+            RunState::Overloaded if do_producers_keep_up => {
+                steady::judge(&series[first..], &load.groups, None, false, is_steady)
             }
             own => own,
         };

@@ -87,6 +87,21 @@ pub fn ends_in_pause(series: &[BenchInterval], pace: &Pace) -> bool {
         && (all.div_ceil(2)..all).rev().any(|intervals| !is_behind_after(intervals, 2 * MISSING_PART))
 }
 
+/// Returns true if no more records wait at the end than are always on their way, and they wait no longer.
+///
+/// Batches are acknowledged whole, so that number swings. With a long `linger.ms`, the swing can exceed a short run's tolerance.
+pub fn has_usual_backlog(measured: &[BenchInterval], offered: u64) -> bool {
+    let latencies_ns = Vec::from_iter(measured.iter().filter_map(|interval| interval.produce_p99_ns));
+    let (Some(last), [earlier_ns @ .., latest_ns]) = (measured.last(), &latencies_ns[..]) else {
+        return false;
+    };
+    let Some(usual_ns) = earlier_ns.iter().min() else { return false };
+
+    let length_ns: u64 = measured.iter().map(|interval| interval.length_ns).sum();
+    let on_their_way = u128::from(offered) * u128::from(*usual_ns) / u128::from(length_ns.max(1));
+    u128::from(last.backlog) <= on_their_way && *latest_ns <= usual_ns + length_ns / MISSING_PART
+}
+
 /// Returns true if more than one `part` of the load is missing or has piled up. `worst_lag` is that of one group, if known.
 fn is_behind(
     measured: &[BenchInterval],
@@ -150,6 +165,24 @@ mod tests {
         let unread: Vec<_> = (0..10).map(|n| interval(1_000, 5, 50, n * 100)).collect();
         assert_eq!(judge(&unread, &[], None, false, true), RunState::Overloaded, "consumers fall behind");
         assert_eq!(judge(&[], &[], None, false, true), RunState::Interrupted);
+    }
+
+    #[test]
+    fn a_backlog_is_usual_only_while_the_latency_is() {
+        let is_usual = |p99s_ms: &[u64], backlog| {
+            let of_p99 = |p99_ms: &u64| BenchInterval {
+                length_ns: 250_000_000,
+                produce_p99_ns: Some(p99_ms * 1_000_000),
+                backlog,
+                ..BenchInterval::default()
+            };
+            has_usual_backlog(&Vec::from_iter(p99s_ms.iter().map(of_p99)), 250 * p99s_ms.len() as u64)
+        };
+
+        assert!(is_usual(&[100, 101, 100, 102], 90));
+        assert!(!is_usual(&[100, 101, 100, 102], 110), "a stall has begun");
+        assert!(!is_usual(&[3_000, 3_050, 3_100, 3_150], 300), "one partition falls behind");
+        assert!(!is_usual(&[100], 90), "one interval shows no trend");
     }
 
     #[test]

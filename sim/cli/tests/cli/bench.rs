@@ -151,6 +151,16 @@ fn a_burst_is_measured_with_its_recovery() {
 }
 
 #[test]
+fn records_that_linger_at_the_end_are_no_overload() {
+    let load = "--json --consumers 0 --rate 1k/s --duration 1s --producer-config linger.ms=100";
+    for more in ["--producers 2", "--seed 6 --warmup 1s", "--seed 8 --partitions 3 --warmup 500ms"] {
+        let arguments = Vec::from_iter(load.split(' ').chain(more.split(' ')));
+        let record = measured(&bench(&folder("bench-linger"), &arguments));
+        assert_ne!(record.runs[0].state, RunState::Overloaded, "{more}");
+    }
+}
+
+#[test]
 fn acks_0_is_neither_called_acknowledged_nor_ranked() {
     let answer = |more: [&str; 2]| {
         measured(&bench(
