@@ -1,4 +1,4 @@
-//! Records a session of scripted external clients in simulated time, without sockets. The cluster has one broker.
+//! Records a session of scripted external clients in simulated time, without sockets. They talk only to the first broker.
 
 use std::path::Path;
 
@@ -182,6 +182,12 @@ impl Script {
     /// Writes a batch without a producer id.
     pub fn write(&mut self, host: OutsideHost, topic: &'static str, records: &[Record]) {
         let request = produce_request(topic, &batch(records));
+        ask!(self, host, Produce 9, request, it => it.responses[0].partition_responses[0].error_code);
+    }
+
+    /// Like `write`, but with `acks=1`.
+    pub fn write_to_leader_alone(&mut self, host: OutsideHost, topic: &'static str, records: &[Record]) {
+        let request = produce_request(topic, &batch(records)).with_acks(1);
         ask!(self, host, Produce 9, request, it => it.responses[0].partition_responses[0].error_code);
     }
 
