@@ -43,7 +43,8 @@ impl Explanation {
     /// Returns the sentence that comes before the cures if none of them is safe, or in their place.
     pub fn no_safe_cure(&self) -> Option<&'static str> {
         match self.cures.as_deref()? {
-            [] => Some("No change that was tried prevents it."),
+            // A proof may name a change that ends the failure, such as skipping every record, and yet is no fix.
+            [] => Some("No change that was tried prevents it reliably and without other damage."),
             [first, ..] if first.trades_safety => Some("No safe change that was tried prevents it."),
             _ => None,
         }

@@ -314,7 +314,11 @@ fn skipping_every_record_is_no_fix() {
         "connection.url" = "jdbc:postgresql://warehouse/warehouse"
         topics = "orders"
     "#;
-    Design::new("skipping", &[unreadable]).expect("why s.toml", 0, &["No change that was tried prevents it"]);
+    Design::new("skipping", &[unreadable]).expect(
+        "why s.toml",
+        0,
+        &["prevents it reliably and without other damage"],
+    );
 }
 
 #[test]

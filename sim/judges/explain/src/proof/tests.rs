@@ -216,7 +216,7 @@ fn a_later_fault_neither_is_a_cause_nor_hides_one() {
 fn a_weak_setting_does_not_hide_a_fault_that_no_setting_survives() {
     let why = explain_loss(|run| has(run, 2) || !sets(run, "acks=all"));
     assert_eq!(causes(&why), [("2", CauseRole::Enough)]);
-    assert_eq!(why.no_safe_cure(), Some("No change that was tried prevents it."));
+    assert!(why.no_safe_cure().unwrap().starts_with("No change that was tried prevents it"));
 }
 
 #[test]
