@@ -37,7 +37,20 @@ fn a_replay_fails_with_the_error_and_passes_with_its_fix() {
         let run = ["run", replay["file"].as_str().unwrap(), "--no-reruns"];
 
         assert!(ends(&folder, &run, 1).contains(reason), "{error}");
-        ends(&folder, &[&run[..], &["--set", replay["fixed_by"][0].as_str().unwrap()]].concat(), 0);
+        let fixed =
+            ends(&folder, &[&run[..], &["--set", replay["fixed_by"][0].as_str().unwrap()]].concat(), 0);
+        assert!(fixed.contains("the fix worked in this run"), "{fixed}");
+    }
+}
+
+#[test]
+fn a_longer_timeout_is_no_fix_for_a_wrong_address() {
+    let folder = folder("causes-address");
+    causes(&folder, &["Expiring 1 record(s) for t-0:120000 ms has passed since batch creation (advertised)"]);
+
+    for cause in ["wrong-advertised-listener", "advertised-name-unknown"] {
+        let printed = ends(&folder, &["run", &format!("trial-report/causes/{cause}.toml")], 1);
+        assert!(printed.contains("No change that was tried prevents it"), "{printed}");
     }
 }
 

@@ -25,7 +25,7 @@ use super::luck::{BATCH, Family, Sample, chance};
 use super::moved::MovedFaults;
 use super::question::was_stopped;
 use super::suspect::{Change, Standing};
-use super::work::shirks;
+use super::work::{puts_off_failures, shirks};
 use super::{CuresWanted, ProofScope};
 
 const CURES_MAX: usize = 3;
@@ -507,6 +507,7 @@ impl Search<'_, '_> {
             && after.violations.iter().all(|it| it.cause.is_some());
         let is_sound = !self.harm.breaks_otherwise(before, after)
             && new_violations(before, after).next().is_none()
+            && !puts_off_failures(before, after)
             && !breaks_promise(before, after);
         self.harm.size(after) <= self.size_max() && !self.harm.keeps_red(after) && (is_price || is_sound)
     }

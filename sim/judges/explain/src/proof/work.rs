@@ -54,6 +54,14 @@ pub(super) fn skips_more(before: &RunRecord, after: &RunRecord) -> bool {
     after.unread_records() > before.unread_records() && read(after) <= read(before)
 }
 
+/// Returns true if sends that had failed are only left waiting at the end, as with a longer timeout in a fault that never heals.
+pub(super) fn puts_off_failures(before: &RunRecord, after: &RunRecord) -> bool {
+    let waiting = |run: &RunRecord| run.sent_records.saturating_sub(run.acked_records + run.failed_records);
+    after.failed_records < before.failed_records
+        && after.acked_records <= before.acked_records
+        && waiting(after) > waiting(before)
+}
+
 /// Returns true if the load gets going later, so that the faults meet another situation. This looks at the whole run,
 /// because a cure may put off the move to a second cluster.
 fn starts_late(before: &RunRecord, after: &RunRecord) -> bool {
