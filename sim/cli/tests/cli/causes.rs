@@ -85,6 +85,15 @@ fn a_word_a_file_a_folder_and_a_pipe_give_the_same_causes() {
 }
 
 #[test]
+fn a_plain_log_is_read_even_if_it_is_named_like_json() {
+    let folder = folder("causes-json");
+    for log in [FENCED, "FENCED_INSTANCE_ID\n", "[2026-03-02 09:15:00,120] ERROR FENCED_INSTANCE_ID\n"] {
+        fs::write(folder.join("client.json"), log).unwrap();
+        assert!(ends(&folder, &["why", "client.json"], 0).contains("group.instance.id"), "{log}");
+    }
+}
+
+#[test]
 fn no_login_reaches_the_answer_or_a_replay() {
     let folder = folder("causes-secret");
     let config = "group.id=billing\nmax.poll.records=7\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.key.password=hunter2\n\

@@ -102,7 +102,11 @@ fn is_config(path: &Path) -> bool {
     let is_small = path.metadata().is_ok_and(|file| file.is_file() && file.len() <= CONFIG_BYTES_MAX);
     let is_log = || {
         let text = files::read(path).unwrap_or_default();
-        ["\"message\"", "\"msg\"", "\"log\"", "\"level\""].iter().any(|field| text.contains(field))
+        // JSON with comments is still a config, and a log's line can start with a bracket.
+        let is_plain_text = !text.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '[', '/'])
+            || text.lines().next().is_some_and(|line| !line.contains('{') && entries::is_logged(line));
+        is_plain_text
+            || ["\"message\"", "\"msg\"", "\"log\"", "\"level\""].iter().any(|field| text.contains(field))
             || text.lines().any(|line| entries::is_logged(line) && line.contains("Exception"))
     };
     let is_listed = SETTINGS.iter().chain(&CODE).chain(&["tf", "tfvars", "env"]).any(|it| *it == ending);
