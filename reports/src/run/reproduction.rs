@@ -7,9 +7,10 @@ use crate::layout::{Block, Column, Labelled, Section, Summary, Table, ToHtml, es
 
 const DIFFERENCES_MAX: usize = 3;
 
-/// The next step after a run that lacks a symptom.
-pub(super) const AFTER_RUN: &str = "To search for causes that give these symptoms, run `trial why FILE` on this \
-                                    scenario. Or add the fault or the setting that you suspect.";
+/// The next step after a run that lacks a symptom. A fix that works ends here too, and a record cannot tell which it was.
+pub(super) const AFTER_RUN: &str = "If that went away with your fix, the fix worked in this run. Otherwise, search \
+                                    for causes with `trial why FILE` on this scenario, or add the fault or the \
+                                    setting that you suspect.";
 /// The next step once `trial why` has been tried.
 const AFTER_WHY: &str = "Add the fault or the setting that you suspect to the scenario, or import the logs of the \
                          brokers and the clients from the time of the incident.";
