@@ -2,7 +2,7 @@
 
 use trial_text::format::count;
 
-use crate::{CpuBasis, Ranges, SizeRecord};
+use crate::{CpuBasis, GoalVerdict, Ranges, SizeRecord};
 
 /// Says how much more load the cluster can take, and what limits it.
 pub(super) fn headroom(record: &SizeRecord) -> Option<String> {
@@ -90,8 +90,15 @@ pub(super) fn cpu(record: &SizeRecord) -> Option<String> {
         CpuBasis::Observation => "That is fitted to your observation.",
         CpuBasis::History => "That is fitted to your history.",
     };
-    Some(format!(
-        "{range} on the busiest broker at the peak{clients}; this answer counts on {} %. {basis}",
-        percent(ranges.cpu)
-    ))
+
+    // WHY gives the figure of a run that was too busy, and arithmetic has another.
+    let calculated = percent(ranges.cpu);
+    let too_busy = record.runs.iter().find(|run| run.verdict == GoalVerdict::TooBusy);
+    let own = match too_busy.map(|run| run.cpu_percent().to_string()) {
+        Some(simulated) if simulated != calculated => {
+            format!("arithmetic gives {calculated} %, and the simulation {simulated} %")
+        }
+        _ => format!("this answer counts on {calculated} %"),
+    };
+    Some(format!("{range} on the busiest broker at the peak{clients}; {own}. {basis}"))
 }

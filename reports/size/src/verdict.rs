@@ -4,7 +4,9 @@ use trial_reports::layout::{Labelled, capitalized};
 use trial_text::format::{bytes, counted, listed, precise_span, span};
 
 use crate::outline::KINDS;
-use crate::{Fix, Measurement, NearestGoal, Returning, SizeRecord, dollars, headroom, rough_percent};
+use crate::{
+    Fix, GoalVerdict, Measurement, NearestGoal, Returning, SizeRecord, dollars, headroom, rough_percent,
+};
 
 /// The share of real results that lay within the ranges of p99 and of CPU use, in studies that had no part in tuning.
 pub const RANGE_CHANCE: f64 = 0.7;
@@ -16,6 +18,7 @@ pub(super) fn reasons(record: &SizeRecord) -> Labelled {
     lines.add("goal", [if record.goal.is_empty() { &record.question } else { &record.goal }]);
     lines.add("WHY", why(record));
     lines.add("FIX", fix(record));
+    lines.add("FIX", higher_ceiling(record));
     if let Some(measurement) = &record.measurement {
         lines.add("measure", [measure(record, measurement)]);
         lines.commands("measure", [&measurement.command]);
@@ -82,10 +85,19 @@ fn fix(record: &SizeRecord) -> Option<String> {
     match record.advice.as_ref().or(record.next_step.as_ref()) {
         Some(advice) => Some(capitalized(advice)),
         None if record.is_undecided() => None,
+        // A search ends here too, and WHY need not name a limit.
         None => Some(
-            "Remove that limit, or leave out --brokers and --machine to search for a cluster.".to_owned(),
+            "Relax the goal, or leave out any flags that narrow the choice, such as --brokers and --machine."
+                .to_owned(),
         ),
     }
+}
+
+/// Offers the change that costs nothing, if the ceiling on CPU use is all that the runs at the peak have missed.
+fn higher_ceiling(record: &SizeRecord) -> Option<&'static str> {
+    let mut failed = record.runs.iter().filter(|run| run.verdict != GoalVerdict::Holds).peekable();
+    (failed.peek().is_some() && failed.all(|run| run.verdict == GoalVerdict::TooBusy))
+        .then_some("If you accept busier brokers, raise --cpu-max: the runs at the peak missed nothing else.")
 }
 
 fn proven(record: &SizeRecord, Fix { change, cluster, run }: &Fix) -> String {

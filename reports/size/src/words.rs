@@ -56,6 +56,11 @@ impl SizingRun {
     pub fn cpu_share(&self) -> f64 {
         self.used_permille.get("cores").map_or(0.0, |used| *used as f64 / 1e3)
     }
+
+    /// The same in percent. It is rounded up, so that a run above a ceiling never seems to keep it.
+    pub(super) fn cpu_percent(&self) -> u64 {
+        self.used_permille.get("cores").map_or(0, |used| used.div_ceil(10))
+    }
 }
 
 impl GoalVerdict {
@@ -83,10 +88,7 @@ impl SizeRecord {
     pub fn outcome(&self, run: &SizingRun) -> String {
         match run.p99_ns {
             Some(_) if run.verdict == GoalVerdict::TooBusy => {
-                format!(
-                    "uses {} % of its CPU",
-                    run.used_permille.get("cores").map_or(0, |used| used.div_ceil(10))
-                )
+                format!("uses {} % of its CPU", run.cpu_percent())
             }
             Some(p99) => {
                 format!("has {}", latency_words(p99, self.end_to_end_goal_ns.and(run.end_to_end_p99_ns)))

@@ -180,6 +180,17 @@ fn is_too_slow(question: &SizeQuestion, chosen: &Candidate) -> bool {
     Strain::of(question, chosen).delay > DELAY_MAX
 }
 
+/// Says what the cluster did in a run that failed. CPU use alone would not show what is wrong with it.
+fn failure(question: &SizeQuestion, record: &SizeRecord, run: &SizingRun) -> String {
+    let outcome = record.outcome(run);
+    match run.verdict {
+        GoalVerdict::TooBusy => {
+            format!("{outcome}, and --cpu-max allows {:.0} %", question.goal.cpu_max * 100.0)
+        }
+        _ => outcome,
+    }
+}
+
 /// The way in which the cluster misses the goal.
 fn shortfall(
     question: &SizeQuestion,
@@ -187,8 +198,9 @@ fn shortfall(
     miss: Option<&Miss>,
     record: &SizeRecord,
 ) -> Option<String> {
+    let outcome = |run: &SizingRun| failure(question, record, run);
     if let Some(run) = record.runs.iter().find(|run| run.verdict != GoalVerdict::Holds) {
-        return Some(format!("with {} it {}", run.state.describe(), record.outcome(run)));
+        return Some(format!("with {} it {}", run.state.describe(), outcome(run)));
     }
 
     if record.runs.is_empty() && is_too_small(question, chosen) {
@@ -219,9 +231,9 @@ fn shortfall(
             Some(tight) => {
                 format!("with {} it holds only up to {}", tight.state.describe(), record.load(tight.capacity))
             }
-            None => format!("{} it {}", setting(&failed.run), record.outcome(&failed.run)),
+            None => format!("{} it {}", setting(&failed.run), outcome(&failed.run)),
         },
-        Miss::OtherSeed(seed, run) => format!("{} and seed {seed} it {}", setting(run), record.outcome(run)),
+        Miss::OtherSeed(seed, run) => format!("{} and seed {seed} it {}", setting(run), outcome(run)),
         Miss::TooClose(spread) => {
             format!(
                 "with {} its p99 is {}, so other seeds may miss it",
@@ -230,11 +242,11 @@ fn shortfall(
             )
         }
         Miss::LongRun(run) => {
-            format!("in a long run with {} it {}", run.state.describe(), record.outcome(run))
+            format!("in a long run with {} it {}", run.state.describe(), outcome(run))
         }
         Miss::Return(run) => format!(
             "it holds in all else, but while failed brokers catch up it {}, even under a throttle",
-            record.outcome(run)
+            outcome(run)
         ),
         Miss::Stuck(state) => format!("after a time with {}, its replicas do not catch up", state.describe()),
     })

@@ -286,6 +286,31 @@ fn a_missed_budget_gets_its_price_and_a_command_that_meets_it() {
     assert!(size(&folder, &flags.replace("--budget=10", budget)).status.success(), "{command}");
 }
 
+/// Returns the answer without its line breaks.
+fn sentences(folder: &Path, arguments: &str) -> String {
+    Vec::from_iter(text(&size(folder, arguments).stdout).split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_cluster_that_is_only_too_busy_is_told_the_ceiling_and_one_simulated_figure() {
+    let cluster = "--brokers 3 --machine m7g.large --retention 1h --partitions 2 --producers 5";
+    let said = sentences(&folder("size-busy"), &format!("{cluster} --rate 1MB/s --cpu-max 15%"));
+    assert!(
+        said.contains("of its CPU, and --cpu-max allows 15 %") && said.contains("raise --cpu-max"),
+        "{said}"
+    );
+
+    let (_, rest) = said.split_once("it uses ").unwrap();
+    let (used, _) = rest.split_once(" of its CPU").unwrap();
+    assert!(said.contains(&format!("the simulation {used}")), "{said}");
+}
+
+#[test]
+fn a_search_that_finds_nothing_is_not_told_to_search() {
+    let said = sentences(&folder("size-unreachable"), "--rate 5MB/s --p99 1ms --simulate none");
+    assert!(said.contains("FIX Relax the goal") && !said.contains("to search for a cluster"), "{said}");
+}
+
 #[test]
 fn an_observed_cpu_use_is_given_back_and_needs_its_cluster() {
     let folder = folder("size-observed");
