@@ -119,7 +119,10 @@ impl VersionHints {
         // Clients try their newest ApiVersions first, and then fall back.
         if let RequestKind::ApiVersions(it) = &*request.body {
             connection.follows_lookup = progress == Some(Progress::LookedUp);
-            if !it.client_software_name.is_empty() {
+            if it.client_software_name.as_str() == "sarama" {
+                // Before 1.47.0, it gives the application's version for its own.
+                connection.software = Some("sarama".to_owned());
+            } else if !it.client_software_name.is_empty() {
                 connection.software = Some(format!(
                     "{} {}",
                     shown(&it.client_software_name),
@@ -376,6 +379,17 @@ mod tests {
             send(&mut hints, BOOTSTRAP, 10, OffsetFetchRequest::default());
             assert_eq!(hints.take(None).is_empty(), has_unstable);
         }
+    }
+
+    #[test]
+    fn an_applications_version_is_not_called_saramas() {
+        let mut hints = VersionHints::default();
+        hints.opened(BOOTSTRAP, KafkaVersion::V3_9, false);
+        let software = ApiVersionsRequest::default().with_client_software_name("sarama".into());
+        send(&mut hints, BOOTSTRAP, 3, software.with_client_software_version("v1.37.2".into()));
+        send(&mut hints, BOOTSTRAP, 0, CreateTopicsRequest::default());
+
+        assert_eq!(hints.old_clients(), ["client `worker\\n` (sarama) for CreateTopics v0 (needs v2)"]);
     }
 
     #[test]
