@@ -80,3 +80,17 @@ fn a_campaign_tells_which_result_depends_on_timing() {
     trial(&folder, "campaign race.toml --seeds 3 --shard 2/2 --report two");
     assert_eq!(queries("merge one two"), continued);
 }
+
+#[test]
+fn the_cache_is_suspected_only_of_a_query_that_writes_updates() {
+    let folder = scenario("query-cache", "[expect]\nqueries = [{ name = 'query', outputs_min = 1000 }]");
+    let blames_cache = |scenario: &str| {
+        let output =
+            trial_in(&folder).args(["run", "--no-reruns"]).args(scenario.split(' ')).output().unwrap();
+        assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
+        text(&output.stdout).contains("statestore.cache.max.bytes")
+    };
+
+    assert!(blames_cache("race.toml"));
+    assert!(!blames_cache("streams-top-tags --set workload.1.stop=25s"), "no window has closed");
+}

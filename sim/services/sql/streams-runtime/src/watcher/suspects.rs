@@ -3,6 +3,7 @@
 use trial_client::consumer::ResetPolicy;
 use trial_node::Time;
 use trial_run_record::{Account, ChainStep, Expectation, SuspectSetting};
+use trial_streams_operators::TopicKind;
 
 use crate::Settings;
 use crate::audit::Outcome;
@@ -38,6 +39,12 @@ impl Suspects<'_> {
             self.outcomes.iter().zip(&self.query.program.applications)
         {
             let has_cache = settings.cache_bytes > 0 && plan.lookups().count() < plan.stores().len();
+            // A window has one final result, however many of its updates are merged.
+            let mut sinks = plan.sub_topologies().iter().flat_map(|part| &part.sinks);
+            let writes_updates = outcome.counts.processed > 0
+                && sinks
+                    .any(|id| plan.topic(*id).kind == TopicKind::External && !plan.has_final_results(*id));
+
             suspects.extend(lax_settings(outcome, settings).into_iter().filter(|_| miss != Unanswered));
             suspects.push(match miss {
                 NoInput | FewRows | OtherRows | ListedRows
@@ -48,7 +55,7 @@ impl Suspects<'_> {
                         "skipped the records from before the query started",
                     )
                 }
-                FewRows | OtherRows if has_cache => (
+                FewRows | OtherRows if has_cache && writes_updates => (
                     format!("statestore.cache.max.bytes={}", settings.cache_bytes),
                     "let the cache merge updates",
                 ),
