@@ -362,14 +362,14 @@ impl Scenario {
     }
 }
 
-/// Takes out the configs, and the `timestamp` of records, that were set to [`UNSET`]. Ids and racks can have any name, so they stay.
+/// Takes out the configs, and the `timestamp` of records, that were set to [`UNSET`].
 pub(super) fn remove_unset(parent: &mut Table) {
     for (name, value) in parent.iter_mut() {
         let holds_configs = name == "config" || CLIENTS.contains(&name.as_str());
         match value {
-            Value::Table(configs) if holds_configs => configs.retain(|key, value| {
-                value.as_str() != Some(UNSET) || key.ends_with(".id") || key.ends_with(".rack")
-            }),
+            Value::Table(configs) if holds_configs => {
+                configs.retain(|_, value| value.as_str() != Some(UNSET));
+            }
             Value::Table(nodes) if name == "node_config" => {
                 for configs in nodes.iter_mut().filter_map(|(_, it)| it.as_table_mut()) {
                     configs.retain(|_, value| value.as_str() != Some(UNSET));

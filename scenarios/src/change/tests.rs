@@ -148,3 +148,11 @@ fn a_disabled_admin_step_is_left_out() {
     assert_eq!(times, [9_000_000_000]);
     assert_eq!(scenario.initial_topics().count(), 2);
 }
+
+#[test]
+fn an_id_can_be_unset_like_any_config() {
+    let changed = set(&read(FILE), &["group.instance.id=first"]).unwrap();
+    let unset = set(&changed, &["group.instance.id=unset"]).unwrap();
+    assert!(changed.file().to_string().contains("group.instance.id"));
+    assert!(!unset.file().to_string().contains("group.instance.id"));
+}
