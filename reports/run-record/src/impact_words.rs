@@ -155,9 +155,18 @@ impl GroupFigures {
         })
     }
 
+    /// Counts periods of [`GroupFigures::rebalances`] after the first. A static member joins again without a rebalance.
+    pub fn later_joins_in_words(periods: usize) -> String {
+        match periods {
+            0 => "0 later rebalances".to_owned(),
+            1 => "1 later join or rebalance".to_owned(),
+            _ => format!("{} later joins or rebalances", count(periods as u64)),
+        }
+    }
+
     /// Describes the group: first its joins and lag, then anything that went wrong.
     pub fn in_words(&self) -> Vec<String> {
-        let rebalances = counted(self.rebalances.len().saturating_sub(1) as u64, "later rebalance");
+        let rebalances = GroupFigures::later_joins_in_words(self.rebalances.len().saturating_sub(1));
         let joined = match (&self.group, self.join_ns) {
             (None, _) => String::new(),
             (_, None) => "never got partitions, ".to_owned(),

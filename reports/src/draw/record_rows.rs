@@ -288,7 +288,7 @@ fn rebalances(record: &RunRecord, group: &GroupFigures) -> Option<RecordRow> {
     let load_from_ns = record.series.interval_ns.saturating_mul(idle as u64);
     let later = group.rebalances.iter().skip(1).filter(|(from_ns, _)| *from_ns > load_from_ns);
     let periods = Vec::from_iter(later.copied());
-    let words = counted(periods.len() as u64, "rebalance");
+    let words = GroupFigures::later_joins_in_words(periods.len());
     RecordRow::new(RowKind::Rebalance, periods, vec![words])
 }
 

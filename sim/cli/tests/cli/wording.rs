@@ -176,3 +176,9 @@ fn a_run_without_harm_is_plainly_green() {
     assert_eq!(report.verdict(), "s: pass (seed 1)");
     assert!(report.page.contains("class=\"badge pass\"") && report.lines("find a fix").is_empty());
 }
+
+#[test]
+fn the_return_of_a_static_member_is_not_called_a_rebalance() {
+    let Report { page, .. } = Report::of("static-member-bounce", None);
+    assert!(page.contains("3 later joins or rebalances") && !page.contains("3 rebalances"));
+}
