@@ -174,11 +174,11 @@ impl Scenario {
     /// Names a part of the question that nothing will answer. That is no error, because flags may change it.
     pub(crate) fn unanswered(&self) -> Option<Reservation> {
         let what = if self.survive.is_some() && self.must_survive().is_none() {
-            "survive has no effect without a promise; add one, as in promise = \"at-least-once\""
+            "survive has no effect without a guarantee; add one, as in promise = \"at-least-once\""
         } else if self.app().is_some() && self.promise.is_some_and(|it| it.recovery_max.is_some()) {
-            "the promise's time to recover is not judged for an application"
+            "the guarantee's time to recover is not judged for an application"
         } else if self.app().is_some() && self.has_promise && !self.actors().is_empty() {
-            "the promise is judged for the application, but not for the workloads and services beside it"
+            "the guarantee is judged for the application, but not for the workloads and services beside it"
         } else {
             return None;
         };

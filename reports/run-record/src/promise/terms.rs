@@ -88,7 +88,7 @@ impl FromStr for Terms {
         const DELIVERIES: [Promise; 3] = [Promise::ExactlyOnce, Promise::AtLeastOnce, Promise::AtMostOnce];
         let unknown = || {
             format!(
-                "{text:?} is no promise; write exactly-once, at-least-once, at-most-once or none, or add to one \
+                "{text:?} is no guarantee; write exactly-once, at-least-once, at-most-once or none, or add to one \
                  as in \"exactly-once, ordered, recover in 30s\""
             )
         };

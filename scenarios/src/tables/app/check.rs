@@ -246,11 +246,11 @@ impl AppEntry {
             if comparison == Comparison::Table {
                 add(
                     "compare",
-                    format!("table needs the promise exactly-once, since {given} allows other totals"),
+                    format!("table needs the guarantee exactly-once, since {given} allows other totals"),
                 );
             }
             if self.resend {
-                add("resend", format!("needs the promise exactly-once, not {given}; remove one of them"));
+                add("resend", format!("needs the guarantee exactly-once, not {given}; remove one of them"));
             }
         }
         if self.ordered && matches!(comparison, Comparison::Outputs | Comparison::Table) {

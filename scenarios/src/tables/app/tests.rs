@@ -37,7 +37,7 @@ fn mistakes_have_their_lines() {
                a.toml:3: app: `instances` must be from 1 to 64
                a.toml:4: app: `in` "a b" is not a topic's name; use up to 249 ASCII letters, digits, dots, dashes or underscores, and do not start with __
                a.toml:6: app: `http` and `in` need a test each; in this one, name the topic with `topic`, or add the [[app]] that writes it
-               a.toml:8: app: `resend` needs the promise exactly-once, not at-most-once; remove one of them
+               a.toml:8: app: `resend` needs the guarantee exactly-once, not at-most-once; remove one of them
                a.toml:8: app: `resend` works only with input from a topic; leave it out
                a.toml:11: app: `promise` holds for the whole test, and an earlier [[app]] has another; keep one"#]].assert_eq(&problems(text));
 }

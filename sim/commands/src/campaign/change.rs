@@ -46,7 +46,7 @@ pub(super) fn before(named: &str, setup: &CampaignSetup) -> Result<CampaignSetup
     let version = Scenario::from_toml("scenario", &setup.scenario)?.behavior().kafka();
     ensure!(
         simulated_version(&release) == Some(version),
-        "--before has Kafka {release}, whose clients and plans differ from those of {version}; run a campaign on each"
+        "--before has Kafka {release}, whose clients and fault schedules differ from those of {version}; run a campaign on each"
     );
     ensure!(
         setup.real.iter().all(|it| it.checksum != checksum),

@@ -279,7 +279,7 @@ fn compare(
     let mut before = Campaign::open(&campaign.folder().join(BEFORE), setup, seeds.last, None, args.fresh)?;
     search((seeds.last, args.time.map_or(Duration::MAX, |time| time / 2)), campaign, pool, status)?;
 
-    status.announce(&format!("now the same plans on {named}"));
+    status.announce(&format!("now the same fault schedules on {named}"));
     let last = seeds.first + campaign.summary().runs.saturating_sub(1);
     search((last, Duration::MAX), &mut before, pool, status)?;
     before.conclude(false)?;

@@ -134,7 +134,7 @@ impl Flow {
 
         if judgement.ends.is_empty() {
             let (what, found) =
-                ("records get through".to_owned(), "nothing with a promise writes or reads".to_owned());
+                ("records get through".to_owned(), "nothing with a guarantee writes or reads".to_owned());
             let id = Demand::Delivers.id();
             judgement.claims.push((0, Expectation { id, what, met: false, found, subject: Subject::Other }));
         }

@@ -203,7 +203,7 @@ fn server_refusal(is_kafka: bool, servers: u32, fault: &Fault<()>) -> Option<&'s
         }
         Fault::Partition(_) | Fault::LinkDelay { .. } | Fault::LinkBandwidth { .. } => (!is_kafka
             && servers > 1)
-            .then_some("Trial does not carry the traffic between these brokers; aim it at a client"),
+            .then_some("Trial does not carry the traffic between these brokers; target a client instead"),
         Fault::Kill(_)
         | Fault::Restart(_)
         | Fault::Pause(_)

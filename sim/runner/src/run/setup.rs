@@ -288,7 +288,7 @@ fn refusal(
     plan.entries.iter().find_map(|entry| {
         if entry.when.is_some() && !abilities.aims {
             return Some(format!(
-                "{entry}: only the engine world can aim at a request; use it, or replace when with at"
+                "{entry}: only the engine world can target a request; use it, or replace when with at"
             ));
         }
         let why = engine.refuses(&entry.fault.untargeted())?;

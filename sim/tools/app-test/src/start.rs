@@ -34,7 +34,7 @@ pub(crate) fn start_instances(rig: &mut Rig<'_>, is_renumbered: bool) -> Result<
     if rig.rows().is_ok_and(|rows| !rows.is_empty()) {
         return Err(Halt::because(
             "the command of --result prints rows before the application has run; empty the database with --reset \
-             COMMAND, or keep it in $TRIAL_DIR, which is new for each try",
+             COMMAND, or keep it in $TRIAL_DIR, which is new for each test case",
         ));
     }
 

@@ -370,7 +370,7 @@ fn skip_reason(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
         };
     });
     match entry.fault {
-        _ if entry.when.is_some() => Some("only a simulated cluster can aim at a request"),
+        _ if entry.when.is_some() => Some("only a simulated cluster can target a request"),
         Fault::Exec(_) => None,
         Fault::Kill(_)
         | Fault::PowerOff(_)

@@ -204,9 +204,7 @@ impl<'a> Symptoms<'a> {
 
         if !self.worst.is_empty() {
             let mut note = format!("a run is compared with {}", counted(self.worst.len() as u64, "symptom"));
-            note.extend(
-                (!harms.is_empty()).then(|| format!(", and fails on this harm: {}", listed(&harms, 4))),
-            );
+            note.extend((!harms.is_empty()).then(|| format!(", and fails if it has {}", listed(&harms, 4))));
             outline.notes.push(note);
             outline.notes.extend((!has_faults).then(|| {
                 "to reproduce the symptoms, add the servers' logs, or the [[fault]] or the setting that you suspect".to_owned()
