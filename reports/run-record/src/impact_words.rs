@@ -155,9 +155,18 @@ impl GroupFigures {
         })
     }
 
+    /// Counts periods of [`GroupFigures::rebalances`] after the first. A static member joins again without a rebalance.
+    pub fn later_joins_in_words(periods: usize) -> String {
+        match periods {
+            0 => "0 later rebalances".to_owned(),
+            1 => "1 later join or rebalance".to_owned(),
+            _ => format!("{} later joins or rebalances", count(periods as u64)),
+        }
+    }
+
     /// Describes the group: first its joins and lag, then anything that went wrong.
     pub fn in_words(&self) -> Vec<String> {
-        let rebalances = counted(self.rebalances.len().saturating_sub(1) as u64, "later rebalance");
+        let rebalances = GroupFigures::later_joins_in_words(self.rebalances.len().saturating_sub(1));
         let joined = match (&self.group, self.join_ns) {
             (None, _) => String::new(),
             (_, None) => "never got partitions, ".to_owned(),
@@ -349,6 +358,15 @@ impl RunRecord {
             && self.real.is_none()
             && !self.in_real_time()
             && self.outside.is_none()
+    }
+
+    /// Names the loss that a fault may have caused unseen, since the records of external clients are checked only
+    /// once they are committed.
+    pub fn unchecked_loss(&self) -> Option<&'static str> {
+        let has_written = self.outside.as_ref().is_some_and(|outside| outside.sent_records > 0);
+        (has_written && !self.timeline.faults.is_empty()).then_some(
+            "whether the cluster still has what your clients wrote with acks=0 or 1; a leader's failure can lose that",
+        )
     }
 
     /// Describes the failed records by error, each with the errors that the broker had given.

@@ -37,7 +37,20 @@ fn a_replay_fails_with_the_error_and_passes_with_its_fix() {
         let run = ["run", replay["file"].as_str().unwrap(), "--no-reruns"];
 
         assert!(ends(&folder, &run, 1).contains(reason), "{error}");
-        ends(&folder, &[&run[..], &["--set", replay["fixed_by"][0].as_str().unwrap()]].concat(), 0);
+        let fixed =
+            ends(&folder, &[&run[..], &["--set", replay["fixed_by"][0].as_str().unwrap()]].concat(), 0);
+        assert!(fixed.contains("the fix worked in this run"), "{fixed}");
+    }
+}
+
+#[test]
+fn a_longer_timeout_is_no_fix_for_a_wrong_address() {
+    let folder = folder("causes-address");
+    causes(&folder, &["Expiring 1 record(s) for t-0:120000 ms has passed since batch creation (advertised)"]);
+
+    for cause in ["wrong-advertised-listener", "advertised-name-unknown"] {
+        let printed = ends(&folder, &["run", &format!("trial-report/causes/{cause}.toml")], 1);
+        assert!(printed.contains("No change that was tried prevents it"), "{printed}");
     }
 }
 
@@ -68,6 +81,15 @@ fn a_word_a_file_a_folder_and_a_pipe_give_the_same_causes() {
         ".",
     ] {
         assert_eq!(ids(&causes(&folder, &[input])), ids(&piped["causes"]), "{input}");
+    }
+}
+
+#[test]
+fn a_plain_log_is_read_even_if_it_is_named_like_json() {
+    let folder = folder("causes-json");
+    for log in [FENCED, "FENCED_INSTANCE_ID\n", "[2026-03-02 09:15:00,120] ERROR FENCED_INSTANCE_ID\n"] {
+        fs::write(folder.join("client.json"), log).unwrap();
+        assert!(ends(&folder, &["why", "client.json"], 0).contains("group.instance.id"), "{log}");
     }
 }
 
