@@ -148,24 +148,6 @@ fn the_fix_is_the_cheapest_change_that_holds_with_a_broker_down() {
 }
 
 #[test]
-fn a_search_that_leaves_the_goal_to_a_measurement_passes_only_if_some_cluster_meets_it() {
-    let outcome = |(machines, goal_ms): (&[&str], u64)| {
-        let mut question = records(2e3, 1_000);
-        question.pins.machines = Vec::from_iter(machines.iter().map(|name| machine(name)));
-        question.simulated = Simulated::Choice;
-        question.goal.p99 = Some(Span::from_millis(goal_ms));
-
-        let record = answer(&question, &until("the end")).unwrap();
-        assert!(record.is_undecided() && !record.met, "{}", record.answer);
-        let code = if record.passes() { "code is 0" } else { "code is 1" };
-        assert!(record.warnings[0].contains(code), "{:?}", record.warnings);
-        record.measurement.unwrap().fallback.map(|cluster| cluster.machine).filter(|_| code == "code is 0")
-    };
-    let found = [(&["m6i.large"][..], 9), (&["m6i.large", "i4i.8xlarge"], 9)].map(outcome);
-    assert_eq!(found, [None, Some("i4i.8xlarge".to_owned())]);
-}
-
-#[test]
 fn the_benchmark_has_the_headroom_and_the_failure_and_names_its_limits() {
     let mut question = records(2e3, 1_000);
     edit(&mut question, |topic| topic.producers = Some(2_000));

@@ -305,6 +305,23 @@ fn a_cluster_that_is_only_too_busy_is_told_the_ceiling_and_one_simulated_figure(
     assert!(said.contains(&format!("the simulation {used}")), "{said}");
 }
 
+/// Release 0.5.0 has the same exit codes, and buys the fallback.
+#[test]
+fn a_search_that_leaves_the_goal_to_a_measurement_passes_only_if_some_cluster_meets_it() {
+    let folder = folder("size-undecided");
+    for (p99, code) in [("20ms", 0), ("10ms", 1)] {
+        let flags =
+            format!("--rate 5MB/s --retention 1d --machine m6i.large --p99 {p99} --simulate choice --json");
+        let output = size(&folder, &flags);
+        let record: SizeRecord = serde_json::from_slice(&output.stdout).unwrap();
+        assert!(record.is_undecided() && !record.met, "{}", record.answer);
+        assert!(record.warnings[0].starts_with(&format!("The exit code is {code}")), "{:?}", record.warnings);
+
+        let has_fallback = record.measurement.unwrap().fallback.is_some();
+        assert_eq!((output.status.code(), has_fallback), (Some(code), code == 0));
+    }
+}
+
 #[test]
 fn a_search_that_finds_nothing_is_not_told_to_search() {
     let said = sentences(&folder("size-unreachable"), "--rate 5MB/s --p99 1ms --simulate none");

@@ -157,7 +157,7 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
             Fault::SlowDisk { .. } | Fault::FsyncStall(_) => Some("it does not model disk latency"),
             Fault::LinkBandwidth { .. } => Some("it does not model bandwidth"),
             Fault::Address(_) => Some("it does not model names and addresses; use the engine world"),
-            Fault::Request { .. } => Some("it cannot aim at a request"),
+            Fault::Request { .. } => Some("it cannot target a request"),
             Fault::Exec(_) => Some(Commands::REFUSED),
             Fault::Kill(_)
             | Fault::PowerOff(_)
