@@ -302,3 +302,17 @@ fn a_brief_comparison_blames_no_setting_that_was_not_recorded() {
     assert!(text.starts_with("B is worse than A in produce latency"), "{text}");
     assert!(!text.contains("WHY") && !text.contains("FIX"), "{text}");
 }
+
+#[test]
+fn a_condition_judges_only_the_best_run_of_a_sweep() {
+    let sweep = |name, [best_ms, other_ms]: [u64; 2]| {
+        let run =
+            |name, ms| records::run(name, &[("orders", Shape { p50_ns: ms * 1_000_000, ..SMALL }, &[])]);
+        let runs = vec![run("acks=1", best_ms), run("acks=all", other_ms)];
+        side(name, vec![BenchRecord { runs, ..record(SMALL, "5") }])
+    };
+    let rise = ["p99 > +10%".parse().unwrap()];
+    let failures = |after| check(&[sweep("a", [2, 4]), sweep("b", after)], &rise).unwrap().holds.len();
+
+    assert_eq!([[2, 12], [3, 4]].map(failures), [0, 1]);
+}

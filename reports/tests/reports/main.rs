@@ -5,6 +5,7 @@ mod bench;
 mod compare;
 mod extremes;
 mod report;
+mod verdict;
 
 #[path = "../records/bench.rs"]
 mod bench_records;

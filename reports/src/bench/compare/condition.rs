@@ -285,4 +285,12 @@ mod tests {
         );
         assert_eq!(read("throughput < 0%").2, Bound::Change(0.0));
     }
+
+    #[test]
+    fn binary_units_count_in_powers_of_1024() {
+        for (unit, bytes) in [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30)] {
+            let bound = Bound::Value(f64::from(bytes));
+            assert_eq!(read(&format!("throughput < 1{unit}/s")), (Figure::Bytes, false, bound));
+        }
+    }
 }

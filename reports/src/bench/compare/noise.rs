@@ -270,4 +270,14 @@ mod tests {
         assert_eq!(judge(&four(1.0), &four(1.02), 0.1), Judgement::Noise);
         assert_eq!(judge(&[alone(0.0)], &[alone(0.0)], 0.1), Judgement::Noise);
     }
+
+    #[test]
+    fn one_far_run_does_not_hide_that_every_run_rose() {
+        let side = |values: [f64; 4]| values.map(|value| Measured { value, windows: vec![] });
+        let before = side([1.0, 1.01, 1.02, 1.03]);
+        let after = side([1.2, 1.21, 1.22, 50.0]);
+
+        assert_eq!(judge(&before, &after, 0.1), Judgement::Real);
+        assert_eq!(judge(&after, &before, 0.1), Judgement::Real);
+    }
 }
