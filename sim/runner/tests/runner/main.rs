@@ -18,4 +18,5 @@ mod share;
 mod share_why;
 mod small;
 mod supervisor;
+mod survive;
 mod verdict;

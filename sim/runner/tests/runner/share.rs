@@ -86,3 +86,9 @@ fn a_group_that_gets_nothing_does_not_pass() {
     let evidence = Vec::from_iter(record.violations.iter().map(|violation| violation.evidence[0].as_str()));
     assert_eq!(evidence, ["share group workers is behind in jobs-0: offset 0 was never delivered"]);
 }
+
+#[test]
+fn a_group_that_starts_late_is_warned_of_kafkas_default() {
+    let warnings = run("start = '9s'", &[]).kinder_defaults;
+    assert!(matches!(&warnings[..], [it] if it.contains("share.auto.offset.reset=latest")), "{warnings:?}");
+}

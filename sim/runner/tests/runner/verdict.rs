@@ -1,11 +1,11 @@
 //! Everything that a run finds reaches its verdict.
 
 use trial_reports::{ReservationKind, RunRecord, Verdict};
-use trial_runner::ReadScenario;
 use trial_runner::spec::EngineKind;
+use trial_runner::{PreparedRun, ReadScenario, RunOptions};
 use trial_scenarios::Scenario;
 
-use crate::small::finish;
+use crate::small::{finish, run_file};
 
 const ONE: &str = r#"
 duration = "12s"
@@ -93,4 +93,56 @@ fn a_damaged_segment_is_a_known_difference() {
         reserved(&run(&flushing, &format!("{LOAD}{fault}"))).contains(&ReservationKind::KnownDifference)
     };
     assert_eq!((rotting("log"), rotting("timeindex")), (true, false));
+}
+
+#[test]
+fn one_reader_does_not_make_up_for_the_records_that_another_missed() {
+    let late = format!("{READER}start = '9s'\nconfig = {{ 'auto.offset.reset' = 'latest' }}");
+    let record = run(&format!("promise = 'at-least-once'{ONE}"), &format!("{READER}{late}"));
+
+    let unmet = Vec::from_iter(record.expectations.iter().filter(|it| !it.met));
+    assert!(matches!(unmet[..], [it] if it.found.contains("never got")), "{unmet:?}");
+    assert_eq!(record.verdict, Verdict::Fail);
+}
+
+#[test]
+fn only_a_group_that_starts_late_is_warned_of_kafkas_default() {
+    let warnings = run(ONE, &format!("{GROUPS}start = '9s'")).kinder_defaults;
+    assert!(matches!(&warnings[..], [it] if it.contains("group two at the earliest offset")), "{warnings:?}");
+}
+
+#[test]
+fn an_allowed_loss_of_known_date_needs_no_rerun() {
+    let rest = "[[fault]]\nat = '9s'\npower_off = 'broker-1'\nfor = '1s'\n[expect]\nallow = ['power-loss']";
+    let scenario = read(&ONE.replace("12s", "25s"), rest);
+    let options = RunOptions { seed: 1, ..RunOptions::default() };
+
+    let mut times = Vec::new();
+    let run = PreparedRun { scenario, engine: EngineKind::World, options };
+    let record = run.run(&mut |now, _| times.push(now)).unwrap().record;
+    assert!(record.verdict == Verdict::Pass && record.lost_records > 0);
+    assert!(times.is_sorted(), "the clock started again");
+}
+
+#[test]
+fn a_short_outage_under_random_faults_does_not_waive_the_need_to_commit() {
+    let record = run_file(
+        r#"duration = "14s"
+topic = [{ name = "accounts", partitions = 2, replication_factor = 1 }]
+workload = [{ kind = "bank", topic = "accounts", rate = "5/s" }]
+fault = [{ at = "8s", pause = "broker-1", for = "3s" }]
+nemesis.kinds = ["clock_skew"]
+
+[cluster]
+nodes = 1
+
+[cluster.config]
+"offsets.topic.replication.factor" = 1
+"transaction.state.log.replication.factor" = 1
+"transaction.state.log.min.isr" = 1
+"transaction.state.log.num.partitions" = 1"#,
+    );
+
+    assert!(record.outages.iter().any(|it| it.name == "accounts"));
+    assert!(record.expectations.iter().any(|it| it.what == "commits at least 1 transaction"));
 }
