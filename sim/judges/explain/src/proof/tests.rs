@@ -5,8 +5,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use trial_node::{DecisionEffect, Pending, Property, Symptom};
 use trial_run_record::{
-    Blame, CauseRole, DecidedSetting, Expectation, ExpectationId, FaultSpan, FaultWeight, Outage, OutageKind,
-    Proof, RunEdit, Subject, Timeline, Trouble, ViolationFacts, ViolationRecord,
+    Blame, CauseRole, DecidedSetting, Expectation, ExpectationId, FaultSpan, FaultWeight, GroupLag, LagBound,
+    LagSample, Outage, OutageKind, Proof, RunEdit, Subject, Timeline, Trouble, ViolationFacts,
+    ViolationRecord,
 };
 use trial_sorted::SortedSet;
 
@@ -591,4 +592,56 @@ fn the_costs_of_a_busy_machine_are_linked_suspects() {
     let tried = Vec::from_iter(linked.flat_map(|it| texts(&it.changes[0].edit)));
     assert_eq!(tried, ["machine.filesystem=xfs", "machine.cores=20"]);
     assert_eq!(suspects.len(), 4, "the CPUs and the disks of the type can be tried too");
+}
+
+#[test]
+fn a_single_cause_is_not_told_as_one_of_several() {
+    let why = explain_loss(|run| has(run, 2) || !sets(run, "acks=all"));
+    assert_eq!(why.headline(), Some("It went wrong because broker-2 died (fault 2)."));
+}
+
+#[test]
+fn more_servers_and_static_members_are_tried_against_failed_sends() {
+    let scenario = read(
+        r#"duration = "10s"
+cluster = { nodes = 1, config = { "offsets.topic.replication.factor" = 1 } }
+topic = [{ name = "t", partitions = 1, replication_factor = 1 }]
+workload = [{ kind = "consume", topic = "t", group = "g" }]"#,
+    );
+    let record = RunRecord { failed_records: 1, ..RunRecord::default() };
+    let chain = Chain { trouble: Some(Trouble::Failed), ..Chain::default() };
+
+    let suspects = remedies::suspects(&scenario, &record, &chain, &Harm::of(&chain, &record).unwrap());
+    let tried =
+        Vec::from_iter(suspects.iter().flat_map(|it| &it.changes).map(|it| texts(&it.edit).join(" ")));
+    for remedy in ["cluster.controllers=3", "cluster.nodes=3", "group.instance.id=member"] {
+        assert!(tried.iter().any(|it| it == remedy), "{remedy} is not in {tried:?}");
+    }
+}
+
+#[test]
+fn only_the_lag_of_its_own_group_ends_a_repetition_early() {
+    let question = RerunQuestion {
+        ask_at_ns: 0,
+        ask_until_ns: SECOND,
+        measure: question::Measure::Lag("billing".to_owned()),
+        others: Default::default(),
+        above: 100,
+        at_most: u64::MAX,
+        spoiled_above: None,
+    };
+    let is_decided = |group: &str| {
+        let lag = GroupLag {
+            group: group.to_owned(),
+            name: format!("group {group}"),
+            topics: Vec::new(),
+            bound: LagBound::Records(100),
+            expected: false,
+            samples: vec![LagSample { records: 500, ..LagSample::default() }],
+            partitions: Vec::new(),
+            changes: Vec::new(),
+        };
+        question.is_decided_by(&RunRecord { lags: vec![lag], ..RunRecord::default() })
+    };
+    assert_eq!(["billing", "audit"].map(is_decided), [true, false]);
 }

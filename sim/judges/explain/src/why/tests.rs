@@ -6,12 +6,15 @@ use expect_test::expect;
 use trial_node::{
     CauseKind, KafkaFault, LeaderEpoch, Offset, Pending, ProducerId, Property, ServiceProperty, Symptom,
 };
-use trial_run_record::{ExpectationId, Subject, ViolationFacts, ViolationRecord};
+use trial_run_record::{
+    ExpectationId, GivenError, OutageKind, PipelineRecord, Subject, ViolationFacts, ViolationRecord,
+};
+use trial_wire::{ApiKey, ErrorCode};
 
 use super::*;
 use crate::{
     Append, Archive, Assignment, Attempt, BatchId, BatchKind, Event, Harm, Host, HostIndex, Injection, Log,
-    Offsets, Partition, PartitionIndex, ProcessState, RequestOutcome, Roster, TextFact,
+    Offsets, Partition, PartitionIndex, ProcessState, RequestOutcome, Roster, SentRequest, TextFact,
 };
 
 const BROKER_1: HostIndex = HostIndex(0);
@@ -335,4 +338,116 @@ fn an_archive_keeps_the_facts_that_json_leaves_out() {
 
     assert_eq!(recording, run.recording);
     assert_eq!(record, run.record);
+}
+
+#[test]
+fn an_untraced_loss_counts_the_records_that_pipelines_dropped_too() {
+    let mut run = BuiltRun::new();
+    run.record.lost_records = 3;
+    run.record.pipelines.push(PipelineRecord { lost: 2, ..PipelineRecord::default() });
+
+    assert!(run.story().starts_with("5 records were lost"), "{}", run.story());
+}
+
+#[test]
+fn a_duplicate_without_a_retry_leads_to_the_pipeline_that_read_again() {
+    let mut run = record_read_again().missing(Subject::Duplicated, "no duplicates");
+    let group = "billing".to_owned();
+    run.record.pipelines.push(PipelineRecord { group, duplicated: 3, ..PipelineRecord::default() });
+
+    assert_eq!(run.chains()[0].settings, ["enable.auto.commit=true"]);
+}
+
+#[test]
+fn an_election_without_candidates_is_blamed_on_a_client_only_if_one_asked() {
+    let story = |api: ApiKey| {
+        let mut run = BuiltRun::new();
+        run.append(10_000, 0);
+        run.attempt(9_999, 10_001, RequestOutcome::Answered, Offset(0));
+        run.stop(10_002, BROKER_1, ProcessState::Killed);
+        run.assign(11_000, BROKER_1, 0, &[]);
+
+        let request = SentRequest { number: 0, to: BROKER_2, api: api as i16, sent: ms(11_500) };
+        run.at(11_500, CONSUMER, Fact::Sent(request));
+        run.at(12_000, BROKER_2, Fact::UncleanElection(ORDERS, LeaderEpoch(1)));
+        run.assign(12_000, BROKER_2, 1, &[BROKER_2]);
+        run.at(12_000, BROKER_2, Fact::Leads(ORDERS, LeaderEpoch(1), Offset(0)));
+        run.missing(Subject::Lost, "loses nothing").story()
+    };
+
+    let [unasked, asked] = [ApiKey::Metadata, ApiKey::ElectLeaders].map(story);
+    assert!(unasked.contains("as its last known leader"), "{unasked}");
+    assert!(asked.contains("a client asked for an election"), "{asked}");
+}
+
+/// The producer's only attempt has this outcome, and it gives up with `failure`.
+fn failed_record(outcome: RequestOutcome, failure: &str) -> BuiltRun {
+    let mut run = BuiltRun::new();
+    run.attempt(9_999, 10_002, outcome, Offset::UNKNOWN);
+    let records = crate::RecordRange { producer: 0, first: 0, count: 1, intended: ms(9_999) };
+    run.at(10_003, PRODUCER, Fact::Failed(Some(ORDERS), Box::new((records, failure.to_owned()))));
+    run
+}
+
+#[test]
+fn a_batch_that_is_too_large_leads_to_the_limit() {
+    let run = failed_record(RequestOutcome::Refused(ErrorCode::MessageTooLarge.code()), "MESSAGE_TOO_LARGE");
+
+    assert!(
+        run.chains()[0].settings.iter().any(|it| it.starts_with("max.message.bytes=")),
+        "{}",
+        run.story()
+    );
+}
+
+#[test]
+fn an_earlier_refusal_explains_a_timeout_but_no_other_failure() {
+    let tells_refusal = |failure| {
+        let mut run = failed_record(RequestOutcome::Disconnected, failure);
+        run.record.errors.push(GivenError {
+            error: "NOT_ENOUGH_REPLICAS".to_owned(),
+            request: Some("Produce".to_owned()),
+            topic: Some("orders".to_owned()),
+            count: 1,
+            first_ns: ms(10_000).0,
+            last_ns: ms(10_000).0,
+            ..GivenError::default()
+        });
+        run.story().contains("NOT_ENOUGH_REPLICAS")
+    };
+    assert_eq!(["REQUEST_TIMED_OUT", "INVALID_RECORD"].map(tells_refusal), [true, false]);
+}
+
+#[test]
+fn a_noticed_outage_is_explained_unless_another_is_much_longer() {
+    let outage = |from, length, unnoticed| Outage {
+        kind: OutageKind::Topic,
+        name: "orders".to_owned(),
+        partitions: vec!["orders-0".to_owned()],
+        from_ns: ms(from).0,
+        to_ns: Some(ms(from + length).0),
+        reasons: Vec::new(),
+        faults: Vec::new(),
+        unnoticed,
+    };
+    let explained = |noticed_ms| {
+        let mut run = BuiltRun::new().missing(Subject::LongestOutage, "no outage");
+        run.record.outages = vec![outage(1_000, noticed_ms, false), outage(15_000, 10_000, true)];
+        run.chains().remove(0).headline
+    };
+
+    assert!(explained(8_000).contains("8 s from 1 s"), "{}", explained(8_000));
+    assert!(explained(5_000).contains("10 s from 15 s"), "{}", explained(5_000));
+}
+
+#[test]
+fn a_group_stands_still_only_while_it_has_records_to_read() {
+    let stands_still = |committed| {
+        let mut run = BuiltRun::new();
+        run.append(10_000, 0);
+        run.at(10_001, BROKER_1, Fact::Log(ORDERS, Log { high_watermark: Offset(1), ..Log::default() }));
+        run.at(11_000, BROKER_1, Fact::Committed(ORDERS, "billing".to_owned(), Offset(committed)));
+        Facts::new(&run.recording, &run.record).longest_standstill(&["billing"].into()).is_some()
+    };
+    assert_eq!([0, 1].map(stands_still), [true, false]);
 }
