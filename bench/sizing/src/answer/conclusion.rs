@@ -18,6 +18,9 @@ use crate::question::topic::Topic;
 use crate::runs::exam::Miss;
 use crate::runs::search::CandidateSearch;
 
+const INTERRUPTED_HEADLINE: &str = "Interrupted: ";
+const INTERRUPTED_ANSWER: &str = "Interrupted. So far: ";
+
 /// Computed delays are a rough guide, so they call a cluster too slow only beyond this.
 const DELAY_MAX: f64 = 1.25;
 
@@ -136,7 +139,14 @@ fn headline(asked: &SizeQuestion, record: &SizeRecord, concession: Option<&str>,
 
         None => format!("Buy {name}{price}"),
     };
-    format!("{}{verdict}.", if record.interrupted { "Interrupted: " } else { "" })
+    format!("{}{verdict}.", if record.interrupted { INTERRUPTED_HEADLINE } else { "" })
+}
+
+/// Notes an interruption that came after the conclusion was drawn.
+pub(super) fn mark_interrupted(record: &mut SizeRecord) {
+    record.interrupted = true;
+    record.headline.insert_str(0, INTERRUPTED_HEADLINE);
+    record.answer.insert_str(0, INTERRUPTED_ANSWER);
 }
 
 fn price_in_words(record: &SizeRecord) -> String {
@@ -276,7 +286,7 @@ fn sentence(
     is_examined: bool,
 ) -> String {
     let cluster = &record.cluster;
-    let mut text = if record.interrupted { "Interrupted. So far: " } else { "" }.to_owned();
+    let mut text = if record.interrupted { INTERRUPTED_ANSWER } else { "" }.to_owned();
     text += &(concession.map(|missed| missed + "; the nearest: ").unwrap_or_default() + &cluster.name);
     if cluster.codec != Compression::None.name() {
         text += &format!(" with {}", cluster.codec);

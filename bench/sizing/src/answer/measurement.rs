@@ -47,16 +47,19 @@ pub(crate) fn of(
     is_open.then(|| Measurement { is_missed, ..benchmark(question, chosen) })
 }
 
-/// Searches for a cluster that meets the goal in simulation, whatever its price. The exit code says if there is one.
+/// Searches for a cluster that meets the goal in simulation, within the budget. The exit code says if there is one.
 pub(crate) fn add_fallback(lab: &Lab<'_>, record: &mut SizeRecord) -> Result<()> {
     let mut search = CandidateSearch::default();
     search.run(lab, Quest::SURE, &mut |_| {})?;
     if !search.has_passed() {
         search.try_strongest(lab)?;
+        search.run_below_best(lab)?;
     }
 
     if let (Some(measurement), true) = (&mut record.measurement, search.has_passed()) {
-        measurement.fallback = search.best.map(|cluster| cluster.describe(&lab.question));
+        let budget = lab.question.goal.budget;
+        let found = search.best.map(|cluster| cluster.describe(&lab.question));
+        measurement.fallback = found.filter(|cluster| budget.is_none() || cluster.usd_per_month <= budget);
     }
     Ok(())
 }

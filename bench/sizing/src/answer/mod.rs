@@ -40,8 +40,9 @@ pub fn answer(asked: &SizeQuestion, supervisor: &dyn Supervisor) -> Result<SizeR
 
     let mut record = record_of(asked, &lab, &chosen, &mut search)?;
     let is_search = !asked.pins.is_one_cluster();
-    if is_search && record.is_undecided() && !record.interrupted {
-        record.interrupted = was_interrupted(measurement::add_fallback(&lab, &mut record))?;
+    let needs_fallback = is_search && record.is_undecided() && !record.interrupted;
+    if needs_fallback && was_interrupted(measurement::add_fallback(&lab, &mut record))? {
+        conclusion::mark_interrupted(&mut record);
     }
     record.is_recommended = is_search && (record.met || record.is_undecided()) && !record.interrupted;
 
@@ -50,7 +51,9 @@ pub fn answer(asked: &SizeQuestion, supervisor: &dyn Supervisor) -> Result<SizeR
             true => {
                 "The exit code is 0, since a dearer cluster meets the goal in simulation. This one does not, so measure it."
             }
-            false => "The exit code is 1, since no cluster that was tried meets the goal in simulation.",
+            false => {
+                "The exit code is 1, since no cluster that was tried meets the whole goal in simulation."
+            }
         };
         record.warnings.insert(0, unproven.to_owned());
     }
