@@ -57,6 +57,12 @@ impl Load {
         self.producers * self.topics.len() as u32
     }
 
+    /// The time for which its producers hold back a batch, if its configs name one.
+    pub fn linger(&self) -> Option<Span> {
+        let ms: u32 = self.producer.get("linger.ms")?.trim().parse().ok()?;
+        Some(Span::from_millis(ms.into()))
+    }
+
     /// The mean size of a value.
     pub fn mean_value_bytes(&self) -> u64 {
         self.stands_for.map_or_else(|| mean_bytes(&self.values), |real| real.value_bytes)

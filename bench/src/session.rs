@@ -479,7 +479,8 @@ impl<E: Engine<Member>> BenchSession<E> {
         let measured = self.engine.now().since(from);
         let mut run = self.end_measurement(stage, &start, progress);
         run.warmup_ns = from.since(begun).0;
-        run.state = judge(&mut run.loads, series, &paces, (end, measured), warm_up.is_steady());
+        run.state =
+            judge(&mut run.loads, series, (&self.loads, &paces), (end, measured), warm_up.is_steady());
         if self.excess.ends_stage() {
             run.state = RunState::Overloaded;
         }
@@ -754,17 +755,19 @@ fn as_suffix(last_error: Option<&str>) -> String {
 pub fn judge(
     loads: &mut [LoadResult],
     series: Vec<Vec<BenchInterval>>,
-    paces: &[Pace],
+    (given, paces): (&[Load], &[Pace]),
     (end, measured): (End, Span),
     is_steady: bool,
 ) -> RunState {
     let mut state = RunState::Sustained;
-    for ((load, series), pace) in loads.iter_mut().zip(series).zip(paces) {
+    for ((load, series), (given, pace)) in loads.iter_mut().zip(series).zip(given.iter().zip(paces)) {
         let first = series.partition_point(|interval| !interval.measured);
         let paced = *pace != Pace::Unlimited;
         let offered = offered(pace, measured);
         let do_producers_keep_up = load.failed.is_empty()
-            && offered.is_some_and(|offered| steady::has_usual_backlog(&series[first..], offered));
+            && offered.zip(given.linger()).is_some_and(|(offered, linger)| {
+                steady::has_usual_backlog(&series[first..], offered, linger)
+            });
 
         let own = match steady::judge(&series[first..], &load.groups, offered, paced, is_steady) {
             RunState::Overloaded

@@ -87,10 +87,11 @@ pub fn ends_in_pause(series: &[BenchInterval], pace: &Pace) -> bool {
         && (all.div_ceil(2)..all).rev().any(|intervals| !is_behind_after(intervals, 2 * MISSING_PART))
 }
 
-/// Returns true if no more records wait at the end than are always on their way, and they wait no longer.
+/// Returns true if no more records wait at the end than `linger` holds back, and they wait no longer than before.
 ///
 /// Batches are acknowledged whole, so that number swings. With a long `linger.ms`, the swing can exceed a short run's tolerance.
-pub fn has_usual_backlog(measured: &[BenchInterval], offered: u64) -> bool {
+/// The measured latency cannot stand in for `linger`, since it includes the queue of an overload.
+pub fn has_usual_backlog(measured: &[BenchInterval], offered: u64, linger: Span) -> bool {
     let latencies_ns = Vec::from_iter(measured.iter().filter_map(|interval| interval.produce_p99_ns));
     let (Some(last), [earlier_ns @ .., latest_ns]) = (measured.last(), &latencies_ns[..]) else {
         return false;
@@ -98,7 +99,8 @@ pub fn has_usual_backlog(measured: &[BenchInterval], offered: u64) -> bool {
     let Some(usual_ns) = earlier_ns.iter().min() else { return false };
 
     let length_ns: u64 = measured.iter().map(|interval| interval.length_ns).sum();
-    let on_their_way = u128::from(offered) * u128::from(*usual_ns) / u128::from(length_ns.max(1));
+    let on_their_way =
+        u128::from(offered) * u128::from(linger.0.min(*usual_ns)) / u128::from(length_ns.max(1));
     u128::from(last.backlog) <= on_their_way && *latest_ns <= usual_ns + length_ns / MISSING_PART
 }
 
@@ -176,12 +178,17 @@ mod tests {
                 backlog,
                 ..BenchInterval::default()
             };
-            has_usual_backlog(&Vec::from_iter(p99s_ms.iter().map(of_p99)), 250 * p99s_ms.len() as u64)
+            has_usual_backlog(
+                &Vec::from_iter(p99s_ms.iter().map(of_p99)),
+                250 * p99s_ms.len() as u64,
+                Span::from_millis(100),
+            )
         };
 
         assert!(is_usual(&[100, 101, 100, 102], 90));
         assert!(!is_usual(&[100, 101, 100, 102], 110), "a stall has begun");
         assert!(!is_usual(&[3_000, 3_050, 3_100, 3_150], 300), "one partition falls behind");
+        assert!(!is_usual(&[3_032, 3_286, 2_812, 2_053], 2_284), "a queue, with a lucky last interval");
         assert!(!is_usual(&[100], 90), "one interval shows no trend");
     }
 

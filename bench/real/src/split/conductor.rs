@@ -198,7 +198,8 @@ impl<'a> Conductor<'a> {
         }
 
         let mut loads = self.meter.end(&tally.status);
-        let state = judge(&mut loads, tally.series, &stage.paces, (end, measured), warm_up.is_steady());
+        let state =
+            judge(&mut loads, tally.series, (self.loads, &stage.paces), (end, measured), warm_up.is_steady());
         Ok(BenchRun {
             state: if progress.is_interrupted() { RunState::Interrupted } else { state },
             warmup_ns: warmup.0,

@@ -75,12 +75,14 @@ impl Parts for Scripted {
     }
 }
 
+fn small_load() -> Vec<Load> {
+    let request = BenchRequest { partitions: Some(1), size: Some(10), ..BenchRequest::default() };
+    BenchPlan::of_flags(&request).unwrap().loads
+}
+
 /// Offers 300 records per second.
 fn run(parts: &mut Scripted, consumes: bool) -> Result<BenchRun, SessionError> {
-    let loads =
-        BenchPlan::of_flags(&BenchRequest { partitions: Some(1), size: Some(10), ..BenchRequest::default() })
-            .unwrap()
-            .loads;
+    let loads = small_load();
     let stage =
         BenchStage { paces: vec![Pace::Steady(Rate::per_second(300))], consumes, ..BenchStage::default() };
     Conductor::new(parts, &loads, TIMING).run(&stage, &mut Unattended)
@@ -146,7 +148,13 @@ fn the_records_in_flight_do_not_overload_a_short_catch_up() {
         let only =
             BenchInterval { acked_records, read_records: 900, measured: true, ..BenchInterval::default() };
         let paces = [Pace::Steady(Rate::per_second(300))];
-        judge(&mut [LoadResult::default()], vec![vec![only]], &paces, (end, TIMING.interval), true)
+        judge(
+            &mut [LoadResult::default()],
+            vec![vec![only]],
+            (&small_load(), &paces),
+            (end, TIMING.interval),
+            true,
+        )
     };
     let catch_up = End::Read { most: TIMING.measured };
 
