@@ -104,7 +104,9 @@ fn is_config(path: &Path) -> bool {
         let text = files::read(path).unwrap_or_default();
         // JSON with comments is still a config, and a log's line can start with a bracket.
         let is_plain_text = !text.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '[', '/'])
-            || text.lines().next().is_some_and(|line| !line.contains('{') && entries::is_logged(line));
+            || text.lines().next().is_some_and(|line| {
+                !line.contains('{') && !line.starts_with('/') && entries::is_logged(line)
+            });
         is_plain_text
             || ["\"message\"", "\"msg\"", "\"log\"", "\"level\""].iter().any(|field| text.contains(field))
             || text.lines().any(|line| entries::is_logged(line) && line.contains("Exception"))
