@@ -11,6 +11,9 @@ use crate::{Environment, JarsError};
 /// Kafka 4 needs this version. So does the library that holds a broker's clock, which an older JVM would get around.
 pub const NEEDED: u32 = 17;
 
+const OWN_FILES: [&str; 5] =
+    ["-Dlog4j.configuration", "-Dlog4j2.configuration", "-javaagent", "-agent", "-Xlog"];
+
 /// A JDK, as this environment starts it.
 #[derive(Clone, Debug, Default)]
 pub struct Java {
@@ -22,6 +25,8 @@ pub struct Java {
     pub build: String,
     /// A checksum of the variables that add options. It is too short to give away a password in them.
     pub options: u16,
+    /// True if those options set up logging or an agent. Either can open files in the folder where the JVM starts.
+    pub opens_own_files: bool,
 }
 
 pub fn find(environment: Environment) -> Result<Java, JarsError> {
@@ -70,5 +75,8 @@ fn describe(java: &Path, environment: Environment) -> Result<Java, String> {
         version: version.to_owned(),
         build: build.unwrap_or(version).to_owned(),
         options: options.iter().fold(0, |crc, it| crc32c::crc32c_append(crc, it.as_encoded_bytes())) as u16,
+        opens_own_files: options
+            .iter()
+            .any(|it| OWN_FILES.iter().any(|flag| it.to_string_lossy().contains(flag))),
     })
 }

@@ -59,7 +59,13 @@ impl Kafka {
 
     /// Makes the template, unless that has been tried. Of `like`, it uses only the name.
     pub(crate) fn provide_template(&self, keeper: &Keeper, like: &Site) {
-        self.template.0.get_or_init(|| self.warm_up(keeper, like).map_err(|error| error.to_string()));
+        self.template.0.get_or_init(|| {
+            // Every fork would write to the template's files.
+            if self.java.opens_own_files {
+                return Err("your options for Java set up logging or an agent".to_owned());
+            }
+            self.warm_up(keeper, like).map_err(|error| error.to_string())
+        });
     }
 
     fn warm_up(&self, keeper: &Keeper, like: &Site) -> Result<WarmJvm> {
