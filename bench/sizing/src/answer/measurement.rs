@@ -114,10 +114,13 @@ pub(crate) fn benchmark(question: &SizeQuestion, chosen: &Candidate) -> Measurem
             listed(&capped, capped.len())
         )
     });
+    let payload = demand.sample.is_some().then(|| {
+        "Replace --size with --payload and your records, since made-up ones compress differently.".to_owned()
+    });
 
     Measurement {
         command: format!("trial bench --bootstrap BROKER:9092 {} --duration {DURATION}", flags.join(" ")),
-        notes: failure.into_iter().chain(limits).collect(),
+        notes: payload.into_iter().chain(failure).chain(limits).collect(),
         ..Measurement::default()
     }
 }

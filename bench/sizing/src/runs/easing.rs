@@ -8,7 +8,7 @@ use crate::error::{Result, SizeError};
 use crate::question::SizeQuestion;
 use crate::runs::exam::experiments;
 use crate::runs::lab::Lab;
-use crate::runs::search::{CandidateSearch, Quest};
+use crate::runs::search::{CandidateSearch, Quest, aside};
 
 /// An impossible goal is eased this far beyond the best run, so that more than one cluster can meet it.
 const EASING: f64 = 1.25;
@@ -48,7 +48,8 @@ pub(crate) fn ease_latency(lab: &mut Lab<'_>) -> Result<Option<CandidateSearch>>
         lab.supervisor.say("trying an easier goal");
         let mut search = CandidateSearch::default();
         search.run(&eased, Quest::USUAL, &mut |_| {})?;
-        if search.has_answer() {
+        // Asking for that goal must exit with 0, so some cluster has to meet it in simulation.
+        if search.has_passed() || (search.is_undecided && aside(&eased, Quest::SURE, true)?.is_some()) {
             *lab = eased;
             return Ok(Some(search));
         }

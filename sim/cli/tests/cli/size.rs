@@ -323,6 +323,17 @@ fn a_search_that_leaves_the_goal_to_a_measurement_passes_only_if_some_cluster_me
 }
 
 #[test]
+fn the_nearest_goal_for_latency_passes_when_it_is_asked_for() {
+    let folder = folder("size-nearest-passes");
+    let flags = "--rate 5MB/s --retention 1d --machine m6i.large --p99";
+    let said = sentences(&folder, &format!("{flags} 1ms"));
+    let (_, command) = said.split_once("nearest goal").expect(&said);
+    let p99 =
+        command.split_once("--p99").unwrap().1.trim_start_matches(['=', ' ']).split(' ').next().unwrap();
+    assert!(size(&folder, &format!("{flags} {p99}")).status.success(), "{said}");
+}
+
+#[test]
 fn a_search_that_finds_nothing_is_not_told_to_search() {
     let said = sentences(&folder("size-unreachable"), "--rate 5MB/s --p99 1ms --simulate none");
     assert!(said.contains("FIX Relax the goal") && !said.contains("to search for a cluster"), "{said}");
