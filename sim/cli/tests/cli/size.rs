@@ -308,7 +308,7 @@ fn a_cluster_that_is_only_too_busy_is_told_the_ceiling_and_one_simulated_figure(
 /// Release 0.5.0 has the same exit codes, and buys the fallback.
 #[test]
 fn a_search_that_leaves_the_goal_to_a_measurement_passes_only_if_some_cluster_meets_it() {
-    let folder = folder("size-undecided");
+    let folder = folder("size-fallback");
     for (p99, code) in [("20ms", 0), ("10ms", 1), ("20ms --budget 1100", 1)] {
         let flags =
             format!("--rate 5MB/s --retention 1d --machine m6i.large --p99 {p99} --simulate choice --json");
