@@ -1,7 +1,8 @@
-"""Turns docs/ into the sources of an mdBook.
+"""Turns docs/ into the sources of an mdBook, or into the manual of a package. A link to another file becomes plain text.
 
-Usage: python3 scripts/site/manual.py FOLDER [--in-site]      scripts/site/book calls it
+Usage: python3 scripts/site/manual.py FOLDER [--in-site | --in-package]      scripts/site/book and scripts/package call it
 With --in-site, each name of a built-in scenario gets a link that runs it in the web page.
+With --in-package, each page keeps its path in the repository, because Trial's messages name those.
 """
 
 import html
@@ -28,6 +29,8 @@ PLACES = {file: file.relative_to(DOCS) for file in sorted(DOCS.rglob("*")) if fi
     ROOT / "scenarios/README.md": Path("dev/scenarios.md"),
     ROOT / "scripts/README.md": Path("dev/scripts.md"),
 }
+if "--in-package" in sys.argv[2:]:
+    PLACES = {file: file.relative_to(ROOT) for file in [*PLACES, ROOT / "LICENSE"]}
 
 FENCE = r"^ *```.*?^ *```"
 LINK = r"\[(?P<label>(?:`[^`\n]*`|[^\[\]`])*)\]\((?P<target>[^)#\s]*)(?P<anchor>#[^)\s]*)?\)"
@@ -119,12 +122,16 @@ def summary(in_site: bool) -> str:
     return "\n".join(lines) + "\n"
 
 
-def main(book: Path, in_site: bool) -> None:
+def write_pages(folder: Path, in_site: bool) -> None:
+    for file, place in PLACES.items():
+        (folder / place).parent.mkdir(parents=True, exist_ok=True)
+        (folder / place).write_bytes(chapter(file, in_site).encode() if file.suffix == ".md" else file.read_bytes())
+
+
+def write_book(book: Path, in_site: bool) -> None:
     sources = book / "src"
     shutil.rmtree(sources, ignore_errors=True)
-    for file, place in PLACES.items():
-        (sources / place).parent.mkdir(parents=True, exist_ok=True)
-        (sources / place).write_bytes(chapter(file, in_site).encode() if file.suffix == ".md" else file.read_bytes())
+    write_pages(sources, in_site)
 
     if in_site:
         (sources / "catalog.md").write_text(catalog_chapter(Path("catalog.md")), "utf-8")
@@ -134,4 +141,5 @@ def main(book: Path, in_site: bool) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), in_site="--in-site" in sys.argv[2:])
+    write = write_pages if "--in-package" in sys.argv[2:] else write_book
+    write(Path(sys.argv[1]), in_site="--in-site" in sys.argv[2:])

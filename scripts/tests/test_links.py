@@ -1,5 +1,6 @@
 """Runs scripts/check/links in small repositories, each with one link that works and then breaks."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -74,3 +75,12 @@ def test_a_built_book_needs_its_anchors_and_pictures(tmp_path: Path) -> None:
         "book/a/b.html": '<a href="../index.html#top"><a href="../#gone"><img src="gone.png"><a href="https://example.org">',
     }
     assert check(tmp_path, pages, "--html", "book") == [f"book/a/b.html: {it} does not exist" for it in ("../#gone", "gone.png")]
+
+
+def test_the_manual_of_a_package_has_no_dead_link(tmp_path):
+    subprocess.run([sys.executable, SCRIPT.parents[1] / "site/manual.py", tmp_path, "--in-package"], check=True)
+    pages = {page: re.sub(r"(?s)```.*?```", "", page.read_text("utf-8")) for page in tmp_path.rglob("*.md")}
+    targets = [page.parent / target for page, text in pages.items() for target in re.findall(r"\]\(([^:#)]+)[#)]", text)]
+
+    assert tmp_path / "docs/README.md" in targets
+    assert [target for target in targets if not target.exists()] == []
