@@ -57,9 +57,9 @@ impl Load {
         self.producers * self.topics.len() as u32
     }
 
-    /// The time for which its producers hold back a batch, if its configs name one.
-    pub fn linger(&self) -> Option<Span> {
-        let ms: u32 = self.producer.get("linger.ms")?.trim().parse().ok()?;
+    /// The time for which its producers hold back a batch, if its configs or the `changed` ones name one.
+    pub fn linger(&self, changed: &Properties) -> Option<Span> {
+        let ms: u32 = changed.get("linger.ms").or(self.producer.get("linger.ms"))?.trim().parse().ok()?;
         Some(Span::from_millis(ms.into()))
     }
 

@@ -479,8 +479,8 @@ impl<E: Engine<Member>> BenchSession<E> {
         let measured = self.engine.now().since(from);
         let mut run = self.end_measurement(stage, &start, progress);
         run.warmup_ns = from.since(begun).0;
-        run.state =
-            judge(&mut run.loads, series, (&self.loads, &paces), (end, measured), warm_up.is_steady());
+        let offered = (&self.loads[..], &paces[..], &stage.producer);
+        run.state = judge(&mut run.loads, series, offered, (end, measured), warm_up.is_steady());
         if self.excess.ends_stage() {
             run.state = RunState::Overloaded;
         }
@@ -751,11 +751,11 @@ fn as_suffix(last_error: Option<&str>) -> String {
     last_error.map_or(String::new(), |what| format!(" (last client error: {what})"))
 }
 
-/// Gives each load its series, and returns the state of the worst.
+/// Gives each load its series, and returns the state of the worst. `producer` has the configs that the stage changes.
 pub fn judge(
     loads: &mut [LoadResult],
     series: Vec<Vec<BenchInterval>>,
-    (given, paces): (&[Load], &[Pace]),
+    (given, paces, producer): (&[Load], &[Pace], &Properties),
     (end, measured): (End, Span),
     is_steady: bool,
 ) -> RunState {
@@ -765,7 +765,7 @@ pub fn judge(
         let paced = *pace != Pace::Unlimited;
         let offered = offered(pace, measured);
         let do_producers_keep_up = load.failed.is_empty()
-            && offered.zip(given.linger()).is_some_and(|(offered, linger)| {
+            && offered.zip(given.linger(producer)).is_some_and(|(offered, linger)| {
                 steady::has_usual_backlog(&series[first..], offered, linger)
             });
 

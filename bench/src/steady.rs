@@ -17,6 +17,8 @@ const LATENCY_PART: u64 = 5;
 const LATENCY_NS: u64 = 200_000;
 /// A run keeps up if it falls short of its load by at most one part in this many.
 const MISSING_PART: u64 = 100;
+/// Lingering excuses at most one part in this many of a load. A run that is shorter beside its `linger.ms` could hide any overload.
+const LINGERING_PART: u64 = 10;
 /// The longest that a measurement goes on because it [ends in a pause](ends_in_pause).
 pub const OVERTIME_MAX: Span = Span::from_secs(2);
 
@@ -99,8 +101,8 @@ pub fn has_usual_backlog(measured: &[BenchInterval], offered: u64, linger: Span)
     let Some(usual_ns) = earlier_ns.iter().min() else { return false };
 
     let length_ns: u64 = measured.iter().map(|interval| interval.length_ns).sum();
-    let on_their_way =
-        u128::from(offered) * u128::from(linger.0.min(*usual_ns)) / u128::from(length_ns.max(1));
+    let held_ns = linger.0.min(*usual_ns).min(length_ns / LINGERING_PART);
+    let on_their_way = u128::from(offered) * u128::from(held_ns) / u128::from(length_ns.max(1));
     u128::from(last.backlog) <= on_their_way && *latest_ns <= usual_ns + length_ns / MISSING_PART
 }
 

@@ -198,8 +198,8 @@ impl<'a> Conductor<'a> {
         }
 
         let mut loads = self.meter.end(&tally.status);
-        let state =
-            judge(&mut loads, tally.series, (self.loads, &stage.paces), (end, measured), warm_up.is_steady());
+        let offered = (self.loads, &stage.paces[..], &stage.producer);
+        let state = judge(&mut loads, tally.series, offered, (end, measured), warm_up.is_steady());
         Ok(BenchRun {
             state: if progress.is_interrupted() { RunState::Interrupted } else { state },
             warmup_ns: warmup.0,

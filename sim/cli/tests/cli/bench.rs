@@ -162,9 +162,10 @@ fn records_that_linger_at_the_end_are_no_overload() {
 
 #[test]
 fn the_queue_of_a_short_overload_is_not_taken_for_lingering() {
-    let load =
-        "--json --consumers 0 --rate 1000/s --size 1000B --machine-config nic=1MB/s --duration 1s --seed 8";
-    for more in ["", "--producer-config linger.ms=5"] {
+    let load = "--json --consumers 0 --rate 1000/s --size 1000B --machine-config nic=1MB/s --duration 1s";
+    for more in
+        ["--seed 8", "--seed 8 --producer-config linger.ms=5", "--seed 6 --producer-config linger.ms=5000"]
+    {
         let arguments = Vec::from_iter(load.split(' ').chain(more.split_whitespace()));
         let output = bench(&folder("bench-short-overload"), &arguments);
         let record: BenchRecord = serde_json::from_slice(&output.stdout).unwrap();

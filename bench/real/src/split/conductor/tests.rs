@@ -151,7 +151,7 @@ fn the_records_in_flight_do_not_overload_a_short_catch_up() {
         judge(
             &mut [LoadResult::default()],
             vec![vec![only]],
-            (&small_load(), &paces),
+            (&small_load(), &paces, &Default::default()),
             (end, TIMING.interval),
             true,
         )
