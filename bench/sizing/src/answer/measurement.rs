@@ -1,6 +1,6 @@
 //! Says if the goal for latency lies within the model's error, and writes the benchmark that decides it.
 
-use trial_size_report::{ClusterHealth, GoalVerdict, Measurement, SizeRecord, SizingRun};
+use trial_size_report::{ClusterHealth, GoalVerdict, Measurement, SizeRecord, SizingRun, dollars};
 use trial_text::format::{count, listed};
 use trial_wire::Compression;
 
@@ -47,7 +47,8 @@ pub(crate) fn of(
     is_open.then(|| Measurement { is_missed, ..benchmark(question, chosen) })
 }
 
-/// Searches for a cluster that meets the goal in simulation, within the budget. The exit code says if there is one.
+/// Searches for a cluster that meets the goal in simulation. The exit code says if there is one within the budget, and the
+/// nearest goal gets a budget that allows it.
 pub(crate) fn add_fallback(lab: &Lab<'_>, record: &mut SizeRecord) -> Result<()> {
     let mut search = CandidateSearch::default();
     search.run(lab, Quest::SURE, &mut |_| {})?;
@@ -55,11 +56,23 @@ pub(crate) fn add_fallback(lab: &Lab<'_>, record: &mut SizeRecord) -> Result<()>
         search.try_strongest(lab)?;
         search.run_below_best(lab)?;
     }
+    let Some(sure) = search.best.as_ref().filter(|_| search.has_passed()) else { return Ok(()) };
 
-    if let (Some(measurement), true) = (&mut record.measurement, search.has_passed()) {
-        let budget = lab.question.goal.budget;
-        let found = search.best.map(|cluster| cluster.describe(&lab.question));
-        measurement.fallback = found.filter(|cluster| budget.is_none() || cluster.usd_per_month <= budget);
+    let sure = sure.describe(&lab.question);
+    let budget = lab.question.goal.budget;
+    let higher_budget = sure.usd_per_month.filter(|usd| budget.is_some_and(|budget| *usd > budget));
+    match (&mut record.measurement, &mut record.nearest, higher_budget) {
+        (Some(measurement), _, None) => measurement.fallback = Some(sure),
+        (_, Some(nearest), Some(usd)) => {
+            nearest.cluster += &format!(
+                " {} meets that goal in simulation, for {} a month.",
+                sure.name,
+                dollars(usd.ceil())
+            );
+            nearest.usd_per_month = Some(nearest.usd_per_month.map_or(usd, |own| own.max(usd)));
+            record.reason = Some(format!("the nearest: {}", nearest.cluster));
+        }
+        _ => {}
     }
     Ok(())
 }

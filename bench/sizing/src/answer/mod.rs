@@ -40,7 +40,8 @@ pub fn answer(asked: &SizeQuestion, supervisor: &dyn Supervisor) -> Result<SizeR
 
     let mut record = record_of(asked, &lab, &chosen, &mut search)?;
     let is_search = !asked.pins.is_one_cluster();
-    let needs_fallback = is_search && record.is_undecided() && !record.interrupted;
+    let needs_budget = search.is_undecided && record.nearest.is_some() && asked.goal.budget.is_some();
+    let needs_fallback = is_search && (record.is_undecided() || needs_budget) && !record.interrupted;
     if needs_fallback && was_interrupted(measurement::add_fallback(&lab, &mut record))? {
         conclusion::mark_interrupted(&mut record);
     }

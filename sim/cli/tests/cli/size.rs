@@ -323,14 +323,14 @@ fn a_search_that_leaves_the_goal_to_a_measurement_passes_only_if_some_cluster_me
 }
 
 #[test]
-fn the_nearest_goal_for_latency_passes_when_it_is_asked_for() {
+fn the_nearest_goal_passes_when_it_is_asked_for() {
     let folder = folder("size-nearest-passes");
-    let flags = "--rate 5MB/s --retention 1d --machine m6i.large --p99";
-    let said = sentences(&folder, &format!("{flags} 1ms"));
-    let (_, command) = said.split_once("nearest goal").expect(&said);
-    let p99 =
-        command.split_once("--p99").unwrap().1.trim_start_matches(['=', ' ']).split(' ').next().unwrap();
-    assert!(size(&folder, &format!("{flags} {p99}")).status.success(), "{said}");
+    for goal in ["--p99 1ms", "--p99 20ms --budget 500 --simulate choice"] {
+        let said =
+            text(&size(&folder, &format!("--rate 5MB/s --retention 1d --machine m6i.large {goal}")).stdout);
+        let nearest = said.lines().find_map(|line| line.trim().strip_prefix("nearest goal  trial size "));
+        assert!(size(&folder, nearest.expect(&said)).status.success(), "{said}");
+    }
 }
 
 #[test]
