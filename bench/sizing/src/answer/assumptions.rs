@@ -208,14 +208,22 @@ fn load(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
 }
 
 fn compression(question: &SizeQuestion, Candidate { tuning, .. }: &Candidate) -> Option<String> {
-    let sample = &question.demand.sample.as_ref()?.about;
+    let sample = question.demand.sample.as_ref()?;
     let (codec, percent) = (tuning.codec(), tuning.stored_percent(question));
-    (codec != Compression::None && question.demand.can_compress()).then(|| {
-        format!(
-            "Assumed: records like the sample ({sample}), which {} shrinks to {percent:.0} %.",
-            codec.name()
-        )
-    })
+    if codec == Compression::None || !question.demand.can_compress() {
+        return None;
+    }
+
+    let mut text = format!(
+        "Assumed: records like the sample ({}), which {} shrinks to {percent:.0} %.",
+        sample.about,
+        codec.name()
+    );
+    // No value is counted twice in a batch, so a short sample is measured in short batches.
+    if (sample.corpus.len() as f64) < tuning.packed.mean.per_batch {
+        text += " The sample does not fill a batch, so a longer one may shrink more.";
+    }
+    Some(text)
 }
 
 fn bursts(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {

@@ -106,4 +106,14 @@ fn neither_a_short_sample_nor_the_lack_of_one_flatters_a_codec() {
     // Ten records, each half random.
     question.demand.sample = Some(corpus::random(1_000, 50, Some(10)));
     assert_between(percent(&question), 50.0, 62.0);
+
+    let calls_it_short = |question: &SizeQuestion| {
+        let chosen = cluster(question, 3);
+        let mut record = concluded(question, &chosen, &[]);
+        assumptions::add(question, question, &chosen, &mut record);
+        record.assumptions.concat().contains("The sample does not fill a batch")
+    };
+    assert!(calls_it_short(&question));
+    question.demand.sample = Some(corpus::random(1_000, 50, Some(2_000)));
+    assert!(!calls_it_short(&question));
 }
