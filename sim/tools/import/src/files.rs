@@ -17,8 +17,8 @@ use crate::evidence::{Evidence, Scanned, may_be_evidence};
 use crate::images::Image;
 use crate::mirrors::{self, Mirroring};
 use crate::{
-    FileAccount, ImportError, ImportOptions, compose, dropped, foreign, helm, kubernetes, properties,
-    terraform,
+    FileAccount, ImportError, ImportOptions, appsettings, compose, dropped, foreign, helm, kubernetes,
+    properties, terraform,
 };
 
 pub(crate) const FILE_MIB_MAX: u64 = 64;
@@ -726,7 +726,11 @@ pub(crate) fn exists(path: &Path) -> bool {
 
 /// Reads a file or standard input in any of the usual encodings.
 pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
-    dropped::text(path).map_or_else(|| Ok(trial_text::decode_text(&read_bytes(path)?)), Ok)
+    let text = match dropped::text(path) {
+        Some(text) => text,
+        None => trial_text::decode_text(&read_bytes(path)?),
+    };
+    Ok(if appsettings::is_appsettings(path) { appsettings::without_comments(&text) } else { text })
 }
 
 pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, ImportError> {

@@ -30,6 +30,7 @@
 //! three of its groups, with up to three members. The other topics exist but stay idle.
 
 mod account;
+mod appsettings;
 mod clients;
 mod compose;
 mod connect;

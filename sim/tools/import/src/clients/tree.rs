@@ -8,7 +8,7 @@ use super::code::Source;
 use super::containers::{self, Services};
 use super::settings::{self, Setting};
 use crate::files::{self, extension};
-use crate::{ImportError, Place, compose};
+use crate::{ImportError, Place, appsettings, compose};
 
 /// Larger files are generated, or data.
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -207,8 +207,8 @@ impl Tree {
             Ok(documents) => file.documents = documents,
             // The application would not start, and without its settings Trial would blame the defaults.
             Err(error)
-                if file.stem().starts_with("application")
-                    && text.contains("kafka")
+                if (file.stem().starts_with("application") || appsettings::is_appsettings(path))
+                    && text.to_lowercase().contains("kafka")
                     && !text.contains("{{") =>
             {
                 return Err(error);

@@ -103,10 +103,12 @@ fn is_config(path: &Path) -> bool {
     let is_log = || {
         let text = files::read(path).unwrap_or_default();
         // JSON with comments is still a config, and a log's line can start with a bracket.
-        let is_plain_text = !text.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '[', '/'])
-            || text.lines().next().is_some_and(|line| {
-                !line.contains('{') && !line.starts_with('/') && entries::is_logged(line)
-            });
+        let first = text.trim_start_matches('\u{feff}').trim_start().lines().next().unwrap_or_default();
+        let is_plain_text = match first.chars().next() {
+            Some('{' | '/') => false,
+            Some('[') => !first.contains('{') && entries::is_logged(first),
+            _ => true,
+        };
         is_plain_text
             || ["\"message\"", "\"msg\"", "\"log\"", "\"level\""].iter().any(|field| text.contains(field))
             || text.lines().any(|line| entries::is_logged(line) && line.contains("Exception"))

@@ -161,6 +161,20 @@ fn the_files_of_environments_are_profiles() {
 }
 
 #[test]
+fn comments_in_appsettings_hide_no_setting() {
+    let code =
+        ("Program.cs", "using Confluent.Kafka; var p = new ProducerBuilder<string,string>(c).Build();");
+    let texts = [
+        "// 2024-01-02 10:11:12 changed\r\n{\"Kafka\": {\"BootstrapServers\": \"a:1\", \"Acks\": \"Leader\"}}",
+        "{\n  // The broker's \"name\": é\n  \"Kafka\": {\"BootstrapServers\": \"a:1\", \"Acks\": \"Leader\",\n// \"Acks\": \"All\"\n}}",
+        r#"{"Url": "http://a/*\"//", "Kafka": {"BootstrapServers": "a:1", /*/ "Acks": "All", **/ "Acks": "Leader"}} // end"#,
+    ];
+    for text in texts {
+        assert_has(&plain(&[("appsettings.json", text), code]), &["acks = 1"]);
+    }
+}
+
+#[test]
 fn many_requests_in_flight_follow_the_clients_version() {
     let settings = ("producer.properties", "bootstrap.servers=a:1\nmax.in.flight.requests.per.connection=10");
 
