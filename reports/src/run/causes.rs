@@ -82,7 +82,7 @@ fn is_outage(chain: &Chain) -> bool {
 pub fn longest_wait(record: &RunRecord) -> Option<String> {
     let outage = record.longest_outage()?;
     let reason = outage.reasons.iter().max_by_key(|it| it.to_ns.saturating_sub(it.from_ns));
-    let reason = reason.map(|it| format!("the main delay was this: {}", it.what));
+    let reason = reason.map(|it| format!("the main reason: {}", it.what));
     let clauses =
         Vec::from_iter(reason.into_iter().chain(bugs_during(record, outage).into_iter().map(known_cause)));
     (!clauses.is_empty()).then(|| sentences(clauses))

@@ -133,6 +133,12 @@ fn a_pass_lists_what_it_left_out_and_warns_only_of_what_the_design_calls_for() {
     let design = Design::new("scope", &["promise = 'at-least-once'", CLUSTER]);
     let left_out = ["more targeted faults; use more than", "retention.ms (7 days)"];
     design.expect(&format!("{CAMPAIGN} 12 --strict"), 0, &left_out);
+    let too_few = design.expect(
+        &format!("{CAMPAIGN} 2"),
+        0,
+        &["the campaign ended after 2 runs", "more targeted faults"],
+    );
+    assert_eq!(too_few.matches("use more than").count(), 1, "{too_few}");
 
     let short = "--set delivery.timeout.ms=4000 --set request.timeout.ms=2000";
     design.expect(&format!("{CAMPAIGN} 8 {short}"), 0, &["failed sends"]);

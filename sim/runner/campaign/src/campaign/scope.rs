@@ -31,9 +31,9 @@ pub struct Scope {
     /// The number of brokers that were taken for a zone because `broker.rack` is not set, if that is more than one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unknown_zone_size: Option<u32>,
-    /// The way to the runs in `aimed_left`.
+    /// The way to the runs in `aimed_left`, unless a reservation gives it.
     #[serde(skip)]
-    advice: String,
+    advice: Option<String>,
 }
 
 /// A timeout, lock or retention that no fault outlasted.
@@ -92,7 +92,7 @@ impl Campaign {
         );
         let (planned, runs) = (self.planner.aims.len() as u64, summary.runs);
         summary.scope.aimed_left = left.iter().map(|aim| aim.name.clone()).collect();
-        summary.scope.advice = match self.setup.real {
+        let advice = match self.setup.real {
             _ if runs < planned => format!("use more than {planned} seeds"),
             Some(_) => "run the campaign without --real".to_owned(),
             None => "this version has new ones, so start over with --fresh".to_owned(),
@@ -110,11 +110,11 @@ impl Campaign {
                 "the campaign ended after {}, and the targeted faults alone take {planned}; use more than {planned} seeds",
                 counted(runs, "run")
             ),
-            Some(aim) => format!(
-                "the design calls for a fault that no run had ({}); {}",
-                aim.name, summary.scope.advice
-            ),
-            None => return true,
+            Some(aim) => format!("the design calls for a fault that no run had ({}); {advice}", aim.name),
+            None => {
+                summary.scope.advice = Some(advice);
+                return true;
+            }
         };
         if summary.passed() {
             summary.reservations.push(ReservationKind::FaultSkipped.because(what));
@@ -163,8 +163,10 @@ impl Scope {
             totals.push(of_passes("not checked", text, None));
         }
         if !self.aimed_left.is_empty() {
-            let text =
-                format!("{}; {}", counted(self.aimed_left.len() as u64, "more targeted fault"), self.advice);
+            let mut text = counted(self.aimed_left.len() as u64, "more targeted fault");
+            if let Some(advice) = &self.advice {
+                text += &format!("; {advice}");
+            }
             totals.push(of_passes("not checked", text, None));
         }
         totals
