@@ -75,8 +75,32 @@ fn describe(java: &Path, environment: Environment) -> Result<Java, String> {
         version: version.to_owned(),
         build: build.unwrap_or(version).to_owned(),
         options: options.iter().fold(0, |crc, it| crc32c::crc32c_append(crc, it.as_encoded_bytes())) as u16,
-        opens_own_files: options
-            .iter()
-            .any(|it| OWN_FILES.iter().any(|flag| it.to_string_lossy().contains(flag))),
+        opens_own_files: options.iter().any(|it| opens_own_files(&it.to_string_lossy())),
     })
+}
+
+fn opens_own_files(options: &str) -> bool {
+    OWN_FILES.iter().any(|flag| options.contains(flag))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_logging_and_agents_open_their_own_files() {
+        let opening = [
+            "-Xmx1g -Dlog4j2.configurationFile=log.xml",
+            "-Dlog4j.configuration=file:log.properties",
+            "-javaagent:jmx.jar=7071",
+            "-agentlib:jdwp",
+            "-Xlog:gc:gc.log",
+        ];
+        for options in opening {
+            assert!(opens_own_files(options), "{options}");
+        }
+        for options in ["", "-Xmx1g -Dhttp.agent=trial", "-Dlog4j2.formatMsgNoLookups=true"] {
+            assert!(!opens_own_files(options), "{options}");
+        }
+    }
 }
