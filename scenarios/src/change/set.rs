@@ -292,6 +292,7 @@ impl Setting {
                 (names.is_own)(path) || CLIENTS.iter().any(|client| is_client_config(client, path))
             })
             || path.split_once('.').is_none_or(|(first, _)| PROPERTY_TABLES.contains(&first));
+
         let mut is_set = false;
         for (entry, number) in entries(file, list).zip(1_usize..) {
             let own_names =
@@ -305,23 +306,21 @@ impl Setting {
                 .chain([number.to_string()])
                 .find_map(|name| path.strip_prefix(&name)?.strip_prefix('.'));
             let Some(path) = own.or(is_for_all.then_some(path)) else { continue };
+            is_set = true;
+
+            let workload = scenario.workloads.get(number - 1).filter(|_| list == "workload");
             if let Some(names) = names.filter(|_| path.contains('.')) {
                 section(entry, "config")
                     .insert((names.standard)(path.trim_start_matches("config.")), self.value());
-                is_set = true;
-                continue;
-            }
-            let workload = scenario.workloads.get(number - 1).filter(|_| list == "workload");
-            if let Some((table, name)) = workload.and_then(|workload| client_config(workload.get_ref(), path))
+            } else if let Some((table, name)) =
+                workload.and_then(|workload| client_config(workload.get_ref(), path))
             {
                 section(entry, table).insert(name.to_owned(), self.value());
-                is_set = true;
-                continue;
+            } else if is_topic_config(path) || CLIENTS.iter().any(|client| is_client_config(client, path)) {
+                self.set_at(entry, &format!("config.{path}"));
+            } else {
+                self.set_at(entry, path);
             }
-            let is_config =
-                is_topic_config(path) || CLIENTS.iter().any(|client| is_client_config(client, path));
-            self.set_at(entry, &if is_config { format!("config.{path}") } else { path.to_owned() });
-            is_set = true;
         }
         is_set
     }

@@ -196,19 +196,22 @@ impl<'a> Symptoms<'a> {
                 max_ns: self.max_ms(symptom, ms).map(in_ns),
                 ..symptom.clone()
             };
-            harms.extend(
-                (symptom.max_ns.is_some() || symptom.kind == SymptomKind::Lag).then(|| symptom.in_words()),
-            );
+            if symptom.max_ns.is_some() || symptom.kind == SymptomKind::Lag {
+                harms.push(symptom.in_words());
+            }
             outline.sections.push(table(&symptom));
         }
 
         if !self.worst.is_empty() {
             let mut note = format!("a run is compared with {}", counted(self.worst.len() as u64, "symptom"));
-            note.extend((!harms.is_empty()).then(|| format!(", and fails if it has {}", listed(&harms, 4))));
+            if !harms.is_empty() {
+                note += &format!(", and fails if it has {}", listed(&harms, 4));
+            }
             outline.notes.push(note);
-            outline.notes.extend((!has_faults).then(|| {
-                "to reproduce the symptoms, add the servers' logs, or the [[fault]] or the setting that you suspect".to_owned()
-            }));
+            if !has_faults {
+                let advice = "to reproduce the symptoms, add the servers' logs, or the [[fault]] or the setting that you suspect";
+                outline.notes.push(advice.to_owned());
+            }
         }
         if has_librdkafka || !self.worst.is_empty() {
             outline.notes.push(format!(
