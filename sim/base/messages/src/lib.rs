@@ -50,12 +50,6 @@ impl VersionRange {
     pub fn contains(&self, version: i16) -> bool {
         self.min <= version && version <= self.max
     }
-
-    /// Returns the versions that are in both ranges.
-    #[must_use]
-    pub fn intersect(&self, other: &VersionRange) -> VersionRange {
-        VersionRange { min: self.min.max(other.min), max: self.max.min(other.max) }
-    }
 }
 
 impl std::fmt::Display for VersionRange {

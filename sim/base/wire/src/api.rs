@@ -272,7 +272,8 @@ mod tests {
             assert_eq!(lookup(api.key), Some(api));
             assert_eq!(latest_in(KafkaVersion::NEWEST, api.key), api.versions.max);
             assert!(api.latest.is_sorted(), "{:?}", api.key);
-            assert_eq!(api.key.valid_versions().intersect(&api.versions), api.versions, "{:?}", api.key);
+            let valid = api.key.valid_versions();
+            assert!(valid.contains(api.versions.min) && valid.contains(api.versions.max), "{:?}", api.key);
             assert!(api.advertised.min <= api.versions.min && api.advertised.max == api.versions.max);
         }
         assert_eq!(lookup(ApiKey::CreateDelegationToken), None);

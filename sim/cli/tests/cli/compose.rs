@@ -6,7 +6,7 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-use trial_remote_cluster::{ClientProperties, bootstrap, inspect};
+use trial_remote_cluster::{ClientProperties, ClusterAdmin, bootstrap};
 use trial_text::yaml::Yaml;
 use trial_wire::ResponseKind;
 use trial_wire::messages::{MetadataRequest, SaslHandshakeRequest};
@@ -47,8 +47,11 @@ fn identity(address: &str) -> String {
 /// Lists the topics that a client may see, or returns `None` if it is refused.
 fn topics(port: u16, properties: &str) -> Option<String> {
     let properties = ClientProperties::parse(Path::new("client"), properties.as_bytes()).unwrap();
-    let info = inspect(&bootstrap(&format!("127.0.0.1:{port}")).unwrap(), &properties.security).ok()?;
-    Some(Vec::from_iter(info.topics.into_iter().map(|topic| topic.name)).join(" "))
+    let admin =
+        ClusterAdmin::connect(&bootstrap(&format!("127.0.0.1:{port}")).unwrap(), &properties.security)
+            .ok()?;
+    let info = admin.info();
+    Some(Vec::from_iter(info.topics.iter().map(|topic| topic.name.as_str())).join(" "))
 }
 
 /// Logs in as clients did before KIP-152.

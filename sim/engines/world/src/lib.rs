@@ -66,7 +66,5 @@ pub use observer::{Delivery, Ignore, Lifecycle, Observer, Step, StepFacts, StepI
 pub use outside::Arrival;
 pub use platform::{Exit, LinkFault, Platform};
 pub use step::hash_notice;
-pub use trace::{
-    BatchHashing, Checkpoint, Divergence, EventRecord, HashedKind, TraceHash, diff_checkpoints, diff_events,
-};
+pub use trace::{BatchHashing, Checkpoint, EventRecord, HashedKind, TraceHash};
 pub use world::{Counters, HostId, HostState, RunEnd, World};

@@ -22,15 +22,6 @@ pub struct Checkpoint {
     pub hash: u128,
 }
 
-/// The range of events in which two runs diverge.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Divergence {
-    /// Event count at the last matching checkpoint, or 0 if there is none.
-    pub equal_until: u64,
-    /// Event count at the first differing checkpoint; `None` if one run just ended earlier.
-    pub differ_at: Option<u64>,
-}
-
 /// A recorded event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventRecord {
@@ -44,29 +35,6 @@ pub struct EventRecord {
     pub what: String,
     /// The trace hash after it.
     pub hash: u128,
-}
-
-/// Finds the first checkpoint interval in which two runs differ. Returns `None` if all checkpoints match.
-pub fn diff_checkpoints(left: &[Checkpoint], right: &[Checkpoint]) -> Option<Divergence> {
-    let equal = left.iter().zip(right).take_while(|(l, r)| l == r).count();
-    if equal == left.len() && equal == right.len() {
-        return None;
-    }
-    let equal_until = equal.checked_sub(1).map_or(0, |i| left[i].event);
-    let differ_at = left.get(equal).zip(right.get(equal)).map(|(l, r)| l.event.min(r.event));
-    Some(Divergence { equal_until, differ_at })
-}
-
-/// Finds the first differing event in two recordings of the same range.
-pub fn diff_events<'a>(
-    left: &'a [EventRecord],
-    right: &'a [EventRecord],
-) -> Option<(Option<&'a EventRecord>, Option<&'a EventRecord>)> {
-    let equal = left.iter().zip(right).take_while(|(l, r)| l == r).count();
-    if equal == left.len() && equal == right.len() {
-        return None;
-    }
-    Some((left.get(equal), right.get(equal)))
 }
 
 /// The type of a hashed event. The discriminants are part of the hash.
@@ -426,14 +394,11 @@ mod tests {
     }
 
     #[test]
-    fn checkpoints_find_the_stretch_that_differs() {
+    fn checkpoints_agree_until_the_runs_differ() {
         let (left, right) = (run(&[1, 2, 3, 4, 5, 6, 7]), run(&[1, 2, 3, 4, 9, 6, 7]));
         assert_ne!(left.hash(), right.hash());
-        let divergence = diff_checkpoints(left.checkpoints(), right.checkpoints());
-        assert_eq!(divergence, Some(Divergence { equal_until: 4, differ_at: Some(6) }));
-        assert_eq!(diff_checkpoints(left.checkpoints(), left.checkpoints()), None);
-        let longer = run(&[1, 2, 3, 4, 5, 6, 7, 8]);
-        let divergence = diff_checkpoints(left.checkpoints(), longer.checkpoints());
-        assert_eq!(divergence, Some(Divergence { equal_until: 6, differ_at: None }));
+
+        let pairs = left.checkpoints().iter().zip(right.checkpoints());
+        assert_eq!(Vec::from_iter(pairs.map(|(l, r)| (l.event, l == r))), [(2, true), (4, true), (6, false)]);
     }
 }

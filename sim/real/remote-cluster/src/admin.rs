@@ -78,14 +78,6 @@ pub struct LogDir {
     pub used: u64,
 }
 
-/// Checks that a cluster is reachable and returns its metadata. Succeeds or fails within seconds.
-///
-/// # Errors
-/// [`ClusterError`].
-pub fn inspect(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterInfo, ClusterError> {
-    Ok(ClusterAdmin::connect(bootstrap, security)?.info)
-}
-
 /// An admin client for setup and cleanup around a run. All methods block.
 pub struct ClusterAdmin {
     info: ClusterInfo,

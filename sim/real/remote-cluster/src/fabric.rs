@@ -124,12 +124,7 @@ impl Remote {
         Remote { registry, ..self }
     }
 
-    /// The connection errors since the last [`Remote::take_errors`], up to the latest 100.
-    pub fn errors(&self) -> Vec<ConnectError> {
-        self.errors.borrow().iter().cloned().collect()
-    }
-
-    /// Returns and clears the recent connection errors.
+    /// Returns and clears the recent connection errors, up to the latest 100.
     pub fn take_errors(&self) -> Vec<ConnectError> {
         self.errors.take().into()
     }

@@ -4,7 +4,6 @@
 //! - [`Remote`] is the fabric on which a [`Driver`](trial_sockets::engine::Driver) runs Trial's clients against it.
 //! - [`bootstrap`] and [`ClientProperties`] parse standard Kafka connection settings.
 //! - [`RemoteRegistry`] carries the requests of nodes and commands to the cluster's schema registry.
-//! - [`inspect`] quickly checks that the cluster is reachable and describes it.
 //! - [`ClusterAdmin`] sends blocking admin requests.
 //! - [`Needs`] is what a run requires of the cluster, and [`Pushback`] what the cluster refused or throttled.
 //! - [`Survey`] holds the configs, quotas and groups that [`ClusterAdmin::survey`] reads.
@@ -49,7 +48,7 @@ mod topics;
 mod trust;
 
 pub use address::ClusterAddress;
-pub use admin::{BrokerInfo, ClusterAdmin, ClusterInfo, LogDir, TopicInfo, TopicSpec, inspect};
+pub use admin::{BrokerInfo, ClusterAdmin, ClusterInfo, LogDir, TopicInfo, TopicSpec};
 pub use api::{ApiAccess, HttpApi};
 pub use bootstrap::bootstrap;
 pub use cleanup::{Cleanup, Leftover};

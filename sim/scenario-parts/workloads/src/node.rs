@@ -119,11 +119,6 @@ impl ClientNode {
         self.apps.iter().all(|app| app.is_done(self.stop_passed))
     }
 
-    /// Counts the records that have been sent but neither acknowledged nor failed. O(producers).
-    pub fn outstanding_sends(&self) -> u64 {
-        self.view().producers.iter().map(|producer| producer.outstanding).sum()
-    }
-
     /// Returns a snapshot of the process. This allocates, so avoid calling it on every event.
     pub fn view(&self) -> ClientView {
         let mut view = ClientView::default();

@@ -225,12 +225,12 @@ fn setup_waits_for_brokers_then_creates_topics_and_waits_for_leaders() {
 fn terminated_process_flushes_and_halts() {
     let mut bench = bench(serving(), vec![produce(Share::whole(0, 1), &[("linger.ms", "1000")])]);
     bench.run_until(seconds(1) + Span::from_millis(10));
-    assert_eq!(bench.machine.outstanding_sends(), 11);
+    assert_eq!(bench.machine.view().producers[0].outstanding, 11);
     let machine = &mut bench.machine;
     bench.world.with(|now, io| machine.handle(now, Input::Signal(Signal::Terminate), io));
     assert_eq!(bench.world.halted, None);
     bench.run_for(Span::from_millis(10));
-    assert_eq!(bench.machine.outstanding_sends(), 0);
+    assert_eq!(bench.machine.view().producers[0].outstanding, 0);
     assert_eq!(bench.world.halted, Some(HaltReason::Shutdown));
 }
 

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use trial_node::{Disk as _, Span, Time};
 use trial_world::{
     DiskProfile, Engine, HostControl, HostId, Ignore, Latency, Lifecycle, LinkProfile, MachineProfile,
-    Observer, RunEnd, Step, Wire, World, WorldConfig, diff_checkpoints, diff_events,
+    Observer, RunEnd, Step, Wire, World, WorldConfig,
 };
 
 use crate::probe::{Config, Do, Probe, at, log, run, spec};
@@ -65,7 +65,7 @@ fn bytes_mode_gives_the_same_hash() {
     assert_eq!(finish(&mut typed, &mut Ignore), finish(&mut bytes, &mut Ignore));
     assert_eq!(typed.counters(), bytes.counters());
     assert!(typed.counters().messages > 500, "{:?}", typed.counters());
-    assert_eq!(diff_checkpoints(typed.checkpoints(), bytes.checkpoints()), None);
+    assert_eq!(typed.checkpoints(), bytes.checkpoints());
 }
 
 #[test]
@@ -163,7 +163,7 @@ fn stopping_at_every_step_does_not_change_the_run() {
 }
 
 #[test]
-fn first_event_that_differs_is_found() {
+fn checkpoints_and_a_recording_lead_to_the_first_event_that_differs() {
     let mut left = busy_world(WorldConfig::new(7), false);
     let mut right = busy_world(WorldConfig::new(7), false);
     run(&mut left, 7_000);
@@ -173,17 +173,17 @@ fn first_event_that_differs_is_found() {
     let right_start = right.clone();
     run(&mut left, 10_000);
     run(&mut right, 10_000);
-    let divergence = diff_checkpoints(left.checkpoints(), right.checkpoints()).unwrap();
-    assert!(divergence.equal_until <= before && divergence.differ_at.unwrap() > before);
+    let equal = left.checkpoints().iter().zip(right.checkpoints()).take_while(|(l, r)| l == r).count();
+    let [equal_until, differ_at] = [equal - 1, equal].map(|index| left.checkpoints()[index].event);
+    assert!(equal_until <= before && differ_at > before);
 
     let (mut left, mut right) = (start, right_start);
     // A tool would replay both from the start; the kill is the first event that only one of them has.
     for world in [&mut left, &mut right] {
-        world.record_events(divergence.equal_until + 1, divergence.differ_at.unwrap());
+        world.record_events(equal_until + 1, differ_at);
         run(world, 10_000);
     }
-    let (l, r) = diff_events(left.recorded(), right.recorded()).unwrap();
-    let (l, r) = (l.unwrap(), r.unwrap());
+    let (l, r) = left.recorded().iter().zip(right.recorded()).find(|(l, r)| l != r).unwrap();
     assert_eq!(l.event, before + 1);
     assert_ne!(l.hash, r.hash);
     assert!(l.what.contains("Request") || l.what.contains("Response") || l.what.contains("Timeout"), "{l:?}");

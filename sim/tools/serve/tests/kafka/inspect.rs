@@ -10,12 +10,16 @@ use rcgen::{
 };
 use trial_node::Endpoint;
 use trial_remote_cluster::{
-    ClientProperties, ClusterAdmin, ClusterError, ConnectFailure, Security, TopicSpec, bootstrap, inspect,
+    ClientProperties, ClusterAdmin, ClusterError, ClusterInfo, ConnectFailure, Security, TopicSpec, bootstrap,
 };
 use trial_serve::{BrokerListeners, TimeScale, Tls};
 use trial_wire::ErrorCode;
 
 use super::{TestCluster, TestServer, brokers};
+
+fn inspect(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterInfo, ClusterError> {
+    Ok(ClusterAdmin::connect(bootstrap, security)?.info().clone())
+}
 
 fn at(address: SocketAddr) -> Endpoint {
     Endpoint::new(address.ip().to_string(), address.port())

@@ -181,7 +181,7 @@ fn write_and_read(server: &TestServer, security: &Security) {
         "{} acked, {} read, {:?}",
         seen.acked,
         seen.read,
-        driver.fabric().errors()
+        driver.fabric().take_errors()
     );
     // A record can be read before its acknowledgement arrives.
     assert!(seen.acked > 0 && seen.read >= 500, "{} {}", seen.acked, seen.read);
@@ -203,9 +203,11 @@ fn connection_errors_are_recorded() {
     };
     let to = Endpoint::new("127.0.0.1", closed);
     let mut driver = driver(client(vec![to.clone()], vec![Arc::new(setup)]), &Security::default());
-    while driver.fabric().errors().is_empty() {
+    let error = loop {
         assert_eq!(run(&mut driver, &mut Seen::default(), 10), Ok(RunEnd::Reached));
-    }
-    let error = &driver.fabric().take_errors()[0];
+        if let Some(first) = driver.fabric().take_errors().into_iter().next() {
+            break first;
+        }
+    };
     assert_eq!((&error.to, &error.cause), (&to, &ConnectFailure::Refused));
 }
