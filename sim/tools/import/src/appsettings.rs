@@ -1,11 +1,38 @@
-//! Turns .NET's `appsettings.json`, which may have comments, into plain JSON.
+//! The rules of .NET's configuration, as far as they differ from plain JSON.
 
 use std::path::Path;
+
+/// The variables that choose a file such as `appsettings.Staging.json`. The first wins.
+pub(crate) const ENVIRONMENT_VARIABLES: [&str; 2] = ["DOTNET_ENVIRONMENT", "ASPNETCORE_ENVIRONMENT"];
+/// The enums of Confluent.Kafka, which a file may give by number, with librdkafka's words. `Acks` has Kafka's numbers.
+const ENUMS: [(&str, &[&str]); 4] = [
+    ("AutoOffsetReset", &["latest", "earliest", "error"]),
+    ("CompressionType", &["none", "gzip", "snappy", "lz4", "zstd"]),
+    ("IsolationLevel", &["read_uncommitted", "read_committed"]),
+    ("PartitionAssignmentStrategy", &["range", "roundrobin", "cooperative-sticky"]),
+];
 
 /// Returns true for the settings of a .NET application, in any of its environments.
 pub(crate) fn is_appsettings(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
     name.starts_with("appsettings") && name.ends_with(".json")
+}
+
+/// Returns true for a variable that overrides a setting in a section, such as `Producer__Acks`.
+pub(crate) fn is_variable(key: &str) -> bool {
+    key.contains("__")
+}
+
+/// Rewrites such a variable, or a key such as `Producer:Acks`, as `Producer.Acks`.
+pub(crate) fn dotted(key: &str) -> String {
+    let bare = ["DOTNET_", "ASPNETCORE_"].iter().find_map(|prefix| key.strip_prefix(prefix));
+    bare.unwrap_or(key).replace("__", ".").replace(':', ".")
+}
+
+/// Returns the word for an enum's number.
+pub(crate) fn named_value(name: &str, value: &str) -> Option<&'static str> {
+    let (_, words) = ENUMS.iter().find(|(known, _)| known.eq_ignore_ascii_case(name))?;
+    words.get(value.parse::<usize>().ok()?).copied()
 }
 
 /// Replaces each comment with spaces, so that the rest keeps its line and column.

@@ -7,7 +7,8 @@ use trial_sorted::{SortedMap, SortedSet};
 use trial_text::folded;
 
 use super::tree::SettingsFile;
-use super::{Application, Clients, choice_in_words, plain};
+use super::{Application, Clients, Setting, choice_in_words, plain};
+use crate::appsettings;
 
 /// The usual words, in rows that mean the same. Those nearest to production come first.
 const NAMES: [&[&str]; 8] = [
@@ -60,8 +61,20 @@ fn is_same(one: &str, other: &str) -> bool {
 }
 
 impl Alternatives<'_> {
-    /// Takes the user's choice, or else a file that the code names, or else the one nearest to production.
+    /// Returns the variable by which a .NET application's container chooses, unless the user does.
+    fn containers_choice<'a>(&self, app: &Application<'a>) -> Option<&'a Setting> {
+        let applies = app.chosen.is_empty() && appsettings::is_appsettings(&self.0[0].1.path);
+        let set = |name: &&str| app.module.environment.iter().rfind(|it| it.key == *name);
+        appsettings::ENVIRONMENT_VARIABLES.iter().find_map(set).filter(|it| applies && it.is_known())
+    }
+
+    /// Takes the user's choice, or else the container's, a file that the code names, or the one nearest to production.
     fn chosen(&self, app: &Application<'_>) -> &(String, &SettingsFile) {
+        let named = |name: &str| self.0.iter().find(|(profile, _)| profile.eq_ignore_ascii_case(name));
+        if let Some(chosen) = self.containers_choice(app).and_then(|it| named(&it.value).or(named(BASE))) {
+            return chosen;
+        }
+
         let order = |(profile, file): &&(String, &SettingsFile)| {
             let is_base = profile == BASE;
             let is_asked_for = app.chosen.iter().any(|it| is_same(it, profile));
@@ -103,7 +116,8 @@ impl Alternatives<'_> {
 
         let (taken, _) = self.chosen(app);
         let names = SortedSet::from_iter(self.0.iter().map(|(it, _)| it.clone()).filter(|it| it != BASE));
-        let choice = choice_in_words(std::slice::from_ref(taken), &names, None).unwrap_or_default();
+        let chosen_in = self.containers_choice(app).map(|it| it.place.file.as_str());
+        let choice = choice_in_words(std::slice::from_ref(taken), &names, chosen_in).unwrap_or_default();
         let sentence = format!("{}: {choice}", app.module.name);
         if !clients.profiles.contains(&sentence) {
             clients.profiles.push(sentence);

@@ -24,6 +24,7 @@ mod plain;
 mod profiles;
 mod quarkus;
 mod rules;
+mod sections;
 mod settings;
 mod spring;
 mod stream;

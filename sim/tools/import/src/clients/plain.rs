@@ -1,21 +1,24 @@
 //! Reads the clients that use Kafka's Java library or librdkafka without a framework.
 //!
 //! Each file of code that constructs a client gives one, with the settings file that it loads. So does each settings file
-//! that no code accounts for, if it shows whether it is a producer's or a consumer's.
+//! that no code accounts for, if it shows whether it is a producer's or a consumer's. A file with several sections for one
+//! kind of client gives a client for each.
 
 use trial_client::properties::{ClientKind, advice_if_unknown};
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::Sort;
 use trial_text::folded;
 
 use super::client::{Client, Library, STORE, Spelling};
 use super::code::{Scope, Source};
+use super::sections::{self, Sections};
 use super::settings::{Setting, Settings};
 use super::tokens::Token;
 use super::tree::{Module, SettingsFile};
 use super::{Application, Clients, Given, environments, profiles};
 use crate::description::first_few;
 use crate::files::{extension, shown};
-use crate::{Place, mirrors, properties};
+use crate::{Place, appsettings, mirrors, properties};
 
 /// The names under which code imports librdkafka.
 const LIBRDKAFKA: [&str; 5] =
@@ -75,10 +78,13 @@ fn unread_library(source: &Source) -> Option<&'static str> {
 }
 
 /// A file with the settings of a client.
+#[derive(Clone)]
 struct ClientFile<'a> {
     file: &'a SettingsFile,
     /// The settings, each with the part of its key before Kafka's name.
     entries: Vec<(String, Given)>,
+    /// The section that they are narrowed to, if the file has several, and its topics.
+    section: Option<(String, Vec<String>)>,
 }
 
 impl<'a> ClientFile<'a> {
@@ -102,8 +108,18 @@ impl<'a> ClientFile<'a> {
             return None;
         }
 
-        let entries = Vec::from_iter(settings.entries.iter().filter_map(|it| split(&settings.resolved(it))));
-        let file = ClientFile { file, entries };
+        let is_dotnets = appsettings::is_appsettings(&file.path);
+        let overrides =
+            module.environment.iter().filter(|it| is_dotnets && appsettings::is_variable(&it.key));
+        let all = settings.entries.iter().chain(overrides);
+        let mut entries = Vec::from_iter(all.filter_map(|it| split(&settings.resolved(it))));
+        for (_, Given { name, setting }) in entries.iter_mut().filter(|_| is_dotnets) {
+            if let Some(word) = appsettings::named_value(name, &setting.value) {
+                word.clone_into(&mut setting.value);
+            }
+        }
+
+        let file = ClientFile { file, entries, section: None };
         let is_called_so =
             ["producer", "consumer"].iter().any(|it| file.file.stem().to_lowercase().contains(it));
         let has_role = file.has(OF_PRODUCERS) || file.has(OF_CONSUMERS);
@@ -113,14 +129,13 @@ impl<'a> ClientFile<'a> {
     }
 
     fn has(&self, names: &str) -> bool {
-        self.entries.iter().any(|(_, it)| names.split(' ').any(|name| folded(name) == folded(&it.name)))
+        self.entries.iter().any(|(_, it)| is_among(names, it))
     }
 
     /// Returns true if the file shows that it is for this kind of client.
     fn is_for(&self, kind: ClientKind) -> bool {
-        let names = if kind == ClientKind::Producer { OF_PRODUCERS } else { OF_CONSUMERS };
         let stem = self.file.stem().to_lowercase();
-        stem.contains(role(kind)) || (self.has(names) && !stem.contains(role(other(kind))))
+        stem.contains(role(kind)) || (self.has(telling(kind)) && !stem.contains(role(other(kind))))
     }
 
     fn is_librdkafkas(&self) -> bool {
@@ -135,15 +150,46 @@ impl<'a> ClientFile<'a> {
 
     /// Lists the settings for one kind of client, with those of its own section last.
     fn given(&self, kind: ClientKind) -> Vec<(String, Given)> {
-        let is_of = |prefix: &str, kind| prefix.to_lowercase().contains(role(kind));
         let usable = self.entries.iter().filter(|(prefix, _)| !is_of(prefix, other(kind)));
         let (own, shared): (Vec<_>, Vec<_>) = usable.cloned().partition(|(prefix, _)| is_of(prefix, kind));
         [shared, own].concat()
     }
 
+    /// Narrows the file to each of its clients of one kind.
+    fn sections(&self, kind: ClientKind) -> Vec<ClientFile<'a>> {
+        let given = self.given(kind);
+        let has_own = given.iter().any(|(prefix, _)| is_of(prefix, kind));
+        let shows_client = |(prefix, it): &&(String, Given)| match has_own {
+            true => is_of(prefix, kind) && (is_among(telling(kind), it) || is_among(ADDRESSES, it)),
+            false => is_among(telling(kind), it),
+        };
+        let sections = Sections::of(given.iter().filter(shows_client).map(|(prefix, _)| prefix.as_str()));
+        if sections.names().len() < 2 {
+            return vec![self.clone()];
+        }
+
+        let narrowed = |name: &str| {
+            let mut entries = given.clone();
+            entries.retain(|(prefix, _)| sections.rank(name, prefix).is_some());
+            entries.stable_sort_by_key(|(prefix, _)| sections.rank(name, prefix));
+            let topics = self.topic_settings().filter(|it| sections.is_nearest(name, &it.key));
+            let section = Some((name.to_owned(), topics.flat_map(Setting::items).collect()));
+            ClientFile { file: self.file, entries, section }
+        };
+        sections.names().into_iter().map(narrowed).collect()
+    }
+
+    /// Returns false if the code of other clients names its section, and that of this one does not.
+    fn is_used_by(&self, source: &Source, kind: ClientKind, module: &Module) -> bool {
+        let Some((name, _)) = &self.section else { return true };
+        let is_user = |it: &Source| constructs(it, kind).is_some() && sections::is_named_by(name, it);
+        is_user(source) || !module.sources.iter().any(is_user)
+    }
+
     /// Returns the place and the spelling for a new setting.
     fn home(&self, kind: ClientKind) -> Option<(Place, Spelling)> {
-        let (prefix, Given { setting, .. }) = self.given(kind).pop()?;
+        let is_in_file = |(_, it): &(String, Given)| !appsettings::is_variable(&it.setting.key);
+        let (prefix, Given { setting, .. }) = self.given(kind).into_iter().rfind(is_in_file)?;
         // A section's name is not written before each of its settings.
         let is_flat = extension(&self.file.path) == "properties";
         let spelling = match self.file.stem().starts_with("appsettings") {
@@ -153,11 +199,33 @@ impl<'a> ClientFile<'a> {
         Some((setting.place, spelling))
     }
 
-    fn topics(&self) -> Vec<String> {
+    fn topic_settings(&self) -> impl Iterator<Item = &Setting> {
         let is_topic =
             |it: &&Setting| ["topic", "topics", "topicname"].iter().any(|end| folded(&it.key).ends_with(end));
-        self.file.documents.iter().flatten().filter(is_topic).flat_map(Setting::items).collect()
+        self.file.documents.iter().flatten().filter(is_topic)
     }
+
+    /// Takes the topics of its section, or else those of the code, or else those of the whole file.
+    fn topics(&self, of_code: Vec<String>) -> Vec<String> {
+        match &self.section {
+            Some((_, own)) if !own.is_empty() => own.clone(),
+            _ if !of_code.is_empty() => of_code,
+            _ => self.topic_settings().flat_map(Setting::items).collect(),
+        }
+    }
+}
+
+fn is_among(names: &str, given: &Given) -> bool {
+    names.split(' ').any(|name| folded(name) == folded(&given.name))
+}
+
+/// Returns the names that show a kind of client.
+fn telling(kind: ClientKind) -> &'static str {
+    if kind == ClientKind::Producer { OF_PRODUCERS } else { OF_CONSUMERS }
+}
+
+fn is_of(prefix: &str, kind: ClientKind) -> bool {
+    prefix.to_lowercase().contains(role(kind))
 }
 
 fn role(kind: ClientKind) -> &'static str {
@@ -170,7 +238,7 @@ fn other(kind: ClientKind) -> ClientKind {
 
 /// Splits a key into a prefix and the name of a client's setting.
 fn split(setting: &Setting) -> Option<(String, Given)> {
-    let key = &setting.key;
+    let key = &appsettings::dotted(&setting.key);
     let is_prefix = |prefix: &str| {
         prefix.is_empty()
             || ["kafka", "producer", "consumer", "default", "client"]
@@ -225,13 +293,14 @@ pub(super) fn read(app: &Application<'_>, has_framework: bool, clients: &mut Cli
 
         // The code shows which clients there are, so another file is for a tool, another place or another library.
         let has_code = !unread.is_empty() || module.sources.iter().any(|it| constructs(it, kind).is_some());
-        for file in files.iter().filter(|it| it.is_for(kind) && !used.contains(&it.file.path) && !has_code) {
+        let unused = files.iter().filter(|it| it.is_for(kind) && !used.contains(&it.file.path) && !has_code);
+        for file in unused.flat_map(|it| it.sections(kind)) {
             let Some((home, spelling)) = file.home(kind) else { continue };
             let mut client = Client::new(&module.name, kind, home, spelling);
             let is_librdkafka = file.is_librdkafkas() || module.mention(&LIBRDKAFKA).is_some();
             add_defaults(&mut client, module, is_librdkafka);
             client.apply(file.given(kind).into_iter().map(|(_, given)| given), clients);
-            client.topics = file.topics();
+            client.topics = file.topics(Vec::new());
             clients.claim(file.file, format_name(is_librdkafka));
             clients.add(client);
         }
@@ -277,32 +346,43 @@ fn read_constructed(
         helper = app.scopes().find(|it| file.is_none() && is_helper(it));
     }
 
-    let in_code = if scope.source.language == "cs" { Spelling::DotNet } else { Spelling::Code };
-    let own_home =
-        helper.unwrap_or(scope).home(kind).or(scope.home(kind)).map(|home| (home, in_code.clone()));
+    let mut sections = file.map(|it| it.sections(kind)).unwrap_or_default();
+    if sections.iter().any(|it| it.is_used_by(scope.source, kind, app.module)) {
+        sections.retain(|it| it.is_used_by(scope.source, kind, app.module));
+    }
     let sees_all = file.is_some() || helper.is_some() || has_address(&scope);
-    let (home, spelling) = file.and_then(|it| it.home(kind)).or(own_home).unwrap_or((place.clone(), in_code));
 
-    let is_librdkafka = scope.source.mention(&LIBRDKAFKA).is_some();
-    let mut client = Client::new(&app.module.name, kind, home, spelling);
-    add_defaults(&mut client, app.module, is_librdkafka);
-    if !sees_all {
-        client.stand_in_for_all(&place);
-        clients.not_obeyed.insert(format!("the settings file that {} loads", scope.source.file));
-    }
-    if let Some(file) = file {
-        client.apply(file.given(kind).into_iter().map(|(_, given)| given), clients);
-        clients.claim(file.file, format_name(is_librdkafka));
-    }
-    for code in helper.into_iter().chain([scope]) {
-        client.apply_code(code, clients);
-    }
+    let mut add = |file: Option<&ClientFile<'_>>| {
+        let in_code = if scope.source.language == "cs" { Spelling::DotNet } else { Spelling::Code };
+        let own_home =
+            helper.unwrap_or(scope).home(kind).or(scope.home(kind)).map(|home| (home, in_code.clone()));
+        let (home, spelling) =
+            file.and_then(|it| it.home(kind)).or(own_home).unwrap_or((place.clone(), in_code));
 
-    client.topics = if kind == ClientKind::Producer { scope.written() } else { scope.subscribed() };
-    if client.topics.is_empty() {
-        client.topics = file.map(ClientFile::topics).unwrap_or_default();
+        let is_librdkafka = scope.source.mention(&LIBRDKAFKA).is_some();
+        let mut client = Client::new(&app.module.name, kind, home, spelling);
+        add_defaults(&mut client, app.module, is_librdkafka);
+        if !sees_all {
+            client.stand_in_for_all(&place);
+            clients.not_obeyed.insert(format!("the settings file that {} loads", scope.source.file));
+        }
+
+        client.topics = if kind == ClientKind::Producer { scope.written() } else { scope.subscribed() };
+        if let Some(file) = file {
+            client.apply(file.given(kind).into_iter().map(|(_, given)| given), clients);
+            client.topics = file.topics(client.topics);
+            clients.claim(file.file, format_name(is_librdkafka));
+        }
+        for code in helper.into_iter().chain([scope]) {
+            client.apply_code(code, clients);
+        }
+        clients.add(client);
+    };
+
+    if sections.is_empty() {
+        add(None);
     }
-    clients.add(client);
+    sections.iter().for_each(|section| add(Some(section)));
     file.map(|it| it.file.path.clone())
 }
 

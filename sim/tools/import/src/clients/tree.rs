@@ -50,6 +50,16 @@ fn is_other_source_set(entry: &DirEntry) -> bool {
         && ["java", "kotlin", "resources", "scala"].iter().any(|it| main.join(it).is_dir())
 }
 
+/// Returns true for an application's own settings, if they concern Kafka and are no template.
+fn is_needed_for_kafka(file: &SettingsFile, text: &str) -> bool {
+    let lower = text.to_lowercase();
+    let concerns_kafka = match appsettings::is_appsettings(&file.path) {
+        true => ["kafka", "bootstrapservers", "\"acks", "offset"].iter().any(|word| lower.contains(word)),
+        false => file.stem().starts_with("application") && text.contains("kafka"),
+    };
+    concerns_kafka && !text.contains("{{")
+}
+
 /// A file of settings.
 pub(super) struct SettingsFile {
     pub path: PathBuf,
@@ -206,13 +216,7 @@ impl Tree {
         match settings::parse(path, text) {
             Ok(documents) => file.documents = documents,
             // The application would not start, and without its settings Trial would blame the defaults.
-            Err(error)
-                if (file.stem().starts_with("application") || appsettings::is_appsettings(path))
-                    && text.to_lowercase().contains("kafka")
-                    && !text.contains("{{") =>
-            {
-                return Err(error);
-            }
+            Err(error) if is_needed_for_kafka(&file, text) => return Err(error),
             Err(_) => return Ok(()),
         }
         self.module_of(path, root).files.push(file);

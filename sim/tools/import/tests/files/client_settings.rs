@@ -160,17 +160,70 @@ fn the_files_of_environments_are_profiles() {
     assert_has(&plain(&dotnet), &["acks = 0", "linger.ms = 7", "took the profile Production"]);
 }
 
+const PROGRAM: (&str, &str) =
+    ("Program.cs", "using Confluent.Kafka; var p = new ProducerBuilder<string,string>(c).Build();");
+
+#[test]
+fn a_safe_section_hides_no_other_in_the_same_file() {
+    let files = [
+        (
+            "appsettings.json",
+            r#"{"Producer": {"BootstrapServers": "a:1", "Acks": "Leader"}, "AuditProducer": {"Acks": "All", "Topic": "audit"}}"#,
+        ),
+        (
+            "appsettings.json",
+            r#"{"Kafka": {"BootstrapServers": "a:1", "Orders": {"Acks": "Leader"}, "Audit": {"Acks": "All", "Topic": "audit"}}}"#,
+        ),
+        ("kafka.ini", "bootstrap.servers=a:1\n[producer]\nacks=1\n[producer.audit]\nacks=all\ntopic=audit"),
+    ];
+    for file in files {
+        for repository in [&[file][..], &[file, PROGRAM]] {
+            let scenario = plain(repository);
+            assert_has(&scenario, &["acks = 1", "acks = all", "topic = audit"]);
+            assert_eq!(scenario.matches("kind = produce").count(), 2, "{scenario}");
+        }
+    }
+
+    let nested =
+        ("client.properties", "bootstrap.servers=a:1\nproducer.acks=1\nproducer.properties.acks=all");
+    assert!(!plain(&[nested]).contains("acks = 1"));
+}
+
+#[test]
+fn a_dotnet_container_chooses_the_file_and_overrides_its_settings() {
+    let with = |variable: &str| {
+        plain(&[
+            (
+                "appsettings.json",
+                r#"{"Producer": {"BootstrapServers": "a:1", "Acks": "All", "LingerMs": 7}}"#,
+            ),
+            ("appsettings.Production.json", r#"{"Producer:LingerMs": 8}"#),
+            ("appsettings.Staging.json", r#"{"Producer": {"Acks": "None"}}"#),
+            ("Dockerfile", &format!("FROM dotnet\nENV {variable}")),
+            PROGRAM,
+        ])
+    };
+
+    assert_has(&with("PRODUCER__ACKS=Leader"), &["acks = 1", "linger.ms = 8"]);
+    assert_has(&with("ASPNETCORE_ENVIRONMENT=Staging"), &["acks = 0", "took the profile Staging from"]);
+    assert_has(&with("DOTNET_ENVIRONMENT=Development"), &["acks = all", "linger.ms = 7"]);
+}
+
+#[test]
+fn the_enums_of_dotnet_may_be_numbers() {
+    let text = r#"{"Consumer": {"BootstrapServers": "a:1", "GroupId": "g", "AutoOffsetReset": 1, "IsolationLevel": 0}}"#;
+    assert_has(&plain(&[("appsettings.json", text)]), &["auto.offset.reset = earliest", "read_uncommitted"]);
+}
+
 #[test]
 fn comments_in_appsettings_hide_no_setting() {
-    let code =
-        ("Program.cs", "using Confluent.Kafka; var p = new ProducerBuilder<string,string>(c).Build();");
     let texts = [
         "// 2024-01-02 10:11:12 changed\r\n{\"Kafka\": {\"BootstrapServers\": \"a:1\", \"Acks\": \"Leader\"}}",
         "{\n  // The broker's \"name\": é\n  \"Kafka\": {\"BootstrapServers\": \"a:1\", \"Acks\": \"Leader\",\n// \"Acks\": \"All\"\n}}",
         r#"{"Url": "http://a/*\"//", "Kafka": {"BootstrapServers": "a:1", /*/ "Acks": "All", **/ "Acks": "Leader"}} // end"#,
     ];
     for text in texts {
-        assert_has(&plain(&[("appsettings.json", text), code]), &["acks = 1"]);
+        assert_has(&plain(&[("appsettings.json", text), PROGRAM]), &["acks = 1"]);
     }
 }
 
@@ -244,4 +297,11 @@ fn a_short_time_for_a_delivery_is_kept() {
 #[test]
 fn a_reader_that_trial_made_up_is_not_judged() {
     assert_has(&plain(&[(CODE, SENDER)]), &["group = orders-readers clients = 1 promise = none"]);
+}
+
+#[test]
+fn a_broken_appsettings_is_refused_with_its_line() {
+    let base = ("appsettings.json", r#"{"Producer": {"BootstrapServers": "a:1", "Acks": "All"}}"#);
+    let broken = ("appsettings.Production.json", "{\"Producer\": {\"Acks\": \"Leader\"\n\"LingerMs\": 5}}");
+    assert_has(&plain(&[base, broken, PROGRAM]), &["appsettings.Production.json:2", "invalid JSON"]);
 }
