@@ -1,5 +1,6 @@
 //! Describes a benchmark load: topics, producers and consumer groups.
 
+use trial_client::producer::ProducerConfig;
 use trial_node::Span;
 use trial_sorted::SortedMap;
 use trial_workloads::{Corpus, Keys, Pace};
@@ -61,6 +62,24 @@ impl Load {
     pub fn linger(&self, changed: &Properties) -> Option<Span> {
         let ms: u32 = changed.get("linger.ms").or(self.producer.get("linger.ms"))?.trim().parse().ok()?;
         Some(Span::from_millis(ms.into()))
+    }
+
+    /// Estimates the longest time for which a batch stays open at a steady rate: `linger.ms`, unless it is full before.
+    pub fn batching_time(&self) -> Span {
+        let (Pace::Steady(rate), Ok(config)) = (&self.pace, ProducerConfig::from_properties(&self.producer))
+        else {
+            return Span::ZERO;
+        };
+        // Compressed records may take far less room.
+        let is_plain = self.producer.get("compression.type").is_none_or(|codec| codec == "none");
+        if !is_plain {
+            return config.linger;
+        }
+
+        let open_each = |topic: &BenchTopic| if self.keys == Keys::None { 1 } else { topic.partitions };
+        let open = f64::from(self.producers) * self.topics.iter().map(open_each).map(f64::from).sum::<f64>();
+        let records = open * config.batch_size as f64 / self.mean_value_bytes().max(1) as f64;
+        config.linger.min(Span((records * rate.per.0 as f64 / rate.records as f64) as u64))
     }
 
     /// The mean size of a value.

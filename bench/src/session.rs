@@ -437,7 +437,7 @@ impl<E: Engine<Member>> BenchSession<E> {
         while !warm_up.is_over() && !progress.is_interrupted() {
             self.interval(stage, Phase::WarmUp, &mut series, progress)?;
             let elapsed = self.engine.now().since(begun);
-            check_silence(elapsed, &series, self.meter.client_errors().last())?;
+            check_silence(elapsed, (&self.loads, stage), &series, self.meter.client_errors().last())?;
 
             // With more consumers than partitions, a part may have nothing to read.
             let reads = stage.consumes && (self.part == LoadPart::Whole || !self.assignment().is_idle());
@@ -470,7 +470,12 @@ impl<E: Engine<Member>> BenchSession<E> {
         {
             let left = end.left(self.engine.now().since(from));
             self.interval(stage, Phase::Measured { left }, &mut series, progress)?;
-            check_silence(self.engine.now().since(begun), &series, self.meter.client_errors().last())?;
+            check_silence(
+                self.engine.now().since(begun),
+                (&self.loads, stage),
+                &series,
+                self.meter.client_errors().last(),
+            )?;
             if end.comes_early(&series) {
                 break;
             }
@@ -734,11 +739,19 @@ fn is_silent(series: &[Vec<BenchInterval>]) -> bool {
 /// [`SessionError::Silent`].
 pub fn check_silence(
     elapsed: Span,
+    (loads, stage): (&[Load], &BenchStage),
     series: &[Vec<BenchInterval>],
     last_error: Option<&str>,
 ) -> Result<(), SessionError> {
-    if elapsed >= SILENCE_MAX && is_silent(series) {
-        return Err(silence(SILENCE_MAX, last_error));
+    if elapsed < SILENCE_MAX || !is_silent(series) {
+        return Ok(());
+    }
+
+    // Nothing has been sent while the first batches linger.
+    let linger = loads.iter().filter_map(|load| load.linger(&stage.producer)).max().unwrap_or(Span::ZERO);
+    let patience = SILENCE_MAX.max(linger.times(2));
+    if elapsed >= patience {
+        return Err(silence(patience, last_error));
     }
     Ok(())
 }

@@ -18,7 +18,7 @@ const LATENCY_NS: u64 = 200_000;
 /// A run keeps up if it falls short of its load by at most one part in this many.
 const MISSING_PART: u64 = 100;
 /// Lingering excuses at most one part in this many of a load. A run that is shorter beside its `linger.ms` could hide any overload.
-const LINGERING_PART: u64 = 10;
+pub const LINGERING_PART: u64 = 10;
 /// The longest that a measurement goes on because it [ends in a pause](ends_in_pause).
 pub const OVERTIME_MAX: Span = Span::from_secs(2);
 

@@ -62,7 +62,12 @@ impl<E: Engine<Member>> BenchSession<E> {
             let left = time_left(count, now.since(begun), done.records);
             progress.close_interval(stage, Phase::Measured { left }, cpu_before, latest, &mut series);
             if !count.reads {
-                check_silence(now.since(begun), &series, self.meter.client_errors().last())?;
+                check_silence(
+                    now.since(begun),
+                    (&self.loads, stage),
+                    &series,
+                    self.meter.client_errors().last(),
+                )?;
             }
         }
 

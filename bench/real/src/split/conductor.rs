@@ -260,6 +260,7 @@ impl<'a> Conductor<'a> {
         }
         check_silence(
             tally.elapsed,
+            (self.loads, stage),
             &tally.series,
             self.states.iter().find_map(|state| state.last_error.as_deref()),
         )

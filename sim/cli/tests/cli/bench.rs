@@ -174,6 +174,21 @@ fn the_queue_of_a_short_overload_is_not_taken_for_lingering() {
 }
 
 #[test]
+fn a_linger_beyond_the_duration_decides_no_verdict() {
+    let load = "--json --duration 2s --warmup 10s --producer-config batch.size=1000000 --producer-config";
+    let cases = [
+        ("linger.ms=5000 --rate 500/s --machine-config disk=250kB/s", 1),
+        ("linger.ms=7000 --rate 200/s", 0),
+        ("linger.ms=20000 --rate 20/s", 0),
+    ];
+    for (more, code) in cases {
+        let output =
+            bench(&folder("bench-long-linger"), &Vec::from_iter(load.split(' ').chain(more.split(' '))));
+        assert_eq!(output.status.code(), Some(code), "{more}: {}", text(&output.stderr));
+    }
+}
+
+#[test]
 fn acks_0_is_neither_called_acknowledged_nor_ranked() {
     let answer = |more: [&str; 2]| {
         measured(&bench(

@@ -17,11 +17,13 @@ mod unheeded;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
+use trial_bench::load::Load;
 use trial_bench::plan::{BenchPlan, VALUE_BYTES_MAX};
 use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::queue::QUEUE_FILE;
 use trial_bench::session::Timing;
 use trial_bench::settings;
+use trial_bench::steady::LINGERING_PART;
 use trial_bench::verdict::{Asked, verdict};
 use trial_node::Span;
 use trial_reports::layout::Length;
@@ -226,11 +228,17 @@ fn merge(parts: &[PathBuf]) -> Result<BenchRecord> {
 
 /// Returns the times of a run, given the defaults of its kind of target.
 pub fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span)) -> Timing {
-    Timing {
-        interval,
-        warmup_max: bench.warmup.unwrap_or(Span::from_secs(60)),
-        measured: plan.measured.unwrap_or(measured),
+    let mut measured = plan.measured.unwrap_or(measured);
+
+    // Batches are acknowledged whole, so a measurement of only a few could show any rate, and any verdict.
+    let batching = plan.loads.iter().map(Load::batching_time).max().unwrap_or(Span::ZERO);
+    let least = batching.times(LINGERING_PART);
+    if least > measured && bench.records.is_none() && !bench.codecs {
+        let [batching, time] = [batching, least].map(Span::in_words);
+        complain!("note: a batch can stay open for {batching} (linger.ms), so the measurement takes {time}");
+        measured = least;
     }
+    Timing { interval, warmup_max: bench.warmup.unwrap_or(Span::from_secs(60)), measured }
 }
 
 /// Puts the answer into a record, with the notes that every benchmark has.
