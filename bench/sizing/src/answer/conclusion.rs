@@ -354,6 +354,7 @@ fn advice(question: &SizeQuestion, record: &SizeRecord) -> Option<String> {
     let needed = confirmed().filter(|limit| limit.capacity < question.target_rate());
     let needed: Vec<_> = match &record.fix {
         Some(fix) => vec![fix.change.as_str()],
+        None if out_of_reach(record).is_some() => Vec::new(),
         None => needed.map(|limit| limit.remedy.as_str()).collect(),
     };
     let mut text = match confirmed().next() {

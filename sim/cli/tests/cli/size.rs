@@ -334,6 +334,13 @@ fn the_nearest_goal_passes_when_it_is_asked_for() {
 }
 
 #[test]
+fn a_remedy_that_cannot_reach_the_goal_is_no_fix() {
+    let flags = "--rate 4MB/s --retention 1d --machine m6i.large --brokers 3 --p99 4ms";
+    let said = sentences(&folder("size-out-of-reach"), flags);
+    assert!(said.contains("no remedy reaches the goal") && said.contains("FIX Relax the goal"), "{said}");
+}
+
+#[test]
 fn a_search_that_finds_nothing_is_not_told_to_search() {
     let said = sentences(&folder("size-unreachable"), "--rate 5MB/s --p99 1ms --simulate none");
     assert!(said.contains("FIX Relax the goal") && !said.contains("to search for a cluster"), "{said}");
