@@ -23,10 +23,17 @@ pub(crate) fn is_variable(key: &str) -> bool {
     key.contains("__")
 }
 
-/// Rewrites such a variable, or a key such as `Producer:Acks`, as `Producer.Acks`.
+/// Returns true for such a variable if it is meant for Kafka. Those with the host's prefix rank below the files.
+pub(crate) fn overrides_client(key: &str) -> bool {
+    let key = key.to_lowercase();
+    is_variable(&key)
+        && ["kafka", "producer", "consumer"].iter().any(|word| key.contains(word))
+        && !["dotnet_", "aspnetcore_"].iter().any(|prefix| key.starts_with(prefix))
+}
+
+/// Rewrites a variable, or a key such as `Producer:Acks`, as `Producer.Acks`.
 pub(crate) fn dotted(key: &str) -> String {
-    let bare = ["DOTNET_", "ASPNETCORE_"].iter().find_map(|prefix| key.strip_prefix(prefix));
-    bare.unwrap_or(key).replace("__", ".").replace(':', ".")
+    key.replace("__", ".").replace(':', ".")
 }
 
 /// Returns the word for an enum's number.

@@ -65,7 +65,12 @@ impl Alternatives<'_> {
     fn containers_choice<'a>(&self, app: &Application<'a>) -> Option<&'a Setting> {
         let applies = app.chosen.is_empty() && appsettings::is_appsettings(&self.0[0].1.path);
         let set = |name: &&str| app.module.environment.iter().rfind(|it| it.key == *name);
-        appsettings::ENVIRONMENT_VARIABLES.iter().find_map(set).filter(|it| applies && it.is_known())
+        let choice = appsettings::ENVIRONMENT_VARIABLES.iter().find_map(set)?;
+
+        // A Compose file for a developer's machine must not hide what production runs with.
+        let is_local = ["dev", "local"].iter().any(|it| is_same(it, &choice.value));
+        let has_production = self.0.iter().any(|(profile, _)| is_same(profile, "prod"));
+        (applies && choice.is_known() && !(is_local && has_production)).then_some(choice)
     }
 
     /// Takes the user's choice, or else the container's, a file that the code names, or the one nearest to production.

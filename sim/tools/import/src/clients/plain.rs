@@ -83,7 +83,7 @@ struct ClientFile<'a> {
     file: &'a SettingsFile,
     /// The settings, each with the part of its key before Kafka's name.
     entries: Vec<(String, Given)>,
-    /// The section that they are narrowed to, if the file has several, and its topics.
+    /// The section that they are narrowed to, and the topics that set it apart from others.
     section: Option<(String, Vec<String>)>,
 }
 
@@ -110,7 +110,7 @@ impl<'a> ClientFile<'a> {
 
         let is_dotnets = appsettings::is_appsettings(&file.path);
         let overrides =
-            module.environment.iter().filter(|it| is_dotnets && appsettings::is_variable(&it.key));
+            module.environment.iter().filter(|it| is_dotnets && appsettings::overrides_client(&it.key));
         let all = settings.entries.iter().chain(overrides);
         let mut entries = Vec::from_iter(all.filter_map(|it| split(&settings.resolved(it))));
         for (_, Given { name, setting }) in entries.iter_mut().filter(|_| is_dotnets) {
@@ -150,6 +150,10 @@ impl<'a> ClientFile<'a> {
 
     /// Lists the settings for one kind of client, with those of its own section last.
     fn given(&self, kind: ClientKind) -> Vec<(String, Given)> {
+        if self.section.is_some() {
+            return self.entries.clone();
+        }
+
         let usable = self.entries.iter().filter(|(prefix, _)| !is_of(prefix, other(kind)));
         let (own, shared): (Vec<_>, Vec<_>) = usable.cloned().partition(|(prefix, _)| is_of(prefix, kind));
         [shared, own].concat()
@@ -158,13 +162,12 @@ impl<'a> ClientFile<'a> {
     /// Narrows the file to each of its clients of one kind.
     fn sections(&self, kind: ClientKind) -> Vec<ClientFile<'a>> {
         let given = self.given(kind);
-        let has_own = given.iter().any(|(prefix, _)| is_of(prefix, kind));
-        let shows_client = |(prefix, it): &&(String, Given)| match has_own {
-            true => is_of(prefix, kind) && (is_among(telling(kind), it) || is_among(ADDRESSES, it)),
-            false => is_among(telling(kind), it),
+        let shows_client = |(prefix, it): &&(String, Given)| {
+            is_among(telling(kind), it) || (is_of(prefix, kind) && is_among(ADDRESSES, it))
         };
-        let sections = Sections::of(given.iter().filter(shows_client).map(|(prefix, _)| prefix.as_str()));
-        if sections.names().len() < 2 {
+        let sections = Sections::of(&Vec::from_iter(given.iter().filter(shows_client)));
+        let count = sections.names().len();
+        if count == 0 {
             return vec![self.clone()];
         }
 
@@ -172,7 +175,7 @@ impl<'a> ClientFile<'a> {
             let mut entries = given.clone();
             entries.retain(|(prefix, _)| sections.rank(name, prefix).is_some());
             entries.stable_sort_by_key(|(prefix, _)| sections.rank(name, prefix));
-            let topics = self.topic_settings().filter(|it| sections.is_nearest(name, &it.key));
+            let topics = self.topic_settings().filter(|it| count > 1 && sections.is_nearest(name, &it.key));
             let section = Some((name.to_owned(), topics.flat_map(Setting::items).collect()));
             ClientFile { file: self.file, entries, section }
         };
@@ -251,7 +254,9 @@ fn split(setting: &Setting) -> Option<(String, Given)> {
 
     let starts = [0].into_iter().chain(key.match_indices('.').map(|(at, _)| at + 1));
     let is_name = |name: &str| {
-        !["kafka", "producer", "consumer", "properties"].iter().any(|it| folded(name).starts_with(it))
+        let first = folded(name.split('.').next().unwrap_or_default());
+        !["kafka", "properties"].iter().any(|it| first.starts_with(it))
+            && !["producer", "consumer"].iter().any(|it| first.contains(it))
             && advice_if_unknown(ClientKind::Consumer, name).is_none()
     };
 

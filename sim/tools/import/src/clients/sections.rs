@@ -3,23 +3,40 @@
 //! If their settings were merged, a safe section could hide one that loses records.
 
 use trial_sorted::SortedSet;
+use trial_text::folded;
 
+use super::Given;
 use super::code::Source;
+use super::tokens::Kind;
 
 /// The parts of a key that belong to the section before them.
 const INNER: [&str; 2] = ["properties.", "config."];
+/// The words in the name of a section that the clients share.
+const SHARED: [&str; 4] = ["default", "common", "shared", "global"];
+/// A section whose name has only these words is no particular client's either.
+const GENERAL: [&str; 7] =
+    ["kafka", "client", "configuration", "config", "settings", "options", "properties"];
 
 /// The prefixes of the clients' keys, in lower case.
 pub(super) struct Sections(SortedSet<String>);
 
 impl Sections {
-    pub fn of<'a>(prefixes: impl Iterator<Item = &'a str>) -> Sections {
-        let section = |prefix: &str| {
-            let prefix = prefix.to_lowercase();
-            let outer = INNER.iter().find_map(|it| prefix.strip_suffix(it).filter(|it| it.ends_with('.')));
-            outer.unwrap_or(&prefix).to_owned()
+    /// Finds the clients among the prefixes of `telling`, the settings that show one. The other prefixes hold defaults.
+    pub fn of(telling: &[&(String, Given)]) -> Sections {
+        let having = |names: &[&str]| {
+            let found = telling.iter().filter(|(_, it)| names.iter().any(|name| folded(&it.name) == *name));
+            SortedSet::from_iter(found.map(|(prefix, _)| section_of(prefix)))
         };
-        Sections(prefixes.map(section).collect())
+        let (with_group, with_acks) = (having(&["groupid"]), having(&["acks", "requestrequiredacks"]));
+        let mut all = SortedSet::from_iter(telling.iter().map(|(prefix, _)| section_of(prefix)));
+        all.retain(|it| !is_general(it) && (with_group.is_empty() || with_group.contains(it)));
+
+        // A section with its own acks may be a client with one special case below it. With more, it holds their defaults.
+        let is_client = |section: &&String| {
+            let below = all.iter().filter(|other| other != section && other.starts_with(*section)).count();
+            below == 0 || with_group.contains(*section) || (below == 1 && with_acks.contains(*section))
+        };
+        Sections(all.iter().filter(is_client).cloned().collect())
     }
 
     pub fn names(&self) -> Vec<&str> {
@@ -44,8 +61,21 @@ impl Sections {
     }
 }
 
+fn section_of(prefix: &str) -> String {
+    let prefix = prefix.to_lowercase();
+    let outer = INNER.iter().find_map(|it| prefix.strip_suffix(it).filter(|it| it.ends_with('.')));
+    outer.unwrap_or(&prefix).to_owned()
+}
+
+fn is_general(section: &str) -> bool {
+    let name = folded(section.trim_end_matches('.').rsplit('.').next().unwrap_or_default());
+    SHARED.iter().any(|word| name.contains(word))
+        || GENERAL.iter().fold(name, |rest, word| rest.replace(word, "")).is_empty()
+}
+
 /// Returns true if the code has a section's name, as in `GetSection("Kafka:Producer")`.
 pub(super) fn is_named_by(section: &str, source: &Source) -> bool {
     let name = section.trim_end_matches('.');
-    !name.is_empty() && source.tokens.iter().any(|it| it.text.replace(':', ".").eq_ignore_ascii_case(name))
+    let mut strings = source.tokens.iter().filter(|it| it.kind == Kind::Text);
+    !name.is_empty() && strings.any(|it| it.text.replace(':', ".").eq_ignore_ascii_case(name))
 }

@@ -174,6 +174,10 @@ fn a_safe_section_hides_no_other_in_the_same_file() {
             "appsettings.json",
             r#"{"Kafka": {"BootstrapServers": "a:1", "Orders": {"Acks": "Leader"}, "Audit": {"Acks": "All", "Topic": "audit"}}}"#,
         ),
+        (
+            "appsettings.json",
+            r#"{"Kafka": {"BootstrapServers": "a:1", "Orders": {"Acks": "Leader"}, "MetricsProducer": {"Acks": "All", "Topic": "audit"}}}"#,
+        ),
         ("kafka.ini", "bootstrap.servers=a:1\n[producer]\nacks=1\n[producer.audit]\nacks=all\ntopic=audit"),
     ];
     for file in files {
@@ -187,6 +191,54 @@ fn a_safe_section_hides_no_other_in_the_same_file() {
     let nested =
         ("client.properties", "bootstrap.servers=a:1\nproducer.acks=1\nproducer.properties.acks=all");
     assert!(!plain(&[nested]).contains("acks = 1"));
+}
+
+#[test]
+fn a_section_of_defaults_is_no_client() {
+    let consumers = [
+        (
+            "kafka.ini",
+            "[DEFAULT]\nbootstrap.servers=a:1\nauto.offset.reset=earliest\n[kafka_orders]\ngroup.id=o",
+        ),
+        (
+            "client.properties",
+            "bootstrap.servers=a:1\nconsumer.auto.offset.reset=earliest\nconsumer.orders.group.id=o",
+        ),
+    ];
+    for file in consumers {
+        let scenario = plain(&[file]);
+        assert_has(&scenario, &["group = o", "auto.offset.reset = earliest"]);
+        assert_eq!(scenario.matches("kind = consume").count(), 1, "{scenario}");
+    }
+
+    let text = r#"{"OrdersProducer": {"Acks": "All"}, "ProducerDefaults": {"BootstrapServers": "a:1", "Acks": "Leader", "LingerMs": 7}}"#;
+    let scenario = plain(&[("appsettings.json", text), PROGRAM]);
+    assert!(scenario.contains("linger.ms = 7") && !scenario.contains("acks = 1"), "{scenario}");
+}
+
+#[test]
+fn code_that_names_a_section_keeps_it_for_itself() {
+    let code = |section: &str, topic: &str| {
+        format!(
+            "using Confluent.Kafka; var c = all.GetSection(\"{section}\");
+            var producer = new ProducerBuilder<string,string>(c).Build(); producer.Produce(\"{topic}\", m);"
+        )
+    };
+    let scenario = plain(&[
+        (
+            "appsettings.json",
+            r#"{"Producer": {"BootstrapServers": "a:1", "Acks": "Leader"}, "OrdersProducer": {"Acks": "All"}}"#,
+        ),
+        ("Logs.cs", &code("Producer", "logs")),
+        ("Orders.cs", &code("OrdersProducer", "orders")),
+    ]);
+
+    let mut of_orders =
+        scenario.lines().filter(|it| it.contains("kind = produce") && it.contains("topic = orders"));
+    assert!(
+        of_orders.next().is_some_and(|it| it.contains("acks = all")) && of_orders.next().is_none(),
+        "{scenario}"
+    );
 }
 
 #[test]
@@ -206,7 +258,11 @@ fn a_dotnet_container_chooses_the_file_and_overrides_its_settings() {
 
     assert_has(&with("PRODUCER__ACKS=Leader"), &["acks = 1", "linger.ms = 8"]);
     assert_has(&with("ASPNETCORE_ENVIRONMENT=Staging"), &["acks = 0", "took the profile Staging from"]);
-    assert_has(&with("DOTNET_ENVIRONMENT=Development"), &["acks = all", "linger.ms = 7"]);
+    assert_has(&with("DOTNET_ENVIRONMENT=Test"), &["acks = all", "linger.ms = 7"]);
+    assert_has(&with("DOTNET_ENVIRONMENT=Development"), &["linger.ms = 8"]);
+    for other in ["HttpClient__Acks=None", "DOTNET_Producer__Acks=None"] {
+        assert_has(&with(other), &["acks = all"]);
+    }
 }
 
 #[test]
