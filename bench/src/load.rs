@@ -5,6 +5,9 @@ use trial_node::Span;
 use trial_sorted::SortedMap;
 use trial_workloads::{Corpus, Keys, Pace};
 
+/// Few records compress better than this.
+const GENEROUS_RATIO: f64 = 10.0;
+
 /// Client configs, keyed by their Kafka names.
 pub type Properties = SortedMap<String, String>;
 
@@ -70,15 +73,12 @@ impl Load {
         else {
             return Span::ZERO;
         };
-        // Compressed records may take far less room.
         let is_plain = self.producer.get("compression.type").is_none_or(|codec| codec == "none");
-        if !is_plain {
-            return config.linger;
-        }
+        let room = config.batch_size as f64 * if is_plain { 1.0 } else { GENEROUS_RATIO };
 
         let open_each = |topic: &BenchTopic| if self.keys == Keys::None { 1 } else { topic.partitions };
         let open = f64::from(self.producers) * self.topics.iter().map(open_each).map(f64::from).sum::<f64>();
-        let records = open * config.batch_size as f64 / self.mean_value_bytes().max(1) as f64;
+        let records = open * room / self.mean_value_bytes().max(1) as f64;
         config.linger.min(Span((records * rate.per.0 as f64 / rate.records as f64) as u64))
     }
 

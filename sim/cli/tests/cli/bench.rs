@@ -189,6 +189,13 @@ fn a_linger_beyond_the_duration_decides_no_verdict() {
 }
 
 #[test]
+fn a_linger_that_batches_never_reach_lengthens_no_run() {
+    let load = "--json --duration 1s --rate 5k/s --codec lz4 --producer-config linger.ms=60000";
+    let record = measured(&bench(&folder("bench-full-batches"), &Vec::from_iter(load.split(' '))));
+    assert!(record.runs[0].measured_ns < 4_000_000_000, "{}", record.runs[0].measured_ns);
+}
+
+#[test]
 fn acks_0_is_neither_called_acknowledged_nor_ranked() {
     let answer = |more: [&str; 2]| {
         measured(&bench(

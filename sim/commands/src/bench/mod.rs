@@ -46,6 +46,8 @@ pub use unheeded::repeated;
 
 const INTERRUPTED: &str = "The benchmark was interrupted, so the results are partial.";
 const UNSTEADY: &str = "The results never stabilized and may differ on another run.";
+/// A long `linger.ms` lengthens a measurement up to this.
+const LENGTHENED_MAX: Span = Span::from_secs(300);
 /// The files that a new report replaces.
 const REPORT_FILES: [&str; 8] = {
     let [record, runs, groups, series, latency, page] = BENCH_FILES;
@@ -232,7 +234,7 @@ pub fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span
 
     // Batches are acknowledged whole, so a measurement of only a few could show any rate, and any verdict.
     let batching = plan.loads.iter().map(Load::batching_time).max().unwrap_or(Span::ZERO);
-    let least = batching.times(LINGERING_PART);
+    let least = batching.times(LINGERING_PART).min(LENGTHENED_MAX);
     if least > measured && bench.records.is_none() && !bench.codecs {
         let [batching, time] = [batching, least].map(Span::in_words);
         complain!("note: a batch can stay open for {batching} (linger.ms), so the measurement takes {time}");
