@@ -73,9 +73,9 @@ fn is_general(section: &str) -> bool {
         || GENERAL.iter().fold(name, |rest, word| rest.replace(word, "")).is_empty()
 }
 
-/// Returns true if the code has a section's name, as in `GetSection("Kafka:Producer")`.
+/// Returns true if the code has a section's name or the end of it, as in `GetSection("Kafka:Producer")`.
 pub(super) fn is_named_by(section: &str, source: &Source) -> bool {
-    let name = section.trim_end_matches('.');
-    let mut strings = source.tokens.iter().filter(|it| it.kind == Kind::Text);
-    !name.is_empty() && strings.any(|it| it.text.replace(':', ".").eq_ignore_ascii_case(name))
+    let section = format!(".{section}");
+    let mut strings = source.tokens.iter().filter(|it| it.kind == Kind::Text && !it.text.is_empty());
+    strings.any(|it| section.ends_with(&format!(".{}.", it.text.replace(':', ".").to_lowercase())))
 }

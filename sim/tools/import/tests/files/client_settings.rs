@@ -227,10 +227,10 @@ fn code_that_names_a_section_keeps_it_for_itself() {
     let scenario = plain(&[
         (
             "appsettings.json",
-            r#"{"Producer": {"BootstrapServers": "a:1", "Acks": "Leader"}, "OrdersProducer": {"Acks": "All"}}"#,
+            r#"{"Kafka": {"Producer": {"BootstrapServers": "a:1", "Acks": "Leader"}, "OrdersProducer": {"Acks": "All"}}}"#,
         ),
         ("Logs.cs", &code("Producer", "logs")),
-        ("Orders.cs", &code("OrdersProducer", "orders")),
+        ("Orders.cs", &code("Kafka:OrdersProducer", "orders")),
     ]);
 
     let mut of_orders =
