@@ -6,6 +6,7 @@
 //!    -> profiles: the settings in force, for Spring and Quarkus
 //!    -> environments: the settings files in force, for other clients
 //!    -> spring, stream, quarkus, plain: clients, whose topics and own settings come from `code` and `factories`
+//!       (sections: the clients that share one file)
 //!    -> rules: the settings that Kafka refuses
 //!    -> load: their topics and workloads, and stand-ins for the missing ends
 //! ```

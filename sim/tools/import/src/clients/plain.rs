@@ -113,8 +113,8 @@ impl<'a> ClientFile<'a> {
             module.environment.iter().filter(|it| is_dotnets && appsettings::overrides_client(&it.key));
         let all = settings.entries.iter().chain(overrides);
         let mut entries = Vec::from_iter(all.filter_map(|it| split(&settings.resolved(it))));
-        for (_, Given { name, setting }) in entries.iter_mut().filter(|_| is_dotnets) {
-            if let Some(word) = appsettings::named_value(name, &setting.value) {
+        for (_, Given { name, setting }) in &mut entries {
+            if is_dotnets && let Some(word) = appsettings::named_value(name, &setting.value) {
                 word.clone_into(&mut setting.value);
             }
         }
@@ -160,12 +160,12 @@ impl<'a> ClientFile<'a> {
     }
 
     /// Narrows the file to each of its clients of one kind.
-    fn sections(&self, kind: ClientKind) -> Vec<ClientFile<'a>> {
+    fn sections(&self, kind: ClientKind, has_group_in_code: bool) -> Vec<ClientFile<'a>> {
         let given = self.given(kind);
         let shows_client = |(prefix, it): &&(String, Given)| {
             is_among(telling(kind), it) || (is_of(prefix, kind) && is_among(ADDRESSES, it))
         };
-        let sections = Sections::of(&Vec::from_iter(given.iter().filter(shows_client)));
+        let sections = Sections::of(&Vec::from_iter(given.iter().filter(shows_client)), has_group_in_code);
         let count = sections.names().len();
         if count == 0 {
             return vec![self.clone()];
@@ -299,7 +299,7 @@ pub(super) fn read(app: &Application<'_>, has_framework: bool, clients: &mut Cli
         // The code shows which clients there are, so another file is for a tool, another place or another library.
         let has_code = !unread.is_empty() || module.sources.iter().any(|it| constructs(it, kind).is_some());
         let unused = files.iter().filter(|it| it.is_for(kind) && !used.contains(&it.file.path) && !has_code);
-        for file in unused.flat_map(|it| it.sections(kind)) {
+        for file in unused.flat_map(|it| it.sections(kind, false)) {
             let Some((home, spelling)) = file.home(kind) else { continue };
             let mut client = Client::new(&module.name, kind, home, spelling);
             let is_librdkafka = file.is_librdkafkas() || module.mention(&LIBRDKAFKA).is_some();
@@ -351,7 +351,8 @@ fn read_constructed(
         helper = app.scopes().find(|it| file.is_none() && is_helper(it));
     }
 
-    let mut sections = file.map(|it| it.sections(kind)).unwrap_or_default();
+    let has_group = scope.settings(kind).iter().any(|it| folded(&it.name).starts_with("groupid"));
+    let mut sections = file.map(|it| it.sections(kind, has_group)).unwrap_or_default();
     if sections.iter().any(|it| it.is_used_by(scope.source, kind, app.module)) {
         sections.retain(|it| it.is_used_by(scope.source, kind, app.module));
     }

@@ -22,14 +22,18 @@ pub(super) struct Sections(SortedSet<String>);
 
 impl Sections {
     /// Finds the clients among the prefixes of `telling`, the settings that show one. The other prefixes hold defaults.
-    pub fn of(telling: &[&(String, Given)]) -> Sections {
+    /// A consumer needs a `group.id`, unless the code gives it one.
+    pub fn of(telling: &[&(String, Given)], has_group_in_code: bool) -> Sections {
         let having = |names: &[&str]| {
             let found = telling.iter().filter(|(_, it)| names.iter().any(|name| folded(&it.name) == *name));
             SortedSet::from_iter(found.map(|(prefix, _)| section_of(prefix)))
         };
         let (with_group, with_acks) = (having(&["groupid"]), having(&["acks", "requestrequiredacks"]));
         let mut all = SortedSet::from_iter(telling.iter().map(|(prefix, _)| section_of(prefix)));
-        all.retain(|it| !is_general(it) && (with_group.is_empty() || with_group.contains(it)));
+        all.retain(|it| !is_general(it));
+        if !with_group.is_empty() && !has_group_in_code {
+            all.retain(|it| with_group.contains(it));
+        }
 
         // A section with its own acks may be a client with one special case below it. With more, it holds their defaults.
         let is_client = |section: &&String| {

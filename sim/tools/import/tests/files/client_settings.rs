@@ -217,6 +217,15 @@ fn a_section_of_defaults_is_no_client() {
 }
 
 #[test]
+fn a_section_whose_group_is_in_the_code_is_a_client() {
+    let text = r#"{"Consumer": {"BootstrapServers": "a:1", "AutoOffsetReset": "Latest"},
+        "AuditConsumer": {"GroupId": "audit", "AutoOffsetReset": "Earliest", "Topic": "audit"}}"#;
+    let code = r#"using Confluent.Kafka; var c = all.GetSection("Consumer").Get<ConsumerConfig>(); c.GroupId = "orders";
+        var consumer = new ConsumerBuilder<string,string>(c).Build(); consumer.Subscribe("orders");"#;
+    assert_has(&plain(&[("appsettings.json", text), ("Program.cs", code)]), &["auto.offset.reset = latest"]);
+}
+
+#[test]
 fn code_that_names_a_section_keeps_it_for_itself() {
     let code = |section: &str, topic: &str| {
         format!(
