@@ -56,7 +56,7 @@ pub(crate) fn add_fallback(lab: &Lab<'_>, record: &mut SizeRecord) -> Result<()>
         search.try_strongest(lab)?;
         search.run_below_best(lab)?;
     }
-    let Some(sure) = search.best.as_ref().filter(|_| search.has_passed()) else { return Ok(()) };
+    let (true, Some(sure)) = (search.has_passed(), &search.best) else { return Ok(()) };
 
     let sure = sure.describe(&lab.question);
     let budget = lab.question.goal.budget;
