@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>trial</groupId>
   <artifactId>trial-junit</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <description>Trial for JUnit 5: `trial test` as an assertion, and a Kafka cluster to break.</description>
   <licenses>
     <license><name>Apache-2.0</name></license>
