@@ -1,8 +1,7 @@
-//! Parses the names of Kafka's faults and other known causes in `cluster.fix_bugs` and `[expect]`.
+//! Parses the names of Kafka's faults in `cluster.fix_bugs` and `[expect]`.
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
-use trial_checkers::CauseKind;
 use trial_node::kafka_fault::UnknownKafkaFault;
 use trial_node::{KafkaFault, KnownBug};
 use trial_text::dashed;
@@ -16,29 +15,6 @@ pub fn kafka_faults(name: &str) -> Result<Vec<KafkaFault>, UnknownKafkaFault> {
         "all" | "kafka-bugs" | "kafka-faults" => Ok(KafkaFault::ALL.to_vec()),
         _ => Ok(vec![name.parse()?]),
     }
-}
-
-/// Parses an entry of `expect.allow`.
-///
-/// # Errors
-/// A message that lists the choices.
-pub fn causes(name: &str) -> Result<Vec<CauseKind>, String> {
-    let (others, standard) = (CauseKind::OTHERS, dashed(name));
-    if let Some(cause) = others.into_iter().find(|cause| cause.name() == standard) {
-        return Ok(vec![cause]);
-    }
-    let faults = kafka_faults(name).map_err(|error| {
-        format!(
-            "allow takes \"power-loss\", \"unclean-election\", \"disks-destroyed\", \"kafka-bugs\" or a bug's name; {error}"
-        )
-    })?;
-    let others = others.into_iter().filter(|cause| {
-        matches!(
-            (standard.as_str(), cause),
-            ("all", _) | ("kafka-bugs" | "kafka-faults", CauseKind::LateEndTxn)
-        )
-    });
-    Ok(faults.into_iter().map(CauseKind::Kafka).chain(others).collect())
 }
 
 /// Reads one name or a list of names, each of which may stand for several items.
@@ -64,10 +40,6 @@ pub(crate) fn names<'de, D: Deserializer<'de>, T, E: std::fmt::Display>(
 
 pub(crate) fn fault_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<KafkaFault>, D::Error> {
     names(deserializer, kafka_faults)
-}
-
-pub(crate) fn cause_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<CauseKind>, D::Error> {
-    names(deserializer, causes)
 }
 
 pub(crate) fn bug<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<KnownBug>, D::Error> {

@@ -55,6 +55,7 @@ impl Scenario {
         for other in &mut clusters {
             other.variant = self.variant;
             other.legacy = self.legacy;
+            other.strict = self.strict;
             other.removed_faults.clone_from(&self.removed_faults);
             other.cluster.mend.clone_from(&self.cluster.mend);
             other.cluster.bug = self.cluster.bug;

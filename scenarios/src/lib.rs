@@ -17,6 +17,7 @@
 //! - A link's scenario is first read under `without_files`. Code that opens a path from a scenario must
 //!   therefore ask `admit` in `sealed`.
 
+mod allow;
 mod causes;
 mod change;
 mod check;
@@ -42,7 +43,8 @@ pub mod secret;
 pub mod server_properties;
 pub mod write;
 
-pub use causes::{causes, kafka_faults};
+pub use allow::Allowances;
+pub use causes::kafka_faults;
 pub use change::{ChangeError, RemovedFaults, Setting, UNSET};
 pub use check::{KnownNames, Mistake, log_dirs};
 pub use clusters::own_lists;

@@ -139,6 +139,12 @@ pub struct Scenario {
     /// True when replaying a session that the first release recorded.
     #[serde(skip)]
     pub legacy: bool,
+    /// True with `--strict`.
+    #[serde(skip)]
+    pub strict: bool,
+    /// True in a campaign, which asks whether the design is sound, and not whether Kafka is.
+    #[serde(skip)]
+    pub judges_design: bool,
     /// The faults that `--without-fault` took out.
     #[serde(skip)]
     pub removed_faults: crate::RemovedFaults,

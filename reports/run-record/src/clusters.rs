@@ -39,7 +39,7 @@ pub struct LinkTraffic {
 impl ClusterRecord {
     /// Gives the verdict and the place: `pass (region east); lost at 60 s`.
     pub fn in_words(&self) -> String {
-        let mut words = self.record.verdict_in_words().to_owned();
+        let mut words = self.record.verdict.word().to_owned();
         match &self.regions[..] {
             [] => {}
             // A cluster that names no region has one of its own name.

@@ -15,6 +15,11 @@ impl RunRecord {
         }
     }
 
+    /// Returns true if the run reached its end and nothing failed. It may still have tested too little to pass.
+    pub fn has_held(&self) -> bool {
+        self.verdict != Verdict::Fail && self.stopped.is_none()
+    }
+
     /// Returns true if [`RunRecord::decide`] would change nothing.
     pub fn is_decided(&self) -> bool {
         self.with_clusters().all(|record| record.verdict == record.derived_verdict())
@@ -31,14 +36,18 @@ impl RunRecord {
             !expectation.met && !self.expectations_between_clusters.contains(&expectation.id)
         });
 
-        if is_violated || is_unmet || self.stopped.is_some() { Verdict::Fail } else { Verdict::Pass }
+        // An expectation is about a whole run, so only a violation can fail one that was stopped.
+        if self.stopped.is_some() && !is_violated {
+            return Verdict::Inconclusive;
+        }
+        self.tolerance.verdict(is_violated || is_unmet, &self.reservations)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use self::Finding::*;
-    use crate::Verdict::{Fail, Pass};
+    use crate::Verdict::{Fail, Inconclusive, Pass};
     use crate::{
         ClusterRecord, Expectation, ExpectationId, ReservationKind, RunRecord, Subject, Verdict,
         ViolationRecord,
@@ -114,18 +123,20 @@ mod tests {
 
     #[test]
     fn the_findings_alone_decide() {
-        let table: [(&[Finding], Verdict); 10] = [
+        let table: [(&[Finding], Verdict); 12] = [
             (&[], Pass),
             (&[Met], Pass),
             (&[ExpectedViolation, Met], Pass),
-            (&[Reservation], Pass),
+            (&[Reservation], Inconclusive),
+            (&[Reservation, Violation], Fail),
+            (&[Violation, Stopped], Fail),
             (&[Violation], Fail),
             (&[ExpectedViolation, Violation, Met], Fail),
             (&[Met, Unmet], Fail),
             (&[ExpectedViolation, Unmet], Fail),
-            (&[Stopped], Fail),
+            (&[Stopped], Inconclusive),
             // A real run that says nothing about the brokers has its violations excused.
-            (&[ExpectedViolation, Met, Stopped], Fail),
+            (&[ExpectedViolation, Met, Stopped], Inconclusive),
         ];
         for (findings, wanted) in table {
             for earlier in [Pass, Fail] {
@@ -140,7 +151,7 @@ mod tests {
     #[test]
     fn a_run_fails_with_any_cluster_and_with_any_finding_between_them() {
         // The verdicts are those of the run, of the first cluster and of the second.
-        let table: [(&[Finding], &[Finding], [Verdict; 3]); 9] = [
+        let table: [(&[Finding], &[Finding], [Verdict; 3]); 10] = [
             (&[Met], &[ExpectedViolation, Met], [Pass, Pass, Pass]),
             (&[Violation], &[], [Fail, Fail, Pass]),
             (&[], &[Violation], [Fail, Pass, Fail]),
@@ -149,7 +160,8 @@ mod tests {
             (&[ViolationBetweenClusters], &[], [Fail, Pass, Pass]),
             (&[UnmetBetweenClusters], &[], [Fail, Pass, Pass]),
             (&[ViolationBetweenClusters, Unmet], &[], [Fail, Fail, Pass]),
-            (&[Stopped], &[Stopped], [Fail, Fail, Fail]),
+            (&[Stopped], &[Stopped], [Inconclusive; 3]),
+            (&[], &[Reservation], [Inconclusive, Pass, Inconclusive]),
         ];
         for (first, second, wanted) in table {
             assert_eq!(verdicts(&two_clusters(first, second)), wanted, "{first:?}, {second:?}");

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use crate::{
     Anomaly, AnomalyKind, ExpectedHarm, FaultSpan, Fencing, GroupFigures, Mishandling, Outage, OutageKind,
-    PipelineRecord, Reason, RunRecord, Transactions, Verdict,
+    PipelineRecord, Reason, RunRecord, Transactions,
 };
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, counted, listed, moment, span};
@@ -354,7 +354,7 @@ impl RunRecord {
             || self.causes.iter().any(|cause| cause.violations > 0)
             || self.why.iter().flat_map(|why| &why.chains).any(|chain| !chain.cause.is_empty());
         names_suspects
-            && self.why.as_ref().is_none_or(|why| self.verdict == Verdict::Pass && why.effort.is_none())
+            && self.why.as_ref().is_none_or(|why| self.has_held() && why.effort.is_none())
             && self.real.is_none()
             && !self.in_real_time()
             && self.outside.is_none()

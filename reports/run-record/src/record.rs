@@ -12,16 +12,18 @@ use crate::{Alerts, Anomaly, BrokerError, Fencing, GroupFigures, Leaderless, Out
 /// The JSON schema version.
 pub const SCHEMA: &str = "trial.run/1";
 
-/// The overall result of a run.
+/// The overall result of a command.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
-    /// Any violations were expected, and every expectation was met.
+    /// What was asked was tested, and it held.
     Pass,
-    /// There was an unexpected violation or an unmet expectation, or the run was `stopped`.
+    /// It did not hold.
     #[default]
     Fail,
+    /// Nothing failed, but Trial could not test all that was asked.
+    Inconclusive,
 }
 
 /// The results of one run.
@@ -50,11 +52,14 @@ pub struct RunRecord {
     pub kafka: String,
     /// The commit that the binary was built from, or `unknown`.
     pub commit: String,
-    /// Pass or fail.
+    /// The verdict.
     pub verdict: Verdict,
-    /// The parts of the scenario that were not tried or not judged. `--strict` accepts no pass that has any.
+    /// The parts of the scenario that were not tried or not judged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reservations: Vec<crate::Reservation>,
+    /// The reservations that a pass may have; absent unless `allow` or `--strict` changes that.
+    #[serde(default, skip_serializing_if = "crate::Tolerance::is_default")]
+    pub tolerance: crate::Tolerance,
     /// The promise that the run was held to, if the scenario has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub promise: Option<crate::promise::PromiseRecord>,
@@ -221,8 +226,8 @@ pub struct RunRecord {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<String>,
     /// The reason why the run is undecided: it reached its memory budget before the final checks, or a run on
-    /// real brokers could not be judged. `verdict` is then `fail`, but only `violations` say anything about
-    /// the cluster.
+    /// real brokers could not be judged. `verdict` is then `inconclusive`, unless `violations` has one that
+    /// fails the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
     /// The names of the Kafka bugs that were fixed for this run, or just `all`.

@@ -34,20 +34,60 @@ impl Caveat {
     }
 }
 
-impl RunRecord {
-    /// Returns the verdict as a word for the terminal.
-    pub fn verdict_in_words(&self) -> &'static str {
-        match self.verdict {
+impl Verdict {
+    /// Returns the word that users read.
+    pub fn word(self) -> &'static str {
+        match self {
             Verdict::Pass => "pass",
-            Verdict::Fail if self.inconclusive().is_some() => "STOPPED",
             Verdict::Fail => "FAIL",
+            Verdict::Inconclusive => "INCONCLUSIVE",
         }
     }
 
-    /// Continues "pass, " with the harm and the reservations. Returns `None` for a plain pass, and for a red run.
+    /// Returns the verdict on two parts together. A failure outweighs what was not tested.
+    #[must_use]
+    pub fn and(self, other: Verdict) -> Verdict {
+        match (self, other) {
+            (Verdict::Fail, _) | (_, Verdict::Fail) => Verdict::Fail,
+            (Verdict::Pass, Verdict::Pass) => Verdict::Pass,
+            _ => Verdict::Inconclusive,
+        }
+    }
+}
+
+/// For a command that either succeeds or fails.
+impl From<bool> for Verdict {
+    fn from(has_passed: bool) -> Verdict {
+        if has_passed { Verdict::Pass } else { Verdict::Fail }
+    }
+}
+
+impl RunRecord {
+    /// Lists the reservations that keep the run from passing. A failed run has other reasons, and so none.
+    pub fn obstacles(&self) -> impl Iterator<Item = &Reservation> {
+        let is_inconclusive = self.verdict == Verdict::Inconclusive;
+        self.reservations.iter().filter(move |it| is_inconclusive && self.tolerance.refuses(it))
+    }
+
+    /// Lists the other reservations.
+    pub fn warnings(&self) -> impl Iterator<Item = &Reservation> {
+        self.reservations
+            .iter()
+            .filter(|it| self.verdict != Verdict::Inconclusive || !self.tolerance.refuses(it))
+    }
+
+    /// Says in whole sentences what an inconclusive run is missing, and what to do about it.
+    pub fn missing(&self) -> Vec<String> {
+        Reservation::explain_all(self.obstacles())
+    }
+
+    /// Continues "pass, " with the harm and the reservations. Returns `None` for a plain pass, and for any other verdict.
     pub fn qualification(&self) -> Option<String> {
-        let reservations =
-            Reservation::in_words(&self.reservations).filter(|_| self.verdict == Verdict::Pass);
+        if self.verdict != Verdict::Pass {
+            return None;
+        }
+
+        let reservations = Reservation::in_words(&self.reservations);
         let bugs = self.promise.as_ref().and_then(|promise| PromiseRecord::broken_by(&promise.kafka_bugs));
         let harm = bugs.or_else(|| self.caveat().map(|caveat| caveat.in_words()));
         harm.into_iter()
@@ -88,7 +128,7 @@ impl RunRecord {
 
     /// Returns the harm despite which the run passed, if it passed and had any.
     pub fn caveat(&self) -> Option<Caveat> {
-        if self.verdict != Verdict::Pass {
+        if !self.has_held() {
             return None;
         }
 

@@ -55,6 +55,7 @@ impl RunRecord {
             rpcs: self.rpcs,
             expected_harms: self.expected_harms.clone(),
             stopped: self.stopped.clone(),
+            tolerance: self.tolerance.clone(),
             beyond_survive_ns: self.beyond_survive_ns,
             promise: self.promise.clone(),
             mended: self.mended.clone(),

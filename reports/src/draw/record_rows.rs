@@ -4,8 +4,7 @@ use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{counted, listed, span};
 
 use crate::{
-    AnomalyKind, GroupFigures, Mishandled, Mishandling, OutageKind, RecordPeriod, RunRecord,
-    ShareGroupRecord, Verdict,
+    AnomalyKind, GroupFigures, Mishandled, Mishandling, OutageKind, RecordPeriod, RunRecord, ShareGroupRecord,
 };
 
 /// A write that takes this long is late.
@@ -98,7 +97,7 @@ impl<'a> WriteRows<'a> {
         for wait in &record.unavailability {
             let to_ns = wait.to_ns.unwrap_or(record.simulated_ns);
             // A shorter wait matters only if it may be what failed the run.
-            if to_ns.saturating_sub(wait.from_ns) < LATE_NS && record.verdict == Verdict::Pass {
+            if to_ns.saturating_sub(wait.from_ns) < LATE_NS && record.has_held() {
                 continue;
             }
             let so_far = record.timeline.partitions.iter();

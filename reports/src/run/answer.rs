@@ -24,7 +24,9 @@ pub struct Answer {
     pub fix: Option<String>,
     /// The command that tries it.
     pub fix_command: Option<String>,
-    /// The things that were not tried or not checked.
+    /// The reasons why the run is inconclusive, with what to do about them.
+    pub missing: Vec<String>,
+    /// The other things that were not tried or not checked.
     pub warnings: Vec<String>,
     /// True if `happened` has the longest outage.
     pub(super) tells_outage: bool,
@@ -50,7 +52,10 @@ impl Answer {
         let has_traces = happened::expected_bugs(record).next().is_some();
         let told_outage = if has_traces { None } else { outage };
         clauses.extend(told_outage.map(|outage| happened::outage(record, outage)));
-        if clauses.is_empty() && record.verdict == Verdict::Pass && !record.checkers.is_empty() {
+        if record.obstacles().next().is_some() {
+            clauses
+                .insert(0, "no check failed, but Trial could not test all that the scenario asks".to_owned());
+        } else if clauses.is_empty() && record.has_held() && !record.checkers.is_empty() {
             clauses.push("no check failed".to_owned());
         }
 
@@ -64,7 +69,8 @@ impl Answer {
             also,
             fix,
             fix_command: explanation.and_then(|why| why.best_fix()?.command.clone()),
-            warnings: record.reservations.iter().map(warning).collect(),
+            missing: record.missing(),
+            warnings: record.warnings().map(warning).collect(),
             tells_outage: told_outage.is_some() || record.expectations.iter().any(is_bounded),
         }
     }
@@ -72,6 +78,10 @@ impl Answer {
 
 /// Continues "pass, " like [`RunRecord::qualification`], without the counts that the next lines have.
 fn qualification(record: &RunRecord) -> Option<String> {
+    if record.verdict != Verdict::Pass {
+        return None;
+    }
+
     let has_bug = record.promise.as_ref().is_some_and(|promise| !promise.kafka_bugs.is_empty());
     let damage = match record.caveat() {
         _ if has_bug => Some("but a known bug of Kafka broke the guarantee"),
@@ -82,8 +92,7 @@ fn qualification(record: &RunRecord) -> Option<String> {
         None => None,
     };
     let warnings = record.reservations.len() as u64;
-    let warnings = (warnings > 0 && record.verdict == Verdict::Pass)
-        .then(|| format!("with {}", counted(warnings, "warning")));
+    let warnings = (warnings > 0).then(|| format!("with {}", counted(warnings, "warning")));
     damage
         .map(str::to_owned)
         .into_iter()
@@ -97,8 +106,7 @@ fn warning(warning: &Reservation) -> String {
         ReservationKind::FaultMissed | ReservationKind::FaultSkipped => {
             format!("Not tested: {}.", warning.what)
         }
-        // It may start with the name of a topic, which a capital would change.
-        _ => format!("{}.", warning.what.trim_end_matches('.')),
+        _ => warning.sentence(),
     }
 }
 

@@ -8,7 +8,7 @@ use trial_text::format::counted;
 
 use super::{Answer, summary};
 use crate::layout::Summary;
-use crate::{Explanation, RunRecord, Verdict};
+use crate::{Explanation, RunRecord};
 
 /// Sums up a run briefly. `html` is the path of its page, if one was written.
 pub fn run_brief(record: &RunRecord, html: Option<&Path>) -> Summary {
@@ -19,6 +19,7 @@ pub fn run_brief(record: &RunRecord, html: Option<&Path>) -> Summary {
     summary::leading_services(&mut out, record);
 
     out.gap();
+    answer.missing.iter().for_each(|gap| out.paragraph("NOT TESTED", gap));
     cause_and_fix(&mut out, record, &answer);
     answer.warnings.iter().for_each(|warning| out.paragraph("WARNING", warning));
     super::errors::lead(&mut out, record);
@@ -85,7 +86,7 @@ fn cause_and_fix(out: &mut Summary, record: &RunRecord, answer: &Answer) {
 
 /// Adds the figures that the answer does not have.
 fn figures(out: &mut Summary, record: &RunRecord, answer: &Answer) {
-    if record.verdict == Verdict::Pass && !record.about.trim().is_empty() {
+    if record.has_held() && !record.about.trim().is_empty() {
         out.paragraph("scenario", &record.about);
     }
     if let Some(limit) = record.promise.as_ref().and_then(|promise| promise.not_checked()) {
@@ -96,7 +97,7 @@ fn figures(out: &mut Summary, record: &RunRecord, answer: &Answer) {
     if record.clusters.is_empty() {
         of_cluster(out, record, answer);
         // Beside a failed check, speed is not the subject.
-        if record.verdict == Verdict::Pass && record.violations.is_empty() {
+        if record.has_held() && record.violations.is_empty() {
             summary::latencies(out, record);
         }
     }

@@ -170,8 +170,7 @@ fn recorded_cause<'r>(
     record: &'r RunRecord,
     outage: Option<&Outage>,
 ) -> (Option<String>, Vec<&'r CauseRecord>) {
-    let is_decisive =
-        |cause: &CauseRecord| cause.violations > 0 && (record.verdict == Verdict::Pass || !cause.allowed);
+    let is_decisive = |cause: &CauseRecord| cause.violations > 0 && (record.has_held() || !cause.allowed);
     let mut known = Vec::from_iter(record.causes.iter().filter(|cause| is_decisive(cause)));
     known.extend(happened::expected_bugs(record));
 

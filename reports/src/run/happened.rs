@@ -57,7 +57,7 @@ pub(super) fn damage(record: &RunRecord) -> Vec<String> {
 
 /// Lists the bugs of Kafka that a run which passed was written to show, and that broke no check.
 pub(super) fn expected_bugs(record: &RunRecord) -> impl Iterator<Item = &CauseRecord> {
-    let is_expected = record.verdict == Verdict::Pass
+    let is_expected = record.has_held()
         && record.expected_harms.iter().any(|harm| matches!(harm, ExpectedHarm::KafkaFault));
     let bugs = record.causes.iter().filter(|it| it.kafka_fault.is_some() && it.allowed && it.violations == 0);
     bugs.filter(move |_| is_expected)
@@ -71,6 +71,7 @@ pub(super) fn traces_of_bugs(record: &RunRecord) -> impl Iterator<Item = String>
 /// Says that the records are safe, if the final audit has shown that.
 pub(super) fn all_is_kept(record: &RunRecord) -> Option<String> {
     let was_audited = record.checkers.iter().any(|name| name == Property::LostWrite.name())
+        && record.verdict != Verdict::Inconclusive
         && record.stopped.is_none()
         && record.violations.is_empty()
         && record.reservations.iter().all(|it| it.kind != ReservationKind::NotJudged);

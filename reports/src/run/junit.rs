@@ -14,7 +14,7 @@ use crate::{RunRecord, Verdict};
 /// The size in bytes from which a suite's cases are kept on disk.
 const SUITE_IN_MEMORY: usize = 1 << 20;
 
-/// One run as a test case. A run that aborted or never started is an error, not a failure.
+/// One run as a test case. A run that is inconclusive, aborted or never started is an error, not a failure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct JunitCase {
     suite: String,
@@ -30,6 +30,7 @@ pub struct JunitCase {
 pub(crate) enum CaseResult {
     Ended { class: String, wall_ns: u64, output: String, failure: Option<CaseFailure> },
     Aborted(String),
+    Inconclusive { class: String, wall_ns: u64, missing: Vec<String> },
     Skipped { class: String, wall_ns: u64, reason: String },
 }
 
@@ -76,6 +77,18 @@ impl JunitCase {
 
     /// Describes a completed run. Its time is wall time, as CI servers expect.
     pub fn ended(name: String, record: &RunRecord) -> JunitCase {
+        let suite = suite_name(&record.scenario, &record.variant);
+        let class = format!("trial.{}", record.scenario);
+        if record.verdict == Verdict::Inconclusive {
+            let stop = record.stopped.iter().map(|why| format!("The run was stopped: {why}."));
+            let missing = stop.chain(record.missing()).collect();
+            return JunitCase::new(
+                suite,
+                name,
+                CaseResult::Inconclusive { class, wall_ns: record.wall_ns, missing },
+            );
+        }
+
         let mut output = format!(
             "trace hash {}\n{} acknowledged, {} read, {} of {} time\n",
             record.trace_hash,
@@ -89,12 +102,12 @@ impl JunitCase {
         output.extend(record.reservations.iter().map(|it| format!("warning: {}\n", it.what)));
 
         let result = CaseResult::Ended {
-            class: format!("trial.{}", record.scenario),
+            class,
             wall_ns: record.wall_ns,
             output,
             failure: (record.verdict == Verdict::Fail).then(|| failure(record)),
         };
-        JunitCase::new(suite_name(&record.scenario, &record.variant), name, result)
+        JunitCase::new(suite, name, result)
     }
 
     /// Describes a test that has a verdict of its own.
@@ -109,6 +122,12 @@ impl JunitCase {
         JunitCase::new(suite, name, CaseResult::Ended { class, wall_ns, output, failure })
     }
 
+    /// Describes a test without a verdict. `missing` says why, in whole sentences.
+    pub fn inconclusive(suite: String, name: String, wall_ns: u64, missing: Vec<String>) -> JunitCase {
+        let class = format!("trial.{suite}");
+        JunitCase::new(suite, name, CaseResult::Inconclusive { class, wall_ns, missing })
+    }
+
     /// Describes a run that aborted or never started. `variant` may be empty.
     pub fn aborted(name: String, scenario: &str, variant: &str, error: &str) -> JunitCase {
         JunitCase::new(suite_name(scenario, variant), name, CaseResult::Aborted(error.to_owned()))
@@ -117,7 +136,8 @@ impl JunitCase {
     fn counts(&self) -> Counts {
         let failures = matches!(self.result, CaseResult::Ended { failure: Some(_), .. }).into();
         let skipped = matches!(self.result, CaseResult::Skipped { .. }).into();
-        Counts { tests: 1, skipped, failures, errors: matches!(self.result, CaseResult::Aborted(_)).into() }
+        let errors = matches!(self.result, CaseResult::Aborted(_) | CaseResult::Inconclusive { .. }).into();
+        Counts { tests: 1, skipped, failures, errors }
     }
 
     fn test_case(&self, repeat: Option<&str>) -> TestCase {
@@ -137,6 +157,17 @@ impl JunitCase {
                 case.set_classname(class).set_time(Duration::from_nanos(*wall_ns));
                 case.status = TestCaseStatus::skipped();
                 case.status.set_message(reason);
+            }
+            CaseResult::Inconclusive { class, wall_ns, missing } => {
+                let message = format!(
+                    "{}: {}",
+                    Verdict::Inconclusive.word(),
+                    missing.first().map_or("", String::as_str)
+                );
+                let text = format!("{}\n{}", missing.join("\n"), repeat.unwrap_or_default());
+                case.set_classname(class).set_time(Duration::from_nanos(*wall_ns));
+                case.status = TestCaseStatus::non_success(NonSuccessKind::Error);
+                case.status.set_type("inconclusive").set_message(message).set_description(text);
             }
             CaseResult::Aborted(error) => {
                 case.status = TestCaseStatus::non_success(NonSuccessKind::Error);

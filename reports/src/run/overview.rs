@@ -13,7 +13,7 @@ pub(crate) fn verdict(record: &RunRecord) -> &'static str {
         (Verdict::Pass, None) => "pass",
         (Verdict::Pass, Some(caveat)) if caveat.tolerated.is_empty() => "pass, with the expected failure",
         (Verdict::Pass, Some(_)) => "pass, but with damage",
-        (Verdict::Fail, _) if record.inconclusive().is_some() => "stopped",
+        (Verdict::Inconclusive, _) => "inconclusive",
         (Verdict::Fail, _) => "fail",
     }
 }
@@ -24,9 +24,7 @@ pub(crate) fn header(record: &RunRecord, answer: &Answer) -> String {
         (Verdict::Pass, _) if reproduction::has_failed(record) => ("caveat", "⚠ not reproduced".to_owned()),
         (Verdict::Pass, None) => ("pass", "✓ pass".to_owned()),
         (Verdict::Pass, Some(words)) => ("caveat", format!("⚠ pass, {words}")),
-        (Verdict::Fail, _) if record.inconclusive().is_some() => {
-            ("fail", "stopped: out of memory".to_owned())
-        }
+        (Verdict::Inconclusive, _) => ("caveat", "? inconclusive".to_owned()),
         (Verdict::Fail, _) => ("fail", "✗ fail".to_owned()),
     };
     let mut out = format!(
@@ -40,6 +38,7 @@ pub(crate) fn header(record: &RunRecord, answer: &Answer) -> String {
     }
 
     let mut reasons = Labelled::default();
+    reasons.add("NOT TESTED", &answer.missing);
     reasons.add("WHY", &answer.why);
     reasons.add("FIX", &answer.fix);
     out + &reasons.to_html() + "</header>\n"
@@ -192,7 +191,7 @@ fn record_counts(record: &RunRecord) -> String {
     for (records, name, meaning) in counts {
         let class = match records {
             0 => "zero",
-            _ if record.verdict == Verdict::Pass => "some allowed",
+            _ if record.has_held() => "some allowed",
             _ => "some",
         };
         out += &format!(

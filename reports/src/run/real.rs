@@ -15,7 +15,7 @@ pub(crate) fn section(record: &RunRecord) -> Section {
     let about = format!(
         "The verdict is {} {}. The clients and the network are Trial's. Times are on {}. The brokers' logs are in the \
          folder brokers beside this page.",
-        record.verdict_in_words(),
+        record.verdict.word(),
         real.in_words(),
         real.clock_in_words()
     );

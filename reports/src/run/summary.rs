@@ -31,7 +31,7 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
         out.line("FIX", record.advice_on_expected_harm());
         out.blank();
     }
-    if record.verdict == Verdict::Pass {
+    if record.has_held() {
         warnings(&mut out, record);
     }
     super::errors::lead(&mut out, record);
@@ -46,7 +46,7 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
         out.blank();
     }
     failures(&mut out, record);
-    if record.verdict == Verdict::Fail {
+    if !record.has_held() {
         warnings(&mut out, record);
     }
     guarantee(&mut out, record);
@@ -98,7 +98,7 @@ pub(super) fn verdict(out: &mut Summary, record: &RunRecord, qualification: Opti
     out.unlabelled(format!(
         "{}: {}{place} (seed {}{chosen}){caveat}",
         record.scenario,
-        record.verdict_in_words(),
+        record.verdict.word(),
         record.seed
     ));
     if let Some(real) = &record.real {
@@ -160,7 +160,8 @@ pub(super) fn admin_failures(out: &mut Summary, record: &RunRecord) {
 }
 
 fn warnings(out: &mut Summary, record: &RunRecord) {
-    out.each("WARNING", record.reservations.iter().map(|it| &it.what));
+    out.each("NOT TESTED", record.missing());
+    out.each("WARNING", record.warnings().map(|it| &it.what));
 }
 
 /// Returns true if a line stands among the warnings already.
@@ -401,7 +402,7 @@ fn remarks(out: &mut Summary, record: &RunRecord) {
     out.each("note", &record.remarks);
     out.each("note", &record.kinder_defaults);
     // Beside a broken promise, "allowed" would read as if the harm had not counted.
-    let is_broken = record.promise.is_some() && record.verdict != Verdict::Pass;
+    let is_broken = record.promise.is_some() && !record.has_held();
     out.each(if is_broken { "note" } else { "allowed" }, record.notes.iter().map(|note| &note.what));
     out.each("failed", record.failures_in_words());
 }

@@ -83,7 +83,7 @@ impl Scenario {
     pub(crate) fn whole_file(&self) -> Table {
         let mut file: Table = self.source.parse().expect("the scenario was parsed from this text");
         let mend: Vec<&str> = self.cluster.mend.iter().map(|fault| fault.name()).collect();
-        let allow: Vec<&str> = self.expect.allow.iter().map(|cause| cause.name()).collect();
+        let allow = self.expect.allow.names();
         for cluster in tables_mut(&mut file, "cluster") {
             cluster.extend((!mend.is_empty()).then(|| ("fix_bugs".to_owned(), mend.clone().into())));
             cluster.extend(self.cluster.bug.map(|bug| ("bug".to_owned(), bug.name().into())));

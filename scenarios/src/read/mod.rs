@@ -177,7 +177,8 @@ impl Scenario {
     /// Parses an edited copy of the scenario's text.
     pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
         let purpose = if legacy { Purpose::LegacyReplay } else { Purpose::Serve };
-        self.known_services.read_for(purpose, None, &self.name, text)
+        let read = self.known_services.read_for(purpose, None, &self.name, text)?;
+        Ok(Scenario { strict: self.strict, judges_design: self.judges_design, ..read })
     }
 }
 

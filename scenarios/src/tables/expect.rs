@@ -1,16 +1,15 @@
 //! The `[expect]` table.
 
 use serde::Deserialize;
-use trial_checkers::CauseKind;
 use trial_client::errors;
 use trial_node::{KafkaFault, Span, TraceEvent};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::{nearest, quantity};
 
-use crate::Scenario;
 use crate::check::Basis;
 use crate::check::Problems;
 use crate::text::meant;
+use crate::{Allowances, Scenario};
 
 /// The conditions a run must meet to pass.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -23,11 +22,12 @@ pub struct Expect {
     /// Properties this scenario is meant to violate. All of them must be violated, and no others.
     #[serde(default)]
     pub violations: Vec<String>,
-    /// Causes whose violations do not fail the run: `"power-loss"`, `"unclean-election"`,
-    /// `"disks-destroyed"`, the name of a known Kafka bug, or `"kafka-bugs"` for all of those bugs.
-    #[serde(default, deserialize_with = "crate::causes::cause_list")]
+    /// The things that a pass may have: `"lost-records"` for what `acks=0` or `acks=1` loses, a cause of violations
+    /// (`"power-loss"`, `"unclean-election"`, `"disks-destroyed"`, the name of a known Kafka bug, or `"kafka-bugs"`
+    /// for all of those bugs), or a kind of gap in the test, such as `"fault-missed"`.
+    #[serde(default)]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
-    pub allow: Vec<CauseKind>,
+    pub allow: Allowances,
     /// True to fail a run even if only a known bug of Kafka breaks its promise.
     #[serde(default)]
     pub fail_on_kafka_bugs: bool,

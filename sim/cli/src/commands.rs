@@ -25,8 +25,8 @@ macro_rules! command {
             augment: $augment,
             read: |matches| {
                 let flags = <$flags>::from_arg_matches(matches)?;
-                let run: fn($flags) -> anyhow::Result<bool> = $run;
-                Ok(Box::new(move || run(flags)))
+                let run: fn($flags) -> anyhow::Result<_> = $run;
+                Ok(Box::new(move || run(flags).map(Into::into)))
             },
         }
     };

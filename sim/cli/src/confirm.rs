@@ -18,7 +18,7 @@ use trial_node::Span;
 use trial_real_broker_run::{Chain, Experiment, Failure, Fitting, RealError};
 use trial_reports::layout::Summary;
 use trial_reports::printed::{Confirmation, TriedFix};
-use trial_reports::{CauseRecord, Cure, RunRecord, Verdict};
+use trial_reports::{CauseRecord, Cure, RunRecord};
 use trial_runner::proof::edited;
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
 use trial_sorted::SortedSet;
@@ -125,7 +125,7 @@ impl Tried {
     /// A run in which a fault has missed shows nothing.
     fn is_cured(&self) -> bool {
         self.shared.is_empty()
-            && self.record.verdict == Verdict::Pass
+            && self.record.has_held()
             && self.record.timeline.faults.iter().all(|it| !it.had_no_effect || self.is_miss_simulated)
     }
 }

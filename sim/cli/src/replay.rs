@@ -6,7 +6,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use trial_campaign::command::program;
-use trial_commands::flags::{ProofArgs, ReplayFlags, strict};
+use trial_commands::flags::{ProofArgs, ReplayFlags};
 use trial_commands::input::{self, Kind, Named};
 use trial_commands::out::{complain, say};
 use trial_commands::rerun;
@@ -52,7 +52,7 @@ pub struct ReplayArgs {
 }
 
 /// Replays a session. Returns true if the run passed and did not diverge.
-pub fn replay(args: &ReplayArgs) -> Result<bool> {
+pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
     let session = match SessionFile::open(&args.session) {
         Ok(session) => session,
         Err(error) => {
@@ -85,7 +85,7 @@ pub fn replay(args: &ReplayArgs) -> Result<bool> {
 
     // A changed run has nothing to match.
     if args.options.changes.has_edits() {
-        return strict::passed(args.options.strict, &results.publish(rerun::run(&spec, Detail::Samples)?)?);
+        return Ok(results.publish(rerun::run(&spec, Detail::Samples)?)?.verdict);
     }
     replay_as_recorded(session, prepared, &results)
 }
@@ -114,7 +114,7 @@ fn replay_as_recorded(
     mut session: SessionFile,
     prepared: PreparedRun,
     results: &Results<'_>,
-) -> Result<bool> {
+) -> Result<Verdict> {
     let began = Instant::now();
     let name = results.args.session.display();
     let recorded_by = session.header.build();
@@ -126,10 +126,10 @@ fn replay_as_recorded(
         Ok(replayed) => replayed,
         Err(ReplayError::Diverged(mismatch)) => {
             complain!("{name}: DIVERGED: {mismatch}; {}", builds(&recorded_by));
-            return Ok(false);
+            return Ok(Verdict::Fail);
         }
         Err(ReplayError::Cluster(RunError::OutOfMemory(_))) => {
-            return strict::passed(results.spec.strict, &results.publish(served.run.finish(&mut |_| ())?)?);
+            return Ok(results.publish(served.run.finish(&mut |_| ())?)?.verdict);
         }
         Err(error) => return Err(error.into()),
     };
@@ -143,14 +143,14 @@ fn replay_as_recorded(
     let difference = match &replayed.ending {
         // The memory budget stopped the session here.
         SessionEnding::Whole(outcome) if (outcome.events, outcome.hash) == at_end => None,
-        _ if record.stopped.is_some() => return strict::passed(results.spec.strict, &record),
+        _ if record.stopped.is_some() => return Ok(record.verdict),
         _ => replayed.difference(&record),
     };
     let Some(difference) = difference else {
         if !results.args.json {
             say!("  replayed      {}", agreement(&replayed));
         }
-        return strict::passed(results.spec.strict, &record);
+        return Ok(record.verdict);
     };
 
     let tell = |label: &str, text: String| {
@@ -160,7 +160,7 @@ fn replay_as_recorded(
     if recorded_by != *BUILD {
         tell("today", verdict_of_today(&replayed, &record));
     }
-    strict::passed(false, &record).map(|_| false)
+    Ok(Verdict::Fail)
 }
 
 /// The places where a replay's results go.
@@ -234,7 +234,7 @@ fn builds(recorded_by: &Build) -> String {
 
 /// Sets this build's verdict beside the recorded one.
 fn verdict_of_today(replayed: &Replayed, record: &RunRecord) -> String {
-    let now = if record.verdict == Verdict::Pass { "passes" } else { "fails" };
+    let now = if record.has_held() { "passes" } else { "fails" };
     let left_out = match replayed.skipped {
         0 => String::new(),
         skipped => format!(", of which {skipped} could not be applied"),

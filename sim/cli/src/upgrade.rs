@@ -7,13 +7,14 @@ use anyhow::{Result, ensure};
 use clap::Args;
 use trial_campaign::Pool;
 use trial_commands::flags::brokers::TypedVersions;
-use trial_commands::flags::{self, EffortArgs, Range, UpgradeFlags, strict};
+use trial_commands::flags::{self, EffortArgs, Range, UpgradeFlags};
 use trial_commands::input;
 use trial_commands::out::{self, complain, say};
 use trial_commands::results::summary::{mention_details, print_summary};
 use trial_commands::results::{repeat, report};
 use trial_node::KafkaVersion;
 use trial_real_broker_run::{Chain, Fitting, KafkaChoice, Launcher, Software, insight, rolling};
+use trial_reports::Verdict;
 use trial_reports::layout::Length;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
@@ -67,8 +68,8 @@ pub struct UpgradeArgs {
     report: Option<PathBuf>,
 }
 
-/// Runs the command. Returns true if every run under the second version passed.
-pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
+/// Runs the command. It passes if every run under the second version does.
+pub fn upgrade(args: &UpgradeArgs) -> Result<Verdict> {
     let source = input::source_to_change(&args.scenario, args.from, &args.options.changes.set)?;
     let mut template = args.options.applied_to(source, args.seeds.first);
     template.changes.kafka = args.from;
@@ -89,11 +90,11 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
         };
         say!("{}", summary.trim_end());
     }
-    Ok(upgrade.has_passed())
+    Ok(upgrade.has_passed().into())
 }
 
 /// Upgrades a real cluster under load. The clients keep the first version, as in most upgrades.
-fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
+fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<Verdict> {
     let PreparedRun { scenario, options, .. } =
         PreparedRun::new(spec, Preloaded::default(), Capture::default())?;
     let from = scenario.behavior().kafka();
@@ -126,7 +127,7 @@ fn roll(args: &UpgradeArgs, spec: &RunSpec) -> Result<bool> {
         print_summary(&record, Some(page));
         mention_details();
     }
-    strict::passed(false, &record)
+    Ok(record.verdict)
 }
 
 /// Returns the command that repeats a run. No seed would draw its faults again, so they go into a file.

@@ -5,6 +5,7 @@ use trial_slot::Slot;
 
 use crate::input::files;
 use crate::{bench, campaign, check, compare, debug, help, init, inspect, list, run, shrink, verify, why};
+use trial_reports::Verdict;
 
 /// The commands whose flags and work stand beside the core. Their names and summaries are in [`Command`].
 pub static EXTRA_COMMANDS: Slot<&[ExtraCommand]> = Slot::new("one of the other commands");
@@ -124,8 +125,8 @@ pub struct ExtraCommand {
     pub read: fn(&ArgMatches) -> Result<Work, clap::Error>,
 }
 
-/// Runs a command. Returns true if all that it checked held.
-pub type Work = Box<dyn FnOnce() -> anyhow::Result<bool>>;
+/// Runs a command.
+pub type Work = Box<dyn FnOnce() -> anyhow::Result<Verdict>>;
 
 /// The place of the flags that one of [`EXTRA_COMMANDS`] has.
 #[derive(Debug)]
@@ -256,24 +257,24 @@ impl Arguments {
         Ok(arguments)
     }
 
-    /// Runs the command. Returns true if all that it checked held.
-    pub fn execute(self) -> anyhow::Result<bool> {
-        match self.command {
-            Command::Init(args) => init::init(&args),
-            Command::Check(args) => check::check(&args),
-            Command::Run(args) => run::run(*args),
-            Command::Campaign(args) => campaign::campaign(&args),
-            Command::Shrink(args) => shrink::shrink(&args),
-            Command::Bench(args) => bench::bench(&args),
-            Command::Compare(args) => compare::compare(&args),
-            Command::List(args) => list::list(&args),
-            Command::Why(args) => why::why(&args),
-            Command::Inspect(args) => inspect::inspect(&args),
-            Command::Debug(args) => debug::debug(&args),
-            Command::Verify(args) => verify::verify(&args),
-            Command::Worker => Ok(trial_campaign::work(&crate::version::BUILD).map(|()| true)?),
-            _ => self.extra.expect("every other command is an extra one")(),
-        }
+    /// Runs the command.
+    pub fn execute(self) -> anyhow::Result<Verdict> {
+        Ok(match self.command {
+            Command::Init(args) => init::init(&args)?.into(),
+            Command::Check(args) => check::check(&args)?.into(),
+            Command::Run(args) => run::run(*args)?,
+            Command::Campaign(args) => campaign::campaign(&args)?,
+            Command::Shrink(args) => shrink::shrink(&args)?.into(),
+            Command::Bench(args) => bench::bench(&args)?.into(),
+            Command::Compare(args) => compare::compare(&args)?.into(),
+            Command::List(args) => list::list(&args)?.into(),
+            Command::Why(args) => why::why(&args)?.into(),
+            Command::Inspect(args) => inspect::inspect(&args)?.into(),
+            Command::Debug(args) => debug::debug(&args)?.into(),
+            Command::Verify(args) => verify::verify(&args)?.into(),
+            Command::Worker => trial_campaign::work(&crate::version::BUILD).map(|()| Verdict::Pass)?,
+            _ => self.extra.expect("every other command is an extra one")()?,
+        })
     }
 }
 

@@ -11,6 +11,8 @@ use signal_hook::iterator::Signals;
 pub const HOLDS: u8 = 0;
 /// An invariant or an expectation failed.
 pub const FAILS: u8 = 1;
+/// Nothing failed, but Trial could not test all that was asked. The output tells this from bad input.
+pub const INCONCLUSIVE: u8 = 2;
 /// A scenario, flag or file is invalid, or too large for the memory budget.
 pub const BAD_INPUT: u8 = 2;
 /// The core's binary needs the whole one, and `scripts/trial` has not started it. Only tests meet this.

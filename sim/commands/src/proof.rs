@@ -181,7 +181,7 @@ fn verdict(record: &RunRecord) -> String {
     format!(
         "{}: {} (seed {}).{harm} Trial is repeating the run to find the cause.",
         record.scenario,
-        record.verdict_in_words(),
+        record.verdict.word(),
         record.seed
     )
 }

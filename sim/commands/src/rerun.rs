@@ -44,7 +44,7 @@ pub fn explain_if_red(spec: &RunSpec, record: &mut RunRecord) {
 
 /// Returns true if a run went red for a reason that a recording can show.
 pub fn needs_explanation(record: &RunRecord) -> bool {
-    record.verdict != Verdict::Pass && record.stopped.is_none() && !record.lacks_only_expected_harm()
+    record.verdict == Verdict::Fail && record.stopped.is_none() && !record.lacks_only_expected_harm()
 }
 
 /// Repeats a run with a recording, and takes over its explanation.

@@ -4,13 +4,14 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
+use trial_reports::Verdict;
 
 use crate::args::{Arguments, Command};
-use crate::exit::{BAD_INPUT, FAILS, HOLDS};
+use crate::exit::{BAD_INPUT, FAILS, HOLDS, INCONCLUSIVE};
 use crate::flags::app::SEPARATOR_ADVICE;
 use crate::out::status::Status;
 use crate::out::{self, complain};
-use crate::{flags, handover, memory, verbose};
+use crate::{handover, memory, verbose};
 
 /// Carries out the process's command line.
 pub fn main() -> ExitCode {
@@ -28,11 +29,11 @@ pub fn main() -> ExitCode {
     let _status = arguments.command.work().map(Status::logged);
     let is_worker = matches!(arguments.command, Command::Worker);
     let code = match memory::watch(arguments.max_memory, is_worker).and_then(|()| arguments.execute()) {
-        Ok(true) => HOLDS,
-        Ok(false) => FAILS,
+        Ok(Verdict::Pass) => HOLDS,
+        Ok(Verdict::Fail) => FAILS,
+        Ok(Verdict::Inconclusive) => INCONCLUSIVE,
         Err(error) => {
-            let label = if error.is::<flags::strict::RefusedPass>() { "" } else { "error: " };
-            complain!("{label}{error:#}");
+            complain!("error: {error:#}");
             BAD_INPUT
         }
     };

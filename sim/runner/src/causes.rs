@@ -18,12 +18,12 @@ pub(crate) fn is_allowed(scenario: &Scenario, kind: CauseKind) -> bool {
     match kind {
         CauseKind::Kafka(fault) => {
             let is_shown = expect.shows.iter().any(|shown| reported_as(scenario, *shown) == fault);
-            scenario.behavior().has(fault) && (is_shown || expect.allow.contains(&kind))
+            scenario.behavior().has(fault) && (is_shown || expect.allow.causes.contains(&kind))
         }
         CauseKind::PowerLoss
         | CauseKind::UncleanElection
         | CauseKind::LateEndTxn
-        | CauseKind::DisksDestroyed => expect.allow.contains(&kind),
+        | CauseKind::DisksDestroyed => expect.allow.causes.contains(&kind),
     }
 }
 

@@ -161,13 +161,15 @@ impl PreparedRun {
     /// Makes the run, and then the ones that test its excuses.
     fn run_with(self, run: RunOnce<'_>, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
         let Scenario { has_promise, expect, .. } = &self.scenario;
-        let again = (*has_promise || !expect.allow.is_empty()).then(|| self.clone());
+        let again = (*has_promise || !expect.allow.causes.is_empty()).then(|| self.clone());
         let mut finished = run(self, progress)?;
 
-        match (again, finished.record.verdict) {
-            (Some(again), Verdict::Pass) => again.check_excuses(&mut finished.record, progress),
-            (Some(again), Verdict::Fail) => again.excuse_kafka_bugs(&mut finished.record, progress),
-            (None, _) => {}
+        if let Some(again) = again {
+            if finished.record.has_held() {
+                again.check_excuses(&mut finished.record, progress);
+            } else if finished.record.verdict == Verdict::Fail {
+                again.excuse_kafka_bugs(&mut finished.record, progress);
+            }
         }
         Ok(finished)
     }

@@ -16,7 +16,8 @@ impl PreparedRun {
     pub(crate) fn check_excuses(mut self, record: &mut RunRecord, progress: &mut dyn FnMut(Time, Time)) {
         let Scenario { expect, duration, .. } = &self.scenario;
         let is_undated = |it: &&ViolationRecord| {
-            let is_allowed = expect.allow.iter().any(|cause| Some(cause.name()) == it.cause.as_deref());
+            let is_allowed =
+                expect.allow.causes.iter().any(|cause| Some(cause.name()) == it.cause.as_deref());
             // A lost write goes to the very loss that took its offset.
             is_allowed && it.at_ns >= duration.0 && it.kafka_property() != Some(Property::LostWrite)
         };

@@ -182,6 +182,7 @@ impl AnyRun {
             ),
             commit: "unknown".to_owned(),
             reservations: self.cluster(cluster).reservations(),
+            tolerance: self.scenario.tolerance(),
             trace_hash: if self.guest.is_some() || self.real.as_ref().is_some_and(|real| !real.repeats) {
                 String::new()
             } else {

@@ -29,7 +29,7 @@ impl ClusterView<'_> {
     fn loss_to_one_power_cut(&self) -> Option<Reservation> {
         let partitions =
             Vec::from_iter(self.watch.checkers.lost_to_one_power_cut().iter().map(ToString::to_string));
-        let is_allowed = self.watch.scenario.expect.allow.contains(&CauseKind::PowerLoss);
+        let is_allowed = self.watch.scenario.expect.allow.causes.contains(&CauseKind::PowerLoss);
         (is_allowed && !partitions.is_empty()).then(|| {
             let partitions = listed(&partitions, 3);
             LossAllowed

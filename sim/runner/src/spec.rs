@@ -53,9 +53,12 @@ pub struct RunSpec {
     pub corpus: Option<PathBuf>,
     /// The recorded session that has the input of external clients.
     pub session: Option<PathBuf>,
-    /// True if a pass with reservations is refused. Only the exit code depends on it.
+    /// True if a pass with warnings is refused. Only the verdict depends on it.
     #[serde(default)]
     pub strict: bool,
+    /// True for a run of a campaign, which passes if only a bug of Kafka that no setting avoids broke the guarantee.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub judges_design: bool,
 }
 
 /// The place where a scenario's text comes from.
@@ -206,6 +209,7 @@ impl RunSpec {
             corpus: None,
             session: None,
             strict: false,
+            judges_design: false,
         }
     }
 
@@ -228,13 +232,15 @@ impl RunSpec {
     /// # Errors
     /// [`SpecError`].
     pub fn scenario_from(&self, unedited: Scenario) -> Result<Scenario, SpecError> {
-        let scenario = self.edit(unedited)?;
+        let mut scenario = self.edit(unedited)?;
 
         // Only a real cluster has a use for the secrets.
-        if self.engine.is_real() || self.is_as_saved() {
-            return Ok(scenario);
+        if !self.engine.is_real() && !self.is_as_saved() {
+            scenario = scenario.without_secrets().map_err(SpecError::Secrets)?;
         }
-        scenario.without_secrets().map_err(SpecError::Secrets)
+        scenario.strict = self.strict;
+        scenario.judges_design = self.judges_design;
+        Ok(scenario)
     }
 
     /// Returns true if all its values come from a recipe or a recording.

@@ -267,7 +267,7 @@ fn conclude(ended: Result<()>, inbox: Inbox, folder: &Path, results: &ResultArgs
     let outcome = match ended {
         Err(error) if inbox.runs > 0 => {
             let partial = checked(results, merge_inbox(inbox, &[], folder, results))?;
-            campaign::print(&partial, results, partial.summary().failed == 0).and(Err(error))
+            campaign::print(&partial, results).and(Err(error))
         }
         ended => checked(results, ended.and_then(|()| merge_inbox(inbox, &[], folder, results))),
     };

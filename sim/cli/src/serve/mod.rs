@@ -12,7 +12,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, Result, ensure};
-use trial_commands::flags::strict;
 use trial_commands::input;
 use trial_commands::out::file::FlagFile;
 use trial_commands::out::{complain, say};
@@ -21,6 +20,7 @@ use trial_commands::results::{repeat, report};
 use trial_commands::version::BUILD;
 use trial_monitoring::LIVE_SAMPLING;
 use trial_monitoring::prometheus::Monitoring;
+use trial_reports::Verdict;
 use trial_reports::{GivenError, RunRecord};
 use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, ReadScenario, RunSpec};
@@ -41,12 +41,12 @@ use crate::served::{self, ServedText};
 /// Time a panicking process waits for its recording to be written.
 const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
 
-/// Serves the cluster until it is interrupted or ends by itself. Returns true if the run passed.
-pub fn serve(args: &ServeArgs) -> Result<bool> {
+/// Serves the cluster until it is interrupted or ends by itself.
+pub fn serve(args: &ServeArgs) -> Result<Verdict> {
     let began = Instant::now();
     without_huge_pages();
     if args.stand_in {
-        return stand_in::serve().map(|()| true);
+        return stand_in::serve().map(|()| Verdict::Pass);
     }
     let source = source(args)?;
     let (spec, written) = spec(args, &source)?;
@@ -130,7 +130,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     print_results(&record, html?, &stats, &RunSpec { session: args.record.clone(), ..spec });
     duplicates.iter().for_each(|line| say!("  duplicates    {line}"));
     old_clients.iter().for_each(|client| say!("  Kafka 4       would cut off {client}"));
-    strict::passed(args.options.strict, &record)
+    Ok(record.verdict)
 }
 
 /// Reads the scenario's text, or makes it from a Compose file.

@@ -8,23 +8,24 @@ use trial_commands::flags::app::refuse_flags;
 use trial_commands::flags::{EffortArgs, SessionFlags};
 use trial_commands::input::Named;
 use trial_commands::run::RunArgs;
+use trial_reports::Verdict;
 
 use super::{Caller, TestArgs, test};
 
-pub fn test_for_run(args: &RunArgs) -> Result<bool> {
+pub fn test_for_run(args: &RunArgs) -> Result<Verdict> {
     test_for(of_run(args), args.junit.as_deref())
 }
 
-pub fn test_for_campaign(args: &CampaignArgs, named: &Named) -> Result<bool> {
+pub fn test_for_campaign(args: &CampaignArgs, named: &Named) -> Result<Verdict> {
     test_for(of_campaign(args, named), args.results.junit.as_deref())
 }
 
 /// Makes the test that `run` or `campaign` has described, or reports in `junit` why it could not.
-fn test_for(args: Result<TestArgs>, junit: Option<&Path>) -> Result<bool> {
+fn test_for(args: Result<TestArgs>, junit: Option<&Path>) -> Result<Verdict> {
     if let (Err(error), Some(junit)) = (&args, junit) {
         trial_commands::out::junit::report_bad_input(junit, "trial test", &format!("{error:#}"));
     }
-    test(args?)
+    test(args?).map(Verdict::from)
 }
 
 /// Describes the test of the scenario's application.

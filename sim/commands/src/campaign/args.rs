@@ -10,7 +10,7 @@ use trial_campaign::campaign::Shard;
 
 use super::files::FileArgs;
 use crate::flags::kubernetes::{self, HEADING, KubernetesArgs};
-use crate::flags::{self, EffortArgs, Range, ResultFlags, SearchArgs};
+use crate::flags::{self, EffortArgs, MergeFlags, Range, ResultFlags, SearchArgs};
 use crate::input::Named;
 
 const DEFAULT_SEEDS: u64 = 100;
@@ -25,7 +25,7 @@ const DEFAULT_SEEDS: u64 = 100;
 Examples:
   trial campaign mine.toml                       100 seeds; results in trial-report/mine-campaign
   trial campaign .                               the clients, topics and cluster of this repository
-  trial campaign mine.toml --promise exactly-once --survive broker --strict --time-limit 10m
+  trial campaign mine.toml --promise exactly-once --survive broker --time-limit 10m
   trial campaign mine.toml --for 1h              continue it for an hour
   trial campaign mine.toml --real --for 20m      search Apache Kafka itself
   trial campaign mine.toml --for 8h --on kubernetes --parts 50
@@ -33,7 +33,7 @@ Examples:
   trial campaign merge shard-*                   join the shards' results
 
 To continue a campaign that was stopped or killed, run the same command again; with --on, use `attach`.
-Exit codes: 0 every run passed, 1 a run failed, crashed or hung, 2 bad input."
+Exit codes: 0 pass, 1 a run failed, crashed or hung, 2 inconclusive or bad input."
 )]
 pub struct CampaignArgs {
     #[command(subcommand)]
@@ -97,12 +97,14 @@ pub enum KeepIn {
 pub enum Collect {
     /// Join the results of a campaign's shards.
     #[command(
-        after_help = "Exit codes: 0 every run passed, 1 a run failed or a shard is missing or unfinished, 2 bad input."
+        after_help = "Exit codes: 0 pass, 1 a run failed, 2 inconclusive (as when a shard is missing or unfinished) or bad input."
     )]
     Merge {
         /// The shards' folders, or files with the logs of a Job's pods.
         #[arg(required = true, value_name = "DIR")]
         folders: Vec<PathBuf>,
+        #[command(flatten)]
+        allowed: MergeFlags,
         #[command(flatten)]
         results: ResultArgs,
     },
@@ -110,7 +112,7 @@ pub enum Collect {
     #[command(after_help = "\
 The results go to trial-report/JOB unless --report is given. Ctrl-C reports the runs so far, and leaves the Job running.
 Once all runs are here, the Job is deleted, unless it was made from --manifests.
-Exit codes: 0 every run passed, 1 a run failed or is missing, 2 bad input or a part that cannot be collected.")]
+Exit codes: 0 pass, 1 a run failed, 2 inconclusive, bad input or a part that cannot be collected.")]
     Attach(AttachArgs),
 }
 

@@ -23,8 +23,9 @@ pub(super) fn count_known_bugs(args: &CampaignArgs, scenario: Scenario) -> Resul
         return Ok(scenario);
     }
 
-    let stays = |kind: &&CauseKind| !matches!(kind, CauseKind::Kafka(bug) if !CLIENT_FAULTS.contains(bug));
-    let allowed = Vec::from_iter(scenario.expect.allow.iter().filter(stays).map(|kind| kind.name()));
+    let mut allow = scenario.expect.allow.clone();
+    allow.causes.retain(|kind| !matches!(kind, CauseKind::Kafka(bug) if !CLIENT_FAULTS.contains(bug)));
+    let allowed = allow.names();
     Ok(scenario.with_settings(&[
         format!("expect.allow={allowed:?}").parse()?,
         "expect.fail_on_kafka_bugs=true".parse()?,

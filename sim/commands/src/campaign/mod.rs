@@ -9,7 +9,7 @@ mod summary;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use trial_campaign::campaign::{
     BEFORE, Campaign, CampaignSetup, CampaignSummary, FailureGroup, Inbox, Rehearsal, Shard, alerts_digest,
     with_random_faults,
@@ -25,14 +25,15 @@ use trial_text::format::counted;
 pub use self::args::CampaignArgs;
 use self::args::{Collect, ResultArgs};
 use self::parts::{APP_TEST, PODS};
-use crate::flags::strict;
 use crate::input;
 use crate::out::status::Status;
 use crate::out::{complain, say};
 use crate::version::BUILD;
+use trial_reports::{Tolerance, Verdict};
+use trial_scenarios::Allowances;
 
-/// Runs or merges a campaign. Returns true if every run passed and none is missing.
-pub fn campaign(args: &CampaignArgs) -> Result<bool> {
+/// Runs or merges a campaign.
+pub fn campaign(args: &CampaignArgs) -> Result<Verdict> {
     if let Some(named) = args.scenario.as_ref().filter(|named| args.allow_apps && named.is_application()) {
         return APP_TEST.get()(args, named);
     }
@@ -44,21 +45,25 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
         );
     }
     if args.kubernetes.manifests {
-        return (PODS.get().print)(args);
+        return (PODS.get().print)(args).map(Verdict::from);
     }
 
     let began = Instant::now();
     let is_local = args.collect.is_none() && args.kubernetes.on.is_none();
     let (results, mut campaign) = match &args.collect {
-        Some(Collect::Merge { folders, results }) => (results, checked(results, merge(folders, results))?),
+        Some(Collect::Merge { folders, results, .. }) => {
+            (results, checked(results, merge(folders, results))?)
+        }
         Some(Collect::Attach(attach)) => (&attach.results, (PODS.get().attach)(attach)?),
         None if is_local => (&args.results, checked(&args.results, open(args))?),
         None => (&args.results, (PODS.get().run)(args)?),
     };
+    campaign.amend_tolerance(tolerance(args, results)?);
 
     // With --on, --jobs counts the cores of a pod.
     let jobs = results.effort.jobs.filter(|_| args.kubernetes.on.is_none());
     let mut pool = Pool::of_workers(jobs, results.effort.hang_after)?;
+    pool.judges_design = true;
     pool.deadline = results.time_limit.and_then(|limit| began.checked_add(limit));
     let mut status = Status::new();
 
@@ -69,8 +74,6 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
             None => search((args.seed_range().last, time), &mut campaign, &mut pool, &mut status)?,
         }
     }
-    // Outside a merge, only the memory budget, the time limit or an undecided real run leaves a gap.
-    let is_stopped = is_local && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
 
     let followed = follow_up(&mut campaign, results, &mut pool, &mut status);
     if let Some(design) = args.files.imported() {
@@ -82,14 +85,24 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     }
     drop(status);
 
-    print(&campaign, results, is_stopped)?;
-    ensure!(!is_stopped, "{}", campaign.summary().gaps.join("; "));
-    let reservations = campaign.summary().reservations.iter().map(|it| it.what.as_str());
-    let passed = strict::judge(results.options.strict, campaign.summary().passed(), reservations);
-    if let Err(refusal) = &passed {
-        campaign.refuse_pass(&refusal.to_string())?;
+    print(&campaign, results)?;
+    Ok(campaign.summary().verdict)
+}
+
+/// Returns what the flags say beyond the campaign's scenario, which has the `--allow` of the command that ran it.
+fn tolerance(args: &CampaignArgs, results: &ResultArgs) -> Result<Tolerance> {
+    let mut allow = Allowances::default();
+    if let Some(Collect::Merge { allowed, .. }) = &args.collect {
+        for name in &allowed.0.changes.allow {
+            allow.add(name).map_err(anyhow::Error::msg).context("--allow")?;
+        }
     }
-    passed
+
+    ensure!(
+        allow.causes.is_empty() && !allow.lost_records,
+        "--allow: a merge can accept only what was not tested; give the other names to the shards"
+    );
+    Ok(Tolerance { allowed: allow.kinds, strict: results.options.strict })
 }
 
 /// Finds the margins of a design that passed, or the causes of its failures.
@@ -101,7 +114,7 @@ fn follow_up(
 ) -> Result<(), CampaignError> {
     let is_real = campaign.setup().real.is_some();
     campaign.compare_results(pool)?;
-    if campaign.summary().passed() && !is_real {
+    if campaign.summary().has_held() && !is_real {
         status.show("trying weaker designs".to_owned());
         campaign.try_weaker_designs(pool)?;
         if results.beyond {
@@ -122,12 +135,12 @@ fn follow_up(
     Ok(())
 }
 
-/// Prints the results. `is_stopped` is true if the search was cut short before any failure.
-pub fn print(campaign: &Campaign, results: &ResultArgs, is_stopped: bool) -> Result<()> {
+/// Prints the results.
+pub fn print(campaign: &Campaign, results: &ResultArgs) -> Result<()> {
     if results.json {
         say!("{}", serde_json::to_string(campaign.summary())?);
     } else {
-        summary::print(campaign, is_stopped);
+        summary::print(campaign);
     }
     files::annotate(campaign.summary(), results.json);
     Ok(())

@@ -4,13 +4,15 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use trial_campaign::campaign::{Campaign, Inbox};
+use trial_reports::Verdict;
 use trial_slot::Slot;
 
 use super::args::{AttachArgs, CampaignArgs};
 use crate::input::Named;
 
 /// Tests the scenario's application with each seed, for `--allow-apps`. Returns true if it kept its promise.
-pub static APP_TEST: Slot<fn(&CampaignArgs, &Named) -> Result<bool>> = Slot::new("the tests of applications");
+pub static APP_TEST: Slot<fn(&CampaignArgs, &Named) -> Result<Verdict>> =
+    Slot::new("the tests of applications");
 /// Carries out `--on kubernetes`.
 pub static PODS: Slot<Pods> = Slot::new("Kubernetes");
 

@@ -10,18 +10,10 @@ use super::files;
 use crate::out::{self, say};
 use crate::results::shrunk;
 
-/// Prints the totals and the failures. `is_stopped` is true if the search was cut short before any failure.
-pub fn print(campaign: &Campaign, is_stopped: bool) {
+/// Prints the totals and the failures.
+pub fn print(campaign: &Campaign) {
     let summary = campaign.summary();
-    let verdict = if summary.passed() {
-        "pass"
-    } else if is_stopped {
-        "STOPPED"
-    } else {
-        "FAIL"
-    };
-
-    say!("{}: {verdict} {}", summary.scenario, summary.extent());
+    say!("{}: {} {}", summary.scenario, summary.verdict.word(), summary.extent());
     for defect in summary.defects() {
         print_statement(&defect.what);
         files::print("change", &Vec::from_iter(defect.changes.iter().map(ToString::to_string)));
@@ -38,6 +30,7 @@ pub fn print(campaign: &Campaign, is_stopped: bool) {
     }
 
     say!("");
+    summary.missing().iter().for_each(|gap| shrunk::print_paragraph("NOT TESTED", gap));
     print_totals(summary);
     let page = campaign.folder().join(PAGE);
     if out::length() == Length::Full || !page.exists() {

@@ -10,12 +10,12 @@ mod proof;
 pub mod remote;
 mod search;
 mod shard;
-pub mod strict;
 mod values;
 
 pub use monitoring::{AlertArgs, LabelArgs};
 pub use options::{
-    EditFlags, PastRunFlags, ReplayFlags, ResultFlags, RunFlags, SearchFlags, SessionFlags, UpgradeFlags,
+    EditFlags, MergeFlags, PastRunFlags, ReplayFlags, ResultFlags, RunFlags, SearchFlags, SessionFlags,
+    UpgradeFlags,
 };
 pub use past_run::PastRunArgs;
 pub use proof::ProofArgs;

@@ -55,11 +55,13 @@ groups! {
     /// For `compare`.
     EditFlags = EDITS;
     /// For `serve` and `test`, whose clients are real.
-    SessionFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, STRICT];
+    SessionFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, ALLOW, STRICT];
     /// For `campaign` and `shrink`.
     SearchFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, MEND, BUG, ALLOW, PROMISE, SURVIVE, FAIL_ON_KAFKA_BUGS, SET];
     /// For the results of a campaign or a merge.
     ResultFlags = &[STRICT];
+    /// For a merge, which has no scenario of its own.
+    MergeFlags = &[ALLOW];
     /// For `why`, `inspect` and `debug`.
     PastRunFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, MEND, NEMESIS, PROMISE, SURVIVE, FAIL_ON_KAFKA_BUGS, SET, WITHOUT_FAULT];
     /// For `upgrade`.

@@ -22,13 +22,13 @@ Examples:
   trial run leader-crash                         seed 1, report in trial-report/leader-crash-1
   trial run leader-crash --seed 7 --json         one JSON object on standard output
   trial run leader-crash --seeds 1-50            run fifty seeds; stop at the first failure
-  trial run leader-crash --seeds 1-50 --strict --junit out.xml   the same, for a CI server
+  trial run leader-crash --seeds 1-50 --junit out.xml   the same, for a CI server
   trial run mine.toml --link                     also print a link; run it with: trial run 'LINK'
   trial list leader-crash > mine.toml            copy a scenario to edit, then: trial run mine.toml
   trial run mine.toml --real                     the same faults on real Apache Kafka, started here
   trial run mine.toml --bootstrap broker:9092    run its clients against a real cluster
 
-Exit codes: 0 passed, 1 a check failed, 2 bad input, or warnings with --strict.")]
+Exit codes: 0 pass, 1 a check failed, 2 inconclusive or bad input.")]
 pub struct RunArgs {
     /// The name of a built-in scenario (see `trial list`), the path to a .toml scenario file, or a link.
     pub scenario: Named,

@@ -10,6 +10,7 @@ mod real;
 mod seeds;
 
 use anyhow::{Result, ensure};
+use trial_reports::Verdict;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::footprint::Footprint;
 
@@ -20,8 +21,8 @@ use crate::input;
 use crate::out::complain;
 use crate::out::file::FlagFile;
 
-/// Runs the scenario. Returns true if every run passed.
-pub fn run(mut args: RunArgs) -> Result<bool> {
+/// Runs the scenario, and returns the verdict on all its runs.
+pub fn run(mut args: RunArgs) -> Result<Verdict> {
     let opened = link::open(&mut args)
         .and_then(|()| args.real.brokers.adopt_version(&mut args.options.0.changes.kafka));
     let args = &args;
@@ -36,7 +37,7 @@ pub fn run(mut args: RunArgs) -> Result<bool> {
 
     let mut suites = Suites::create(args)?;
     let error = match opened.and_then(|()| run_scenario(args, &mut suites)) {
-        Ok(passed) => return suites.finish().map(|()| passed),
+        Ok(verdict) => return suites.finish().map(|()| verdict),
         Err(error) => error,
     };
 
@@ -49,7 +50,7 @@ pub fn run(mut args: RunArgs) -> Result<bool> {
     })
 }
 
-fn run_scenario(args: &RunArgs, suites: &mut Suites<'_>) -> Result<bool> {
+fn run_scenario(args: &RunArgs, suites: &mut Suites<'_>) -> Result<Verdict> {
     let spec = args.spec()?;
     let prepared = prepare(args, &spec)?;
     // Printed commands name the variant even if it is the default.

@@ -15,7 +15,6 @@ use trial_scenarios::Scenario;
 use super::junit::Suites;
 use super::outputs::Outputs;
 use super::{RunArgs, parts};
-use crate::flags::strict;
 use crate::input::recipe;
 use crate::out::say;
 use crate::out::status::Status;
@@ -25,13 +24,13 @@ use crate::results::report;
 use crate::results::summary::{mention_details, print_summary};
 use crate::version::BUILD;
 
-/// Runs the seed. Returns true if it passed.
+/// Runs the seed.
 pub fn run(
     args: &RunArgs,
     spec: &RunSpec,
     mut prepared: PreparedRun,
     suites: &mut Suites<'_>,
-) -> Result<bool> {
+) -> Result<Verdict> {
     let link = args.link.prepare(spec)?;
     let scenario = prepared.scenario.clone();
     let prints_summary = !args.json && args.events.is_none();
@@ -71,12 +70,9 @@ pub fn run(
     let Finished { mut record, recorded: events, .. } = finished;
     let html = folder.map(|folder| report::write(&record, folder)).transpose()?;
 
-    // A run that stopped at the memory budget, or that --strict refuses, is an error in the JUnit file, not a failed check.
-    let passed = strict::passed(args.options.strict, &record);
-    if passed.is_ok() {
-        suites.end(&record)?;
-        suites.finish()?;
-    }
+    // The proof may be killed, so the verdict is saved first.
+    suites.end(&record)?;
+    suites.finish()?;
     if let Some(stored) = &stored {
         let proving = Proving { stored, named: spec, folder, limit: args.proof, announces: prints_summary };
         proving.add_to_report(&mut record)?;
@@ -108,7 +104,7 @@ pub fn run(
     if let Some(link) = link {
         link.print(&record, prints_summary)?;
     }
-    passed
+    Ok(record.verdict)
 }
 
 fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario, folder: Option<&Path>) -> String {

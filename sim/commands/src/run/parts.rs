@@ -1,6 +1,7 @@
 //! The ways of running a scenario that stand beside the core.
 
 use anyhow::Result;
+use trial_reports::Verdict;
 use trial_runner::{Finished, PreparedRun};
 use trial_slot::Slot;
 
@@ -12,7 +13,7 @@ pub static REAL_BROKERS: Slot<Execute> = Slot::new("real brokers");
 /// Carries out `--bootstrap`.
 pub static REMOTE_CLUSTER: Slot<RemoteRun> = Slot::new("a connection to a real cluster");
 /// Tests the scenario's application, for `--allow-apps`. Returns true if it kept its promise.
-pub static APP_TEST: Slot<fn(&RunArgs) -> Result<bool>> = Slot::new("the tests of applications");
+pub static APP_TEST: Slot<fn(&RunArgs) -> Result<Verdict>> = Slot::new("the tests of applications");
 /// Writes the file of `--metrics`, and returns a description for the summary.
 pub static METRICS_FILE: Slot<Export> = Slot::new("monitoring");
 

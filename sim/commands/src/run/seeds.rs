@@ -14,22 +14,23 @@ use trial_text::format::{count, counted};
 
 use super::RunArgs;
 use super::junit::Suites;
-use crate::flags::{ProofArgs, Range, strict};
+use crate::flags::{ProofArgs, Range};
 use crate::input::{duration, files, recipe};
 use crate::out::status::Status;
 use crate::out::{self, complain, say};
 use crate::proof::Proving;
 use crate::results::repeat;
+use crate::results::shrunk::print_paragraph;
 use crate::results::summary::print_failures;
 
-/// Runs the seeds. Returns true if all passed.
+/// Runs the seeds, and returns the verdict on them all.
 pub fn run(
     args: &RunArgs,
     spec: &RunSpec,
     prepared: &PreparedRun,
     seeds: Range,
     suites: &mut Suites<'_>,
-) -> Result<bool> {
+) -> Result<Verdict> {
     let scenario = &prepared.scenario;
     // The file must outlive the workers.
     let (template, _corpus_copy) = job(spec, prepared)?;
@@ -42,8 +43,7 @@ pub fn run(
     let variants = if args.every_variant { scenario.all_variants() } else { vec![scenario.variant()] };
     let runs = variants.iter().flat_map(|variant| (seeds.first..=seeds.last).map(|seed| (*variant, seed)));
     let mut upcoming = runs.clone();
-    let mut all_passed = true;
-    let mut refused = None;
+    let mut verdict = Verdict::Pass;
 
     for (variant, seed) in runs {
         while pool.has_room()
@@ -59,19 +59,16 @@ pub fn run(
         let repeat = repeat::command(&spec, &scenario.mask(), args.report.as_deref());
         match pool.answer()? {
             Ok(mut completed) => {
-                match strict::passed(args.options.strict, &completed.record) {
-                    Ok(_) => suites.end(&completed.record)?,
-                    Err(error) => {
-                        suites.abort(&error.to_string())?;
-                        refused.get_or_insert(error.context(format!("seed {seed}")));
-                    }
-                }
+                suites.end(&completed.record)?;
                 print(&completed, args.json);
 
                 if completed.record.verdict == Verdict::Fail && !args.json && spec.engine.is_repeatable() {
                     let stored = recipe::stored(&spec, &scenario.clone().choose(variant)?);
                     // With --keep-going, there may be a thousand more.
-                    let limit = ProofArgs { no_reruns: args.proof.no_reruns || !all_passed, ..args.proof };
+                    let limit = ProofArgs {
+                        no_reruns: args.proof.no_reruns || verdict == Verdict::Fail,
+                        ..args.proof
+                    };
                     let is_last =
                         !args.keep_going || (seed == seeds.last && variants.last() == Some(&variant));
                     if !limit.no_reruns {
@@ -93,7 +90,10 @@ pub fn run(
                     print_failures(&completed.record);
                     say!("repeat: {repeat}");
                 }
-                all_passed &= completed.record.verdict == Verdict::Pass;
+                if verdict == Verdict::Pass && !args.json {
+                    completed.record.missing().iter().for_each(|gap| print_paragraph("NOT TESTED", gap));
+                }
+                verdict = verdict.and(completed.record.verdict);
             }
             Err(error @ (Breakdown::Refused(_) | Breakdown::Aborted(_) | Breakdown::OutOfMemory(_))) => {
                 return Err(error.into());
@@ -101,19 +101,19 @@ pub fn run(
             Err(crash) => {
                 suites.abort(&crash.to_string())?;
                 complain!("error: seed {seed}: {crash}\nrepeat: {repeat}");
-                all_passed = false;
+                verdict = Verdict::Fail;
             }
         }
 
+        // A red seed says more than an inconclusive one, so the search goes on after that.
         let has_no_reader = out::failure().is_some() && args.junit.is_none();
-        if has_no_reader || (!all_passed && !args.keep_going) {
+        if has_no_reader || (verdict == Verdict::Fail && !args.keep_going) {
             break;
         }
     }
 
-    // A red seed says more than a reservation, so the search goes on after one.
     suites.finish()?;
-    refused.filter(|_| all_passed).map_or(Ok(all_passed), Err)
+    Ok(verdict)
 }
 
 /// Describes what all runs have in common. The corpus may have come from a pipe, so the workers read a copy.
@@ -151,7 +151,7 @@ fn print(Completed { record, output }: &Completed, json: bool) {
         "{:<20} seed {:<6} {} {} {} acknowledged, {}{}{}{causes}{harm}{}{reserved}{reproduced}",
         record.scenario,
         record.seed,
-        record.verdict_in_words(),
+        record.verdict.word(),
         record.trace_hash,
         counted(record.acked_records, "record"),
         counted(record.violation_total(), "violation"),

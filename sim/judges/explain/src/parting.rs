@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use trial_run_record::{RunRecord, Verdict};
+use trial_run_record::RunRecord;
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, span};
 
@@ -151,7 +151,7 @@ pub(crate) fn outcome(record: &RunRecord) -> String {
     let mut parts = Vec::new();
     if !properties.is_empty() {
         parts.push(format!("violates {}", Vec::from_iter(properties).join(", ")));
-    } else if record.verdict == Verdict::Pass {
+    } else if record.has_held() {
         parts.push("no violation".to_owned());
     }
 
@@ -168,12 +168,14 @@ pub(crate) fn outcome(record: &RunRecord) -> String {
     let produce = &record.latency_ns.produce;
     parts.extend((produce.count > 0).then(|| format!("produce p99 {}", span(produce.p99))));
 
-    let verdict = record.verdict_in_words();
+    let verdict = record.verdict.word();
     if parts.is_empty() { verdict.to_owned() } else { format!("{verdict}: {}", parts.join("; ")) }
 }
 
 #[cfg(test)]
 mod tests {
+    use trial_run_record::Verdict;
+
     use super::*;
 
     #[test]

@@ -4,7 +4,7 @@ use std::error::Error;
 use std::path::Path;
 use std::time::Instant;
 
-use trial_reports::{RunRecord, Verdict};
+use trial_reports::RunRecord;
 use trial_runner::spec::{Build, SpecError};
 use trial_runner::{Detail, Finished, PreparedRun, RunCopies, RunError, SharedStart, json_line};
 use trial_slot::Slot;
@@ -47,7 +47,7 @@ pub(crate) fn execute(
         real: Default::default(),
     };
 
-    if let Some(mut repeat) = repeat.filter(|_| record.verdict != Verdict::Pass) {
+    if let Some(mut repeat) = repeat.filter(|_| !record.has_held()) {
         unexplained(output.clone());
         repeat.options.detail = Detail::Full;
         // No chain of causes needs the alerts, and evaluating them is slow.
@@ -95,7 +95,7 @@ fn judge(
         let mut hasty = prepared.clone();
         hasty.options.gives_up_after_loss = true;
         let (finished, topics) = run(job, hasty, copies, build, progress)?;
-        if finished.shortened_settle.is_none() || finished.record.verdict == Verdict::Pass {
+        if finished.shortened_settle.is_none() || finished.record.has_held() {
             return Ok((finished, topics));
         }
     }

@@ -30,6 +30,8 @@ const WORKER_BYTES_MIN: u64 = 100_000_000;
 pub struct Pool {
     /// The time from which it gives no more answers.
     pub deadline: Option<Instant>,
+    /// True to set [`RunSpec::judges_design`](trial_runner::RunSpec::judges_design) in every job.
+    pub judges_design: bool,
     /// The plan on real brokers that the last answer is about, even if its worker has crashed.
     pub(crate) last_tried: RealChoices,
     command: Command,
@@ -85,6 +87,7 @@ impl Pool {
         let size = size.get().min(trial_memory_budget::parallel_max(WORKER_BYTES_MIN));
         Pool {
             deadline: None,
+            judges_design: false,
             last_tried: RealChoices::default(),
             command,
             size,
@@ -116,7 +119,8 @@ impl Pool {
     }
 
     /// Queues a job.
-    pub fn submit(&mut self, job: Job) {
+    pub fn submit(&mut self, mut job: Job) {
+        job.spec.judges_design |= self.judges_design;
         let tried = RealChoices::default();
         self.tasks.push_back(Task {
             job,

@@ -3,20 +3,26 @@
 use trial_explain::Detail;
 use trial_node::{CauseKind, KafkaFault, Property, Time};
 use trial_run_record::promise::HarmKind;
-use trial_run_record::{Demand, Expectation, RunRecord, Subject, Verdict, ViolationRecord};
+use trial_run_record::{Demand, Expectation, RunRecord, Subject, ViolationRecord};
 use trial_text::format::listed;
 
-use crate::{Finished, PreparedRun};
+use crate::{Finished, PreparedRun, causes};
 
 impl PreparedRun {
     /// Makes a red `record` of this run pass if bugs explain all that failed, and the same faults do no harm with
-    /// those bugs mended.
+    /// those bugs mended. That takes a campaign, or a scenario that accepts them all.
     pub fn excuse_kafka_bugs(mut self, record: &mut RunRecord, progress: &mut dyn FnMut(Time, Time)) {
         let bugs = suspects(record);
         if self.scenario.expect.fail_on_kafka_bugs || bugs.is_empty() {
             return;
         }
-        if let Some((bug, setting)) = bugs.iter().find_map(|bug| Some((bug.name(), way_around(*bug)?))) {
+
+        let judges_design = self.scenario.judges_design;
+        let is_accepted = bugs.iter().all(|bug| causes::is_allowed(&self.scenario, CauseKind::Kafka(*bug)));
+        let avoidable = bugs.iter().find_map(|bug| Some((bug.name(), way_around(*bug)?)));
+        if let Some((bug, setting)) = avoidable
+            && (judges_design || !is_accepted)
+        {
             record.remarks.push(format!("Kafka's bug {bug} is no excuse, because {setting} avoids it"));
             return;
         }
@@ -25,7 +31,7 @@ impl PreparedRun {
         self.scenario.cluster.mend.extend(&bugs);
         self.options.detail = Detail::default();
         let Ok(Finished { record: mended, .. }) = self.run_once(progress) else { return };
-        if mended.verdict == Verdict::Fail {
+        if !mended.has_held() {
             return;
         }
 
@@ -35,6 +41,15 @@ impl PreparedRun {
             record
                 .remarks
                 .push(format!("a rerun with {names} fixed passes, but no known bug explains {failure}"));
+            return;
+        }
+
+        if !judges_design && !is_accepted {
+            record.remarks.push(format!(
+                "the guarantee holds in a rerun with {} fixed, and no setting avoids that; `--allow {}` accepts it",
+                listed(&names, usize::MAX),
+                names.join(",")
+            ));
             return;
         }
 

@@ -25,7 +25,7 @@ pub struct Changes {
     pub fail_on_kafka_bugs: bool,
     /// Replaces the scenario's faults with random ones if true.
     pub nemesis: bool,
-    /// The causes whose violations do not fail the run, named as in `expect.allow`.
+    /// The things that a pass may have, named as in `expect.allow`.
     pub allow: Vec<String>,
     /// The faults of Apache Kafka to fix, named as in `cluster.fix_bugs`.
     pub mend: Vec<String>,
@@ -71,7 +71,7 @@ impl Changes {
     /// [`SpecError::Setting`] for an unknown name.
     pub fn apply_causes(&self, scenario: &mut Scenario) -> Result<(), SpecError> {
         for name in &self.allow {
-            scenario.expect.allow.extend(trial_scenarios::causes(name).map_err(SpecError::of(ALLOW.flag))?);
+            scenario.expect.allow.add(name).map_err(SpecError::of(ALLOW.flag))?;
         }
         for name in &self.mend {
             scenario

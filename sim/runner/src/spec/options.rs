@@ -81,7 +81,7 @@ pub const ALL: &[RunOption] = &[
 /// The options that edit a scenario.
 pub const EDITS: &[RunOption] = &[SET, WITHOUT_FAULT];
 /// The options of `trial replay`. A session has all others in its file.
-pub const OF_REPLAY: &[RunOption] = &[SET, WITHOUT_FAULT, STRICT];
+pub const OF_REPLAY: &[RunOption] = &[ALLOW, SET, WITHOUT_FAULT, STRICT];
 
 /// The version of Kafka.
 pub const KAFKA: RunOption = RunOption {
@@ -195,9 +195,9 @@ pub const MEND: RunOption = RunOption {
 /// The causes that do not fail a run.
 pub const ALLOW: RunOption = RunOption {
     flag: "--allow",
-    help: "Do not fail on violations with these causes: power-loss, unclean-election, disks-destroyed, \
-           kafka-bugs, or the name of one such bug",
-    takes: Takes::List("CAUSE,..."),
+    help: "Accept these in a pass: lost-records (with acks=0 or 1), power-loss, unclean-election, disks-destroyed, \
+           kafka-bugs or one such bug, or a kind of gap that an inconclusive verdict names",
+    takes: Takes::List("KIND,..."),
     in_link: InLink::Key("allow"),
     set: |spec, text| parsed(text).map(|name| spec.changes.allow.push(name)),
     values: |spec| texts(spec.changes.allow.iter().map(|name| dashed(name))),
@@ -276,7 +276,7 @@ const WIRE: RunOption = RunOption {
 /// Refuses a pass with reservations.
 pub const STRICT: RunOption = RunOption {
     flag: "--strict",
-    help: "Exit with 2 if a pass has warnings, such as a fault that never fired. Use it in CI",
+    help: "Also exit with 2 if a pass has a warning that --allow does not name, such as loss-allowed",
     takes: Takes::Nothing,
     in_link: InLink::Dropped,
     set: |spec, text| parsed(text).map(|is_on| spec.strict = is_on),

@@ -41,6 +41,7 @@ fn with_everything() -> RunSpec {
         wire: Wire::Bytes,
         legacy: true,
         strict: true,
+        judges_design: false,
         corpus: Some("words.txt".into()),
         ..plain()
     }

@@ -79,12 +79,7 @@ fn of_faults(cluster: &[Reservation], script: &Script, seen: &Seen) -> Vec<Reser
     let relevant = cluster.iter().filter(|it| match it.kind {
         ReservationKind::FaultSkipped | ReservationKind::FaultMissed => *script == Script::AsWritten,
         ReservationKind::SettingIgnored | ReservationKind::KnownDifference => true,
-        ReservationKind::NotJudged
-        | ReservationKind::UnlikeObserved
-        | ReservationKind::BoundDropped
-        | ReservationKind::UnaskedExit
-        | ReservationKind::LongStall
-        | ReservationKind::LossAllowed => false,
+        _ => false,
     });
 
     let mut all = Vec::from_iter(relevant.cloned());

@@ -7,7 +7,7 @@
 use trial_node::{CauseKind, Property};
 use trial_real_brokers::ClusterStatus;
 use trial_run_record::ReservationKind::KnownDifference;
-use trial_run_record::{Demand, Expectation, RunRecord, Verdict, ViolationRecord};
+use trial_run_record::{Demand, Expectation, RunRecord, ViolationRecord};
 use trial_sorted::SortedSet;
 use trial_text::format::listed;
 
@@ -55,7 +55,7 @@ pub(crate) fn match_causes(simulated: &[&RunRecord], real: &mut RunRecord) -> Ve
 /// Gives the verdict, after [`match_causes`]. A red run that says nothing about the brokers is marked as stopped.
 pub(crate) fn decide(status: &ClusterStatus, real: &mut RunRecord) {
     real.decide();
-    if real.verdict == Verdict::Pass {
+    if real.has_held() {
         return;
     }
 
@@ -64,11 +64,11 @@ pub(crate) fn decide(status: &ClusterStatus, real: &mut RunRecord) {
         promise.kafka_bugs.clear();
     }
     if let Some(why) = why_undecided(status, real) {
-        // A stopped run is never a pass, so the verdict stays.
         real.stopped = Some(why);
         for violation in &mut real.violations {
             violation.expected = true;
         }
+        real.decide();
     }
 }
 

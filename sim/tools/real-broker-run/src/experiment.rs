@@ -159,9 +159,9 @@ impl Experiment {
         verdict::judge(self, launcher, &status, real, &mut finished.record);
         finished.record.drawn_scenario.clone_from(&self.drawn);
 
-        match (finished.record.verdict, &launcher.report) {
-            (Verdict::Pass, _) if status.bug_damage.is_empty() => chain.keep(started),
-            (Verdict::Fail, Some(report)) => excerpt::write(report, &finished.record)?,
+        match (finished.record.has_held(), &launcher.report) {
+            (true, _) if status.bug_damage.is_empty() => chain.keep(started),
+            (false, Some(report)) => excerpt::write(report, &finished.record)?,
             _ => {}
         }
         Ok(finished)

@@ -4,7 +4,7 @@ use std::fmt;
 
 use trial_checkers::Insight;
 use trial_node::{Property, Symptom};
-use trial_run_record::{NamedExpectation, RunRecord, Subject, Verdict, ViolationRecord};
+use trial_run_record::{NamedExpectation, RunRecord, Subject, ViolationRecord};
 use trial_sorted::Sort;
 
 /// One way in which a run failed.
@@ -27,9 +27,8 @@ impl Failure {
     /// Lists what makes a run red, the gravest first. For a run that passed, it lists the violations that the scenario
     /// expects or allows.
     pub fn all(record: &RunRecord) -> Vec<Failure> {
-        let mut violations = Vec::from_iter(
-            record.violations.iter().filter(|it| !it.expected || record.verdict == Verdict::Pass),
-        );
+        let mut violations =
+            Vec::from_iter(record.violations.iter().filter(|it| !it.expected || record.has_held()));
         violations.stable_sort_by_key(|it| it.facts.rank);
         // The clock of real brokers says nothing about latency.
         let mut unmet = Vec::from_iter(

@@ -5,11 +5,16 @@ use trial_real_brokers::{BugDamage, RealBug};
 use trial_run_record::{CauseRecord, RunRecord, ViolationCount, ViolationRecord};
 use trial_scenarios::Expect;
 
-pub(crate) fn match_real_bugs(all: &[BugDamage], expect: &Expect, record: &mut RunRecord) {
+pub(crate) fn match_real_bugs(
+    all: &[BugDamage],
+    expect: &Expect,
+    judges_design: bool,
+    record: &mut RunRecord,
+) {
     // These bugs have no names of their own in `allow`, where "kafka-bugs" has become a list by now.
-    let is_allowed = KafkaFault::ALL.iter().all(|it| expect.allow.contains(&CauseKind::Kafka(*it)));
+    let is_allowed = KafkaFault::ALL.iter().all(|it| expect.allow.causes.contains(&CauseKind::Kafka(*it)));
     // No rerun could hide a weakness of the design here, because only the bug's own violation is excused.
-    let is_excused = is_allowed || (record.promise.is_some() && !expect.fail_on_kafka_bugs);
+    let is_excused = is_allowed || (judges_design && record.promise.is_some() && !expect.fail_on_kafka_bugs);
     let hint = if is_excused || expect.fail_on_kafka_bugs { "" } else { "; --allow kafka-bugs accepts it" };
 
     for damage in all {

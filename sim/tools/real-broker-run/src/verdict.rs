@@ -48,7 +48,12 @@ pub(crate) fn judge(
 ) {
     let simulated = Vec::from_iter(experiment.simulated());
     let shown = match_causes(&simulated, record);
-    match_real_bugs(&status.bug_damage, &experiment.scenario.expect, record);
+    match_real_bugs(
+        &status.bug_damage,
+        &experiment.scenario.expect,
+        experiment.scenario.judges_design,
+        record,
+    );
     reserve_missed_harm(&experiment.scenario.expect, &simulated, record);
     for kind in &experiment.scenario.expect.reached {
         let mut events = record.timeline.events.iter().filter(|it| it.at_ns >= experiment.scenario.warmup.0);

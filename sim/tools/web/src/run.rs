@@ -1,7 +1,7 @@
 //! Runs a form, and describes the result for the page.
 
 use serde_json::{Value, json};
-use trial_reports::{RunEdit, RunRecord, Verdict};
+use trial_reports::{RunEdit, RunRecord};
 use trial_runner::proof::{RERUNS_MIN, affordable_reruns, edited};
 use trial_runner::spec::{Changes, ScenarioSource};
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
@@ -78,9 +78,7 @@ impl PageRun {
         });
         notes.extend(link.as_ref().err().map(|error| format!("this run has no link: {error}")));
 
-        let has_harm = record.verdict != Verdict::Pass
-            || record.qualification().is_some()
-            || record.has_unproved_causes();
+        let has_harm = !record.has_held() || record.qualification().is_some() || record.has_unproved_causes();
         let outcome = json!({
             "name": record.scenario,
             "report": trial_reports::to_html(&record),
@@ -145,7 +143,7 @@ fn figures(record: &RunRecord) -> Vec<Value> {
         |name: &str, value: &str, is_harm| json!({ "name": name, "value": value, "is_harm": is_harm });
     let verdict = match record.qualification() {
         Some(words) => figure("Verdict", &format!("pass, {words}"), true),
-        None => figure("Verdict", record.verdict_in_words(), record.verdict != Verdict::Pass),
+        None => figure("Verdict", record.verdict.word(), !record.has_held()),
     };
 
     let mut figures = vec![verdict];

@@ -83,12 +83,13 @@ impl Entry {
                 run.record.violations.retain(|v| !v.expected && seen.insert(v.property.clone()));
                 (JunitCase::ended(name, &run.record), Facts::new(*run, results))
             }
+            Err(why @ Breakdown::Undecided(..)) => (
+                JunitCase::inconclusive(scenario.to_owned(), name, 0, vec![why.to_string()]),
+                Facts { undecided: Some(why.to_string()), ..Facts::default() },
+            ),
             Err(why) => (
                 JunitCase::aborted(name, scenario, &plan.variant.to_string(), &why.to_string()),
-                Facts {
-                    undecided: matches!(why, Breakdown::Undecided(..)).then(|| why.to_string()),
-                    ..Facts::default()
-                },
+                Facts::default(),
             ),
         };
         Entry { seed, plan, failure, settings, facts, junit, build: None }

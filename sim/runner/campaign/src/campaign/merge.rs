@@ -108,10 +108,10 @@ impl Campaign {
         let own = &mut self.summary.reservations;
         own.extend(super::parcel::lack_of_time(&folders));
 
-        let is_unjudged = |it: &Reservation| it.kind == ReservationKind::NotJudged;
-        if !own.iter().any(is_unjudged) {
+        let lacks_time = |it: &Reservation| it.kind == ReservationKind::RunsLeft;
+        if !own.iter().any(lacks_time) {
             let summaries = folders.iter().filter_map(|folder| get_json::<Summary>(&folder.join(SUMMARY)));
-            own.extend(summaries.flat_map(|it| it.reservations).find(is_unjudged));
+            own.extend(summaries.flat_map(|it| it.reservations).find(lacks_time));
         }
     }
 

@@ -61,7 +61,7 @@ pub use scope::{LongTimer, Scope};
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
 pub use sources::{Defect, FileAdvice, ImportFacts, Origins};
 pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup, ProvedRun};
-use trial_reports::ReservationKind;
+use trial_reports::{JunitCase, ReservationKind, Tolerance};
 use trial_runner::spec::Build;
 use trial_runner::{ReadScenario, RunSpec};
 use trial_scenarios::Scenario;
@@ -130,7 +130,7 @@ impl Campaign {
             build,
             journal,
             junit: junit.map(|path| JunitFile::new(path, &scenario.name)).collect(),
-            summary: CampaignSummary::new(scenario.name.clone()),
+            summary: CampaignSummary::new(scenario.name.clone(), scenario.tolerance()),
             planner: Planner::new(scenario, setup.guided && setup.real.is_none()),
             setup,
         };
@@ -174,6 +174,12 @@ impl Campaign {
     /// The results so far.
     pub fn summary(&self) -> &CampaignSummary {
         &self.summary
+    }
+
+    /// Accepts more than the scenario does, or refuses more. Call it before [`Campaign::conclude`].
+    pub fn amend_tolerance(&mut self, Tolerance { allowed, strict }: Tolerance) {
+        self.summary.tolerance.allowed.extend(allowed);
+        self.summary.tolerance.strict |= strict;
     }
 
     /// The folder with a group's small case.
@@ -250,6 +256,15 @@ impl Campaign {
         self.note_scope();
         self.summary.out_of_time |= is_hurried;
         self.write_summary()?;
+
+        // A gap has its own case already.
+        let missing = self.summary.missing();
+        if !missing.is_empty() {
+            let case =
+                JunitCase::inconclusive(self.summary.scenario.clone(), "all runs".to_owned(), 0, missing);
+            self.each_junit(&|file| file.amend(&case))?;
+        }
+
         let page = page::of(&self.summary, &|group| get_json(&self.folder_of(group).join(RECORD)));
         self.folder.out.put(PAGE, page.as_bytes())?;
         Ok(())
@@ -276,9 +291,7 @@ impl Campaign {
         }
         if last_seed < u64::MAX {
             let planned = self.setup.runs_up_to(last_seed);
-            self.summary
-                .reservations
-                .push(ReservationKind::NotJudged.because(format!("{what} of {planned}")));
+            self.summary.reservations.push(ReservationKind::RunsLeft.because(format!("{what} of {planned}")));
         }
         Ok(())
     }
@@ -297,6 +310,10 @@ impl Campaign {
                     && !(has_struck && it.kind == ReservationKind::FaultMissed)
             });
             reservations.extend(self.planner.scenario.dropped_bounds());
+
+            // The campaign weighs them once for all runs, so a later `--allow` needs no run to be repeated.
+            run.record.tolerance.allowed = ReservationKind::ALL.to_vec();
+            run.record.decide();
         }
         Entry::new(&self.summary.scenario, seed, plan, answer)
     }
@@ -456,19 +473,9 @@ impl Campaign {
         self.folder.put_plan(&plan.stem(seed), &(head + &self.planner.text(plan))).map(drop)
     }
 
-    /// Adds an error to the JUnit files of a campaign that has ended, but whose pass the caller does not accept.
-    ///
-    /// # Errors
-    /// If a file cannot be written.
-    pub fn refuse_pass(&mut self, why: &str) -> Result<(), CampaignError> {
-        let case =
-            trial_reports::JunitCase::aborted("reservations".to_owned(), &self.summary.scenario, "", why);
-        self.each_junit(&|file| file.amend(&case))
-    }
-
     /// Notes that runs are missing, so that the campaign cannot pass.
     fn add_gap(&mut self, gap: String) -> Result<(), CampaignError> {
-        let case = trial_reports::JunitCase::aborted(gap.clone(), &self.summary.scenario, "", &gap);
+        let case = JunitCase::inconclusive(self.summary.scenario.clone(), gap.clone(), 0, vec![gap.clone()]);
         self.summary.gaps.push(gap);
         self.each_junit(&|file| file.add(&case, None))
     }
@@ -485,6 +492,7 @@ impl Campaign {
     }
 
     fn write_summary(&mut self) -> Result<(), CampaignError> {
+        self.summary.decide();
         self.summary.set_coverage(&self.planner.counts);
         put_json(&self.folder().join(SUMMARY), &self.summary)
     }

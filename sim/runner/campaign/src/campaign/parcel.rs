@@ -305,7 +305,7 @@ pub(super) fn lack_of_time(folders: &[&Path]) -> Option<Reservation> {
     let least = times.iter().min()?.as_secs();
     let parts = counted(times.len() as u64, "part");
     Some(
-        ReservationKind::NotJudged.because(format!(
+        ReservationKind::RunsLeft.because(format!(
             "{parts} started late or started over, with as little as {least} s of --for left"
         )),
     )

@@ -71,7 +71,7 @@ impl Campaign {
             ..Scope::default()
         };
 
-        if self.summary.passed() && timers::may_miss_tombstones(scenario) {
+        if self.summary.has_held() && timers::may_miss_tombstones(scenario) {
             let what = "delete.retention.ms is shorter than the longest outage, so a consumer can miss a deletion; \
                         Trial does not check for that. Raise it, or lower longest_outage";
             self.summary.reservations.push(ReservationKind::NotJudged.because(what.to_owned()));
@@ -93,7 +93,7 @@ impl Campaign {
         let (planned, runs) = (self.planner.aims.len() as u64, summary.runs);
         summary.scope.aimed_left = left.iter().map(|aim| aim.name.clone()).collect();
         let advice = match self.setup.real {
-            _ if runs < planned => format!("use more than {planned} seeds"),
+            _ if runs <= planned => format!("use more than {planned} seeds"),
             Some(_) => "run the campaign without --real".to_owned(),
             None => "this version has new ones, so start over with --fresh".to_owned(),
         };
@@ -101,22 +101,23 @@ impl Campaign {
         let needed = self.planner.aims.iter().filter(|aim| !aim.is_routine).count() as u64;
         let missed = left.iter().find(|aim| !aim.is_routine);
         let what = match missed {
-            _ if runs == needed && runs == planned => {
-                format!(
-                    "no run had random faults, because the targeted ones took all of them; use more than {runs} seeds"
-                )
-            }
-            _ if runs <= needed => format!(
-                "the campaign ended after {}, and the targeted faults alone take {planned}; use more than {planned} seeds",
+            _ if runs < needed => format!(
+                "the campaign ended after {}, but the settings of this design call for {needed}; use at least {needed} seeds, and enough time",
                 counted(runs, "run")
             ),
             Some(aim) => format!("the design calls for a fault that no run had ({}); {advice}", aim.name),
             None => {
-                summary.scope.advice = Some(advice);
+                if runs == needed && summary.has_held() {
+                    let what =
+                        format!("no run had random faults, because the targeted ones come first; {advice}");
+                    summary.reservations.push(ReservationKind::RunsLeft.because(what));
+                } else {
+                    summary.scope.advice = Some(advice);
+                }
                 return true;
             }
         };
-        if summary.passed() {
+        if summary.has_held() {
             summary.reservations.push(ReservationKind::FaultSkipped.because(what));
         }
         false
@@ -129,7 +130,7 @@ impl Campaign {
             let mut counts = points.iter().zip(&self.planner.counts);
             if counts.any(|(point, runs)| *runs > 0 && point.to_string() == feature.event()) {
                 self.summary.scope.hastened.push(feature.name().to_owned());
-            } else if has_all && self.summary.passed() {
+            } else if has_all && self.summary.has_held() {
                 let what = format!(
                     "{} was not tested, because no run got as far; its topics need a load",
                     feature.name()

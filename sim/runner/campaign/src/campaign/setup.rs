@@ -10,6 +10,7 @@ use trial_faults::FaultPlan;
 use trial_runner::ReadScenario;
 use trial_runner::monitoring::MonitorSettings;
 use trial_runner::spec::{AlertSpec, Build};
+use trial_scenarios::Allowances;
 use trial_scenarios::{Scenario, Variant};
 
 use super::{ImportFacts, RealSetup, stored};
@@ -137,7 +138,12 @@ impl CampaignSetup {
     /// Returns the scenario without the values that an earlier release kept though they have no effect.
     fn masked(&self) -> Option<Table> {
         let scenario = Scenario::from_toml("scenario", &self.scenario).ok()?;
-        Some(scenario.masked_file(&scenario.mask()))
+        let mut file = scenario.masked_file(&scenario.mask());
+
+        // The allowed kinds of reservation change no run, but only the verdict on them all.
+        let damage = Allowances { kinds: Vec::new(), ..scenario.expect.allow };
+        section(&mut file, "expect").insert("allow".to_owned(), damage.names().into());
+        Some(file)
     }
 
     /// Names a difference that keeps one campaign from continuing the other.

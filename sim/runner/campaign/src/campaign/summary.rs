@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use trial_impact::coverage;
-use trial_reports::Reservation;
+use trial_reports::{Reservation, Tolerance, Verdict};
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 
@@ -34,6 +34,8 @@ pub struct CampaignSummary {
     schema: &'static str,
     /// The scenario's name.
     pub scenario: String,
+    /// The verdict on the runs so far. It is no pass until they are finished.
+    pub verdict: Verdict,
     /// True once the seeds or the time are used up.
     pub finished: bool,
     /// The number of runs.
@@ -51,11 +53,14 @@ pub struct CampaignSummary {
     /// The runs that passed with harm that a setting allows, such as records that expired unread. Null if
     /// there were none.
     pub allowed: Option<AllowedHarm>,
-    /// The number of runs that passed with reservations.
+    /// The number of runs with reservations in which nothing failed.
     pub passed_with_reservations: u64,
-    /// Examples of each kind of reservation in the runs that passed.
+    /// The campaign's own reservations, and an example of each kind in the runs in which nothing failed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reservations: Vec<Reservation>,
+    /// The reservations that a pass may have; absent unless `allow` or `--strict` changes that.
+    #[serde(skip_serializing_if = "Tolerance::is_default")]
+    pub tolerance: Tolerance,
     /// The number of runs that passed although a known cause struck, by cause.
     pub tolerated: SortedMap<String, u64>,
     /// The promise, the faults tried and the harm that was allowed.
@@ -191,9 +196,29 @@ pub struct Area {
 }
 
 impl CampaignSummary {
-    /// Returns true if every run passed and none is missing.
-    pub fn passed(&self) -> bool {
-        self.finished && self.failed == 0 && self.defects().is_empty()
+    /// Returns true if no run failed and none is missing. The runs may still have tested too little for a pass.
+    pub fn has_held(&self) -> bool {
+        self.finished && !self.has_failed()
+    }
+
+    fn has_failed(&self) -> bool {
+        self.failed > 0 || !self.defects().is_empty()
+    }
+
+    /// Sets the verdict from the present findings.
+    pub(super) fn decide(&mut self) {
+        let of_runs = self.tolerance.verdict(self.has_failed(), &self.reservations);
+        self.verdict = if self.finished { of_runs } else { of_runs.and(Verdict::Inconclusive) };
+    }
+
+    /// Returns true if this reservation is a reason why the campaign is inconclusive.
+    pub(super) fn is_obstacle(&self, reservation: &Reservation) -> bool {
+        self.verdict == Verdict::Inconclusive && self.tolerance.refuses(reservation)
+    }
+
+    /// Says in whole sentences which reservations make the campaign inconclusive, and what to do about them.
+    pub fn missing(&self) -> Vec<String> {
+        Reservation::explain_all(self.reservations.iter().filter(|it| self.is_obstacle(it)))
     }
 
     /// Returns the mistakes in the imported files that no run can show.
@@ -201,8 +226,8 @@ impl CampaignSummary {
         self.import.as_ref().map_or(&[], |it| &it.defects)
     }
 
-    pub(super) fn new(scenario: String) -> CampaignSummary {
-        CampaignSummary { schema: SCHEMA, scenario, ..CampaignSummary::default() }
+    pub(super) fn new(scenario: String, tolerance: Tolerance) -> CampaignSummary {
+        CampaignSummary { schema: SCHEMA, scenario, tolerance, ..CampaignSummary::default() }
     }
 
     /// Counts a run that `made_by` made. `current` is this build.

@@ -49,7 +49,7 @@ fn versions(campaign: &Campaign) -> Vec<String> {
 
 #[test]
 fn a_cause_counts_as_tolerated_only_in_a_run_that_passed() {
-    let mut summary = CampaignSummary::new("s".to_owned());
+    let mut summary = CampaignSummary::new("s".to_owned(), Default::default());
     for line in OLD_JOURNAL.lines().take(2) {
         let mut entry: Entry = serde_json::from_str(line).unwrap();
         entry.facts.tolerated = vec!["silent-coordinator".to_owned()];

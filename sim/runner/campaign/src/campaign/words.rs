@@ -1,6 +1,7 @@
 //! Puts a campaign's totals into words, for the terminal and for its page.
 
 use trial_node::CauseKind;
+use trial_reports::Verdict;
 use trial_reports::promise::PromiseRecord;
 use trial_text::format::counted;
 
@@ -32,12 +33,14 @@ impl CampaignSummary {
     pub fn extent(&self) -> String {
         let bugs = PromiseRecord::broken_by(&Vec::from_iter(self.evidence.kafka_bugs.keys().cloned()));
         let warnings = match self.passed_with_reservations {
+            _ if self.verdict == Verdict::Inconclusive => None,
             0 => (!self.reservations.is_empty()).then(|| "with warnings".to_owned()),
             runs => Some(format!("with warnings in {}", counted(runs, "run"))),
         };
         let brokers = self.real.as_ref().map(|it| format!("on {} ", it.software)).unwrap_or_default();
         let counts = format!("{brokers}({}, {} failed)", counted(self.runs, "run"), self.failed);
-        Vec::from_iter([counts].into_iter().chain(bugs.filter(|_| self.passed())).chain(warnings)).join(", ")
+        Vec::from_iter([counts].into_iter().chain(bugs.filter(|_| self.has_held())).chain(warnings))
+            .join(", ")
     }
 
     /// Says what happened: a paragraph for each way of failing, or else one on what held.
@@ -45,25 +48,39 @@ impl CampaignSummary {
         if !self.groups.is_empty() {
             return self.groups.iter().map(|group| group.happened(self.runs)).collect();
         }
-        let held = match &self.evidence.promise {
-            _ if self.runs == 0 || !self.defects().is_empty() => return Vec::new(),
-            Some(_) if !self.evidence.kafka_bugs.is_empty() => {
-                "Apart from Kafka's own bugs, the guarantee held"
-            }
-            Some(_) => "The guarantee held",
-            None => "No check failed",
-        };
-        vec![format!("{held} under {}.", counted(self.evidence.faults, "injected fault"))]
+        if self.runs == 0 || !self.defects().is_empty() {
+            return Vec::new();
+        }
+
+        let faults = counted(self.evidence.faults, "injected fault");
+        let mut sentences = Vec::new();
+        for (bug, harm) in &self.evidence.kafka_bugs {
+            sentences.push(format!(
+                "Kafka's bug {bug} broke the guarantee in {} of {}, and no setting avoids it.",
+                harm.runs,
+                counted(self.runs, "run")
+            ));
+        }
+
+        let failed = if sentences.is_empty() { "No check failed" } else { "Nothing else failed" };
+        sentences.push(if self.verdict == Verdict::Inconclusive {
+            format!("{failed} under {faults}, but Trial could not test all that was asked.")
+        } else if self.evidence.promise.is_some() && sentences.is_empty() {
+            format!("The guarantee held under {faults}.")
+        } else {
+            format!("{failed} under {faults}.")
+        });
+        vec![sentences.join(" ")]
     }
 
-    /// Lists all facts but the failures.
+    /// Lists all facts but the failures and what is [missing](CampaignSummary::missing).
     pub fn totals(&self) -> Vec<Total<'_>> {
-        let mut totals =
-            Vec::from_iter(self.reservations.iter().map(|it| total("WARNING", it.what.clone(), None)));
-        totals.extend(self.gaps.iter().map(|gap| total("INCOMPLETE", gap.clone(), None)));
+        let mut totals = Vec::from_iter(self.gaps.iter().map(|gap| total("INCOMPLETE", gap.clone(), None)));
+        let warnings = self.reservations.iter().filter(|it| !self.is_obstacle(it));
+        totals.extend(warnings.map(|it| total("WARNING", it.what.clone(), None)));
         totals.extend(self.real.iter().flat_map(|real| real.totals(self)));
         self.add_evidence(&mut totals);
-        totals.extend(self.import.iter().flat_map(|it| it.totals(!self.passed())));
+        totals.extend(self.import.iter().flat_map(|it| it.totals(!self.has_held())));
         self.add_allowed(&mut totals);
 
         for BuildRuns { version, commit, runs, failed, first_seed, last_seed, .. } in
@@ -159,11 +176,10 @@ impl CampaignSummary {
 
     fn add_allowed<'a>(&'a self, totals: &mut Vec<Total<'a>>) {
         let evidence = &self.evidence;
-        for (bug, AllowedHarm { runs, repeat, .. }) in &evidence.kafka_bugs {
+        for (bug, AllowedHarm { repeat, .. }) in &evidence.kafka_bugs {
             let text = format!(
-                "{} It broke the guarantee in {}; --fail-on-kafka-bugs counts that as a failure.",
-                known_cause(bug),
-                counted(*runs, "run")
+                "{} A campaign judges your design, so this is no failure without --fail-on-kafka-bugs.",
+                known_cause(bug)
             );
             totals.push(total("Kafka's bug", text, Some(repeat)));
         }
@@ -187,7 +203,9 @@ impl CampaignSummary {
             let runs = counted(self.passed_with_loss, "run");
             totals.push(total(
                 "allowed",
-                format!("{runs} lost acknowledged records; set [expect] lost_max = 0 to fail on that"),
+                format!(
+                    "{runs} lost acknowledged records, which the scenario accepts or a varied setting permits"
+                ),
                 None,
             ));
         }

@@ -185,7 +185,7 @@ fn diverged_log() -> BugDamage {
 fn a_bug_of_real_kafka_excuses_only_its_own_damage() {
     let property = Property::LogMatching;
     let judged = |expect: &Expect, mut real| {
-        match_real_bugs(&[diverged_log()], expect, &mut real);
+        match_real_bugs(&[diverged_log()], expect, true, &mut real);
         verdict(&[], real)
     };
     let own = || violation(property, Some("a"));
@@ -227,7 +227,12 @@ fn a_promise_names_the_bug_of_real_kafka_that_alone_broke_it() {
             kafka_bugs: Vec::new(),
         };
         let mut real = RunRecord { promise: Some(promise), ..violating(&violations) };
-        match_real_bugs(&[diverged_log()], &Expect { fail_on_kafka_bugs, ..Expect::default() }, &mut real);
+        match_real_bugs(
+            &[diverged_log()],
+            &Expect { fail_on_kafka_bugs, ..Expect::default() },
+            true,
+            &mut real,
+        );
         decide(&ClusterStatus::default(), &mut real);
 
         assert_eq!((real.verdict, &*real.promise.unwrap().kafka_bugs.join(" ")), wanted);

@@ -85,7 +85,7 @@ impl SessionOutcome {
     /// If the record has no trace hash.
     pub fn of(record: &RunRecord) -> SessionOutcome {
         let hash = u128::from_str_radix(&record.trace_hash, 16).expect("a run writes its hash in hex");
-        SessionOutcome { events: record.events, hash, passed: record.verdict == trial_reports::Verdict::Pass }
+        SessionOutcome { events: record.events, hash, passed: record.has_held() }
     }
 }
 

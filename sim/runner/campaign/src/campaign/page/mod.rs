@@ -3,6 +3,7 @@
 mod squares;
 
 use trial_reports::RunRecord;
+use trial_reports::Verdict;
 use trial_reports::layout::{
     Block, Column, Labelled, PAGE_END, Section, Table, Text, ToHtml, esc, menu, page_start, prose,
 };
@@ -21,11 +22,11 @@ pub(super) fn of(
     summary: &CampaignSummary,
     shrunk_run: &dyn Fn(&FailureGroup) -> Option<RunRecord>,
 ) -> String {
-    let (class, verdict) = match (summary.passed(), summary.failed) {
-        (true, _) if !summary.reservations.is_empty() => ("caveat", "pass"),
-        (true, _) => ("pass", "pass"),
-        (false, 0) if summary.defects().is_empty() => ("fail", "incomplete"),
-        (false, _) => ("fail", "FAIL"),
+    let verdict = summary.verdict.word();
+    let class = match summary.verdict {
+        Verdict::Pass if summary.reservations.is_empty() && summary.evidence.kafka_bugs.is_empty() => "pass",
+        Verdict::Pass | Verdict::Inconclusive => "caveat",
+        Verdict::Fail => "fail",
     };
     let mut sections = Vec::new();
     for (index, group) in summary.groups.iter().enumerate() {
@@ -56,7 +57,8 @@ fn answer(summary: &CampaignSummary) -> String {
         let others = counted(summary.groups.len() as u64 - 1, "other failure");
         happened += &format!(" Below: {others}.");
     }
-    let reasons = summary.groups.first().map(reasons).unwrap_or_default();
+    let mut reasons = summary.groups.first().map(reasons).unwrap_or_default();
+    reasons.add("NOT TESTED", &summary.missing());
     let defects = summary.defects().iter().map(|defect| {
         let mut changes = Labelled::default();
         defect.changes.iter().for_each(|it| changes.add("change", Some(it.to_string().as_str())));

@@ -1,0 +1,114 @@
+//! The table of all kinds of warning and note. A row cannot be written without its [`Fate`].
+
+use serde::{Deserialize, Serialize};
+
+use super::Reservation;
+
+/// The effect of a kind of reservation on a run in which nothing failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    /// It cannot change the verdict.
+    Note,
+    /// The run passes, because it is what the user asked for. Only `--strict` refuses that.
+    Warning,
+    /// Something that was asked was not tested, so the run passes only if the user allows this kind.
+    Inconclusive,
+}
+
+macro_rules! kinds {
+    ($($(#[$doc:meta])* $kind:ident $name:literal $fate:ident $($advice:literal)?,)*) => {
+        /// The kinds of reservation.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+        pub enum ReservationKind {
+            $($(#[$doc])* #[serde(rename = $name)] $kind,)*
+        }
+
+        impl ReservationKind {
+            /// All kinds.
+            pub const ALL: &[ReservationKind] = &[$(ReservationKind::$kind),*];
+
+            /// The name in JSON and for `--allow`.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(ReservationKind::$kind => $name,)*
+                }
+            }
+
+            /// The effect on the verdict.
+            pub fn fate(self) -> Fate {
+                match self {
+                    $(ReservationKind::$kind => Fate::$fate,)*
+                }
+            }
+
+            /// The usual remedy. It is empty if each reservation of this kind names its own.
+            fn advice(self) -> &'static str {
+                match self {
+                    $(ReservationKind::$kind => concat!($($advice, " ")?),)*
+                }
+            }
+        }
+    };
+}
+
+// A row has the variant, its name, its fate, and perhaps a sentence on what to do.
+kinds! {
+    // Runs and campaigns.
+
+    /// A fault or admin step was left out: the engine cannot carry it out, or a campaign ended before it.
+    FaultSkipped "fault-skipped" Inconclusive,
+    /// A written fault found no target, or its request never came.
+    FaultMissed "fault-missed" Inconclusive "Correct its target, time or trigger.",
+    /// A setting that decides what is delivered is not supported.
+    SettingIgnored "setting-ignored" Inconclusive "Remove the setting if your question does not depend on it.",
+    /// A documented difference from the original could change the result of an expectation.
+    KnownDifference "known-difference" Inconclusive,
+    /// A check could not be made.
+    NotJudged "not-judged" Inconclusive,
+    /// The run differs from the real cluster that `[[observed]]` describes.
+    UnlikeObserved "unlike-observed" Inconclusive "Correct the faults that were guessed, or try other seeds.",
+    /// Random faults took the place of those that a bound was written for.
+    BoundDropped "bound-dropped" Inconclusive "Add a [nemesis] table to keep the bound, or remove the bound.",
+    /// `power-loss` is allowed, but one broker's power failure was enough to lose records.
+    LossAllowed "loss-allowed" Warning "Use three replicas and min.insync.replicas=2, or flush every record.",
+    /// A campaign had all the runs that its settings call for, but left out later ones.
+    RunsLeft "runs-left" Warning,
+
+    // Tests of applications.
+
+    /// The application exited by itself in a run without faults.
+    UnaskedExit "unasked-exit" Inconclusive,
+    /// The application stalled for far longer than the fault and its own timeouts explain.
+    LongStall "long-stall" Inconclusive,
+
+    // Imports.
+
+    /// A file or folder that could decide the guarantee was skipped, or could not be parsed.
+    FilesSkipped "files-skipped" Inconclusive,
+    /// A client in the files was left out of the scenario.
+    ClientSkipped "client-skipped" Inconclusive,
+    /// The value of a setting that could decide the guarantee was guessed.
+    SettingGuessed "setting-guessed" Inconclusive,
+
+    // Sessions.
+
+    // Benchmarks.
+}
+
+impl ReservationKind {
+    /// Creates a reservation of this kind.
+    pub fn because(self, what: String) -> Reservation {
+        Reservation { kind: self, what }
+    }
+
+    /// Lists the kinds that `--allow` takes. A note needs no allowing.
+    pub fn allowable() -> impl Iterator<Item = ReservationKind> {
+        ReservationKind::ALL.iter().copied().filter(|kind| kind.fate() != Fate::Note)
+    }
+
+    /// Says in whole sentences what to do about this kind, and how to accept it.
+    pub fn way_out(self) -> String {
+        format!("{}To accept this knowingly, add `--allow {}`.", self.advice(), self.name())
+    }
+}

@@ -1,0 +1,95 @@
+//! The things that Trial says beside a verdict, and the rule by which they keep a run from passing.
+
+mod kinds;
+
+use serde::{Deserialize, Serialize};
+use trial_sorted::{Sort, SortedSet};
+
+pub use self::kinds::{Fate, ReservationKind};
+use crate::Verdict;
+
+/// Something that Trial did not try, could not judge, or only points out. Its kind says what that does to the verdict.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct Reservation {
+    /// Its kind, as `--allow` names it.
+    pub kind: ReservationKind,
+    /// One sentence without a full stop. It names settings, but has no value that could be a secret.
+    pub what: String,
+}
+
+/// The reservations that the user accepts in a pass.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct Tolerance {
+    /// The kinds that `--allow` or `expect.allow` names.
+    #[serde(default)]
+    pub allowed: Vec<ReservationKind>,
+    /// True with `--strict`, which also refuses the warnings that leave a pass standing.
+    #[serde(default)]
+    pub strict: bool,
+}
+
+impl Tolerance {
+    /// Returns true if this reservation makes a pass inconclusive.
+    pub fn refuses(&self, reservation: &Reservation) -> bool {
+        if self.allowed.contains(&reservation.kind) {
+            return false;
+        }
+
+        match reservation.kind.fate() {
+            Fate::Note => false,
+            Fate::Warning => self.strict,
+            Fate::Inconclusive => true,
+        }
+    }
+
+    /// Gives the verdict. A failure was seen, so it stands whatever else was not tested.
+    pub fn verdict(&self, has_failed: bool, reservations: &[Reservation]) -> Verdict {
+        if has_failed {
+            Verdict::Fail
+        } else if reservations.iter().any(|reservation| self.refuses(reservation)) {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Pass
+        }
+    }
+
+    /// Returns true if the user has said nothing.
+    pub fn is_default(&self) -> bool {
+        *self == Tolerance::default()
+    }
+}
+
+impl Reservation {
+    /// Says in whole sentences what is missing, what to do about it, and how to accept it.
+    pub fn explained(&self) -> String {
+        format!("{} {}", self.sentence(), self.kind.way_out())
+    }
+
+    /// Explains each of them, but gives the way out only once for each kind.
+    pub fn explain_all<'a>(all: impl Iterator<Item = &'a Reservation>) -> Vec<String> {
+        let mut all = Vec::from_iter(all);
+        all.stable_sort_by_key(|reservation| reservation.kind);
+
+        let mut lines = Vec::new();
+        for alike in all.chunk_by(|a, b| a.kind == b.kind) {
+            let (last, others) = alike.split_last().expect("a chunk is not empty");
+            lines.extend(others.iter().map(|reservation| reservation.sentence()));
+            lines.push(last.explained());
+        }
+        lines
+    }
+
+    /// Returns it as a sentence. That may start with the name of a topic, which a capital would change.
+    pub fn sentence(&self) -> String {
+        format!("{}.", self.what.trim_end_matches('.'))
+    }
+
+    /// Names the kinds, to continue a verdict. Returns `None` if there are none.
+    pub fn in_words(all: &[Reservation]) -> Option<String> {
+        let kinds = SortedSet::from_iter(all.iter().map(|reservation| reservation.kind));
+        let names = Vec::from_iter(kinds.into_iter().map(ReservationKind::name));
+        (!all.is_empty()).then(|| format!("with warnings: {}", names.join(", ")))
+    }
+}
