@@ -19,11 +19,15 @@ pub struct Allowances {
     pub kinds: Vec<ReservationKind>,
     /// True if it may lose the records that its settings do not protect.
     pub lost_records: bool,
+    /// True if its readers may miss records that expire, or that they jump past. `lost_records` covers that too.
+    pub unread_records: bool,
 }
 
 impl Allowances {
     /// The entry that sets [`Allowances::lost_records`].
     pub const LOST_RECORDS: &str = "lost-records";
+    /// The entry that sets [`Allowances::unread_records`].
+    pub const UNREAD_RECORDS: &str = "unread-records";
 
     /// Adds an entry, which may stand for several causes. `all` covers all damage, but nothing that was not tested.
     ///
@@ -37,6 +41,8 @@ impl Allowances {
             self.causes.push(cause);
         } else if standard == Allowances::LOST_RECORDS {
             self.lost_records = true;
+        } else if standard == Allowances::UNREAD_RECORDS {
+            self.unread_records = true;
         } else {
             let bugs = kafka_faults(name).map_err(|error| format!("allow takes {}; {error}", choices()))?;
             self.causes.extend(bugs.into_iter().map(CauseKind::Kafka));
@@ -60,6 +66,9 @@ impl Allowances {
         if self.lost_records {
             names.push(Allowances::LOST_RECORDS);
         }
+        if self.unread_records {
+            names.push(Allowances::UNREAD_RECORDS);
+        }
         names
     }
 }
@@ -67,7 +76,8 @@ impl Allowances {
 fn choices() -> String {
     let causes = CauseKind::OTHERS.map(CauseKind::name).join(", ");
     let kinds = Vec::from_iter(ReservationKind::allowable().map(ReservationKind::name)).join(", ");
-    format!("{}, {causes}, kafka-bugs, a bug's name, or a kind of gap ({kinds})", Allowances::LOST_RECORDS)
+    let losses = [Allowances::LOST_RECORDS, Allowances::UNREAD_RECORDS].join(", ");
+    format!("{losses}, {causes}, kafka-bugs, a bug's name, or a kind of gap ({kinds})")
 }
 
 impl<'de> Deserialize<'de> for Allowances {

@@ -3,7 +3,8 @@
 use trial_client::network::NetworkConfig;
 use trial_metadata::config::ConfigScope;
 use trial_node::Span;
-use trial_service_api::{Reservation, ReservationKind};
+use trial_run_record::ReservationKind::{NoEffect, Reading, StatedLimit};
+use trial_run_record::{Fate, Reservation, ReservationKind};
 use trial_sorted::SortedSet;
 
 use crate::Scenario;
@@ -24,7 +25,7 @@ impl Scenario {
             let new = Vec::from_iter(other.own_notes().into_iter().filter(|note| !notes.contains(note)));
             notes.extend(new);
         }
-        notes
+        notes.into_iter().map(|note| note.what).collect()
     }
 
     /// Returns the reservations that follow from this cluster's settings alone.
@@ -32,29 +33,33 @@ impl Scenario {
         let ignored = self.unobeyed_settings().map(|what| ReservationKind::SettingIgnored.because(what));
         let of_file = self.dropped_bounds().chain(self.unanswered()).filter(|_| self.place.index == 0);
         self.inventories()
-            .flat_map(|inventory| &inventory.reservations)
+            .flat_map(|inventory| inventory.notes.iter().chain(&inventory.reservations))
+            .filter(|reservation| reservation.kind.fate() != Fate::Note)
             .cloned()
             .chain(ignored)
             .chain(of_file)
             .collect()
     }
 
-    fn own_notes(&self) -> Vec<String> {
+    fn own_notes(&self) -> Vec<Reservation> {
+        // A setting that could decide what is delivered is among the reservations too.
         let of_clients = [
-            self.ignored_note(),
-            self.idle_note(),
-            self.fencing_note(),
-            self.static_members_note(),
-            self.assigning_note(),
-            self.new_partitions_note(),
-            self.protocol_note(),
-            self.observed_note(),
+            (NoEffect, self.ignored_note()),
+            (Reading, self.idle_note()),
+            (Reading, self.fencing_note()),
+            (Reading, self.static_members_note()),
+            (Reading, self.assigning_note()),
+            (Reading, self.new_partitions_note()),
+            (Reading, self.protocol_note()),
+            (StatedLimit, self.observed_note()),
         ];
-        let of_servers = self.outranked_notes().chain(self.unused_configs_note());
-        let of_services = self.inventories().flat_map(|inventory| &inventory.notes);
-        let of_tables = self.cluster.notes.iter().chain(&self.machine.notes).chain(of_services);
-        let of_file = self.doubts.iter().chain(of_tables).cloned();
-        of_file.chain(of_servers).chain(of_clients.into_iter().flatten()).collect()
+        let of_tables = self.doubts.iter().chain(&self.cluster.notes).chain(&self.machine.notes);
+
+        let mut notes = Vec::from_iter(of_tables.map(|what| Reading.because(what.clone())));
+        notes.extend(self.inventories().flat_map(|inventory| inventory.notes.clone()));
+        notes.extend(self.outranked_notes().chain(self.unused_configs_note()).map(|it| NoEffect.because(it)));
+        notes.extend(of_clients.into_iter().filter_map(|(kind, what)| Some(kind.because(what?))));
+        notes
     }
 
     fn outranked_notes(&self) -> impl Iterator<Item = String> {

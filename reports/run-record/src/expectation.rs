@@ -48,6 +48,8 @@ pub enum Demand {
     WritesContinue,
     /// The stages of a promise recover in time.
     Recovers,
+    /// No more acknowledged records are lost than the user accepts, where no promise applies.
+    NoLoss,
     /// A transaction commits.
     Commits,
     /// A query processes a record.
@@ -107,6 +109,9 @@ impl<'de> Deserialize<'de> for Expectation {
 }
 
 impl Demand {
+    /// The ways out of an unmet [`Demand::NoLoss`].
+    pub const TO_ACCEPT_LOSS: &str = "If your design accepts such a loss, set `lost_max` under [expect], promise at-most-once, or add `--allow lost-records`.";
+
     /// Returns true if it is a part of the scenario's `promise`.
     pub fn is_of_guarantee(&self) -> bool {
         matches!(self, Demand::NoHarm(_) | Demand::Delivers | Demand::WritesContinue | Demand::Recovers)

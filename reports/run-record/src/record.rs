@@ -111,6 +111,9 @@ pub struct RunRecord {
     /// The lost records, as ranges.
     #[serde(default)]
     pub lost: Vec<LostRecords>,
+    /// Acknowledged records that a reader never got once it had begun, because they expired or it jumped past them.
+    #[serde(default)]
+    pub missed_records: u64,
     /// Extra copies of records that the final audit found.
     #[serde(default)]
     pub duplicated_records: u64,
@@ -222,9 +225,10 @@ pub struct RunRecord {
     /// Losses and duplicates that a setting allows. They are not violations.
     #[serde(default)]
     pub notes: Vec<Note>,
-    /// Sentences on unfinished admin steps, slow consumers, restarts and producer ids. They do not affect the verdict.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub remarks: Vec<String>,
+    /// Notes on the run, such as on slow consumers, restarts and producer ids. They do not affect the verdict.
+    #[serde(default, skip_serializing_if = "crate::Remarks::is_absent")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
+    pub remarks: crate::Remarks,
     /// The reason why the run is undecided: it reached its memory budget before the final checks, or a run on
     /// real brokers could not be judged. `verdict` is then `inconclusive`, unless `violations` has one that
     /// fails the run.

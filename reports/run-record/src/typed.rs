@@ -15,6 +15,8 @@ pub enum Subject {
     Failed,
     /// At most so many acknowledged records are lost.
     Lost,
+    /// At most so many records expire or are skipped while a reader is at work on their partition.
+    Missed,
     /// At most so many records are written twice.
     Duplicated,
     /// At most so many records are out of order.

@@ -3,7 +3,7 @@
 use trial_text::format::{counted, listed};
 
 use crate::promise::PromiseRecord;
-use crate::{Expectation, ExpectedHarm, Reservation, RunRecord, Subject, Verdict};
+use crate::{Demand, Expectation, ExpectedHarm, Reservation, RunRecord, Subject, Verdict};
 
 /// The most harms that a verdict names.
 const HARMS_MAX: usize = 3;
@@ -110,6 +110,12 @@ impl RunRecord {
             && self.expectations.iter().any(|it| !it.met)
             && self.expectations.iter().all(|it| it.met != demands_harm(it))
             && !self.expected_harms.iter().any(is_left)
+    }
+
+    /// Says how to accept the loss that fails the run, if no promise forbids it.
+    pub fn way_to_accept_loss(&self) -> Option<&'static str> {
+        let has_loss = self.expectations.iter().any(|it| !it.met && *it.id.demand() == Demand::NoLoss);
+        has_loss.then_some(Demand::TO_ACCEPT_LOSS)
     }
 
     /// Tells the user of such a run how to get a pass.

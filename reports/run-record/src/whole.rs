@@ -72,6 +72,7 @@ impl RunRecord {
     fn add_counts(&mut self, own: &RunRecord) {
         self.scheduled_records += own.scheduled_records;
         self.sent_records += own.sent_records;
+        self.missed_records += own.missed_records;
         self.acked_records += own.acked_records;
         self.failed_records += own.failed_records;
         self.lost_records += own.lost_records;
@@ -150,7 +151,7 @@ impl RunRecord {
 
     fn add_sentences(&mut self, cluster: &str, own: &RunRecord) {
         let placed = |sentence: &String| in_cluster(cluster, sentence);
-        self.remarks.extend(own.remarks.iter().map(placed));
+        self.remarks.0.extend(own.remarks.iter().map(placed));
         self.notes
             .extend(own.notes.iter().map(|note| crate::Note { what: placed(&note.what), ..note.clone() }));
         for expectation in &own.expectations {

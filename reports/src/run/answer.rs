@@ -24,6 +24,8 @@ pub struct Answer {
     pub fix: Option<String>,
     /// The command that tries it.
     pub fix_command: Option<String>,
+    /// The ways to accept the loss that fails the run.
+    pub acceptance: Option<&'static str>,
     /// The reasons why the run is inconclusive, with what to do about them.
     pub missing: Vec<String>,
     /// The other things that were not tried or not checked.
@@ -69,6 +71,7 @@ impl Answer {
             also,
             fix,
             fix_command: explanation.and_then(|why| why.best_fix()?.command.clone()),
+            acceptance: record.way_to_accept_loss(),
             missing: record.missing(),
             warnings: record.warnings().map(warning).collect(),
             tells_outage: told_outage.is_some() || record.expectations.iter().any(is_bounded),
@@ -85,9 +88,7 @@ fn qualification(record: &RunRecord) -> Option<String> {
     let has_bug = record.promise.as_ref().is_some_and(|promise| !promise.kafka_bugs.is_empty());
     let damage = match record.caveat() {
         _ if has_bug => Some("but a known bug of Kafka broke the guarantee"),
-        Some(caveat) if caveat.expected.is_empty() => {
-            Some("but with damage that the scenario does not forbid")
-        }
+        Some(caveat) if caveat.expected.is_empty() => Some("but with damage that the scenario allows"),
         Some(_) => Some("with the failure that the scenario expects"),
         None => None,
     };
@@ -115,19 +116,11 @@ fn advice(record: &RunRecord, bug: Option<&CauseRecord>) -> Option<String> {
     if record.lacks_only_expected_harm() {
         return Some(record.advice_on_expected_harm());
     }
-    if let Some(CauseRecord { name, kafka_fault: Some(number), .. }) = bug {
-        return Some(format!(
-            "The bug is Kafka's own; docs/found-in-kafka.md describes it as number {number}. To see this run \
-             without it, add `--fix-bugs {name}`."
-        ));
-    }
 
-    let is_loss_unchecked = record.verdict == Verdict::Pass
-        && record.promise.is_none()
-        && record.lost_records > 0
-        && record.violations.is_empty();
-    is_loss_unchecked.then(|| {
-        "To make such a loss fail the run, add --promise at-least-once. Trial then looks for a fix."
-            .to_owned()
-    })
+    let CauseRecord { name, kafka_fault, .. } = bug?;
+    Some(format!(
+        "The bug is Kafka's own; docs/found-in-kafka.md describes it as number {}. To see this run without it, add \
+         `--fix-bugs {name}`.",
+        (*kafka_fault)?
+    ))
 }

@@ -82,6 +82,9 @@ fn cause_and_fix(out: &mut Summary, record: &RunRecord, answer: &Answer) {
         (_, Some(advice)) => out.paragraph("FIX", advice),
         (_, None) => {}
     }
+    if let Some(way) = answer.acceptance {
+        out.paragraph("or accept it", way);
+    }
 }
 
 /// Adds the figures that the answer does not have.

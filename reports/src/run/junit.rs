@@ -289,6 +289,8 @@ fn failure(record: &RunRecord) -> CaseFailure {
         first.get_or_insert(("expectation", line));
     }
 
+    text.extend(record.way_to_accept_loss().map(|way| format!("{way}\n")));
+
     let (kind, message) = first.unwrap_or(("failure", String::new()));
     CaseFailure { kind: kind.to_owned(), message, text }
 }

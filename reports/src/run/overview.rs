@@ -49,6 +49,7 @@ pub(crate) fn caveats(record: &RunRecord, answer: &Answer) -> String {
     let mut lines = Labelled::default();
     lines.add("ALSO", &answer.also);
     lines.add("WARNING", &answer.warnings);
+    lines.add("or accept it", answer.acceptance);
     lines.commands("try the fix", &answer.fix_command);
     if record.has_unproved_causes() {
         let how =

@@ -160,6 +160,7 @@ pub(super) fn admin_failures(out: &mut Summary, record: &RunRecord) {
 }
 
 fn warnings(out: &mut Summary, record: &RunRecord) {
+    out.each("or accept it", record.way_to_accept_loss());
     out.each("NOT TESTED", record.missing());
     out.each("WARNING", record.warnings().map(|it| &it.what));
 }
@@ -399,7 +400,7 @@ fn record_counts(out: &mut Summary, record: &RunRecord) {
 }
 
 fn remarks(out: &mut Summary, record: &RunRecord) {
-    out.each("note", &record.remarks);
+    out.each("note", record.remarks.iter());
     out.each("note", &record.kinder_defaults);
     // Beside a broken promise, "allowed" would read as if the harm had not counted.
     let is_broken = record.promise.is_some() && !record.has_held();

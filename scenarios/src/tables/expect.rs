@@ -22,7 +22,8 @@ pub struct Expect {
     /// Properties this scenario is meant to violate. All of them must be violated, and no others.
     #[serde(default)]
     pub violations: Vec<String>,
-    /// The things that a pass may have: `"lost-records"` for what `acks=0` or `acks=1` loses, a cause of violations
+    /// The things that a pass may have: `"lost-records"` for any loss that a setting permits, `"unread-records"` only
+    /// for records that readers miss, a cause of violations
     /// (`"power-loss"`, `"unclean-election"`, `"disks-destroyed"`, the name of a known Kafka bug, or `"kafka-bugs"`
     /// for all of those bugs), or a kind of gap in the test, such as `"fault-missed"`.
     #[serde(default)]

@@ -240,7 +240,7 @@ fn summary(last: &Tried, tries: usize, sought: &[Failure]) -> Summary {
     real.compare(&mut out);
     out.each("both have", (!shared.is_empty()).then(|| in_words(shared)));
     out.each("not seen", shared.is_empty().then(|| in_words(sought)));
-    out.each("note", &record.remarks);
+    out.each("note", record.remarks.iter());
     let failing = real.simulated.iter().filter(|it| !it.failures.is_empty()).count();
     if shared.is_empty() && failing < real.simulated.len() {
         out.line(

@@ -43,10 +43,10 @@ const GROUPS: [(&str, &[Listed]); 6] = [
     (
         "Rehearse failures of a cluster",
         &[
-            ("run", "seed seeds promise set nemesis kafka strict report junit json real"),
+            ("run", "seed seeds promise set nemesis kafka allow report junit json real"),
             ("list", ""),
             ("import", "bootstrap command-config output fail topic"),
-            ("campaign", "promise survive seeds for time-limit set fresh report junit strict on"),
+            ("campaign", "promise survive seeds for time-limit set fresh report junit allow on"),
             ("upgrade", ""),
         ],
     ),

@@ -75,7 +75,7 @@ jobs:
       - uses: actions/download-artifact@v8
       - run: |
           chmod +x trial-bin/trial
-          trial-bin/trial campaign merge shard-* --strict --report campaign-report
+          trial-bin/trial campaign merge shard-* --report campaign-report
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v7
         with:

@@ -6,7 +6,7 @@
 use trial_explain::Detail;
 use trial_faults::Fault;
 use trial_node::{KafkaFault, Property, Time};
-use trial_run_record::{RunRecord, ViolationRecord};
+use trial_run_record::{ReservationKind, RunRecord, ViolationRecord};
 use trial_scenarios::Scenario;
 
 use crate::PreparedRun;
@@ -34,9 +34,9 @@ impl PreparedRun {
 
         let mut left = mended.record.violations.iter().filter(|it| !it.expected && it.cause.is_none());
         if let Some(ViolationRecord { property, .. }) = left.find(|it| doubted.contains(&it.property)) {
-            record.remarks.push(format!(
+            record.tell([ReservationKind::Explanation.because(format!(
                 "no known cause excuses {property}: it also fails in a rerun without those causes"
-            ));
+            ))]);
             withdraw(record, property);
             record.decide();
         }

@@ -1,7 +1,9 @@
 //! Judges the parts of `[expect]` that need the judges' state, and demands that a run has done some work.
 
 use trial_checkers::Part;
-use trial_run_record::{Demand, Expectation, ExpectationId, LostRecords, Outage, RunRecord, Subject};
+use trial_run_record::{
+    Demand, Expectation, ExpectationId, LostRecords, Outage, Reservation, ReservationKind, RunRecord, Subject,
+};
 use trial_scenarios::{Expect, ExpectedPipeline};
 use trial_text::format::{self, counted, span};
 use trial_workloads::Workload;
@@ -73,10 +75,11 @@ impl ClusterView<'_> {
     }
 
     /// Says that a run shows nothing about commits, if it is excused from making any.
-    pub(crate) fn remark_on_commits(&self, record: &RunRecord) -> Option<String> {
+    pub(crate) fn lack_of_commits(&self, record: &RunRecord) -> Option<Reservation> {
         let is_excused = self.transacts() && self.was_kept_from_transacting(record);
+        let what = "no transaction committed in this seed, so it shows nothing about commits";
         (is_excused && record.transactions.committed == 0)
-            .then(|| "no transaction committed in this seed, so it shows nothing about commits".to_owned())
+            .then(|| ReservationKind::NoCommit.because(what.to_owned()))
     }
 
     /// Returns true if a seed of random faults got to try hardly any transactions, or lost one of their topics for

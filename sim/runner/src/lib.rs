@@ -21,6 +21,7 @@ mod expectations;
 mod hidden_configs;
 pub mod hosts;
 mod lag;
+mod losses;
 pub mod monitoring;
 mod nemesis;
 mod outside;

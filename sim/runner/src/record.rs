@@ -7,10 +7,11 @@ use trial_node::{DiskError, Offset, Time};
 use trial_observer::{ClusterWatch, Member};
 use trial_run_record::{
     ClusterRecord, CompressionFigures, Demand, Expectation, ExpectedHarm, FaultSpan, LostRecords,
-    PipelineRecord, ProducerIds, Restarts, RunRecord, SCHEMA, Subject, ViolationCount, ViolationFacts,
+    PipelineRecord, ReservationKind, RunRecord, SCHEMA, Subject, ViolationCount, ViolationFacts,
     ViolationRecord,
 };
 use trial_scenarios::Expect;
+use trial_service_api::Loss;
 use trial_world::{ClusterId, Engine};
 
 use crate::run::{AnyRun, Run, RunError};
@@ -31,10 +32,15 @@ impl<E: Engine<Member> + 'static> Run<E> {
 impl AnyRun {
     /// Judges each cluster, and then the promise, which spans them.
     pub(crate) fn judged_records(&mut self) -> Result<Vec<RunRecord>, RunError> {
-        let mut records: Vec<_> =
+        let (mut records, losses): (Vec<_>, Vec<_>) =
             self.watch.cluster_ids().map(|cluster| self.record_of(cluster)).collect::<Result<_, _>>()?;
-        self.judge_promise(&mut records);
-        records.iter_mut().for_each(RunRecord::decide);
+        let promised = self.judge_promise(&mut records);
+
+        for ((cluster, record), of_services) in self.watch.cluster_ids().zip(&mut records).zip(losses) {
+            let bounds = self.cluster(cluster).bounds_on_losses(record, of_services, &promised);
+            record.expectations.extend(bounds);
+            record.decide();
+        }
         Ok(records)
     }
 
@@ -64,8 +70,8 @@ impl AnyRun {
         whole
     }
 
-    /// Judges one cluster. That uses up its judges, so it can be done only once.
-    fn record_of(&mut self, cluster: ClusterId) -> Result<RunRecord, RunError> {
+    /// Judges one cluster. That uses up its judges, so it can be done only once. Also returns what its services lost.
+    fn record_of(&mut self, cluster: ClusterId) -> Result<(RunRecord, Vec<Loss>), RunError> {
         // A violation is only listed once it has its trace.
         self.watch.keep_traces();
         self.sample_producer_ids(true);
@@ -79,7 +85,8 @@ impl AnyRun {
         share_groups::add_to(&mut record, &self.watch.of(cluster).checkers, &self.watch.of(cluster).load);
 
         let mut expectations = Vec::new();
-        let mut remarks = Vec::new();
+        let mut of_services = Vec::new();
+        let mut losses = Vec::new();
         let all_findings = self.ask_services(cluster, |watcher, run| watcher.findings(run));
         for (findings, service) in all_findings.into_iter().zip(&self.watch.of(cluster).scenario.services) {
             // A failover that goes wrong fails the run, but none of its clusters.
@@ -92,8 +99,8 @@ impl AnyRun {
                     .extend(findings.expectations.iter().map(|it| it.id.clone()));
             }
             expectations.extend(findings.expectations);
-            remarks.extend(findings.remarks);
-            record.reservations.extend(findings.reservations);
+            losses.extend(findings.losses);
+            of_services.extend(findings.reservations);
             record.mishandled.extend(findings.mishandled);
             record.accounts.extend(findings.accounts);
             record.kinder_defaults.extend(findings.kinder_defaults);
@@ -102,17 +109,11 @@ impl AnyRun {
         }
 
         let view = self.cluster(cluster);
-        record.reservations.extend(view.failed_admin_steps(&record.timeline.events));
-        record.reservations.extend(self.untested_rolls(cluster));
-        record.remarks = view.remarks(&record.violations, remarks);
-        record.remarks.extend(record.restarts.iter().map(Restarts::in_words));
-        record.remarks.extend(record.poison_records.iter().map(|it| it.in_words()));
-        if !record.full_disks.is_empty() {
-            let hosts = trial_text::format::listed(&record.full_disks, 3);
-            record.remarks.push(format!("the files of {hosts} reached machine.disk_size"));
-        }
-        let most_producer_ids = record.producer_ids.iter().rev().max_by_key(|ids| ids.peak);
-        record.remarks.extend(most_producer_ids.map(ProducerIds::in_words));
+        record.tell(view.unfinished_admin_steps());
+        record.tell(of_services);
+        record.tell(view.failed_admin_steps(&record.timeline.events));
+        record.tell(self.untested_rolls(cluster));
+        record.tell(view.observations(&record));
 
         record.errors = [view.watch.errors.entries(), &self.injected_errors(cluster)].concat();
         record.errors.stable_sort_by_key(|error| error.first_ns);
@@ -133,11 +134,12 @@ impl AnyRun {
         if view.lost_at().is_some() {
             end_at_loss(&mut record);
         }
-        record.remarks.extend(view.remark_on_commits(&record));
+        record.tell(view.lack_of_commits(&record));
         record.expectations = view.expectations(&record, expectations);
         if !watch.scenario.has_several_clusters() {
             record.expectations.extend(causes::expectations(&watch.scenario, &record.causes));
-            record.remarks.extend(causes::remarks(&watch.scenario, &record.causes));
+            let remarks = causes::remarks(&watch.scenario, &record.causes);
+            record.tell(remarks.into_iter().map(|it| ReservationKind::Explanation.because(it)));
         }
         self.judge_rolls(cluster, &mut record);
         record.expectations.extend(bounds::judge(&watch.scenario.expect, &record));
@@ -149,7 +151,7 @@ impl AnyRun {
         if let Some(reason) = self.stopped {
             cut_short(&mut record, reason);
         }
-        Ok(record)
+        Ok((record, losses))
     }
 
     /// Starts a cluster's record with the facts that need no judgement.
@@ -200,6 +202,7 @@ impl AnyRun {
             read_records: load.read,
             lost_records: checkers.lost_records(),
             lost: lost(watch),
+            missed_records: checkers.missed_by_topic().values().sum(),
             transactions: load.transactions,
             pipelines: pipelines(watch),
             restarts: watch.supervision.as_ref().map_or(Vec::new(), |it| it.restarts(&self.watch.hosts)),
@@ -375,11 +378,10 @@ fn cut_short(record: &mut RunRecord, reason: OutOfMemory) {
         found,
         subject: Subject::Other,
     }];
-    record.remarks = vec![
-        "Trial stopped this run, which is no fault of the cluster; the checks at the end were not made"
-            .to_owned(),
-    ];
+    record.remarks = Default::default();
     record.reservations.clear();
+    let why = "Trial stopped this run, which is no fault of the cluster; the checks at the end were not made";
+    record.tell([ReservationKind::Explanation.because(why.to_owned())]);
     record.observed.clear();
     record.reproduction = None;
     record.stopped = Some(reason.to_string());
@@ -394,7 +396,7 @@ pub fn json_line(record: &RunRecord) -> String {
 
 #[cfg(test)]
 mod tests {
-    use trial_run_record::{RunRecord, Verdict};
+    use trial_run_record::{ReservationKind, RunRecord, Verdict};
 
     use crate::{ReadScenario, Run, RunOptions};
     use trial_scenarios::Scenario;
@@ -482,7 +484,11 @@ lost_max = 0
              [nemesis]\nkinds = ['clock_skew']\nvary = []");
         assert!(record.transactions.committed == 0 && record.transactions.aborted > 0);
         assert!(record.expectations.iter().all(|it| it.what != "commits at least 1 transaction"));
-        assert!(record.remarks.iter().any(|it| it.contains("nothing about commits")), "{:?}", record.remarks);
+        assert!(
+            record.obstacles().any(|it| it.kind == ReservationKind::NoCommit),
+            "{:?}",
+            record.reservations
+        );
     }
 
     #[test]

@@ -1,26 +1,41 @@
-//! Points out what the end of a run cut short.
+//! Points out what the end of a run cut short, and what else a reader may want to know.
 
 use trial_node::{Span, Time};
-use trial_run_record::ViolationRecord;
+use trial_run_record::{ProducerIds, Reservation, ReservationKind, Restarts, RunRecord, ViolationRecord};
 use trial_sorted::SortedSet;
+use trial_text::format::listed;
 use trial_text::quantity::format_span;
 
 use crate::view::ClusterView;
 
 impl ClusterView<'_> {
-    /// Returns the remarks on a finished run, one sentence each.
-    pub(crate) fn remarks(&self, violations: &[ViolationRecord], of_services: Vec<String>) -> Vec<String> {
-        let mut remarks = self.unfinished_admin_steps();
-        remarks.extend(of_services);
-        remarks.extend(self.watch.contracts.as_ref().and_then(|contracts| contracts.seen_in_words()));
+    /// Lists what happened in a finished run, beyond its counts and violations.
+    pub(crate) fn observations(&self, record: &RunRecord) -> Vec<Reservation> {
+        let mut remarks = Vec::from_iter(self.watch.contracts.as_ref().and_then(|it| it.seen_in_words()));
         let is_behind = |v: &ViolationRecord| v.cause.is_none() && v.is_about_recovery();
-        if violations.iter().any(is_behind) {
+        if record.violations.iter().any(is_behind) {
             remarks.extend(self.slow_consumers());
         }
-        remarks
+
+        remarks.extend(record.restarts.iter().map(Restarts::in_words));
+        remarks.extend(record.poison_records.iter().map(|it| it.in_words()));
+        if !record.full_disks.is_empty() {
+            remarks.push(format!("the files of {} reached machine.disk_size", listed(&record.full_disks, 3)));
+        }
+        let most_producer_ids = record.producer_ids.iter().rev().max_by_key(|ids| ids.peak);
+        remarks.extend(most_producer_ids.map(ProducerIds::in_words));
+
+        remarks.into_iter().map(|what| ReservationKind::Observation.because(what)).collect()
     }
 
-    fn unfinished_admin_steps(&self) -> Vec<String> {
+    /// Lists the admin steps whose outcome is unknown. Random faults may hold one up, as they may make one fail.
+    pub(crate) fn unfinished_admin_steps(&self) -> Vec<Reservation> {
+        let kind = if self.watch.scenario.nemesis.is_some() {
+            ReservationKind::Observation
+        } else {
+            ReservationKind::NotJudged
+        };
+
         let mut unfinished = SortedSet::new();
         for client in self.hosts().filter_map(|(host, _)| self.run.world.node(host)?.client()) {
             unfinished.extend(client.view().unfinished_calls);
@@ -29,10 +44,10 @@ impl ClusterView<'_> {
         let steps = self.watch.scenario.admin_steps().map(|step| Time::ZERO + step.at);
         let remark = |at: Time| {
             let at = at.in_words();
-            format!(
+            kind.because(format!(
                 "the [[admin]] step at {at} had not finished when the run ended; raise `duration` or lower \
                  its `timeout` to see the outcome"
-            )
+            ))
         };
         steps.filter(|at| *at <= self.run.world.now() && unfinished.remove(at)).map(remark).collect()
     }

@@ -70,10 +70,26 @@ kinds! {
     UnlikeObserved "unlike-observed" Inconclusive "Correct the faults that were guessed, or try other seeds.",
     /// Random faults took the place of those that a bound was written for.
     BoundDropped "bound-dropped" Inconclusive "Add a [nemesis] table to keep the bound, or remove the bound.",
+    /// The scenario has a guarantee, but no fault put it to the test.
+    NoFault "no-fault" Inconclusive "Add a [[fault]], or run `trial campaign`, which chooses the faults.",
+    /// Random faults kept every transaction from committing.
+    NoCommit "no-commit" Inconclusive "Try another seed, or a longer duration.",
     /// `power-loss` is allowed, but one broker's power failure was enough to lose records.
     LossAllowed "loss-allowed" Warning "Use three replicas and min.insync.replicas=2, or flush every record.",
     /// A campaign had all the runs that its settings call for, but left out later ones.
     RunsLeft "runs-left" Warning,
+    /// Something that happened in the run, and that the checks have weighed.
+    Observation "observation" Note,
+    /// A reason for a verdict that other findings have decided.
+    Explanation "explanation" Note,
+    /// A check that does not apply to this design, by a limit that the manual states.
+    StatedLimit "stated-limit" Note,
+    /// A check that earlier damage ruled out. That damage fails the run, unless the user accepts it.
+    AfterDamage "after-damage" Note,
+    /// A setting that has no effect, and that cannot decide what is delivered.
+    NoEffect "no-effect" Note,
+    /// The meaning of something in the input that its author may not expect. The run obeys it.
+    Reading "reading" Note,
 
     // Tests of applications.
 

@@ -2,11 +2,13 @@
 
 mod kinds;
 
+use std::ops::Deref;
+
 use serde::{Deserialize, Serialize};
 use trial_sorted::{Sort, SortedSet};
 
 pub use self::kinds::{Fate, ReservationKind};
-use crate::Verdict;
+use crate::{RunRecord, Verdict};
 
 /// Something that Trial did not try, could not judge, or only points out. Its kind says what that does to the verdict.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +30,37 @@ pub struct Tolerance {
     /// True with `--strict`, which also refuses the warnings that leave a pass standing.
     #[serde(default)]
     pub strict: bool,
+}
+
+/// The sentences of a run's notes. Only [`RunRecord::tell`] adds one, so none gets here without a kind.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Remarks(pub(crate) Vec<String>);
+
+impl Deref for Remarks {
+    type Target = [String];
+
+    fn deref(&self) -> &[String] {
+        &self.0
+    }
+}
+
+impl Remarks {
+    pub(crate) fn is_absent(&self) -> bool {
+        self.is_empty()
+    }
+}
+
+impl RunRecord {
+    /// Adds warnings and notes, each to the list that its fate calls for.
+    pub fn tell(&mut self, all: impl IntoIterator<Item = Reservation>) {
+        for reservation in all {
+            match reservation.kind.fate() {
+                Fate::Note => self.remarks.0.push(reservation.what),
+                Fate::Warning | Fate::Inconclusive => self.reservations.push(reservation),
+            }
+        }
+    }
 }
 
 impl Tolerance {

@@ -16,6 +16,7 @@ use trial_sorted::Sort;
 use trial_text::quantity::format_span;
 
 use super::Aspect;
+use crate::Allowances;
 use crate::Scenario;
 use crate::plan::broker_names;
 use crate::write::{section, tables, tables_mut};
@@ -47,6 +48,17 @@ const TIMEOUTS: &[(u64, &[ConfigRange])] = &[
     ),
 ];
 const SLOW_NETWORK: Span = Span::from_millis(25);
+
+/// The settings and admin steps that a seed may draw, and with which a reader can miss records.
+const PERMITS_UNREAD: [&str; 7] = [
+    "auto.offset.reset",
+    "cleanup.policy",
+    "delete_records",
+    "log.cleaner.delete.retention.ms",
+    "offsets.retention.minutes",
+    "retention.bytes",
+    "retention.ms",
+];
 
 /// The time for random faults that a promise gets, however long its parts take to start.
 const FAULT_TIME_MIN: Span = Span::from_secs(15);
@@ -123,7 +135,14 @@ impl Scenario {
             (0..scenario.each_cluster().count()).fold(scenario, |scenario, index| {
                 let cluster = &scenario.split()[index];
                 scenario.edited(|file| {
-                    cluster.edit_own_part(file, |part| cluster.vary(aspect, part, models_costs, rng))
+                    let permits = count_permits(file);
+                    cluster.edit_own_part(file, |part| cluster.vary(aspect, part, models_costs, rng));
+
+                    // The user's design is not to blame for a setting that the seed has drawn.
+                    if count_permits(file) > permits {
+                        let allow = Allowances { unread_records: true, ..scenario.expect.allow.clone() };
+                        section(file, "expect").insert("allow".to_owned(), allow.names().into());
+                    }
                 })
             })
         })
@@ -177,6 +196,13 @@ impl Scenario {
             Err(_) => self.clone(),
         }
     }
+}
+
+/// Counts the keys of [`PERMITS_UNREAD`], at any depth.
+fn count_permits(table: &Table) -> usize {
+    let own = table.keys().filter(|key| PERMITS_UNREAD.contains(&key.as_str())).count();
+    let inner = table.keys().flat_map(|key| tables(table, key));
+    own + inner.map(count_permits).sum::<usize>()
 }
 
 /// Adds up to two brokers, and moves a partition during the run.

@@ -253,19 +253,20 @@ fn a_promise_brings_kafkas_defaults_and_a_reader_can_have_its_own() {
 }
 
 #[test]
-fn a_bug_of_kafka_is_named_and_is_red_only_on_request_or_if_a_setting_avoids_it() {
+fn a_bug_of_kafka_fails_a_run_unless_it_is_allowed() {
     let with_bug = |name: &str| {
         let (_, story) = trial_scenarios::catalog::FILES.iter().find(|(own, _)| *own == name).unwrap();
         Design::new(name, &["promise = 'exactly-once'\n", story.split("[expect]").next().unwrap()])
     };
 
     let unavoidable = with_bug("kafka-sixth-batch");
-    let printed = unavoidable.expect("run s.toml --no-reruns --strict", 0, &[]);
+    unavoidable.expect("run s.toml --no-reruns", 1, &["--allow sixth-batch"]);
+    let printed = unavoidable.expect("run s.toml --no-reruns --allow sixth-batch", 0, &[]);
     assert!(
         printed.lines().next().unwrap().contains("a known bug of Kafka broke the guarantee (sixth-batch)")
     );
-    unavoidable.expect("run s.toml --no-reruns --fail-on-kafka-bugs", 1, &[]);
-    unavoidable.expect("run s.toml --no-reruns --set expect.acked_min=1000000", 1, &[]);
+    unavoidable.expect("run s.toml --no-reruns --allow sixth-batch --fail-on-kafka-bugs", 1, &[]);
+    unavoidable.expect("run s.toml --no-reruns --allow sixth-batch --set expect.acked_min=1000000", 1, &[]);
     with_bug("kafka-producer-forgotten").expect("run s.toml --no-reruns", 1, &["is no excuse"]);
 }
 

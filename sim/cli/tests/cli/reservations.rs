@@ -1,4 +1,4 @@
-//! A pass says what it has not shown, and `--strict` refuses it.
+//! A result that has not shown what was asked is inconclusive, unless the user allows that.
 
 use std::fs;
 
@@ -30,23 +30,32 @@ fn a_fault_that_never_struck_is_in_every_output() {
         text(&output.stdout)
     };
 
-    let summary = trial("run s.toml --junit j.xml --report r", 0);
-    assert!(summary.starts_with("s: pass (seed 1), with warnings: 1 fault never fired\n"), "{summary}");
-    assert!(read("j.xml").contains("warning: ") && !read("j.xml").contains("<error"));
-    assert!(read("r/record.json").contains("fault-missed") && read("r/report.html").contains("WARNING"));
+    let summary = trial("run s.toml --junit j.xml --report r", 2);
+    assert!(summary.starts_with("s: INCONCLUSIVE (seed 1)\n"), "{summary}");
+    assert!(summary.contains("NOT TESTED") && summary.contains("--allow fault-missed"), "{summary}");
+    assert_eq!(read("j.xml").matches(r#"type="inconclusive""#).count(), 1);
+    let record: RunRecord = serde_json::from_str(&read("r/record.json")).unwrap();
+    assert_eq!(record.verdict, Verdict::Inconclusive);
+    assert!(read("r/report.html").contains("? inconclusive") && read("r/report.html").contains("NOT TESTED"));
     assert!(trial("why s.toml", 0).starts_with("Warning: "));
 
-    trial("run s.toml --strict --junit j.xml", 2);
-    assert_eq!(read("j.xml").matches("<error").count(), 1);
-    assert_eq!(trial("run s.toml --strict --junit j.xml --seeds 1-2", 2).matches("with warnings").count(), 2);
+    assert_eq!(trial("run s.toml --junit j.xml --seeds 1-2", 2).matches("INCONCLUSIVE").count(), 2);
     assert_eq!(read("j.xml").matches("<error").count(), 2);
 
+    for allowed in
+        ["--allow fault-missed", "--allow Fault_Missed --strict", "--set expect.allow=fault-missed"]
+    {
+        let summary = trial(&format!("run s.toml --junit j.xml {allowed}"), 0);
+        assert!(summary.starts_with("s: pass (seed 1), with warnings: fault-missed\n"), "{summary}");
+        assert!(read("j.xml").contains("warning: ") && !read("j.xml").contains("<error"));
+    }
+    trial("run s.toml --allow not-judged,all", 2);
     trial("run plain.toml --strict", 0);
-    trial("run s.toml --strict --no-reruns --set expect.acked_min=1000", 1);
+    trial("run s.toml --no-reruns --set expect.acked_min=1000", 1);
 }
 
 #[test]
-fn a_connector_that_an_import_left_out_stops_a_strict_campaign() {
+fn a_connector_that_an_import_left_out_makes_a_campaign_inconclusive() {
     let folder = folder("reservations-import");
     let connector = r#"{"name": "lake", "config": {"connector.class": "FileStreamSink", "topics": "t"}}"#;
     fs::write(folder.join("c.json"), connector).unwrap();
@@ -59,12 +68,9 @@ fn a_connector_that_an_import_left_out_stops_a_strict_campaign() {
     let nemesis = "nemesis = { kinds = ['clock_skew'], vary = [] }";
     fs::write(folder.join("s.toml"), format!("{}{left_out}\n{nemesis}", PLAIN.replace("4s", "20s"))).unwrap();
 
-    let output = trial("campaign s.toml --seeds 1 --strict --junit j.xml");
-    assert!(
-        text(&output.stdout).starts_with("s: pass (1 run, 0 failed), with warnings in 1 run"),
-        "{output:?}"
-    );
-    assert!(output.status.code() == Some(2) && text(&output.stderr).contains("connector lake"));
+    let output = trial("campaign s.toml --seeds 1 --junit j.xml");
+    assert!(text(&output.stdout).starts_with("s: INCONCLUSIVE (1 run, 0 failed)\n"), "{output:?}");
+    assert!(output.status.code() == Some(2) && text(&output.stdout).contains("connector lake"));
     assert!(fs::read_to_string(folder.join("j.xml")).unwrap().contains("<error"));
 }
 
@@ -75,12 +81,13 @@ fn a_real_cluster_that_skips_a_fault_gives_no_plain_pass() {
     let fault = "fault = [{ at = '3500ms', power_off = 'broker-1', for = '100ms' }]";
     fs::write(folder.join("s.toml"), format!("{PLAIN}{fault}")).unwrap();
 
-    let output = trial_in(&folder)
-        .args(["run", "s.toml", "--strict", "--bootstrap", &cluster.bootstrap])
-        .output()
-        .unwrap();
+    let output =
+        trial_in(&folder).args(["run", "s.toml", "--bootstrap", &cluster.bootstrap]).output().unwrap();
     let summary = text(&output.stdout);
-    assert!(summary.starts_with("s: pass (seed 1), with warnings: 1 fault skipped\n"), "{summary}");
+    assert!(
+        summary.starts_with("s: INCONCLUSIVE (seed 1)\n") && summary.contains("--allow fault-skipped"),
+        "{summary}"
+    );
     assert_eq!(output.status.code(), Some(2));
 }
 

@@ -99,7 +99,7 @@ fn tolerance(args: &CampaignArgs, results: &ResultArgs) -> Result<Tolerance> {
     }
 
     ensure!(
-        allow.causes.is_empty() && !allow.lost_records,
+        allow.names().len() == allow.kinds.len(),
         "--allow: a merge can accept only what was not tested; give the other names to the shards"
     );
     Ok(Tolerance { allowed: allow.kinds, strict: results.options.strict })

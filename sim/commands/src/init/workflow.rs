@@ -7,7 +7,7 @@ use trial_user_files::fresh::NewFile;
 
 const TEMPLATE: &str = include_str!("templates/workflow.yml");
 
-const CAMPAIGN: &str = r#"      - run: trial-bin/trial campaign "$SCENARIO" --strict"#;
+const CAMPAIGN: &str = r#"      - run: trial-bin/trial campaign "$SCENARIO""#;
 
 const TEST: &str = "      # Add the steps that build your application here.
       - uses: ./trial/sim/plugins/action

@@ -100,6 +100,7 @@ pub(crate) fn figure(subject: &Subject, others: &OtherTroubles, run: &RunRecord)
         Subject::LongestOutage | Subject::WriteOutage => return sizes(false).max().unwrap_or(0),
         Subject::Failed => run.failed_records,
         Subject::Lost => run.lost_records,
+        Subject::Missed => run.missed_records,
         Subject::Duplicated => run.duplicated_records,
         Subject::OutOfOrder => run.out_of_order_records,
         Subject::ReadAgain => run.read_again_records,

@@ -8,7 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Property, Symptom};
-use trial_reports::{Chain, NamedExpectation, RunRecord, ViolationRecord};
+use trial_reports::{Chain, Demand, NamedExpectation, RunRecord, ViolationRecord};
 use trial_runner::RunError;
 use trial_sorted::SortedSet;
 use trial_world::WorldError;
@@ -133,11 +133,19 @@ impl RunFailure {
                 Some(known) => known.harm().to_owned(),
                 None => format!("a service failed the check {property}"),
             },
+            RunFailure::Expectation(_) if self.is_unaccepted_loss() => {
+                "acknowledged records were lost".to_owned()
+            }
             RunFailure::Expectation(unmet) => trial_promises::breach_in_words(&unmet.what)
                 .unwrap_or_else(|| format!("the expectation \"{}\" was not met", unmet.what)),
             RunFailure::Crash(what) => format!("the simulation crashed ({what})"),
             RunFailure::Hang => "the simulation hung".to_owned(),
         }
+    }
+
+    /// Returns true if records were lost where no promise applies.
+    pub(crate) fn is_unaccepted_loss(&self) -> bool {
+        matches!(self, RunFailure::Expectation(unmet) if *unmet.id.demand() == Demand::NoLoss)
     }
 
     /// Returns true if this is a violation of the property.

@@ -2,6 +2,7 @@
 
 use trial_explain::Detail;
 use trial_node::{CauseKind, KafkaFault, Property, Time};
+use trial_run_record::ReservationKind::Explanation;
 use trial_run_record::promise::HarmKind;
 use trial_run_record::{Demand, Expectation, RunRecord, Subject, ViolationRecord};
 use trial_text::format::listed;
@@ -23,7 +24,9 @@ impl PreparedRun {
         if let Some((bug, setting)) = avoidable
             && (judges_design || !is_accepted)
         {
-            record.remarks.push(format!("Kafka's bug {bug} is no excuse, because {setting} avoids it"));
+            record
+                .tell([Explanation
+                    .because(format!("Kafka's bug {bug} is no excuse, because {setting} avoids it"))]);
             return;
         }
 
@@ -38,18 +41,17 @@ impl PreparedRun {
         let names = Vec::from_iter(bugs.iter().map(|bug| bug.name().to_owned()));
         if let Some(failure) = unexplained(record, &bugs, &mended) {
             let names = listed(&names, usize::MAX);
-            record
-                .remarks
-                .push(format!("a rerun with {names} fixed passes, but no known bug explains {failure}"));
+            record.tell([Explanation
+                .because(format!("a rerun with {names} fixed passes, but no known bug explains {failure}"))]);
             return;
         }
 
         if !judges_design && !is_accepted {
-            record.remarks.push(format!(
+            record.tell([Explanation.because(format!(
                 "the guarantee holds in a rerun with {} fixed, and no setting avoids that; `--allow {}` accepts it",
                 listed(&names, usize::MAX),
                 names.join(",")
-            ));
+            ))]);
             return;
         }
 
@@ -112,7 +114,7 @@ fn can_fail(bug: KafkaFault, expectation: &Expectation) -> bool {
         (Subject::OutOfOrder, _) => breaks(Property::ProducerOrder),
         (Subject::ReadAgain | Subject::PipelineDuplicated { .. }, _)
         | (_, Demand::NoHarm(HarmKind::Twice)) => repeats,
-        (Subject::PipelineLost { .. }, _) | (_, Demand::NoHarm(HarmKind::Lost)) => {
+        (Subject::PipelineLost { .. } | Subject::Missed, _) | (_, Demand::NoHarm(HarmKind::Lost)) => {
             holds_back || moves_readers
         }
         (
@@ -158,10 +160,10 @@ fn excuse(record: &mut RunRecord) {
     record.violations.iter_mut().for_each(|violation| violation.expected = true);
     record.causes.iter_mut().for_each(|cause| cause.allowed = true);
 
-    let unmet = record.expectations.extract_if(.., |it| !it.met);
-    record
-        .remarks
-        .extend(unmet.map(|it| format!("\"{}\" holds only with Kafka's bugs fixed: {}", it.what, it.found)));
+    for unmet in Vec::from_iter(record.expectations.extract_if(.., |it| !it.met)) {
+        let what = format!("\"{}\" holds only with Kafka's bugs fixed: {}", unmet.what, unmet.found);
+        record.tell([Explanation.because(what)]);
+    }
     record.clusters.iter_mut().for_each(|cluster| excuse(&mut cluster.record));
 }
 

@@ -5,9 +5,9 @@ mod stages;
 mod survive;
 
 use trial_node::Property;
-use trial_promises::{Flow, Judgement};
-use trial_run_record::promise::{HarmKind, PromiseRecord};
-use trial_run_record::{ReservationKind, RunRecord, ViolationRecord};
+use trial_promises::{Flow, Judgement, PlacedStage};
+use trial_run_record::promise::{HarmKind, PromiseRecord, Survive};
+use trial_run_record::{Reservation, ReservationKind, RunRecord, ViolationRecord};
 use trial_scenarios::Scenario;
 
 pub(crate) use self::survive::Limits;
@@ -24,15 +24,18 @@ const ATOMICITY: [Property; 6] = [
 ];
 
 impl AnyRun {
-    /// Adds the parts of the promise to the `records` of the clusters, as expectations.
-    pub(crate) fn judge_promise(&self, records: &mut [RunRecord]) {
+    /// Adds the parts of the promise to the `records` of the clusters, as expectations. Returns what it has judged.
+    pub(crate) fn judge_promise(&self, records: &mut [RunRecord]) -> Promised {
         // Nobody accounts for the records of outside clients here. `trial test` judges an application.
         let is_judged = self.scenario.has_promise && self.stopped.is_none() && self.outside.is_empty();
-        let Some(survive) = self.scenario.must_survive().filter(|_| is_judged) else { return };
+        let Some(survive) = self.scenario.must_survive().filter(|_| is_judged) else {
+            return Promised::Topics(Vec::new());
+        };
 
         let stages =
             self.watch.cluster_ids().zip(&*records).flat_map(|(id, record)| self.cluster(id).stages(record));
         let stages = Vec::from_iter(stages);
+        let promised = Promised::of(&self.scenario, &stages);
         let dead_letters = Vec::from_iter(stages.iter().filter_map(|it| it.stage.dead_letters.clone()));
         let judgement = Flow::new(stages).judge(self.scenario.promise, &self.disturbances());
         if judgement.is_kept() && self.scenario.promise.is_some_and(|it| it.delivery.is_some()) {
@@ -48,23 +51,71 @@ impl AnyRun {
         records[0]
             .reservations
             .extend(unjudged.into_iter().map(|what| ReservationKind::NotJudged.because(what)));
-        records[0].remarks.extend(match self.beyond_survive {
-            _ if self.scenario.nemesis.is_some() => None,
-            Some(at) => Some(format!(
-                "at {}, more than {} had failed; the guarantee is checked all the same",
-                at.in_words(),
-                survive.in_words()
-            )),
-            None => self
-                .spans
-                .is_empty()
-                .then(|| "no fault has tested the guarantee; `trial campaign` injects many".to_owned()),
-        });
+        records[0].tell(self.extent_of_faults(survive));
 
         let may_read_again = Vec::from_iter(may_read_again);
         let promise =
             PromiseRecord { survive, ends, may_read_again, recovery, weaknesses, kafka_bugs: Vec::new() };
         records.iter_mut().for_each(|record| record.promise = Some(promise.clone()));
+        promised
+    }
+
+    /// Says so if the faults went beyond what the design must `survive`, or if there were none.
+    fn extent_of_faults(&self, survive: Survive) -> Option<Reservation> {
+        let scenario = &self.scenario;
+        if let Some(at) = self.beyond_survive
+            && scenario.nemesis.is_none()
+        {
+            return Some(ReservationKind::Observation.because(format!(
+                "at {}, more than {} had failed; the guarantee is checked all the same",
+                at.in_words(),
+                survive.in_words()
+            )));
+        }
+        if !self.spans.is_empty() {
+            return None;
+        }
+
+        // An operator's steps put a guarantee to the test too.
+        let has_steps = scenario.each_cluster().any(|cluster| cluster.admin_steps().next().is_some());
+        let is_asked = survive != Survive::Brokers(0) && !has_steps;
+        let kind = if is_asked { ReservationKind::NoFault } else { ReservationKind::Observation };
+        Some(kind.because("no fault has tested the guarantee".to_owned()))
+    }
+}
+
+/// The records on whose loss a promise has the last word, whether it forbids or accepts that.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Promised {
+    /// The file has a promise.
+    Everything,
+    /// The topics on the way to the parts that have their own.
+    Topics(Vec<String>),
+}
+
+impl Promised {
+    fn of(scenario: &Scenario, stages: &[PlacedStage]) -> Promised {
+        if scenario.promise.is_some_and(|terms| terms.delivery.is_some()) {
+            return Promised::Everything;
+        }
+
+        let mut topics: Vec<String> = Vec::new();
+        let mut left = Vec::from_iter(stages.iter().map(|placed| &placed.stage));
+        while let Some(index) = left
+            .iter()
+            .position(|stage| stage.promise.is_some() || stage.writes.iter().any(|it| topics.contains(it)))
+        {
+            let stage = left.swap_remove(index);
+            topics.extend(stage.reads.iter().chain(&stage.writes).cloned());
+        }
+        Promised::Topics(topics)
+    }
+
+    pub(crate) fn covers(&self, topic: &str) -> bool {
+        match self {
+            Promised::Everything => true,
+            Promised::Topics(topics) => topics.iter().any(|it| it == topic),
+        }
     }
 }
 

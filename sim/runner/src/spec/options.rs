@@ -195,7 +195,7 @@ pub const MEND: RunOption = RunOption {
 /// The causes that do not fail a run.
 pub const ALLOW: RunOption = RunOption {
     flag: "--allow",
-    help: "Accept these in a pass: lost-records (with acks=0 or 1), power-loss, unclean-election, disks-destroyed, \
+    help: "Accept these in a pass: lost-records, unread-records, power-loss, unclean-election, disks-destroyed, \
            kafka-bugs or one such bug, or a kind of gap that an inconclusive verdict names",
     takes: Takes::List("KIND,..."),
     in_link: InLink::Key("allow"),

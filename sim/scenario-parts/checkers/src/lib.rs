@@ -434,6 +434,11 @@ impl Checkers {
         Allowed::count(&self.history, &self.findings.forgotten)
     }
 
+    /// Counts the records that readers missed after they had begun, by topic.
+    pub fn missed_by_topic(&self) -> SortedMap<String, u64> {
+        self.history.readers.missed_by_topic(&self.history)
+    }
+
     /// Returns true if records expired, or were deleted on request, before a group was done with them.
     pub fn missed_expired(&self, group: &str) -> bool {
         self.history.readers.missed_expired(group)

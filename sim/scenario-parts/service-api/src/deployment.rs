@@ -156,8 +156,8 @@ pub struct Inventory {
     pub ignored_configs: SortedSet<String>,
     /// The reservations that every run has, such as a setting that cannot be obeyed.
     pub reservations: Vec<Reservation>,
-    /// Sentences to show before a run.
-    pub notes: Vec<String>,
+    /// The things to say before a run. Those that are more than a note count as reservations too.
+    pub notes: Vec<Reservation>,
 }
 
 /// The parts of a schema registry's entry that apply to someone else's registry.

@@ -44,8 +44,8 @@ pub use scenario::{Problem, ScenarioView};
 pub use suspect::{Lookup, Remedy, ServiceSuspect, SettingTable};
 pub use tiered::{REMOTE_STORAGE_ENABLE, uses_tiered_storage};
 pub use watcher::{
-    CauseScope, Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, WatchedStep,
-    Watcher, out_of_service,
+    CauseScope, Findings, LogEnds, Loss, RunView, RunningProcess, ServiceViolation, WatchOptions,
+    WatchedStep, Watcher, out_of_service,
 };
 
 /// Something that scenarios can run beside their cluster.

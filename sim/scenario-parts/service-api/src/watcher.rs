@@ -202,15 +202,26 @@ pub enum CauseScope {
     Nowhere,
 }
 
+/// A count of lost records, which fails the run unless the user accepts it.
+#[derive(Clone, Debug)]
+pub struct Loss {
+    /// The part of a service that lost them.
+    pub part: Option<String>,
+    /// Their number, which may be zero.
+    pub count: u64,
+    /// The figure from which `trial why` starts.
+    pub subject: trial_run_record::Subject,
+}
+
 /// A service's part of a run's results.
 #[derive(Debug, Default)]
 pub struct Findings {
     /// Its expectations, met or not. One that is not fails the run.
     pub expectations: Vec<Expectation>,
-    /// The reasons why a pass would show less than the scenario asks.
+    /// The acknowledged records that its parts lost, where no expectation of its own bounds that.
+    pub losses: Vec<Loss>,
+    /// Its warnings and notes.
     pub reservations: Vec<Reservation>,
-    /// Sentences that explain its figures. They do not affect the verdict.
-    pub remarks: Vec<String>,
     /// A sentence for each of its defaults that is kinder than the original's, and that mattered.
     pub kinder_defaults: Vec<String>,
     /// The records that it dropped, failed on or made too many of. `trial why` starts from these.

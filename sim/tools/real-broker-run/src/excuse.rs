@@ -6,7 +6,7 @@
 
 use trial_node::{CauseKind, Property};
 use trial_real_brokers::ClusterStatus;
-use trial_run_record::ReservationKind::KnownDifference;
+use trial_run_record::ReservationKind::{Explanation, KnownDifference};
 use trial_run_record::{Demand, Expectation, RunRecord, ViolationRecord};
 use trial_sorted::SortedSet;
 use trial_text::format::listed;
@@ -42,7 +42,7 @@ pub(crate) fn match_causes(simulated: &[&RunRecord], real: &mut RunRecord) -> Ve
             continue;
         }
 
-        real.remarks.push(cause.remark(properties));
+        real.tell([Explanation.because(cause.remark(properties))]);
         real.expectations.retain(|it| !is_waived(it, simulated));
         excuse_promise(cause.kind, simulated, real);
         if cause.is_shown_in(real) {

@@ -193,7 +193,8 @@ impl Experiment {
         let inputs = format!("{} {} {upgrade}", self.rehearsal.record.trace_hash, launcher.software.name());
         let trail = started.trail(inputs, record.trace_hash.clone())?;
 
-        record.remarks.extend(launcher.earlier.as_ref().and_then(|earlier| trail.remark_on(earlier)));
+        let remark = launcher.earlier.as_ref().and_then(|earlier| trail.remark_on(earlier));
+        record.tell(remark.map(|what| ReservationKind::Observation.because(what)));
         Ok(trail.write(report)?)
     }
 

@@ -2,7 +2,7 @@
 
 use trial_node::{CauseKind, KafkaFault};
 use trial_real_brokers::{BugDamage, RealBug};
-use trial_run_record::{CauseRecord, RunRecord, ViolationCount, ViolationRecord};
+use trial_run_record::{CauseRecord, ReservationKind, RunRecord, ViolationCount, ViolationRecord};
 use trial_scenarios::Expect;
 
 pub(crate) fn match_real_bugs(
@@ -32,7 +32,7 @@ pub(crate) fn match_real_bugs(
             }
         }
         if !record.remarks.contains(&remark) {
-            record.remarks.push(remark);
+            record.tell([ReservationKind::Explanation.because(remark)]);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use trial_node::Span;
 use trial_real_brokers::{ClusterStatus, Launcher};
-use trial_run_record::ReservationKind::{FaultMissed, NotJudged};
+use trial_run_record::ReservationKind::{FaultMissed, NotJudged, Observation};
 use trial_run_record::{Demand, Expectation, LoggedException, RealRecord, RunRecord, Subject};
 use trial_scenarios::Expect;
 use trial_sorted::Sort;
@@ -66,25 +66,26 @@ pub(crate) fn judge(
         }
     }
 
+    let mut remarks = Vec::new();
     // A broker may refuse a whole feature, such as transactions.
     if record.latency_ns.produce.max == 0 {
         let refusal = record.timeline.events.iter().find(|it| it.kind == "client-error");
-        record.remarks.extend(refusal.map(|it| format!("no write was acknowledged; the first {}", it.what)));
+        remarks.extend(refusal.map(|it| format!("no write was acknowledged; the first {}", it.what)));
     }
 
     if let Some(why) = &status.why_real_clock {
-        record.remarks.push(format!("the brokers ran on the real clock, so this run does not repeat: {why}"));
+        remarks.push(format!("the brokers ran on the real clock, so this run does not repeat: {why}"));
     }
 
     if let Some(why) = &status.why_cold {
-        record.remarks.push(format!("each broker started a new JVM, which is slower: {why}"));
+        remarks.push(format!("each broker started a new JVM, which is slower: {why}"));
     }
 
     let mut software = launcher.software.name();
     if let Some(next) = &launcher.upgrade {
         software += &format!(" rolled to {}", next.release());
         record.expectations.push(upgraded(next.release(), status));
-        record.remarks.extend(
+        remarks.extend(
             status
                 .features
                 .iter()
@@ -93,6 +94,7 @@ pub(crate) fn judge(
         );
     }
 
+    record.tell(remarks.into_iter().map(|what| Observation.because(what)));
     real.exceptions = add_exceptions(status, record);
     decide(status, record);
     record.real = Some(RealRecord {

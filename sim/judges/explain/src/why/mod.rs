@@ -237,6 +237,7 @@ impl<'a> Facts<'a> {
         let chain = match subject {
             Subject::Acked | Subject::Failed => self.any_failure(),
             Subject::Lost => self.any_loss(record),
+            Subject::Missed => self.unread(),
             Subject::Duplicated => self.any_duplicate(record),
             Subject::OutOfOrder => self.any_reordering().or_else(|| self.any_duplicate(record)),
             Subject::ReadAgain => self.groups().into_iter().find_map(|group| self.any_read_again(group)),

@@ -30,7 +30,9 @@ use trial_faults::{FaultPlan, Hosts};
 use trial_node::trace::ShareChange;
 use trial_node::view::{BrokerView, PartitionView};
 use trial_node::{ClientEvent, Effect, Message, NodeId, RecordId, Time, TraceEvent};
-use trial_run_record::{BrokerError, ClientPeriod, Fencing, IncidentSymptom, Reproduction, RunRecord};
+use trial_run_record::{
+    BrokerError, ClientPeriod, Fencing, IncidentSymptom, Reproduction, ReservationKind, RunRecord,
+};
 use trial_scenarios::Scenario;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
@@ -281,11 +283,12 @@ impl Impact {
         analysis.add_anomalies(record, &lost, checkers);
         let compared = self.symptoms.iter().map(|symptom| analysis.compare(symptom, &record.timeline));
         record.reproduction = Reproduction::of(compared.collect());
-        record.remarks.extend(addresses::remark(record));
-        record.remarks.extend(self.fresh_starts.values().map(|(first, times)| match times - 1 {
+        let fresh_starts = self.fresh_starts.values().map(|(first, times)| match times - 1 {
             0 => first.clone(),
             more => format!("{first} (and {})", counted(more, "more time")),
-        }));
+        });
+        let remarks = addresses::remark(record).into_iter().chain(fresh_starts);
+        record.tell(remarks.map(|what| ReservationKind::Observation.because(what)));
         record.fenced = self.fenced();
         record.failed_periods.clone_from(&load.failed_periods);
         record.timeline.partitions =

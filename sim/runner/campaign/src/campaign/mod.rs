@@ -89,6 +89,10 @@ const SHRUNK: &str = "shrunk.json";
 /// The run of a group whose causes were proved, if the group was not shrunk.
 const EXAMPLE: &str = "example.toml";
 
+/// The gaps of one run that a campaign's other runs close.
+const OF_SINGLE_RUNS: [ReservationKind; 3] =
+    [ReservationKind::BoundDropped, ReservationKind::NoFault, ReservationKind::NoCommit];
+
 /// A campaign and its folder.
 pub struct Campaign {
     folder: CampaignFolder,
@@ -306,8 +310,7 @@ impl Campaign {
             let has_struck = is_ours && run.record.timeline.faults.iter().any(|fault| !fault.had_no_effect);
             let reservations = &mut run.record.reservations;
             reservations.retain(|it| {
-                it.kind != ReservationKind::BoundDropped
-                    && !(has_struck && it.kind == ReservationKind::FaultMissed)
+                !OF_SINGLE_RUNS.contains(&it.kind) && !(has_struck && it.kind == ReservationKind::FaultMissed)
             });
             reservations.extend(self.planner.scenario.dropped_bounds());
 

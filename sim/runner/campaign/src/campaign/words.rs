@@ -1,8 +1,8 @@
 //! Puts a campaign's totals into words, for the terminal and for its page.
 
 use trial_node::CauseKind;
-use trial_reports::Verdict;
 use trial_reports::promise::PromiseRecord;
+use trial_reports::{Demand, Verdict};
 use trial_text::format::counted;
 
 use super::{AllowedHarm, BuildRuns, CampaignSummary, FailureGroup, Margin, WorstCase};
@@ -78,6 +78,9 @@ impl CampaignSummary {
         let mut totals = Vec::from_iter(self.gaps.iter().map(|gap| total("INCOMPLETE", gap.clone(), None)));
         let warnings = self.reservations.iter().filter(|it| !self.is_obstacle(it));
         totals.extend(warnings.map(|it| total("WARNING", it.what.clone(), None)));
+        if self.groups.iter().any(|group| group.failure.is_unaccepted_loss()) {
+            totals.push(total("or accept it", Demand::TO_ACCEPT_LOSS.to_owned(), None));
+        }
         totals.extend(self.real.iter().flat_map(|real| real.totals(self)));
         self.add_evidence(&mut totals);
         totals.extend(self.import.iter().flat_map(|it| it.totals(!self.has_held())));

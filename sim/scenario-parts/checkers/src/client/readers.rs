@@ -41,6 +41,10 @@ struct Progress {
     /// The same for a commit that could expire only because of it.
     expired_early_by: Span,
     jumps: Vec<(Range<Offset>, Jump)>,
+    /// The offsets that it passed unread after it had found its first position, and that no operator told it to pass.
+    missed: Vec<Range<Offset>>,
+    /// True once it has had a position.
+    has_begun: bool,
     /// The offset of the last acknowledged commit.
     committed: Offset,
     /// The offsets that operators asked for. A request may be refused or arrive late, so none is certain.
@@ -107,6 +111,7 @@ impl Readers {
     pub(crate) fn polled(&mut self, consumer: u32, slot: u32, read: Range<Offset>) {
         if let Some(progress) = self.progress_mut(consumer, slot) {
             progress.furthest = progress.furthest.max(read.end);
+            progress.has_begun = true;
             // A member that was only slow finishes its records after its successor has begun.
             for (_, gap) in progress.unprocessed.iter_mut().filter(|(_, gap)| read.start < gap.end) {
                 gap.start = read.end.clamp(gap.start, gap.end);
@@ -160,8 +165,14 @@ impl Readers {
             by_operator.then_some((to..furthest, Jump::ResetBack)),
             (expired && (to <= removable.below || by_duration)).then_some((to..furthest, Jump::Back)),
         ];
-        progress.jumps.extend(jumps.into_iter().flatten().filter(|(range, _)| !range.is_empty()));
+        for (range, jump) in jumps.into_iter().flatten().filter(|(range, _)| !range.is_empty()) {
+            if progress.has_begun && matches!(jump, Jump::Expired(_) | Jump::ToLatest) {
+                progress.missed.push(range.clone());
+            }
+            progress.jumps.push((range, jump));
+        }
 
+        progress.has_begun = true;
         progress.furthest = if by_operator { to } else { furthest.max(to) };
         progress.resumed_from = by_operator.then_some(to).or(progress.resumed_from);
     }
@@ -315,6 +326,18 @@ impl Readers {
                 }
             }
         }
+    }
+
+    /// Counts the records that readers missed after they had begun, by topic. One that starts late owes nothing older.
+    pub(crate) fn missed_by_topic(&self, history: &History) -> SortedMap<String, u64> {
+        let mut missed = SortedMap::new();
+        for ((_, slot), progress) in &self.progress {
+            for range in &progress.missed {
+                let topic = history.partition(*slot).0.topic.to_string();
+                *missed.entry(topic).or_default() += history.visible_records(*slot, range.clone()) as u64;
+            }
+        }
+        missed
     }
 
     /// Returns true if records expired before a group read them.

@@ -26,11 +26,15 @@ pub(super) fn add_unobeyed(
         (!names.is_empty()).then(|| format!("{owner}: {what}: {}", names.join(", ")))
     };
     let left_out = validation.left_out(config);
-    inventory.notes.extend(listed("these settings have no effect here", &left_out));
+    let idle = listed("these settings have no effect here", &left_out);
+    inventory.notes.extend(idle.map(|what| ReservationKind::NoEffect.because(what)));
     let caveats = validation.caveats.iter().map(|caveat| format!("{owner}: {caveat}"));
-    inventory.notes.extend(caveats.clone());
+    inventory.notes.extend(caveats.map(|what| ReservationKind::SettingIgnored.because(what)));
     for (name, value) in config.iter().filter(|(name, _)| !left_out.contains(&name.as_str())) {
-        inventory.notes.extend(WholePattern::note_on(value).map(|note| format!("{owner}: {name}: {note}")));
+        inventory.notes.extend(
+            WholePattern::note_on(value)
+                .map(|note| ReservationKind::Reading.because(format!("{owner}: {name}: {note}"))),
+        );
     }
     inventory.reservations.extend(gaps(owner, validation));
 
@@ -43,8 +47,7 @@ pub(super) fn add_unobeyed(
     let deciding =
         Vec::from_iter(unobeyed.map(|(name, _)| name.as_str()).filter(|name| !is_harmless(name, config)));
 
-    let sentences = caveats
-        .chain(listed("these settings can decide what is delivered, but are not supported", &deciding));
+    let sentences = listed("these settings can decide what is delivered, but are not supported", &deciding);
     inventory.reservations.extend(sentences.map(|what| ReservationKind::SettingIgnored.because(what)));
 }
 

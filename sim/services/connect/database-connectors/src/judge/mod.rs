@@ -182,12 +182,12 @@ impl Watcher for TableWatcher {
                 .iter()
                 .flat_map(|expected| expected.judge(&record, &verdict.uncounted))
                 .collect(),
-            remarks: verdict.remarks,
             reservations: verdict
                 .unjudged
                 .into_iter()
                 .map(|what| ReservationKind::NotJudged.because(what))
                 .chain(self.known_differences())
+                .chain(verdict.remarks)
                 .collect(),
             accounts: self.accounts.clone(),
             has_written: !self.deployment.pipeline.routes.is_empty(),

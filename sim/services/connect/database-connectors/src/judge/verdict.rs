@@ -1,6 +1,8 @@
 //! Gathers the figures, harms and remarks at the end of a run.
 
 use trial_node::{Offset, TopicPartition};
+use trial_service_api::Reservation;
+use trial_service_api::ReservationKind::{AfterDamage, Observation, StatedLimit};
 use trial_service_api::RunView;
 use trial_text::format::{count, counted};
 
@@ -19,7 +21,7 @@ use crate::service::pipeline::{Reader, Route};
 pub(super) struct Verdict {
     pub figures: Vec<Figures>,
     pub harms: Vec<Harm>,
-    pub remarks: Vec<String>,
+    pub remarks: Vec<Reservation>,
     /// The checks that could not be made.
     pub unjudged: Vec<String>,
     pub uncounted: Uncounted,
@@ -65,7 +67,11 @@ impl TableWatcher {
             verdict.excuse.filter(|_| !pipeline.routes.is_empty() || !pipeline.sinks.is_empty())
         {
             verdict.harms.clear();
-            verdict.remarks.push(format!("tables and topics were counted but not judged, because {excuse}"));
+            // A run that did not recover has failed, or says that its checks are incomplete.
+            let kind = if run.has_outside_clients() { StatedLimit } else { AfterDamage };
+            verdict.remarks.push(
+                kind.because(format!("tables and topics were counted but not judged, because {excuse}")),
+            );
         }
         verdict
     }
@@ -81,9 +87,10 @@ impl TableWatcher {
                 continue;
             }
             if store.position() >= CHANGES_MAX {
-                verdict
-                    .remarks
-                    .push(format!("the load on {host} ended at its limit of {} changes", count(CHANGES_MAX)));
+                verdict.remarks.push(StatedLimit.because(format!(
+                    "the load on {host} ended at its limit of {} changes",
+                    count(CHANGES_MAX)
+                )));
             }
 
             for (own, table) in catalog.tables_of(index).filter(|(_, table)| table.is_source()) {
@@ -125,9 +132,9 @@ impl TableWatcher {
         let routes = self.deployment.pipeline.routes.iter();
         let writers = routes.filter(|other| other.table == route.table && other.topic == route.topic).count();
         if writers > 1 {
-            verdict.remarks.push(format!(
+            verdict.remarks.push(StatedLimit.because(format!(
                 "{connector} was not judged alone, because others write {table} to {topic} too"
-            ));
+            )));
         } else if route.is_exactly_once {
             verdict.harms.extend(narrator.repeated(&comparison.repeated, &delivered));
         }
@@ -141,9 +148,10 @@ impl TableWatcher {
                 Reader::Log(_) => "its snapshot.mode, skipped.operations or transforms leave them out",
             };
             let rows = counted(comparison.figures.unseen, "row");
-            verdict
-                .remarks
-                .push(format!("{connector} cannot see the last change of {rows} of {table}: {why}"));
+            verdict.remarks.push(
+                Observation
+                    .because(format!("{connector} cannot see the last change of {rows} of {table}: {why}")),
+            );
         }
         verdict.figures.push(Figures::Source(comparison.figures));
         Some(Followed { narrator, delivered })
@@ -161,10 +169,10 @@ impl TableWatcher {
         verdict.figures.push(Figures::Sink(intake.figures.clone()));
         if intake.figures.aborted > 0 {
             let records = counted(intake.figures.aborted, "record");
-            verdict.remarks.push(format!(
+            verdict.remarks.push(Observation.because(format!(
                 "{connector} wrote {records} that Kafka does not have as committed; unless it lost them, \
                  set consumer.override.isolation.level=read_committed"
-            ));
+            )));
         }
 
         let mut compared = Vec::new();
@@ -174,9 +182,9 @@ impl TableWatcher {
                 match destination.compare((narrator.source, narrator.topic), delivered, &intake) {
                     Ok(comparison) => comparison,
                     Err(why) => {
-                        verdict
-                            .remarks
-                            .push(format!("{connector}'s copy of {table} was not compared, because {why}"));
+                        verdict.remarks.push(StatedLimit.because(format!(
+                            "{connector}'s copy of {table} was not compared, because {why}"
+                        )));
                         continue;
                     }
                 };
@@ -223,8 +231,9 @@ impl TableWatcher {
             _ => return verdict.harms.extend(harm::skipped(&self.deployment, sink, &skipped)),
         };
         let records = counted(skipped.len() as u64, "record");
-        verdict
-            .remarks
-            .push(format!("{} skipped {records}, which was not judged because {why}", sink.connector));
+        verdict.remarks.push(
+            Observation
+                .because(format!("{} skipped {records}, which was not judged because {why}", sink.connector)),
+        );
     }
 }

@@ -26,8 +26,8 @@ use std::sync::Arc;
 use serde::Deserialize;
 use trial_node::{Endpoint, Pending, Span, Symptom};
 use trial_service_api::{
-    Deployment, Findings, Inventory, Manifest, Original, Problem, Process, RunView, ScenarioView, Service,
-    ServiceHost, Spanned, WatchOptions, Watcher,
+    Deployment, Findings, Inventory, Manifest, Original, Problem, Process, ReservationKind, RunView,
+    ScenarioView, Service, ServiceHost, Spanned, WatchOptions, Watcher,
 };
 use trial_text::quantity;
 use trial_wire::StrBytes;
@@ -183,6 +183,7 @@ impl Watcher for DirectoryWatcher {
         let is_away = run.is_lost() || run.processes().iter().all(|process| process.is_struck);
         let remark =
             is_away.then(|| format!("{host} was out of service at the end; no client moves without it"));
-        Findings { remarks: Vec::from_iter(remark), ..Findings::default() }
+        let reservations = Vec::from_iter(remark.map(|it| ReservationKind::Observation.because(it)));
+        Findings { reservations, ..Findings::default() }
     }
 }

@@ -1,6 +1,7 @@
 //! Lists the figures that a scenario can bound, and whose worst case a campaign seeks.
 
 use trial_run_record::{Cost, Expectation, ExpectationId, Mishandled, Mishandling, Subject};
+use trial_service_api::Loss;
 use trial_text::format::{counted, span};
 
 use super::{FailoverRecord, Figure, StepCost};
@@ -145,6 +146,24 @@ impl FailoverRecord {
         let cost =
             |item: Item<'_>| Cost { name: self.name(&item), size: item.figure.value(), found: item.found() };
         self.items().into_iter().map(cost).collect()
+    }
+
+    /// Lists the counts of lost records for which none of the `expected` has a `lost_max` or an `rpo_max`.
+    pub(crate) fn unbounded_losses(&self, expected: &[ExpectedFailover]) -> Vec<Loss> {
+        let mut losses = Vec::new();
+        for item in self.items().iter().filter(|item| item.kind == Kind::Lost) {
+            let is_bound = |it: &ExpectedFailover| it.lost_max.is_some() || it.rpo_max.is_some();
+            if let Some(count) = item.figure.value()
+                && !expected.iter().any(|it| is_bound(it) && item.is_covered_by(it))
+            {
+                losses.push(Loss {
+                    part: Some(topic_part(item.step, item.of)),
+                    count,
+                    subject: item.subject(),
+                });
+            }
+        }
+        losses
     }
 
     pub(crate) fn judge(&self, expected: &ExpectedFailover) -> Vec<Expectation> {

@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Effect, Property, Span, Time};
+use trial_run_record::ReservationKind::{AfterDamage, StatedLimit};
 use trial_run_record::promise::{HarmKind, Stage};
 use trial_run_record::{
     Account, ClientPeriod, Expectation, Mishandled, Placement, ServiceRecord, Subject, SuspectSetting,
@@ -296,11 +297,15 @@ impl Watcher for FailoverWatcher {
             format!("skips and order after the move to {target} were counted but not judged, because {target} lost committed records")
         });
 
+        let limits = SortedSet::from_iter(remarks).into_iter().map(|it| StatedLimit.because(it));
+        let unjudged = SortedSet::from_iter(unjudged).into_iter().map(|it| AfterDamage.because(it));
+
         let expectations = Vec::from_iter(self.deployment.expected.iter().flat_map(|it| record.judge(it)));
         Findings {
             mishandled: self.dropped_beyond_bounds(&record, &expectations),
             expectations,
-            remarks: remarks.chain(unjudged).collect::<SortedSet<_>>().into_iter().collect(),
+            losses: record.unbounded_losses(&self.deployment.expected),
+            reservations: limits.chain(unjudged).collect(),
             accounts,
             record: Some(
                 ServiceRecord::new(Failovers::MANIFEST.plural, record).with_placement(Placement::Lead),

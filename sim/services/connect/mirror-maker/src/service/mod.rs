@@ -142,9 +142,10 @@ fn inventory(cluster: &str, flows: &[Arc<Flow>], copies: &Copies) -> Inventory {
         }));
 
         for (name, value) in &flow.config {
-            inventory
-                .notes
-                .extend(WholePattern::note_on(value).map(|note| format!("{flow}: {name}: {note}")));
+            inventory.notes.extend(
+                WholePattern::note_on(value)
+                    .map(|note| ReservationKind::Reading.because(format!("{flow}: {name}: {note}"))),
+            );
         }
 
         let idle = Vec::from_iter(
@@ -152,9 +153,9 @@ fn inventory(cluster: &str, flows: &[Arc<Flow>], copies: &Copies) -> Inventory {
         );
         inventory.notes.extend((!idle.is_empty()).then(|| {
             let names = idle.join(", ");
-            format!(
+            ReservationKind::NoEffect.because(format!(
                 "{flow} ignores {names}; configs of its clients have Java's names, and start with consumer. or producer.override."
-            )
+            ))
         }));
     }
     inventory

@@ -2,6 +2,7 @@
 
 use trial_run_record::{Mishandled, Mishandling, SuspectSetting};
 use trial_service_api::RunView;
+use trial_service_api::{Reservation, ReservationKind};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
 
@@ -64,7 +65,7 @@ impl FlowWatch {
     }
 
     /// Says what was not judged, and which groups could not move.
-    pub fn remarks(&self, source: Option<&dyn RunView>) -> Vec<String> {
+    pub fn remarks(&self, source: Option<&dyn RunView>) -> Vec<Reservation> {
         let flow = &self.flow;
         let topics = |has: fn(&Ledger) -> bool| {
             self.pairs
@@ -73,32 +74,36 @@ impl FlowWatch {
                 .map(|pair| pair.source.topic.to_string())
                 .collect()
         };
-        let lists: [(SortedSet<String>, &str, &str); 4] = [
+        let lists: [(SortedSet<String>, &str, &str, ReservationKind); 4] = [
             (
                 topics(|it| it.is_compacted),
                 "was not judged for gaps in",
                 "compaction may have removed records",
+                ReservationKind::StatedLimit,
             ),
             (
                 topics(|it| it.is_source_truncated),
                 "was not judged for gaps in",
                 "the source lost committed records",
+                ReservationKind::AfterDamage,
             ),
             (
                 topics(|it| it.has_reused_offsets),
                 "was not judged for order and offsets in",
                 "a log went backwards",
+                ReservationKind::AfterDamage,
             ),
             (
                 source.map(|source| self.groups_without_checkpoints(source)).unwrap_or_default(),
                 "wrote no checkpoint for",
                 "see refresh.groups.interval.seconds (600 by default) and emit.checkpoints.interval.seconds (60)",
+                ReservationKind::Observation,
             ),
         ];
 
         let lists = lists.into_iter().filter(|(names, ..)| !names.is_empty());
-        let remarks = lists.map(|(names, what, why)| {
-            format!("{flow} {what} {}: {why}", listed(&Vec::from_iter(names), NAMES_MAX))
+        let remarks = lists.map(|(names, what, why, kind)| {
+            kind.because(format!("{flow} {what} {}: {why}", listed(&Vec::from_iter(names), NAMES_MAX)))
         });
         remarks.collect()
     }

@@ -279,7 +279,7 @@ impl Watcher for MirrorWatcher {
             let changes_records = watch.flow.changes_records;
             findings.expectations.extend(expected.flat_map(|it| it.judge(&record, changes_records)));
             findings.mishandled.extend(watch.duplicates(record.total.duplicates));
-            findings.remarks.extend(watch.remarks(run.cluster(&record.from).as_deref()));
+            findings.reservations.extend(watch.remarks(run.cluster(&record.from).as_deref()));
             findings.reservations.extend(self.reservations(watch, record.total.waiting, run));
             let sentence = |name| {
                 format!(

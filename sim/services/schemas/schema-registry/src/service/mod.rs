@@ -15,8 +15,8 @@ use std::sync::Arc;
 use trial_node::{Endpoint, Span, Time};
 use trial_service_api::{
     Deployment, HttpPort, Inventory, Manifest, Original, Problem, Process, ReadSetting, RealRegistry,
-    ScenarioView, Service, ServiceConfig, ServiceHost, ServiceKind, ServiceSuspect, SettingTable, Spanned,
-    WatchOptions, Watcher,
+    ReservationKind, ScenarioView, Service, ServiceConfig, ServiceHost, ServiceKind, ServiceSuspect,
+    SettingTable, Spanned, WatchOptions, Watcher,
 };
 use trial_text::quantity::format_span;
 
@@ -120,7 +120,13 @@ impl Deployment for RegistryDeployment {
             hosts: hosts.map(|name| ServiceHost { name, has_disk: false }).collect(),
             internal_topics: vec![(TOPIC.to_owned(), 1)],
             groups: vec![GROUP.to_owned()],
-            notes: self.entry.version.iter().filter_map(RegistryVersion::note).collect(),
+            notes: self
+                .entry
+                .version
+                .iter()
+                .filter_map(RegistryVersion::note)
+                .map(|what| ReservationKind::Reading.because(what))
+                .collect(),
             ..Inventory::default()
         }
     }

@@ -170,7 +170,12 @@ impl Deployment for QueryDeployment {
             client_configs: self.entries().map(|query| query.config.clone()).collect(),
             reservations: reservations.collect(),
             ignored_configs: self.applications().flat_map(|it| it.settings.ignored.iter().cloned()).collect(),
-            notes: self.entries().flat_map(|query| query.program.notes.clone()).chain(standby_note).collect(),
+            notes: self
+                .entries()
+                .flat_map(|query| query.program.notes.clone())
+                .chain(standby_note)
+                .map(|what| ReservationKind::Reading.because(what))
+                .collect(),
             needs_same_input: true,
             actors: self.actors.clone(),
             lookups: lookups

@@ -126,12 +126,12 @@ impl Watcher for QueryWatcher {
         Findings {
             expectations,
             accounts,
-            remarks: self.remarks(run),
             kinder_defaults: self.kinder_defaults(run),
-            reservations: self.reservations(),
+            reservations: [self.reservations(), self.remarks(run)].concat(),
             mishandled: self.mishandled(run.now()),
             record: (!records.0.is_empty()).then(|| ServiceRecord::new(Queries::MANIFEST.plural, records)),
             has_written: true,
+            losses: Vec::new(),
         }
     }
 }

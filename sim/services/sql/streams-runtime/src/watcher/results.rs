@@ -2,7 +2,7 @@
 
 use trial_client::consumer::ResetPolicy;
 use trial_run_record::Mishandling::{Dropped, Failed, Late, Surplus};
-use trial_run_record::ReservationKind::{KnownDifference, NotJudged};
+use trial_run_record::ReservationKind::{KnownDifference, NotJudged, Observation};
 use trial_run_record::{Account, Demand, Expectation, ExpectationId, Reservation, Subject};
 use trial_service_api::RunView;
 use trial_sorted::{SortedMap, SortedSet};
@@ -29,7 +29,7 @@ impl QueryWatcher {
         })
     }
 
-    pub(super) fn remarks(&self, run: &dyn RunView) -> Vec<String> {
+    pub(super) fn remarks(&self, run: &dyn RunView) -> Vec<Reservation> {
         let mut remarks = Vec::new();
         for query in self.queries.entries() {
             for (outcome, application) in self.outcomes(query).zip(&query.program.applications) {
@@ -39,7 +39,7 @@ impl QueryWatcher {
                 remarks.extend(pull_stats(run, &host).map(|stats| pull_remark(pull, stats)));
             }
         }
-        remarks
+        remarks.into_iter().map(|what| Observation.because(what)).collect()
     }
 
     pub(super) fn reservations(&self) -> Vec<Reservation> {

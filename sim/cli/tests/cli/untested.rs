@@ -1,0 +1,86 @@
+//! A guarantee passes only after the faults that test it, and only a campaign looks past the bugs of Kafka.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use trial_reports::ReservationKind;
+
+use crate::harness::{folder, text, trial_in};
+
+const DESIGN: &str = r#"
+promise = "at-least-once"
+duration = "15s"
+cluster = { nodes = 3, config = { "min.insync.replicas" = 2 } }
+topic = [{ name = "orders", partitions = 1, replication_factor = 3 }]
+workload = [{ kind = "produce", topic = "orders", rate = "2/s" }]
+"#;
+
+fn design(test: &str) -> PathBuf {
+    let folder = folder(test);
+    fs::write(folder.join("s.toml"), DESIGN).unwrap();
+    folder
+}
+
+#[track_caller]
+fn trial(folder: &Path, line: &str, code: i32) -> String {
+    let output = trial_in(folder).env_remove("TRIAL_DETAILS").args(line.split(' ')).output().unwrap();
+    let (answer, notes) = (text(&output.stdout), text(&output.stderr));
+    assert_eq!(output.status.code(), Some(code), "{line}: {answer}{notes}");
+    assert!(!notes.contains("error:"), "{line}: {notes}");
+    Vec::from_iter(answer.split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_guarantee_without_a_fault_is_untested() {
+    let folder = design("untested-no-fault");
+    let answer = trial(&folder, "run s.toml --set acks=0", 2);
+    assert!(answer.contains("--allow no-fault") && !answer.contains("guarantee held"), "{answer}");
+
+    trial(&folder, "run s.toml --survive none", 0);
+    trial(&folder, "run s.toml --allow no-fault", 0);
+}
+
+#[test]
+fn every_scenario_of_init_is_tested_by_a_run() {
+    let folder = folder("untested-init");
+    for kind in ["topic", "pipeline", "sql", "cdc", "mirror", "queue"] {
+        trial(&folder, &format!("init {kind}"), 0);
+        assert!(trial(&folder, &format!("run {kind}.toml"), 0).contains("The guarantee held"), "{kind}");
+    }
+}
+
+#[test]
+fn a_campaign_is_inconclusive_until_it_has_had_the_runs_that_the_design_calls_for() {
+    let folder = design("untested-campaign");
+    let read = |file: &str| fs::read_to_string(folder.join("r").join(file)).unwrap();
+    let verdict = || serde_json::from_str::<Value>(&read("campaign.json")).unwrap()["verdict"].clone();
+
+    let answer = trial(&folder, "campaign s.toml --seeds 2 --report r", 2);
+    assert!(answer.starts_with("s: INCONCLUSIVE (2 runs, 0 failed)"), "{answer}");
+    assert!(answer.contains("--allow fault-skipped") && !answer.contains("guarantee held"), "{answer}");
+    assert_eq!(verdict(), "inconclusive");
+    assert!(
+        read("campaign.html").contains("INCONCLUSIVE")
+            && read("junit.xml").contains(r#"type="inconclusive""#)
+    );
+
+    // Allowing a gap continues the same campaign, and so does a merge.
+    trial(&folder, "campaign s.toml --seeds 2 --report r --allow fault-skipped", 0);
+    assert!(verdict() == "pass" && !read("junit.xml").contains("<error"));
+    trial(&folder, "campaign merge r --report m", 2);
+    trial(&folder, "campaign merge r --report m --allow fault-skipped", 0);
+
+    let needed = answer.split("use at least ").nth(1).unwrap().split(' ').next().unwrap();
+    let line = format!("campaign s.toml --seeds {needed} --report r");
+    assert!(trial(&folder, &line, 0).contains("The guarantee held"));
+    trial(&folder, &format!("{line} --strict"), 2);
+}
+
+#[test]
+fn the_manual_lists_every_kind_that_can_be_allowed() {
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/verdicts.md");
+    let page = fs::read_to_string(page).unwrap();
+    let names = ReservationKind::allowable().map(ReservationKind::name);
+    assert_eq!(Vec::from_iter(names.filter(|name| !page.contains(&format!("| `{name}` |")))), [""; 0]);
+}
