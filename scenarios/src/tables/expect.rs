@@ -23,9 +23,9 @@ pub struct Expect {
     #[serde(default)]
     pub violations: Vec<String>,
     /// The things that a pass may have: `"lost-records"` for any loss that a setting permits, `"unread-records"` only
-    /// for records that readers miss, a cause of violations
-    /// (`"power-loss"`, `"unclean-election"`, `"disks-destroyed"`, the name of a known Kafka bug, or `"kafka-bugs"`
-    /// for all of those bugs), or a kind of gap in the test, such as `"fault-missed"`.
+    /// for records that readers miss, a cause of violations (`"power-loss"`, `"unclean-election"`, `"disks-destroyed"`,
+    /// `"damaged-file"`, the name of a known Kafka bug, or `"kafka-bugs"` for all of those bugs), or a kind of gap in the
+    /// test, such as `"fault-missed"`.
     #[serde(default)]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub allow: Allowances,

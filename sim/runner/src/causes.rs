@@ -23,6 +23,7 @@ pub(crate) fn is_allowed(scenario: &Scenario, kind: CauseKind) -> bool {
         CauseKind::PowerLoss
         | CauseKind::UncleanElection
         | CauseKind::LateEndTxn
+        | CauseKind::DamagedFile
         | CauseKind::DisksDestroyed => expect.allow.causes.contains(&kind),
     }
 }

@@ -1,9 +1,7 @@
 //! Finds the parts of a scenario that a run did not try or could not judge.
 
-use trial_disk::DiskFault;
-use trial_faults::Fault;
 use trial_node::{CauseKind, Property, Time};
-use trial_run_record::ReservationKind::{FaultMissed, KnownDifference, LossAllowed, NotJudged};
+use trial_run_record::ReservationKind::{FaultMissed, LossAllowed, NotJudged};
 use trial_run_record::{Reservation, TimelineEvent};
 use trial_text::format::listed;
 
@@ -17,7 +15,6 @@ impl ClusterView<'_> {
         reservations.extend(self.watch.scenario.reservations());
         reservations.extend(self.reservations_on_poison());
         reservations.extend(self.hidden_configs());
-        reservations.extend(self.kinder_storage());
         reservations.extend(self.loss_to_one_power_cut());
 
         let unjudged = self.unjudged_for_loss().unwrap_or_else(|| self.unjudged());
@@ -35,20 +32,6 @@ impl ClusterView<'_> {
             LossAllowed
                 .because(format!("{partitions} lost committed records when only one replica lost power"))
         })
-    }
-
-    /// Real Kafka is red in the catalog's `bit-rot` and `lost-fsync`, which the simulator passes.
-    fn kinder_storage(&self) -> Option<Reservation> {
-        let served = "a segment was damaged; Trial's brokers notice that, but Kafka serves the batch and its readers get stuck";
-        let kept = "synced data was lost; if that leaves a gap between segments, Trial's brokers notice it, but Kafka's keep it";
-        let difference = |fault: &Fault<_>| match fault {
-            Fault::Disk { what: DiskFault::BitRot { file, .. }, .. } if file.ends_with("log") => Some(served),
-            Fault::Disk { what: DiskFault::MisdirectedWrite, .. } => Some(served),
-            Fault::Disk { what: DiskFault::LostFsync, .. } => Some(kept),
-            _ => None,
-        };
-        let what = self.run.faults_with_effect().entries.iter().find_map(|it| difference(&it.fault))?;
-        self.run.real.is_none().then(|| KnownDifference.because(what.to_owned()))
     }
 
     /// Lists the written admin steps that failed. A nemesis may make them fail, and a scenario may expect that.

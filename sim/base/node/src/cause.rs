@@ -8,6 +8,8 @@ use crate::{KafkaFault, Property};
 pub enum CauseKind {
     /// A replica that was out of sync became the leader.
     UncleanElection,
+    /// A fault damaged a broker's files, and the broker went on using them.
+    DamagedFile,
     /// A known fault of Apache Kafka.
     Kafka(KafkaFault),
     /// A flaw of transaction version 1, which only version 2 mends (KAFKA-17754).
@@ -21,8 +23,13 @@ pub enum CauseKind {
 
 impl CauseKind {
     /// The causes that are not in the list of Kafka's faults.
-    pub const OTHERS: [CauseKind; 4] =
-        [CauseKind::UncleanElection, CauseKind::LateEndTxn, CauseKind::PowerLoss, CauseKind::DisksDestroyed];
+    pub const OTHERS: [CauseKind; 5] = [
+        CauseKind::UncleanElection,
+        CauseKind::LateEndTxn,
+        CauseKind::PowerLoss,
+        CauseKind::DisksDestroyed,
+        CauseKind::DamagedFile,
+    ];
 
     /// Finds a cause by its exact name.
     pub fn named(name: &str) -> Option<CauseKind> {
@@ -38,6 +45,7 @@ impl CauseKind {
             CauseKind::LateEndTxn => "late-end-txn",
             CauseKind::PowerLoss => "power-loss",
             CauseKind::DisksDestroyed => "disks-destroyed",
+            CauseKind::DamagedFile => "damaged-file",
         }
     }
 
@@ -49,6 +57,7 @@ impl CauseKind {
             CauseKind::LateEndTxn => "A delayed EndTxn request ended the next transaction (KAFKA-17754).",
             CauseKind::PowerLoss => "A power failure lost committed records that had not been flushed.",
             CauseKind::DisksDestroyed => "Committed records were destroyed with the files that held them.",
+            CauseKind::DamagedFile => "A broker went on using a damaged file, as Kafka does.",
         }
     }
 
@@ -56,6 +65,8 @@ impl CauseKind {
     pub fn can_break(self, property: Property) -> bool {
         match property {
             Property::Service(property) => self.can_break(property.caused_like),
+            // A broker may take any bytes for its records or its state.
+            _ if self == CauseKind::DamagedFile => true,
             _ => self.breaks().contains(&property),
         }
     }
@@ -68,7 +79,7 @@ impl CauseKind {
     /// Returns true if it is no fault of Kafka: settings, such as the number of replicas, decide whether it
     /// loses records.
     pub fn depends_on_settings(self) -> bool {
-        matches!(self, CauseKind::UncleanElection | CauseKind::PowerLoss | CauseKind::DisksDestroyed)
+        !matches!(self, CauseKind::Kafka(_) | CauseKind::LateEndTxn)
     }
 
     fn breaks(self) -> &'static [Property] {
@@ -76,6 +87,7 @@ impl CauseKind {
             CauseKind::Kafka(fault) => fault.breaks(),
             CauseKind::LateEndTxn => KafkaFault::LateMarker.breaks(),
             CauseKind::UncleanElection | CauseKind::PowerLoss | CauseKind::DisksDestroyed => LOSS,
+            CauseKind::DamagedFile => &[Property::ServedChecksum],
         }
     }
 }

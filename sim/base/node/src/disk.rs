@@ -129,8 +129,7 @@ pub trait Disk {
     }
 
     /// Returns true if everything from `position` on was written since boot and is still in the page cache,
-    /// so the device cannot have corrupted it. Readers must verify all other data. Never returns a false
-    /// positive.
+    /// so the device cannot have corrupted it. Never returns a false positive.
     fn is_cached(&self, file: FileId, position: u64) -> bool {
         let _unknown = (file, position);
         false

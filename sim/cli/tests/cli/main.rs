@@ -15,6 +15,7 @@ mod check;
 mod commands;
 mod compare;
 mod compose;
+mod damaged_files;
 mod data_dir;
 mod dead_ends;
 mod earlier_versions;

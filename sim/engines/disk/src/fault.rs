@@ -29,7 +29,8 @@ pub enum DiskFault {
     Full(Option<u64>),
     /// On power loss, each unsynced sector independently survives or is lost.
     TornWrite,
-    /// Syncs report success but write nothing. A power loss discards everything since the last real sync.
+    /// Syncs report success but write nothing. A power loss discards everything since the last real sync,
+    /// except the names of new `.log` files.
     LostFsync,
     /// Bits flip in data at rest.
     BitRot {

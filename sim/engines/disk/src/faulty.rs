@@ -233,7 +233,10 @@ impl NodeDisk<'_> {
         let written = chunks.concat();
         let end = self.disk.len(file);
         self.disk.append(file, chunks)?;
-        self.disk.overwrite(path, end, &vec![0; written.len()]);
+        // An open file may have been lost.
+        if self.disk.content_len(path) > end {
+            self.disk.overwrite(path, end, &vec![0; written.len()]);
+        }
         let (folder, _) = path.rsplit_once('/').unwrap_or(("", path));
         let name = folder.rsplit('/').next().filter(|name| !name.is_empty());
         let logs = self.disk.files_matching(name, "log", |_| true);

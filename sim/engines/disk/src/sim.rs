@@ -252,6 +252,9 @@ impl SimDisk {
                         false => rng.below(folder.pending.len() as u64 + 1) as usize,
                     };
                     folder.commit(kept);
+                    if folder.unsynced_by_device {
+                        folder.commit_new_segments();
+                    }
                     folder.pending.clear();
                     folder.aged = 0;
                     folder.unsynced_by_device = false;

@@ -82,8 +82,7 @@ impl Broker {
     }
 
     fn load_batches(&mut self, bytes: Bytes, delta: &mut MetadataDelta) -> Result<(), LoadError> {
-        let mut batches = Batches::new(bytes);
-        while let Some(batch) = batches.next_trusted() {
+        for batch in Batches::new(bytes) {
             let batch = batch?;
             let header = *batch.header();
             replay(

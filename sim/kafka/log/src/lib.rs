@@ -9,15 +9,9 @@
 //!
 //! # Damaged data
 //!
-//! Data read from the device is verified; cached data is trusted. `Disk::is_cached` says whether the bytes
-//! have been in the page cache since power-on. If not, each batch is checked for its checksum and for two
-//! things that the checksum doesn't cover: its offsets (no overlap with its neighbors) and its leader epoch.
-//! The tail of a log is cached, so a typical fetch pays for just that one call.
-//!
-//! A failed check is a disk error (`DiskError::Corrupt`). Nothing is served, the log directory goes offline,
-//! and the log's recovery point is reset. The next start checks the whole log and truncates it before the
-//! damage. That start is unclean, so the controller has removed the replica from the ISR by then (KIP-966),
-//! and it fetches what it lost from the leader.
+//! As in Kafka, only recovery and the cleaner verify checksums, and recovery trusts whatever was flushed. A read
+//! returns a damaged batch as it is, and leaves it to the consumer or follower to notice. It fails only if it
+//! cannot find its first batch. A log that has lost flushed records keeps the gap.
 
 mod checkpoint;
 pub mod config;

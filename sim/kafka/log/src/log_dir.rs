@@ -10,7 +10,6 @@ use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 
 pub use crate::checkpoint::CheckpointText;
-use crate::segment::{Check, LogSegment};
 use crate::{checkpoint, uuid_text, whole_file};
 
 /// The file that identifies the cluster and node that own a log directory.
@@ -170,20 +169,6 @@ pub fn write_checkpoint_text(
     whole_file::replace(disk, &path_in(dir, file.name()), Bytes::from(text.encode()))
 }
 
-/// Clears the recovery point of the partition that contains `path`, so that the next start verifies its whole
-/// log. Does nothing if `path` does not belong to a partition.
-///
-/// # Errors
-/// Fails on a disk error.
-pub fn clear_recovery_point(disk: &mut dyn Disk, dir: &str, path: &str) -> Result<(), DiskError> {
-    let Some(key) = path.rsplit('/').find_map(partition_of) else { return Ok(()) };
-    let mut recovery_points = read_checkpoint(disk, dir, CheckpointFile::RecoveryPoint)?;
-    recovery_points.remove(&key);
-    let entries =
-        recovery_points.iter().map(|((topic, partition), offset)| (topic.as_str(), *partition, *offset));
-    write_checkpoint(disk, dir, CheckpointFile::RecoveryPoint, entries)
-}
-
 /// Parses a folder name into a topic and partition.
 fn partition_of(name: &str) -> Option<(String, i32)> {
     let (topic, partition) = name.rsplit_once('-')?;
@@ -204,9 +189,7 @@ pub fn write_clean_shutdown(disk: &mut dyn Disk, dir: &str, broker_epoch: i64) -
 /// Durably removes the clean-shutdown marker and returns its broker epoch (−1 if it has none). This is the
 /// first step of startup.
 ///
-/// Returns `None` if there is no marker, or if data has been lost since the shutdown: a log is missing, ends
-/// before its recovery point, or has an index without a segment. The replicas must then not be treated as
-/// complete.
+/// Returns `None` if there is no marker. As in Kafka, the marker counts even if files were lost since.
 ///
 /// # Errors
 /// Fails on a disk error.
@@ -219,54 +202,7 @@ pub fn take_clean_shutdown(disk: &mut dyn Disk, dir: &str) -> Result<Option<i64>
         let (_, rest) = text.split_once("\"brokerEpoch\":")?;
         rest.trim_start().split(|c: char| c != '-' && !c.is_ascii_digit()).next()?.parse().ok()
     });
-    let lost = has_lost_segments(disk, dir)? || has_lost_ends(disk, dir)?;
-    Ok(if lost { None } else { Some(epoch.unwrap_or(-1)) })
-}
-
-/// Returns true if any index has no segment.
-fn has_lost_segments(disk: &mut dyn Disk, dir: &str) -> Result<bool, DiskError> {
-    for name in disk.list(dir)? {
-        if partition_of(&name).is_some() {
-            let names = disk.list(&path_in(dir, &name))?;
-            let lost = |index: &String| {
-                let base = index.strip_suffix(".index")?;
-                Some(names.binary_search(&format!("{base}.log")).is_err())
-            };
-            if names.iter().filter_map(lost).any(|lost| lost) {
-                return Ok(true);
-            }
-        }
-    }
-    Ok(false)
-}
-
-/// Returns true if any log ends before its recovery point. A clean shutdown leaves the two equal.
-fn has_lost_ends(disk: &mut dyn Disk, dir: &str) -> Result<bool, DiskError> {
-    for ((topic, partition), recovery_point) in read_checkpoint(disk, dir, CheckpointFile::RecoveryPoint)? {
-        let folder = partition_folder(dir, &topic, partition);
-        if recovery_point > Offset::ZERO && !reaches(disk, &folder, recovery_point)? {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
-/// Returns true if the log in `folder` ends at or after `offset`.
-fn reaches(disk: &mut dyn Disk, folder: &str, offset: Offset) -> Result<bool, DiskError> {
-    let names = disk.list(folder)?;
-    let base = |name: &String| name.strip_suffix(".log")?.parse().ok().map(Offset);
-    let Some(last) = names.iter().filter_map(base).max() else { return Ok(false) };
-    if last >= offset {
-        return Ok(true);
-    }
-    let mut segment = LogSegment::open_file(disk, folder, last, 0)?;
-    // The indexes are discarded, so use an interval that adds no entries.
-    if segment.load_indexes(disk, folder, u32::MAX)?.is_err() {
-        segment.rebuild(disk, Check::Headers, None, u32::MAX)?;
-    }
-    let end = segment.next_offset();
-    segment.close(disk);
-    Ok(end >= offset)
+    Ok(Some(epoch.unwrap_or(-1)))
 }
 
 /// The path of a partition's folder.
@@ -421,10 +357,6 @@ mod tests {
         assert_eq!(take_clean_shutdown(&mut disk, ""), Ok(None));
         overwrite(&mut disk, ".kafka_cleanshutdown", "");
         assert_eq!(take_clean_shutdown(&mut disk, ""), Ok(Some(-1)));
-        write_clean_shutdown(&mut disk, "", 42).unwrap();
-        overwrite(&mut disk, "orders-0/00000000000000000000.log", "");
-        overwrite(&mut disk, "orders-0/00000000000000000007.index", "");
-        assert_eq!(take_clean_shutdown(&mut disk, ""), Ok(None), "a segment is lost");
     }
 
     #[test]

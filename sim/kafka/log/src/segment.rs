@@ -3,13 +3,12 @@
 pub(crate) mod inspect;
 
 use bytes::Bytes;
-use trial_node::{Disk, DiskError, FileId, LeaderEpoch, Offset};
+use trial_node::{Disk, DiskError, FileId, Offset};
 use trial_wire::batch::HEADER_LEN;
 use trial_wire::{Batch, BatchError, Header};
 
 use crate::config::LogConfig;
 use crate::index::{Index, OffsetEntry, TimeEntry};
-use crate::leader_epoch::LeaderEpochCache;
 use crate::log::LogReadError;
 use crate::paged::FixedSize;
 use crate::txn_index::AbortedTxn;
@@ -215,15 +214,28 @@ impl LogSegment {
         }
     }
 
-    /// Reads the batch header at `position`. The rest of the batch may be missing.
+    /// Reads the header of the batch at `position`, which must lie within the segment.
     #[inline]
     pub(crate) fn header_at(&self, disk: &mut dyn Disk, position: u32) -> Result<Header, LogReadError> {
+        let left = self.size.saturating_sub(position) as usize;
+        if left >= HEADER_LEN {
+            let header = self.peek_at(disk, position)?;
+            if header.size <= left {
+                return Ok(header);
+            }
+        }
+        Err(misplaced(position, "it ends beyond its segment"))
+    }
+
+    /// Reads the batch header at `position`. The rest of the batch may be missing.
+    #[inline]
+    fn peek_at(&self, disk: &mut dyn Disk, position: u32) -> Result<Header, LogReadError> {
         let mut bytes = [0; HEADER_LEN];
         disk.read_into(self.file, position.into(), &mut bytes)?;
         Ok(Batch::peek(&bytes)?)
     }
 
-    /// Reads the batch at `position`. Verifies its checksum if `check` asks for it or the data is not cached.
+    /// Reads the batch at `position`. Verifies its checksum if `check` asks for it.
     pub(crate) fn batch_at(
         &self,
         disk: &mut dyn Disk,
@@ -233,8 +245,8 @@ impl LogSegment {
     ) -> Result<Batch, LogReadError> {
         let bytes = disk.read(self.file, position.into(), header.size as u64)?;
         Ok(match check {
-            Check::Headers if disk.is_cached(self.file, position.into()) => Batch::parse_trusted(bytes)?,
-            Check::Headers | Check::Content => Batch::parse(bytes)?,
+            Check::Headers => Batch::parse_trusted(bytes)?,
+            Check::Content => Batch::parse(bytes)?,
         })
     }
 
@@ -264,7 +276,7 @@ impl LogSegment {
                 return Err(misplaced(position, "the index has another one here"));
             }
             lowest = header.next_offset();
-            if lowest > self.next_offset.0 || header.size as u64 > u64::from(self.size - position) {
+            if lowest > self.next_offset.0 {
                 return Err(misplaced(position, "it ends beyond its segment"));
             }
 
@@ -276,56 +288,17 @@ impl LogSegment {
         Ok(None)
     }
 
-    /// Verifies batches read at `position`, which must start at or after offset `from`. Besides checksums,
-    /// this checks offsets against neighbouring batches and the leader epoch, because the checksum covers
-    /// neither.
-    pub(crate) fn verify(
-        &self,
-        disk: &mut dyn Disk,
-        position: u32,
-        records: &Bytes,
-        from: Offset,
-        epoch_for: impl Fn(Offset) -> Option<LeaderEpoch>,
-    ) -> Result<(), LogReadError> {
-        let mut at = 0;
-        let mut lowest = from.0;
-
-        while at < records.len() {
-            let header = Batch::check(&records[at..], at)?;
-            let place = position + at as u32;
-            if header.base_offset < lowest {
-                return Err(misplaced(place, "it begins before the batch in front of it ends"));
-            }
-            let epoch = epoch_for(Offset(header.last_offset()));
-            if epoch.is_some_and(|epoch| epoch.0 != header.partition_leader_epoch) {
-                return Err(misplaced(place, "it is of another leader epoch"));
-            }
-
-            lowest = header.next_offset();
-            at += header.size;
-        }
-
-        let end = position + records.len() as u32;
-        let next = if end < self.size { self.header_at(disk, end)?.base_offset } else { self.next_offset.0 };
-        if next < lowest {
-            return Err(misplaced(end, "it begins before the batch in front of it ends"));
-        }
-        Ok(())
-    }
-
     /// Returns the position from which to scan for the first record at or after `timestamp`. Use
     /// [`LogSegment::max_timestamp`] to check that such a record exists.
     pub(crate) fn start_for_timestamp(&self, timestamp: i64) -> u32 {
         self.offset_index.lookup(self.time_index.lookup(timestamp))
     }
 
-    /// Rebuilds the indexes by scanning the segment, stopping at the first bad batch. A batch is also bad if
-    /// its leader epoch, which the checksum does not cover, disagrees with `epochs`.
+    /// Rebuilds the indexes by scanning the segment, stopping at the first bad batch.
     pub(crate) fn rebuild(
         &mut self,
         disk: &mut dyn Disk,
         check: Check,
-        epochs: Option<&LeaderEpochCache>,
         index_interval_bytes: u32,
     ) -> Result<Option<BadBatch>, DiskError> {
         self.offset_index = Index::new(disk.swap());
@@ -336,7 +309,7 @@ impl LogSegment {
         self.indexes_durable = false;
         self.max_timestamp = None;
         self.first_timestamp = None;
-        self.scan(disk, 0, check, epochs, index_interval_bytes)
+        self.scan(disk, 0, check, index_interval_bytes)
     }
 
     /// Loads the indexes and scans the headers after the last entry. The inner error explains why the indexes
@@ -470,7 +443,7 @@ impl LogSegment {
         if u64::from(last.position) + HEADER_LEN as u64 > u64::from(self.size) {
             return Ok(Some("it goes beyond the log's end".to_owned()));
         }
-        match self.header_at(disk, last.position) {
+        match self.peek_at(disk, last.position) {
             Ok(header) if header.last_offset() == self.base_offset.0 + i64::from(last.relative_offset) => {
                 Ok(None)
             }
@@ -494,12 +467,12 @@ impl LogSegment {
             .map(|entry| (entry.timestamp, self.base_offset + i64::from(entry.relative_offset)));
         let from = self.offset_index.last().map_or(0, |entry| entry.position);
         if from > 0 {
-            match self.header_at(disk, 0) {
+            match self.peek_at(disk, 0) {
                 Ok(first) => self.first_timestamp = Some(first.max_timestamp).filter(|at| *at >= 0),
                 Err(error) => return bad_batch(0, error).map(Some),
             }
         }
-        self.scan(disk, from, Check::Headers, None, index_interval_bytes)
+        self.scan(disk, from, Check::Headers, index_interval_bytes)
     }
 
     /// Indexes every batch starting at position `from`. Stops at the first bad batch and leaves `size` at its
@@ -509,7 +482,6 @@ impl LogSegment {
         disk: &mut dyn Disk,
         from: u32,
         check: Check,
-        epochs: Option<&LeaderEpochCache>,
         index_interval_bytes: u32,
     ) -> Result<Option<BadBatch>, DiskError> {
         let end = disk.len(self.file);
@@ -527,7 +499,7 @@ impl LogSegment {
                 return Ok(Some(BadBatch { position, what }));
             }
 
-            let header = match self.header_at(disk, position) {
+            let header = match self.peek_at(disk, position) {
                 Ok(header) => header,
                 Err(error) => return bad_batch(position, error).map(Some),
             };
@@ -550,12 +522,6 @@ impl LogSegment {
                 if let Err(error) = header.check_crc(&content, 0) {
                     return bad_batch(position, error.into()).map(Some);
                 }
-            }
-
-            let epoch = epochs.and_then(|epochs| epochs.epoch_for_offset(Offset(header.last_offset())));
-            if epoch.is_some_and(|epoch| epoch.0 != header.partition_leader_epoch) {
-                let what = format!("a batch of leader epoch {}", header.partition_leader_epoch);
-                return Ok(Some(BadBatch { position, what }));
             }
 
             self.note(&header, index_interval_bytes);
@@ -587,8 +553,9 @@ impl LogSegment {
         // The time entry added by sealing may remain after the last regular entry. It is still valid.
         self.indexes_durable = false;
         self.first_timestamp = self.first_timestamp.filter(|_| position > 0);
-        let bad = self.scan_tail(disk, index_interval_bytes)?;
-        assert!(bad.is_none(), "the batches before the cut were good: {bad:?}");
+        if let Some(bad) = self.scan_tail(disk, index_interval_bytes)? {
+            return Err(misplaced(bad.position, "it was damaged after it was written"));
+        }
         Ok(Some(Offset(header.base_offset)))
     }
 
@@ -712,7 +679,7 @@ pub(crate) struct BadIndex {
     pub(crate) what: String,
 }
 
-fn misplaced(position: u32, what: &'static str) -> LogReadError {
+pub(crate) fn misplaced(position: u32, what: &'static str) -> LogReadError {
     LogReadError::Corrupt(BatchError::Field { position: position as usize, what })
 }
 

@@ -4,7 +4,7 @@ mod kafka_bugs;
 mod stages;
 mod survive;
 
-use trial_node::Property;
+use trial_node::{CauseKind, Property};
 use trial_promises::{Flow, Judgement, PlacedStage};
 use trial_run_record::promise::{HarmKind, PromiseRecord, Survive};
 use trial_run_record::{Reservation, ReservationKind, RunRecord, ViolationRecord};
@@ -138,6 +138,8 @@ fn tolerate_unpromised(
     };
     let is_weighed = |it: &ViolationRecord| match it.kafka_property() {
         Some(_) if it.facts.topic.as_deref().is_some_and(is_unaccounted) => false,
+        // The damage is still on the disk, even if every reader has got past it.
+        Some(_) if it.cause_kind() == Some(CauseKind::DamagedFile) => false,
         Some(property) => {
             it.cause.is_some() && !property.is_about_recovery() && !ATOMICITY.contains(&property)
         }

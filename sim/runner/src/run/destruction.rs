@@ -1,6 +1,7 @@
-//! Tells the checkers which logs a fault has destroyed.
+//! Tells the checkers which logs a fault has damaged or destroyed.
 
-use trial_faults::{DiskFault, Fault, ResolvedFault, parse_partition};
+use trial_faults::{DiskFault, DiskPart, Fault, ResolvedFault, parse_partition};
+use trial_node::Time;
 use trial_sorted::SortedSet;
 use trial_world::HostId;
 
@@ -27,6 +28,36 @@ impl AnyRun {
             if let (cluster, Some(server)) = (row.cluster, row.server()) {
                 self.watch.of_mut(cluster).checkers.disk_corrupted(server.node);
             }
+        }
+    }
+
+    /// Reports the files that a fault has damaged. A lost fsync does that only when the power fails.
+    pub(super) fn report_damaged(&mut self, at: Time, fault: &ResolvedFault) {
+        let mut damaged = Vec::new();
+        match fault {
+            Fault::Disk { on, part, what } if leaves_damage(what, part) => {
+                damaged.extend(on.names().iter().map(|name| (name, part)));
+            }
+            Fault::PowerOff(off) => {
+                for active in &self.active {
+                    if let Fault::Disk { on, part, what: DiskFault::LostFsync } = &active.fault {
+                        let both = on.names().iter().filter(|name| off.names().contains(name));
+                        damaged.extend(both.map(|name| (name, part)));
+                    }
+                }
+            }
+            _ => {}
+        }
+
+        for (name, part) in damaged {
+            let Some(host) = self.world.find(name) else { continue };
+            let row = &self.watch.hosts[host];
+            let (cluster, Some(server)) = (row.cluster, row.server()) else { continue };
+            let tp = match part {
+                DiskPart::Partition(tp) if tp.to_string() != METADATA_FOLDER => Some(tp),
+                _ => None,
+            };
+            self.watch.of_mut(cluster).checkers.files_damaged(at, server.node, tp);
         }
     }
 
@@ -63,5 +94,14 @@ impl AnyRun {
                 }
             }
         }
+    }
+}
+
+/// Returns true if the fault leaves a broker with files that it should not trust. A replaced disk has none.
+fn leaves_damage(fault: &DiskFault, part: &DiskPart) -> bool {
+    match fault {
+        DiskFault::BitRot { .. } | DiskFault::MisdirectedWrite => true,
+        DiskFault::FileLost { file } => file != "*" || matches!(part, DiskPart::Partition(_)),
+        DiskFault::Error(_) | DiskFault::Full(_) | DiskFault::TornWrite | DiskFault::LostFsync => false,
     }
 }

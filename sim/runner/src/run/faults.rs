@@ -69,6 +69,7 @@ impl AnyRun {
                 }
                 Err(error) => return Err(RunError::Fault { at: moment.at, what: error.to_string() }),
             }
+            self.report_damaged(moment.at, &fault);
         }
 
         let written = self.plan.entries[moment.entry].lasts;

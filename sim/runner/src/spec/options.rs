@@ -196,7 +196,7 @@ pub const MEND: RunOption = RunOption {
 pub const ALLOW: RunOption = RunOption {
     flag: "--allow",
     help: "Accept these in a pass: lost-records, unread-records, power-loss, unclean-election, disks-destroyed, \
-           kafka-bugs or one such bug, or a kind of gap that an inconclusive verdict names",
+           damaged-file, kafka-bugs or one such bug, or a kind of gap that an inconclusive verdict names",
     takes: Takes::List("KIND,..."),
     in_link: InLink::Key("allow"),
     set: |spec, text| parsed(text).map(|name| spec.changes.allow.push(name)),

@@ -83,19 +83,6 @@ fn commits_of_librdkafka_that_are_not_simulated_are_a_reservation() {
 }
 
 #[test]
-fn a_damaged_segment_is_a_known_difference() {
-    // Only data on the device can rot.
-    let flushing = ONE.replace("config = { ", "config = { 'log.flush.interval.messages' = 1, ");
-    let rotting = |file| {
-        let fault = format!(
-            "[[fault]]\nat = '9s'\nbit_rot = {{ on = 'broker-1', partition = 'orders-0', file = '{file}' }}"
-        );
-        reserved(&run(&flushing, &format!("{LOAD}{fault}"))).contains(&ReservationKind::KnownDifference)
-    };
-    assert_eq!((rotting("log"), rotting("timeindex")), (true, false));
-}
-
-#[test]
 fn one_reader_does_not_make_up_for_the_records_that_another_missed() {
     let late = format!("{READER}start = '9s'\nconfig = {{ 'auto.offset.reset' = 'latest' }}");
     let record = run(&format!("promise = 'at-least-once'{ONE}"), &format!("{READER}{late}"));

@@ -1,5 +1,5 @@
-//! Traces violations back to known causes: faults of Kafka, unclean elections, power failures and
-//! destroyed disks.
+//! Traces violations back to known causes: faults of Kafka, unclean elections, power failures,
+//! destroyed disks and damaged files.
 //!
 //! A cause explains a violation only if it can break that property, touched something that the violation depends
 //! on, and struck before the harm was done.
@@ -32,6 +32,8 @@ pub struct Cause {
     periods: Vec<Period>,
     /// The time of the first loss of records since the latest occurrence.
     first_loss: Option<Time>,
+    /// True while only its fault is known, and no broker was seen to suffer from it.
+    is_suspected: bool,
 }
 
 /// The occurrences of a cause until it was cured.
@@ -43,6 +45,11 @@ struct Period {
 }
 
 impl Cause {
+    fn suspected(at: Time, what: String) -> Cause {
+        let periods = vec![Period { first: at, latest: at, cured: None }];
+        Cause { at, what, count: 1, violations: 0, periods, first_loss: None, is_suspected: true }
+    }
+
     fn ongoing(&self) -> Option<&Period> {
         self.periods.last().filter(|period| period.cured.is_none())
     }
@@ -104,6 +111,7 @@ impl<'a> Scope<'a> {
 /// Orders the causes that could explain a violation. The greatest is blamed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
+    was_seen: bool,
     same_partition: bool,
     is_outage: bool,
     latest: Time,
@@ -148,14 +156,30 @@ impl Causes {
         if kind == CauseKind::UncleanElection && tp.is_some_and(|tp| self.shuffled.contains(&tp.topic)) {
             return;
         }
-        let first = Cause { at, what, count: 0, violations: 0, periods: Vec::new(), first_loss: None };
-        let cause = self.seen.entry((kind, tp.cloned())).or_insert(first);
+        let cause =
+            self.seen.entry((kind, tp.cloned())).or_insert_with(|| Cause::suspected(at, String::new()));
+        if std::mem::take(&mut cause.is_suspected) {
+            (cause.at, cause.what, cause.count) = (at, what, 0);
+        }
         cause.count += 1;
         cause.first_loss = None;
         match cause.periods.last_mut().filter(|period| period.cured.is_none()) {
             Some(period) => period.latest = at,
             None => cause.periods.push(Period { first: at, latest: at, cured: None }),
         }
+    }
+
+    /// Records that files of a partition are damaged, or any files if there is none. Until [`Causes::add`] confirms
+    /// that a broker has met the damage, it explains only what no other cause does.
+    pub(crate) fn suspect_damage(&mut self, at: Time, tp: Option<&TopicPartition>, what: String) {
+        self.seen.entry((CauseKind::DamagedFile, tp.cloned())).or_insert(Cause::suspected(at, what));
+    }
+
+    /// Returns true if a fault may have damaged the files of this partition, or else of the metadata log.
+    pub(crate) fn may_be_damaged(&self, tp: Option<&TopicPartition>) -> bool {
+        [tp.cloned(), None]
+            .into_iter()
+            .any(|origin| self.seen.contains_key(&(CauseKind::DamagedFile, origin)))
     }
 
     fn has_lost_transactions(&self, tp: &TopicPartition) -> bool {
@@ -260,10 +284,12 @@ impl Causes {
     ) -> bool {
         let Some(origin) = origin else { return self.touches_without_partition(*kind, scope, footprint) };
         let is_here = scope.partition() == Some(origin);
-        let only_repeats = kind.can_break(Property::Duplicate) && !kind.loses_records();
+        let only_repeats =
+            kind.can_break(Property::Duplicate) && !kind.loses_records() && *kind != CauseKind::DamagedFile;
         match scope {
             _ if SHARE_STALLS.contains(kind) => is_here && matches!(scope, Scope::Backlog(_)),
             _ if is_here || self.shuffled.contains(&origin.topic) => is_here,
+            Scope::Brokers if *kind == CauseKind::DamagedFile => true,
             Scope::Work(parts) if only_repeats && parts.contains(&Part::Input(origin.clone())) => false,
             // Remote segments whose records are lost there are lost too.
             _ if origin.topic.as_str() == REMOTE_LOG_METADATA
@@ -281,11 +307,12 @@ impl Causes {
         scope: Scope<'_>,
         footprint: &Footprint<'_>,
     ) -> bool {
-        use CauseKind::{Kafka, LateEndTxn};
+        use CauseKind::{DamagedFile, Kafka, LateEndTxn};
         use KafkaFault::*;
 
         let topic = scope.partition().map(|tp| &tp.topic);
         match kind {
+            DamagedFile => true,
             LateEndTxn => footprint.transactional_ids.iter().any(|id| self.ended_late.contains(*id)),
             // These hold up other transactions than the one that meets them.
             Kafka(LastEpoch | MarkerDropped | TransactionLogExpanded) => {
@@ -324,7 +351,10 @@ impl Causes {
             let same_partition = origin.as_ref().is_some_and(|tp| {
                 scope.partition() == Some(tp) || (property != Property::Liveness && footprint.has(tp))
             });
-            is_candidate.then_some((Rank { is_outage, same_partition, latest, kind: *kind }, key))
+            is_candidate.then_some((
+                Rank { was_seen: !cause.is_suspected, is_outage, same_partition, latest, kind: *kind },
+                key,
+            ))
         });
         candidates.max_by_key(|(rank, _)| *rank).map(|(_, key)| key)
     }
@@ -367,6 +397,24 @@ mod tests {
             causes.share_state_loaded(&stalled);
             assert_eq!(causes.blame(Property::Liveness, Scope::Backlog(&stalled), Time::MAX), None);
         }
+    }
+
+    #[test]
+    fn damage_that_no_broker_has_met_is_blamed_last() {
+        let [tp, other] = [0, 1].map(|index| TopicPartition::new(StrBytes::from_static_str("orders"), index));
+        let mut causes = Causes::default();
+        let blame =
+            |causes: &mut Causes, tp| causes.blame(Property::LogMatching, Scope::Replicas(tp), Time::MAX);
+
+        causes.suspect_damage(Time(2), Some(&tp), String::new());
+        assert_eq!(
+            (blame(&mut causes, &tp), blame(&mut causes, &other)),
+            (Some(CauseKind::DamagedFile), None)
+        );
+        causes.add(Time(1), CauseKind::PowerLoss, Some(&tp), String::new());
+        assert_eq!(blame(&mut causes, &tp), Some(CauseKind::PowerLoss));
+        causes.add(Time(3), CauseKind::DamagedFile, Some(&tp), String::new());
+        assert_eq!(blame(&mut causes, &tp), Some(CauseKind::DamagedFile));
     }
 
     #[test]

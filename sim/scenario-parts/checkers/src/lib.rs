@@ -276,8 +276,12 @@ pub struct Checkers {
     damaged: bool,
     deletion: bool,
     liveness: bool,
-    /// True once fetch responses are being checked. `None` if that checker is disabled.
-    served: Option<bool>,
+    /// Set once fetch responses are being checked.
+    served: Option<served::Served>,
+    /// The brokers whose files a fault has damaged.
+    damaged_brokers: SortedSet<NodeId>,
+    /// The brokers on whose disks a fault may have changed bytes.
+    corrupted_brokers: SortedSet<NodeId>,
     last_heal: Option<Time>,
     /// Properties whose final check is skipped.
     excused: Vec<Property>,
@@ -345,7 +349,9 @@ impl Checkers {
             damaged: false,
             deletion: wanted(deletion::INFO.property),
             liveness: wanted(liveness::INFO.property),
-            served: wanted(served::INFO.property).then_some(false),
+            served: None,
+            damaged_brokers: SortedSet::new(),
+            corrupted_brokers: SortedSet::new(),
             last_heal: None,
             excused: Vec::new(),
             compacted: SortedSet::new(),
@@ -421,6 +427,12 @@ impl Checkers {
             }
             TraceEvent::LogCompacted { tp, .. } if self.findings.wants(Property::SafeCompaction) => {
                 self.cleaned.push(tp.clone());
+            }
+            // One log that cannot be opened or truncated takes the others with it.
+            TraceEvent::LogDirOffline { what, .. } if self.damaged_brokers.contains(&node) => {
+                let what =
+                    format!("broker {node}, which has damaged files, took a log directory offline: {what}");
+                self.findings.causes.suspect_damage(at, None, what);
             }
             TraceEvent::LeaderElected { tp, leader, leader_epoch, unclean: true } => {
                 self.data_loss.unclean_election(at, tp, *leader, *leader_epoch);
@@ -560,7 +572,7 @@ impl Checkers {
 
     /// Starts checking fetch responses, because disks may return corrupt data from now on.
     pub fn enable_checksum_checks(&mut self) {
-        self.served = self.served.map(|_| true);
+        self.served.get_or_insert_default();
     }
 
     /// Records that a fault destroys flushed data, which no single broker can be blamed for losing.
@@ -586,6 +598,15 @@ impl Checkers {
     /// Records that a fault corrupts data on a broker's disk.
     pub fn disk_corrupted(&mut self, node: NodeId) {
         self.model.corrupt(node);
+        self.corrupted_brokers.insert(node);
+    }
+
+    /// Records that a fault has damaged a broker's files of a partition, or any of its files if there is none.
+    pub fn files_damaged(&mut self, at: Time, node: NodeId, tp: Option<&TopicPartition>) {
+        let files = tp.map_or("files".to_owned(), |tp| format!("files of {tp}"));
+        let what = format!("{files} were damaged on broker {node}. Kafka trusts whatever it has flushed");
+        self.findings.causes.suspect_damage(at, tp, what);
+        self.damaged_brokers.insert(node);
     }
 
     /// Records that a fault has destroyed a log file of a broker's replica.
@@ -646,9 +667,8 @@ impl Checkers {
 
     /// Checks a response sent by a broker.
     pub fn responded(&mut self, at: Time, broker: NodeId, response: &ResponseKind) {
-        if let (Some(true), ResponseKind::Fetch(response)) = (self.served, response) {
-            self.findings.of(served::INFO.property);
-            served::check(at, broker, response, &mut self.findings);
+        if let (Some(served), ResponseKind::Fetch(response)) = (&mut self.served, response) {
+            served.check(at, broker, response, &self.model, &mut self.findings);
         }
     }
 

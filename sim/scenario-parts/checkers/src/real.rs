@@ -78,6 +78,7 @@ impl Insight {
             | QuorumResignation
             | TransactionRegistered
             | TransactionMarker
+            | ServedChecksum
             | ShareOneHolder
             | ShareRedelivery
             | ShareSkip
@@ -111,7 +112,8 @@ impl Checkers {
     pub fn real_effect(&mut self, at: Time, broker: &dyn BrokerView, effect: &Effect) {
         match effect {
             Effect::Send { conn, message: Message::Response(response) } => {
-                self.response_sent(at, broker, *conn, response)
+                self.responded(at, broker.node_id(), &response.body);
+                self.response_sent(at, broker, *conn, response);
             }
             Effect::Send { message: Message::Request(request), .. } => {
                 if let RequestKind::AlterPartition(proposal) = &*request.body {
@@ -223,8 +225,10 @@ impl Checkers {
                     committed.start.0,
                     |end, it| if it.base_offset <= end { it.next_offset() } else { end },
                 );
-            // A broker does not notice damage to files that it has no reason to read.
-            if end < committed.end.0 && !may_be_cleaned && !self.damaged {
+            // A corrupt batch looks like a gap here, and counts only once it is served.
+            let has_lost_files =
+                self.damaged_brokers.contains(node) && !self.corrupted_brokers.contains(node);
+            if end < committed.end.0 && !may_be_cleaned && (!self.damaged || has_lost_files) {
                 let evidence = format!(
                     "broker {node} is in the ISR of {tp}, but its files lack offset {end}; the high watermark is {}",
                     committed.end

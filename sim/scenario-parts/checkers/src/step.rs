@@ -2,7 +2,7 @@
 
 use trial_coordinator::is_internal;
 use trial_node::view::{BrokerView, CoordinatorKind};
-use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Time, TopicIdPartition, TopicPartition};
+use trial_node::{CauseKind, Disk, DiskError, LeaderEpoch, NodeId, Time, TopicIdPartition, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 use trial_wire::messages::AlterPartitionRequest;
@@ -196,6 +196,18 @@ impl Checkers {
 
         if change.now.head.earliest_offset < change.now.head.log_start_offset {
             self.findings.causes.tiered(change.name, change.now.head.log_start_offset);
+        }
+
+        if let Some(gap) = change.now.gap.as_ref().filter(|_| !change.before.up) {
+            let what = format!(
+                "broker {} came back without offsets {} to {} of {}. Kafka does not look for gaps in a log, so the \
+                 replica goes on from its end and can rejoin the ISR",
+                change.broker,
+                gap.start,
+                gap.end + -1,
+                change.name
+            );
+            self.findings.causes.add(at, CauseKind::DamagedFile, Some(change.name), what);
         }
 
         let kinds = change.change_kinds();

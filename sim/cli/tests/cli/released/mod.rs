@@ -106,6 +106,11 @@ fn scenario_files_load_and_run_as_they_expect() {
                 if path.ends_with("/log-dir-replaced.toml") {
                     arguments.extend(["--allow", "empty-replica-elected"]);
                 }
+                // So were these: Kafka does not notice the damage, and takes no log directory offline.
+                let damaging = ["bit-rot", "file-lost", "lost-fsync", "misdirected-write"];
+                if damaging.iter().any(|name| path.ends_with(&format!("/{name}.toml"))) {
+                    arguments.extend(["--allow", "damaged-file,fault-missed", "--set", "expect.reached=[]"]);
+                }
                 printed(&folder, &arguments);
             }
         }

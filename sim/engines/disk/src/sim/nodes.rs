@@ -157,6 +157,19 @@ impl File {
 }
 
 impl Folder {
+    /// Makes the names of new `.log` files durable, and no other pending operation. A device that ignores syncs writes
+    /// in any order, and at worst a segment's name arrives without its data.
+    pub fn commit_new_segments(&mut self) {
+        for op in &self.pending {
+            if let NameOp::Set(name, node) = op
+                && name.ends_with(".log")
+                && self.names.get(name) == Some(node)
+            {
+                self.durable.insert(name.clone(), *node);
+            }
+        }
+    }
+
     /// Makes the first `n` pending operations durable and returns the nodes that are no longer linked.
     pub fn commit(&mut self, n: usize) -> Vec<u32> {
         let mut unnamed = Vec::new();

@@ -60,6 +60,7 @@ pub mod setting_tables {
     pub use super::tables::{of_brokers, of_workload};
 }
 
+use trial_node::CauseKind;
 use trial_run_record::{Chain, CutShort, Explanation, ProofEffort, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;
 use trial_sorted::Sort;
@@ -153,8 +154,8 @@ impl ChainProver<'_> {
             self.scope.reruns_max
         };
         // A sweep takes dozens of runs, so only the first harm gets one.
-        let groups =
-            if index == 0 { tables::groups(&self.scenario.split(), &chain, &harm) } else { Vec::new() };
+        let sweeps = index == 0 && damaged_file(&chain).is_none();
+        let groups = if sweeps { tables::groups(&self.scenario.split(), &chain, &harm) } else { Vec::new() };
         let mut investigation =
             Investigation::new(&harm, suspects, chain.began_ns, self.scope.has_other_seeds);
         self.cut_short = investigation.run(&mut self.lab, groups).err();
@@ -181,6 +182,12 @@ impl ChainProver<'_> {
 
     fn suspects(&self, why: &Explanation, chain: &Chain, harm: &Harm<'_>) -> Vec<Suspect> {
         let mut suspects = events::suspects(self.scenario, self.record, &why.faults, chain);
+        if damaged_file(chain).is_some() {
+            // A setting can only move the data out of the way of this one fault.
+            suspect::keep_usable(self.scenario, &mut suspects);
+            return suspects;
+        }
+
         let mut offered = services::suspects(self.scenario, chain);
         offered.extend(services::weaknesses(self.record, chain));
         let clusters = self.scenario.split();
@@ -234,6 +241,11 @@ fn blame_of(chain: &Chain, suspect: &str) -> Option<String> {
         .iter()
         .find(|blame| blame.suspect.as_deref() == Some(suspect))
         .map(|blame| blame.clause.clone())
+}
+
+/// Returns the clause in which a chain blames a damaged file. No rerun can test that, because no setting turns it off.
+fn damaged_file(chain: &Chain) -> Option<String> {
+    blame_of(chain, CauseKind::DamagedFile.name())
 }
 
 /// Returns true if the suspect's first change makes the setup safer, so that it can be combined with any other.

@@ -110,6 +110,7 @@ impl Investigation<'_> {
         }
 
         if is_proved {
+            story.extend(super::damaged_file(chain));
             story.extend(self.open_bugs().map(|bug| format!("probably it also matters that {}", bug.clause)));
             story.extend(self.unproved().filter_map(|it| self.trade(it)));
         }

@@ -1,7 +1,7 @@
 //! Leads from a checker's violation to the harm behind it.
 
 use trial_node::kafka_fault::LOSS;
-use trial_node::{Offset, Property, Symptom, Time};
+use trial_node::{CauseKind, Offset, Property, Symptom, Time};
 use trial_run_record::{RunRecord, Trouble, ViolationFacts, ViolationRecord};
 
 use super::facts::pick;
@@ -52,9 +52,6 @@ impl<'a> Inquiry<'a> {
             return pending.as_ref().map_or(harm.clone(), |pending| format!("{harm} ({})", pending.summary));
         }
 
-        if violation.kafka_property() == Some(Property::ServedChecksum) {
-            self.tell_faults(&|it| it.harm == Harm::Damages && it.from <= at);
-        }
         if violation.kafka_property().is_some_and(trial_checkers::is_about_share_groups) {
             self.share_events(place.partition, at);
         }
@@ -71,6 +68,10 @@ impl<'a> Inquiry<'a> {
     /// Names the fault or flaw of Kafka that the checkers blame, if they blame one.
     fn known_cause(&mut self, violation: &ViolationRecord, place: Place, record: &RunRecord) {
         let Some(cause) = violation.cause_kind() else { return };
+        if cause == CauseKind::DamagedFile {
+            return self.damaged_file(Time(violation.at_ns), record);
+        }
+
         let facts = self.facts;
         let struck = pick!(facts.rare(place.found), Fact::KafkaFault(_, it) if it.kind == cause.name() => it);
 
@@ -81,6 +82,18 @@ impl<'a> Inquiry<'a> {
             && let Some(flaw) = record.causes.iter().find(|it| it.name == cause.name())
         {
             self.kafka_flaw(flaw);
+        }
+    }
+
+    /// Names the faults that damaged a broker's files, and what the broker made of them.
+    fn damaged_file(&mut self, at: Time, record: &RunRecord) {
+        let name = CauseKind::DamagedFile.name();
+        self.tell_faults(&|it| it.harm == Harm::Damages && it.from <= at);
+        self.suspect(Some(name.to_owned()), &format!("Kafka goes on using a damaged file ({name})"));
+        if let Some(cause) = record.causes.iter().find(|it| it.name == name)
+            && let Some(facts) = cause.evidence.first()
+        {
+            self.say(Time(cause.at_ns), facts);
         }
     }
 

@@ -353,7 +353,6 @@ impl Broker {
                 RuntimeOutput::ShareState { tag, body } => {
                     self.share_state_call(StateCaller::Group(tag), body)
                 }
-                RuntimeOutput::Fatal(what) => self.fail(&what),
             }
         }
     }

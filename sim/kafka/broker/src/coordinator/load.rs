@@ -46,6 +46,10 @@ pub(super) fn load_chunk<C: Coordinator>(
             replay(coordinator, &batch)?;
             *applied = Offset(batch.header().next_offset());
         }
+        if *applied <= from {
+            // The rest of the log is a gap.
+            *applied = bounds.log_end_offset;
+        }
     }
     Ok(if *applied < bounds.log_end_offset { Progress::More } else { Progress::Done })
 }

@@ -116,8 +116,6 @@ pub(crate) enum RuntimeOutput {
     Send { tag: u64, to: NodeId, version: i16, body: RequestKind },
     /// Call a share coordinator and pass the outcome to [`Runtime::share_state`].
     ShareState { tag: u64, body: RequestKind },
-    /// Halt: a coordinator's log is corrupt or unreadable.
-    Fatal(String),
 }
 
 /// An operation waiting for a commit.
@@ -456,16 +454,10 @@ impl<C: Coordinator> Runtime<C> {
                 context.env(|env| shard.coordinator.activate(env, shard.leader_epoch));
                 self.settle(context, partition);
             }
-            // Leadership was lost, possibly to a directory failure. The notification will follow.
-            Err(super::load::LoadError::Read(
-                ErrorCode::NotLeaderOrFollower | ErrorCode::KafkaStorageError,
-            )) => {
+            // Either leadership was lost, and the notification will follow, or the log is damaged. As in Kafka,
+            // the broker then goes on without this coordinator.
+            Err(_) => {
                 self.loading.pop_front();
-            }
-            Err(error) => {
-                self.loading.pop_front();
-                let log = TopicPartition::new(self.settings.topic.to_owned(), partition);
-                self.outputs.push_back(RuntimeOutput::Fatal(format!("{log}: {error}")));
             }
         }
 

@@ -289,7 +289,7 @@ impl ReplicaManager {
 
         let others =
             ctx.metadata.partition(tp).is_some_and(|state| state.isr.iter().any(|id| *id != self.node_id));
-        if report.lost_front && others {
+        if report.lost_epochs && others {
             // Another ISR member has the full log. Refetch it all, so this replica never leads with its start
             // missing.
             log.truncate_fully_and_start_at(ctx.disk, Offset::ZERO)?;

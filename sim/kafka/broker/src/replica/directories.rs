@@ -4,7 +4,6 @@
 //! in an unknown state until recovery checks them. Its replicas return KAFKA_STORAGE_ERROR, and the broker
 //! reports the directory id to the controller, which elects new leaders (KIP-858).
 
-use trial_log::log_dir::{self};
 use trial_log::{LogReadError, UnifiedLog};
 use trial_metadata::RESERVED_DIRECTORIES;
 use trial_node::path_in;
@@ -251,10 +250,6 @@ impl ReplicaManager {
             return;
         }
         directory.checkpoints = Checkpoints::default();
-        if let DiskError::Corrupt { path, .. } = &error {
-            // Best effort: the directory is going offline anyway.
-            drop(log_dir::clear_recovery_point(ctx.disk, &directory.path, path));
-        }
         self.after.directory_is_offline(directory, error);
         let there = self.partitions.iter().filter(|(_, partition)| partition.directory == index);
         let there: Vec<TopicIdPartition> = there.map(|(tp, _)| *tp).collect();

@@ -215,11 +215,17 @@ impl UnifiedLog {
         let mut group = CleanedSegment::default();
         let mut same = segments.len() == 1;
         let last = segments.end - 1;
+        let mut lowest = self.segments[segments.start].base_offset().0;
         for i in segments {
             let segment = &self.segments[i];
             let mut position = 0;
             while position < segment.size() {
                 let header = segment.header_at(disk, position)?;
+                if header.base_offset < lowest || header.next_offset() > segment.next_offset().0 {
+                    return Err(crate::segment::misplaced(position, "its offsets do not fit its neighbors"));
+                }
+                lowest = header.next_offset();
+
                 // Verify the CRC first, or rewriting would give corrupt data a valid checksum.
                 let batch = segment.batch_at(disk, position, &header, Check::Content)?;
                 position += header.size as u32;
@@ -337,7 +343,7 @@ impl UnifiedLog {
         disk.rename(&swap, &path)?;
 
         let mut segment = LogSegment::open_file(disk, &self.folder, base, now_ms)?;
-        let bad = segment.rebuild(disk, Check::Headers, None, self.config.index_interval_bytes)?;
+        let bad = segment.rebuild(disk, Check::Headers, self.config.index_interval_bytes)?;
         assert!(bad.is_none(), "the cleaned segment is invalid: {bad:?}");
         for txn in aborted {
             segment.note_aborted(txn);

@@ -1,16 +1,14 @@
-//! Tests how the log detects and recovers from corrupted or lost data on disk.
+//! Tests what the log serves and recovers after data on disk was corrupted or lost.
 
 use bytes::Bytes;
-use trial_node::{Disk, DiskError, LeaderEpoch, Offset, Rng, TopicPartition};
+use trial_node::{LeaderEpoch, Offset, Rng, TopicPartition};
 use trial_wire::batch::BatchBuilder;
-use trial_wire::{Compression, StrBytes};
+use trial_wire::{Batches, Compression, StrBytes};
 
 use super::{AppendOrigin, LogOpen, LogReadError, RecoveryReport, UnifiedLog};
 use crate::LogConfig;
-use crate::log_dir::{self, CheckpointFile};
 use trial_disk::SimDisk;
 use trial_disk::{DiskFault, DiskPart};
-use trial_node::path_in;
 
 const FOLDER: &str = "orders-0";
 const BATCHES: u8 = 60;
@@ -29,7 +27,10 @@ fn open(disk: &mut SimDisk, options: LogOpen) -> (UnifiedLog, RecoveryReport) {
 
 /// Creates a fully flushed log with several segments and leader epochs.
 fn log() -> (SimDisk, UnifiedLog) {
-    let mut disk = SimDisk::new();
+    log_on(SimDisk::new())
+}
+
+fn log_on(mut disk: SimDisk) -> (SimDisk, UnifiedLog) {
     let (mut log, _) = open(&mut disk, LogOpen::new(config()));
     for i in 0..BATCHES {
         let mut batch = BatchBuilder::new(Compression::None);
@@ -55,33 +56,34 @@ fn lost_flushed(report: &RecoveryReport) -> bool {
     report.repairs.iter().any(|repair| repair.what.contains("flushed up to"))
 }
 
-fn is_corrupt<T: std::fmt::Debug>(read: &Result<T, LogReadError>) -> bool {
-    matches!(read, Err(LogReadError::Disk(DiskError::Corrupt { path, .. })) if path == FOLDER)
+/// Counts the records that a reader gets from the start of the log.
+fn readable(log: &UnifiedLog, disk: &mut SimDisk) -> i64 {
+    let mut records = 0;
+    log.batches(disk, Offset::ZERO, &mut |batch| records += batch.last_offset - batch.base_offset + 1)
+        .unwrap();
+    records
 }
 
 #[test]
-fn flipped_bits_are_never_served() {
-    let (mut good, log) = log();
-    let end = log.log_end_offset().0;
-    let expected: Vec<_> = (0..end).map(|from| read(&log, &mut good, from, 400).unwrap()).collect();
-    for seed in 0..400 {
+fn a_damaged_batch_is_served() {
+    let (good, log) = log();
+    let mut served = 0;
+    for seed in 0..100 {
         let mut disk = good.clone();
         let fault = DiskFault::BitRot { file: "log".to_owned(), bits: 1 };
         assert!(disk.inject(&part(), &fault, &mut Rng::named(seed, "rot")));
-        let mut refused = 0;
-        for from in 0..end {
-            let read = read(&log, &mut disk, from, 400);
-            match &read {
-                Ok(records) => {
-                    let good = !records.is_empty() && expected[from as usize].starts_with(records);
-                    assert!(good, "seed {seed}, offset {from}: {records:?}");
-                }
-                Err(_) => assert!(is_corrupt(&read), "{read:?}"),
+
+        let mut is_served = false;
+        for from in 0..log.log_end_offset().0 {
+            match read(&log, &mut disk, from, 400) {
+                Ok(records) => is_served |= Batches::new(records).any(|batch| batch.is_err()),
+                Err(error) => assert!(matches!(error, LogReadError::Corrupt(_)), "seed {seed}: {error}"),
             }
-            refused += u32::from(read.as_ref().ok() != Some(&expected[from as usize]));
         }
-        assert!(refused > 0 && i64::from(refused) < end, "seed {seed}: {refused} of {end}");
+        served += u32::from(is_served);
     }
+    // The others hit a field that leads to the batch, or that the checksum does not cover.
+    assert!(served > 70, "{served}");
 }
 
 #[test]
@@ -100,149 +102,90 @@ fn a_corrupt_index_hides_no_records() {
         for from in 0..end {
             let read = read(&log, &mut disk, from, 400);
             let good = read.as_ref().is_ok_and(|records| *records == expected[from as usize]);
-            assert!(good || is_corrupt(&read), "seed {seed}, offset {from}: {read:?}");
+            assert!(
+                good || matches!(read, Err(LogReadError::Corrupt(_))),
+                "seed {seed}, offset {from}: {read:?}"
+            );
         }
     }
 }
 
 #[test]
-fn cached_data_is_trusted_and_device_reads_are_verified() {
-    let (mut disk, log) = log();
-    disk.lose_power(&mut Rng::named(1, "power"));
-    let end = log.log_end_offset();
-    let options = LogOpen { clean_shutdown: false, recovery_point: end, ..LogOpen::new(config()) };
-    let (log, report) = open(&mut disk, options);
-    assert!(!lost_flushed(&report) && log.log_end_offset() == end, "{report:?}");
-    for from in 0..end.0 {
-        read(&log, &mut disk, from, 400).unwrap();
-    }
-}
-
-/// After [`crate::log_dir::clear_recovery_point`], the log has no recovery point. The next start truncates it at the
-/// corruption and leaves only valid data.
-#[test]
-fn full_recovery_truncates_at_the_corruption() {
+fn recovery_truncates_at_a_wrong_checksum_only_above_the_recovery_point() {
     let (good, log) = log();
     let end = log.log_end_offset();
-    let mut cut = 0;
+    let [mut cut_unflushed, mut cut_flushed] = [0; 2];
     for seed in 0..100 {
-        let mut disk = good.clone();
-        let fault = DiskFault::BitRot { file: "log".to_owned(), bits: 1 };
-        disk.inject(&part(), &fault, &mut Rng::named(seed, "rot"));
-        disk.crash_process();
-        let (log, _) = open(&mut disk, LogOpen { clean_shutdown: false, ..LogOpen::new(config()) });
-        cut += u32::from(log.log_end_offset() < end);
-        let mut next = Offset::ZERO;
-        while next < log.log_end_offset() {
-            next = log.read(&mut disk.for_node(), next, 400, log.log_end_offset(), true).unwrap().next_offset;
+        for (recovery_point, cut) in [(Offset::ZERO, &mut cut_unflushed), (end, &mut cut_flushed)] {
+            let mut disk = good.clone();
+            let fault = DiskFault::BitRot { file: "log".to_owned(), bits: 1 };
+            disk.inject(&part(), &fault, &mut Rng::named(seed, "rot"));
+            disk.crash_process();
+            let options = LogOpen { clean_shutdown: false, recovery_point, ..LogOpen::new(config()) };
+            let opened = UnifiedLog::open(&mut disk.for_node(), FOLDER, options, 0);
+            *cut += u32::from(opened.is_ok_and(|(log, _)| log.log_end_offset() < end));
         }
     }
-    assert_eq!(cut, 100);
+    assert!(cut_unflushed > 85 && cut_flushed < 30, "{cut_unflushed}, {cut_flushed}");
 }
 
 #[test]
-fn a_lost_segment_is_detected_after_a_clean_shutdown() {
-    let (mut good, log) = log();
-    let (end, segments) = (log.log_end_offset(), log.segment_count());
-    log.close(&mut good).unwrap();
-    let options = LogOpen { recovery_point: end, ..LogOpen::new(config()) };
-    let mut front = 0;
-    for seed in 0..40 {
-        let mut disk = good.clone();
-        let fault = DiskFault::FileLost { file: "log".to_owned() };
-        assert!(disk.inject(&part(), &fault, &mut Rng::named(seed, "lost")));
-        disk.crash_process();
-        let (log, report) = open(&mut disk, options);
-        assert_eq!(report.lost_front, log.log_start_offset() > Offset::ZERO);
-        if report.lost_front {
-            front += 1;
-            continue;
-        }
-        assert!(lost_flushed(&report) && log.log_end_offset() < end, "{report:?}");
-        assert!(log.segment_count() < segments);
-    }
-    assert!(front < 20, "{front}");
-}
-
-#[test]
-fn a_lost_log_or_tail_invalidates_a_clean_shutdown() {
-    let (mut disk, log) = log();
+fn a_lost_segment_leaves_a_gap() {
+    let (good, log) = log();
     let end = log.log_end_offset();
-    log.close(&mut disk).unwrap();
-    let entries = [("orders", 0, end), ("orders", 1, Offset::ZERO)];
-    log_dir::write_checkpoint(&mut disk, "", CheckpointFile::RecoveryPoint, entries.into_iter()).unwrap();
-    log_dir::write_clean_shutdown(&mut disk, "", 42).unwrap();
-    let names = disk.list(FOLDER).unwrap();
-    let last = names.iter().filter_map(|name| name.strip_suffix(".log")).max().unwrap();
-    let lose = |wanted: &dyn Fn(&str) -> bool| {
-        let mut disk = disk.clone();
-        for name in names.iter().filter(|name| wanted(name)) {
-            disk.remove(&path_in(FOLDER, name)).unwrap();
-        }
-        log_dir::take_clean_shutdown(&mut disk, "").unwrap()
-    };
-    assert_eq!(lose(&|_| false), Some(42));
-    assert_eq!(lose(&|name| name.ends_with("index")), Some(42), "indexes are rebuilt");
-    assert_eq!(lose(&|name| name.starts_with(last)), None, "the last segment, with its indexes");
-    assert_eq!(lose(&|_| true), None, "all files");
-    disk.remove(FOLDER).unwrap();
-    assert_eq!(log_dir::take_clean_shutdown(&mut disk, ""), Ok(None), "the folder");
-}
-
-#[test]
-fn a_misdirected_write_is_detected() {
-    for seed in 0..100 {
-        let (mut disk, mut log) = log();
-        let good: Vec<Bytes> =
-            (0..log.log_end_offset().0).map(|from| read(&log, &mut disk, from, 1).unwrap()).collect();
-        disk.inject(&part(), &DiskFault::MisdirectedWrite, &mut Rng::named(seed, "misdirected"));
-        let mut batch = BatchBuilder::new(Compression::None);
-        batch.push(0, Some(b"k"), Some(&vec![7; 40 * (seed as usize % 4)]), &[]);
-        let origin = AppendOrigin::Client;
-        log.append_as_leader(&mut disk.for_node(), &batch.build(), LeaderEpoch(3), origin, 0).unwrap();
-        log.flush(&mut disk).unwrap();
-        let end = log.log_end_offset();
-        let check = |log: &UnifiedLog, disk: &mut SimDisk| {
-            let mut refused = false;
-            for from in 0..log.log_end_offset().0 {
-                let read = read(log, disk, from, 1);
-                refused |= is_corrupt(&read);
-                let is_good = read.as_ref().is_ok_and(|records| good.get(from as usize) == Some(records));
-                assert!(is_good || is_corrupt(&read), "seed {seed}, offset {from}: {read:?}");
-            }
-            refused
-        };
-        assert!(check(&log, &mut disk), "seed {seed}");
+    let middle = log.segment_views().nth(1).unwrap().base_offset();
+    for recovery_point in [Offset::ZERO, end] {
+        let mut disk = good.clone();
+        let fault = DiskFault::FileLost { file: format!("{:020}.log", middle.0) };
+        assert!(disk.inject(&part(), &fault, &mut Rng::named(1, "lost")));
         disk.crash_process();
-        let (log, _) = open(&mut disk, LogOpen { clean_shutdown: false, ..LogOpen::new(config()) });
-        assert!(log.log_end_offset() < end);
-        assert!(!check(&log, &mut disk), "seed {seed}");
+
+        let options = LogOpen { clean_shutdown: false, recovery_point, ..LogOpen::new(config()) };
+        let (log, _) = open(&mut disk, options);
+        assert_eq!(log.log_end_offset(), end);
+        assert!(readable(&log, &mut disk) < end.0);
+        assert!(!read(&log, &mut disk, middle.0, 400).unwrap().is_empty(), "a read passes over the gap");
     }
 }
 
 #[test]
-fn a_hole_before_a_batch_of_a_wrong_leader_epoch_is_found() {
+fn a_lost_fsync_leaves_empty_segments() {
     let mut disk = SimDisk::new();
-    let (mut log, _) = open(&mut disk, LogOpen::new(config()));
-    for i in 0..5 {
-        let mut batch = BatchBuilder::new(Compression::None);
-        batch.push(i, None, Some(b"value"), &[]);
-        log.append_as_leader(&mut disk, &batch.build(), LeaderEpoch(0), AppendOrigin::Client, 0).unwrap();
+    let (mut empty, _) = open(&mut disk, LogOpen::new(config()));
+    empty.flush(&mut disk).unwrap();
+    empty.close(&mut disk).unwrap();
+    disk.inject(&part(), &DiskFault::LostFsync, &mut Rng::named(1, "fsync"));
+    let (good, log) = log_on(disk);
+    let last_base = log.segment_views().next_back().unwrap().base_offset();
+
+    let mut disk = good.clone();
+    disk.lose_power(&mut Rng::named(1, "power"));
+    let options = LogOpen { clean_shutdown: false, recovery_point: last_base, ..LogOpen::new(config()) };
+    let (log, _) = open(&mut disk, options);
+    assert_eq!((log.log_end_offset(), readable(&log, &mut disk)), (last_base, 0));
+}
+
+#[test]
+fn the_cleaner_and_observers_get_over_a_misdirected_write() {
+    let config = LogConfig { compact: true, segment_bytes: 400, ..config() };
+    for seed in 0..100 {
+        let mut disk = SimDisk::new();
+        let (mut log, _) = open(&mut disk, LogOpen::new(config));
+        for i in 0..20 {
+            if i == 15 {
+                disk.inject(&part(), &DiskFault::MisdirectedWrite, &mut Rng::named(seed, "misdirected"));
+            }
+            let mut batch = BatchBuilder::new(Compression::None);
+            batch.push(0, Some(&[i]), Some(&[i; 40]), &[]);
+            let origin = AppendOrigin::Client;
+            log.append_as_leader(&mut disk.for_node(), &batch.build(), LeaderEpoch(0), origin, 0).unwrap();
+        }
+        log.update_high_watermark(log.log_end_offset());
+        let cleaned = log.clean(&mut disk.for_node(), 1, 100);
+        assert!(matches!(cleaned, Err(crate::CleanError::Uncleanable { .. })), "seed {seed}: {cleaned:?}");
+
+        disk.crash_process();
+        let (log, _) = open(&mut disk, LogOpen { clean_shutdown: false, ..LogOpen::new(config) });
+        assert!(readable(&log, &mut disk) < 20, "seed {seed}");
     }
-    log.flush(&mut disk).unwrap();
-    assert_eq!(log.segment_count(), 1);
-    let name = disk.list(FOLDER).unwrap().into_iter().find(|name| name.ends_with(".log")).unwrap();
-    let file = disk.open(&path_in(FOLDER, &name), false).unwrap();
-    let len = disk.len(file);
-    let whole = disk.read(file, 0, len).unwrap().to_vec();
-    let size = whole.len() / 5;
-    // Remove offset 1 and change the leader epoch of the batch at offset 3.
-    let mut damaged = [&whole[..size], &whole[2 * size..]].concat();
-    damaged[2 * size + 15] = 9;
-    disk.truncate(file, 0).unwrap();
-    disk.append(file, &[Bytes::from(damaged)]).unwrap();
-    disk.sync(file).unwrap();
-    disk.crash_process();
-    let (log, _) = open(&mut disk, LogOpen { clean_shutdown: false, ..LogOpen::new(config()) });
-    assert_eq!(log.log_end_offset(), Offset(1));
 }

@@ -70,35 +70,13 @@ impl UnifiedLog {
             return Ok(FetchData { records: Bytes::new(), next_offset: from });
         }
         let params = ReadParams { from, enough, max_bytes, bound, min_one };
-        let read = match self.tail_from(from) {
+        // The tail's positions and offsets describe what was written, which the device may no longer hold.
+        let is_cached = |first: &usize| {
+            self.tail.get(*first).is_some_and(|it| disk.is_cached(self.active().file(), it.position.into()))
+        };
+        match self.tail_from(from).filter(is_cached) {
             Some(first) => self.read_tail(disk, first, params),
             None => self.read_indexed(disk, params),
-        };
-        read.map_err(|error| self.map_corruption(error))
-    }
-
-    /// Verifies data read from the device before it is served. Data in the page cache is trusted.
-    pub(super) fn check(
-        &self,
-        disk: &mut dyn Disk,
-        segment: &LogSegment,
-        position: u32,
-        records: &Bytes,
-        from: i64,
-    ) -> Result<(), LogReadError> {
-        if disk.is_cached(segment.file(), position.into()) {
-            return Ok(());
-        }
-        let epoch_for = |offset| self.epochs.epoch_for_offset(offset);
-        segment.verify(disk, position, records, Offset(from), epoch_for)
-    }
-
-    /// Reports a corrupt batch as a disk error, since the batch was valid when it was appended.
-    fn map_corruption(&self, error: LogReadError) -> LogReadError {
-        match error {
-            LogReadError::Corrupt(BatchError::Record { .. } | BatchError::Codec(_))
-            | LogReadError::OffsetOutOfRange { .. } => error,
-            error => LogReadError::Disk(self.unreadable(error)),
         }
     }
 
@@ -130,7 +108,6 @@ impl UnifiedLog {
             records.truncate(whole_len);
             next_offset = after_whole;
         }
-        self.check(disk, self.active(), batch.position, &records, batch.base_offset.0)?;
         Ok(FetchData { records, next_offset })
     }
 
@@ -157,9 +134,6 @@ impl UnifiedLog {
         for segment in &self.segments[self.segment_of(from)..] {
             let Some((position, header)) = segment.find(disk, from)? else { continue };
             if header.next_offset() > bound.0 || (header.size > max_bytes && !min_one) {
-                // Verify the batch anyway: a corrupt header would leave readers waiting forever.
-                let batch = segment.batch_at(disk, position, &header, Check::Headers)?;
-                self.check(disk, segment, position, batch.bytes(), header.base_offset)?;
                 return Ok(nothing);
             }
 
@@ -170,8 +144,8 @@ impl UnifiedLog {
             let mut batches = Batches::new(bytes.clone());
             let mut end = 0;
             let mut next_offset = from;
-            while let Some(batch) = batches.next_trusted() {
-                let batch = batch?;
+            // A damaged header ends the read, and fails the next one.
+            while let Some(Ok(batch)) = batches.next_trusted() {
                 if batch.header().next_offset() > bound.0 {
                     break;
                 }
@@ -179,9 +153,7 @@ impl UnifiedLog {
                 next_offset = Offset(batch.header().next_offset());
             }
 
-            let records = bytes.slice(..end);
-            self.check(disk, segment, position, &records, header.base_offset)?;
-            return Ok(FetchData { records, next_offset });
+            return Ok(FetchData { records: bytes.slice(..end), next_offset });
         }
 
         Ok(nothing)
@@ -209,7 +181,19 @@ impl UnifiedLog {
             each(batch_view(header));
             Ok(())
         });
-        walked.map_err(|error| self.unreadable(error))
+        self.up_to_damage(walked)
+    }
+
+    /// Ends an observer's read at the first place where a damaged log has no batch. The checkers then miss the rest.
+    pub(super) fn up_to_damage<T: Default>(&self, read: Result<T, LogReadError>) -> Result<T, DiskError> {
+        match read {
+            Err(LogReadError::Corrupt(error))
+                if !matches!(error, BatchError::Record { .. } | BatchError::Codec(_)) =>
+            {
+                Ok(T::default())
+            }
+            read => read.map_err(|error| self.unreadable(error)),
+        }
     }
 
     /// Calls `each` in order for every batch that ends at or after `from`, passing its header and a closure
@@ -257,7 +241,7 @@ impl UnifiedLog {
         disk: &mut dyn Disk,
         offset: Offset,
     ) -> Result<Option<ControlType>, DiskError> {
-        self.read_control_type(disk, offset).map_err(|error| self.unreadable(error))
+        self.up_to_damage(self.read_control_type(disk, offset))
     }
 
     fn read_control_type(
@@ -288,14 +272,6 @@ impl UnifiedLog {
     /// # Errors
     /// See [`LogReadError`].
     pub fn offset_for_timestamp(
-        &self,
-        disk: &mut dyn Disk,
-        timestamp: i64,
-    ) -> Result<Option<TimestampAndOffset>, LogReadError> {
-        self.first_at(disk, timestamp).map_err(|error| self.map_corruption(error))
-    }
-
-    fn first_at(
         &self,
         disk: &mut dyn Disk,
         timestamp: i64,

@@ -56,9 +56,8 @@ pub struct RecoveryReport {
     pub repairs: Vec<Repair>,
     /// True if recovery discarded log data.
     lost: bool,
-    /// True if the oldest segments are missing, as shown by an orphaned index before the first segment, or if a
-    /// tiered log has lost its leader epochs.
-    pub lost_front: bool,
+    /// True if a tiered log has lost its leader epochs, and with them its claim to the remote records.
+    pub lost_epochs: bool,
     /// The log start offset before the crash, if it was never checkpointed and the log now starts earlier.
     pub forgotten_start: Option<Offset>,
 }
@@ -72,13 +71,13 @@ impl RecoveryReport {
 impl UnifiedLog {
     /// Opens or creates the log in `folder` and repairs any crash damage. `now_ms` is wall-clock time.
     ///
-    /// After an unclean shutdown, recovery verifies batch checksums and looks for gaps between segments,
-    /// starting with the segment that contains the recovery point. It truncates the log at the first invalid
-    /// byte. If that lowers the recovery point, the caller must checkpoint it before appending.
+    /// After an unclean shutdown, recovery verifies batch checksums, starting with the segment that contains
+    /// the recovery point. It truncates the log at the first invalid byte. If that lowers the recovery point,
+    /// the caller must checkpoint it before appending.
     ///
     /// # Errors
-    /// Fails on a disk error, or with [`OpenError::Corrupt`] if `partition.metadata` is invalid. Damage to
-    /// any other file is repaired and listed in the report.
+    /// Fails on a disk error, or with [`OpenError::Corrupt`] if `partition.metadata` is invalid, or if the
+    /// producers' state needs a batch that is damaged. Repairs are listed in the report.
     pub fn open(
         disk: &mut dyn Disk,
         folder: &str,
@@ -91,9 +90,8 @@ impl UnifiedLog {
         }
         let names = disk.list(folder)?;
         let topic_id = log_dir::read_partition_metadata(disk, folder)?;
-        let epochs = LeaderEpochCache::load(disk, folder)?;
         let mut segments =
-            Loader { disk, folder, options: &options, now_ms, epochs, report: &mut report }.load(&names)?;
+            Loader { disk, folder, options: &options, now_ms, report: &mut report }.load(&names)?;
 
         let end = segments.last().map_or(Offset::ZERO, LogSegment::next_offset);
         let mut lost = report.lost;
@@ -142,9 +140,7 @@ impl UnifiedLog {
             folder_dirty: names.is_empty() || !options.clean_shutdown,
         };
         if log_end_offset < options.recovery_point {
-            // Only a faulty device loses flushed data. Reporting it is enough: after an unclean shutdown the
-            // broker is not assumed to have all committed data, and after a clean one `take_clean_shutdown`
-            // has already checked for this.
+            // Only a faulty device loses flushed data, and Kafka carries on without it.
             let what = format!("ends at {log_end_offset}, flushed up to {}", options.recovery_point);
             report.note(folder, what);
         }
@@ -213,7 +209,7 @@ impl UnifiedLog {
             epochs.truncate_from_start(self.log_start_offset);
         } else if was.is_none() && self.log_start_offset > Offset::ZERO {
             // Only the epochs said which remote records belong to this log.
-            report.lost_front = true;
+            report.lost_epochs = true;
         } else if let Some(first) = saved_entries.first() {
             // The replay began at a segment's start, which may lie before the earliest offset.
             epochs.truncate_from_start(first.start_offset.min(self.log_start_offset));
@@ -369,6 +365,17 @@ fn first_unflushed(segments: &[LogSegment], recovery_point: Offset) -> usize {
     segments.partition_point(|segment| segment.base_offset() <= recovery_point).saturating_sub(1)
 }
 
+/// Returns true if a power failure has cut a rolled segment at a batch boundary.
+///
+/// Kafka never looks for gaps. But it flushes a segment right after the roll, and we only at the next checkpoint, so
+/// this gap must not outlive recovery. A gap stays if a missing or orphaned index shows that the device lost more
+/// than unflushed data: a roll creates the index before the next segment.
+fn has_lost_unflushed_tail(segment: &LogSegment, next_base: Offset, names: &[String]) -> bool {
+    let own = segment.base_offset();
+    let indexes = names.iter().filter_map(|name| offset_of(name, "index"));
+    segment.next_offset() != next_base && indexes.filter(|base| (own..next_base).contains(base)).eq([own])
+}
+
 /// Parses the offset from a file name with the given suffix.
 pub(super) fn offset_of(name: &str, suffix: &str) -> Option<Offset> {
     let digits = name.strip_suffix(suffix)?.strip_suffix('.')?;
@@ -386,8 +393,6 @@ struct Loader<'a> {
     folder: &'a str,
     options: &'a LogOpen,
     now_ms: i64,
-    /// The leader epoch checkpoint, if it is readable.
-    epochs: Result<LeaderEpochCache, String>,
     report: &'a mut RecoveryReport,
 }
 
@@ -412,17 +417,14 @@ impl Loader<'_> {
         let count = segments.len();
         for i in 0..count {
             let next_base = segments.get(i + 1).map(LogSegment::base_offset);
-            let intact = if i < unflushed {
-                self.load_flushed(&mut segments[i], next_base)?
-            } else {
-                self.recover(&mut segments[i], next_base)?
-            };
+            if i < unflushed {
+                self.load_flushed(&mut segments[i], next_base)?;
+                continue;
+            }
 
-            // A segment can lose its tail at a batch boundary. Then only the gap before the next segment
-            // reveals the loss.
-            let end = segments[i].next_offset();
-            let gap = segments.get(i + 1).is_some_and(|next| next.base_offset() != end);
-            if i + 1 < count && (!intact || gap) {
+            let is_intact = self.recover(&mut segments[i], next_base)?;
+            if next_base.is_some_and(|next| !is_intact || has_lost_unflushed_tail(&segments[i], next, names))
+            {
                 self.delete_following(&mut segments, i)?;
                 break;
             }
@@ -434,10 +436,6 @@ impl Loader<'_> {
     /// Removes files left by interrupted operations.
     fn remove_strays(&mut self, names: &[String], bases: &SortedSet<Offset>) -> Result<(), DiskError> {
         let mut removed = false;
-        let first_index = names.iter().filter_map(|name| offset_of(name, "index")).min();
-        self.report.lost_front = first_index.is_some_and(|index| {
-            index >= self.options.log_start_offset && bases.first().is_some_and(|first| index < *first)
-        });
         for name in names {
             let orphan = ["index", "timeindex", "txnindex"]
                 .iter()
@@ -459,25 +457,18 @@ impl Loader<'_> {
         if removed { self.disk.sync_folder(self.folder) } else { Ok(()) }
     }
 
-    /// Loads a flushed segment, trusting its content if its indexes are valid. Returns true if the segment is
-    /// intact.
-    fn load_flushed(
-        &mut self,
-        segment: &mut LogSegment,
-        next_base: Option<Offset>,
-    ) -> Result<bool, DiskError> {
+    /// Loads a flushed segment, trusting its content if its indexes are valid. If their rebuild cuts it short, the
+    /// later segments stay.
+    fn load_flushed(&mut self, segment: &mut LogSegment, next_base: Option<Offset>) -> Result<(), DiskError> {
         let interval = self.options.config.index_interval_bytes;
-        let intact = match segment.load_indexes(self.disk, self.folder, interval)? {
-            Ok(()) => true,
-            Err(bad) => {
-                self.report.note(bad.path, format!("{}: indexes rebuilt", bad.what));
-                self.recover(segment, next_base)?
-            }
-        };
+        if let Err(bad) = segment.load_indexes(self.disk, self.folder, interval)? {
+            self.report.note(bad.path, format!("{}: indexes rebuilt", bad.what));
+            self.recover(segment, next_base)?;
+        }
         if let Err(bad) = segment.load_txn_index(self.disk, self.folder)? {
             self.report.note(bad.path, format!("{}: rebuilt from the log", bad.what));
         }
-        Ok(intact)
+        Ok(())
     }
 
     /// Verifies a segment and truncates it at the first bad batch. `next_base` is the next segment's base
@@ -485,12 +476,10 @@ impl Loader<'_> {
     fn recover(&mut self, segment: &mut LogSegment, next_base: Option<Offset>) -> Result<bool, DiskError> {
         let interval = self.options.config.index_interval_bytes;
         let held = self.disk.len(segment.file());
-        // The epoch checkpoint never lags behind the log.
-        let epochs = self.epochs.as_ref().ok();
-        let mut bad = segment.rebuild(self.disk, Check::Content, epochs, interval)?;
+        let mut bad = segment.rebuild(self.disk, Check::Content, interval)?;
         if let Some(misplaced) = self.misplaced_before(segment, bad.as_ref(), next_base)? {
             segment.cut(self.disk, misplaced.position)?;
-            segment.rebuild(self.disk, Check::Headers, None, interval)?;
+            segment.rebuild(self.disk, Check::Headers, interval)?;
             bad = Some(misplaced);
         }
         if let Some(bad) = &bad {

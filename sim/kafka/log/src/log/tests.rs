@@ -663,7 +663,7 @@ fn recovery_truncates_at_a_flipped_bit_in_unflushed_data() {
 }
 
 #[test]
-fn a_gap_between_segments_reveals_a_lost_tail() {
+fn an_unflushed_segment_that_lost_its_tail_ends_the_log() {
     let mut f = Fixture::new(config());
     f.fill(20, 3);
     let whole = f.batches(0);

@@ -69,9 +69,10 @@ impl UnifiedLog {
     }
 
     /// Reads up to `max_bytes` of whole batches, and at least one, from the batch at `position` of a segment.
+    /// Damaged data is returned as it is.
     ///
     /// # Errors
-    /// Fails on a disk error, or if the data is corrupt.
+    /// Fails on a disk error.
     pub fn read_part(
         &self,
         disk: &mut dyn Disk,
@@ -80,18 +81,17 @@ impl UnifiedLog {
         max_bytes: usize,
     ) -> Result<Bytes, DiskError> {
         let segment = &self.segments[self.segment_of(base_offset)];
-        let mut read = || -> Result<Bytes, LogReadError> {
-            let first = segment.header_at(disk, position)?;
-            let len = max_bytes.min((segment.size() - position) as usize).max(first.size);
-            let bytes = disk.read(segment.file(), position.into(), len as u64)?;
-
-            let mut batches = Batches::new(bytes.clone());
-            while batches.next_trusted().transpose()?.is_some() {}
-            let part = bytes.slice(..batches.position());
-            self.check(disk, segment, position, &part, base_offset.0)?;
-            Ok(part)
+        let first_size = match segment.header_at(disk, position) {
+            Ok(first) => first.size,
+            Err(LogReadError::Disk(error)) => return Err(error),
+            Err(_) => 0,
         };
-        read().map_err(|error| self.unreadable(error))
+        let len = max_bytes.max(first_size).min((segment.size() - position) as usize);
+        let bytes = disk.read(segment.file(), position.into(), len as u64)?;
+
+        let mut batches = Batches::new(bytes.clone());
+        while let Some(Ok(_)) = batches.next_trusted() {}
+        Ok(if batches.position() > 0 { bytes.slice(..batches.position()) } else { bytes })
     }
 
     /// Encodes the [`RemoteIndexes`] of a closed segment.

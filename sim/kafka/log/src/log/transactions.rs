@@ -95,7 +95,8 @@ impl UnifiedLog {
         if from >= self.log_end_offset {
             return Ok(());
         }
-        self.for_each_recent_header(disk, from, |_, batch| Ok(record_views(&batch()?, from, each)?))
-            .map_err(|error| self.unreadable(error))
+        let walked =
+            self.for_each_recent_header(disk, from, |_, batch| Ok(record_views(&batch()?, from, each)?));
+        self.up_to_damage(walked)
     }
 }

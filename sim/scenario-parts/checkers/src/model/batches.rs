@@ -105,6 +105,18 @@ pub(crate) fn show(batch: Option<BatchView>) -> String {
 }
 
 impl Batches {
+    /// Returns the first of these offsets that no batch holds.
+    pub(super) fn first_gap(&self, offsets: std::ops::Range<Offset>) -> Option<std::ops::Range<Offset>> {
+        let mut next = offsets.start;
+        for batch in self.0.iter() {
+            if batch.base_offset > next {
+                return Some(next..batch.base_offset);
+            }
+            next = batch.last_offset + 1;
+        }
+        (next < offsets.end).then_some(next..offsets.end)
+    }
+
     /// Replaces the known batches with a full reread of the log. Returns the number of batches that are not new
     /// and, if the log was truncated, the end of the unchanged prefix. A compacted log counts as unchanged up to
     /// its end.

@@ -64,6 +64,8 @@ pub(crate) struct Replica {
     pub(crate) head: ReplicaState,
     pub(crate) isr: Vec<NodeId>,
     pub(crate) batches: Batches,
+    /// The first offsets that damaged files have left out of the log.
+    pub(crate) gap: Option<Range<Offset>>,
     /// The furthest that a log of this partition had reached when the broker gave it up.
     before_removal: Option<Offset>,
     /// True once the replica is in [`ClusterModel::written`].
@@ -457,6 +459,10 @@ impl ClusterModel {
             let started_over = before.up && before.log_start_offset < start && start == before.log_end_offset;
             let (known, cut) = replica.batches.replace(start, *compacted, fresh);
             found.known_batches = known;
+            let may_have_gap = before.may_be_corrupt || before.files_lost || replica.gap.is_some();
+            if may_have_gap && !*compacted {
+                replica.gap = replica.batches.first_gap(start..view.log_end_offset);
+            }
             cut.or(started_over.then_some(start))
         } else {
             if view.log_end_offset > before.log_end_offset {
@@ -797,9 +803,13 @@ impl ClusterModel {
         claimed: Offset,
         epoch: LeaderEpoch,
     ) -> Option<String> {
-        let Some(Replica { head: held, before_removal, .. }) = self.replicas(slot).get(member) else {
+        let Some(Replica { head: held, before_removal, gap, .. }) = self.replicas(slot).get(member) else {
             return (!self.began_with_data).then(|| "nothing".to_owned());
         };
+        if let Some(gap) = gap.as_ref().filter(|gap| held.log_start_offset < gap.end && gap.start < claimed) {
+            return Some(format!("{} and resumes at {}", gap.start, gap.end));
+        }
+
         let removed = before_removal.filter(|_| epoch < held.leader_epoch);
         let holds = Some(held.log_end_offset).max(held.before_power_loss).max(removed) >= Some(claimed);
         (!holds).then(|| held.log_end_offset.to_string())

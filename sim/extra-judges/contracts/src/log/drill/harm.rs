@@ -8,8 +8,7 @@ use crate::log::Verdict;
 use crate::log::audit::EPOCH_FILE;
 use crate::log::stored::{self, Segment, failed};
 
-/// Positions in a batch.
-const LEADER_EPOCH_LOW_BYTE: usize = 15;
+/// The position of a batch's checksum.
 const CHECKSUM: usize = 17;
 
 /// Damages a file that can be rebuilt from the batches.
@@ -87,7 +86,7 @@ pub(super) fn leftovers(
     Ok(format!("an interrupted cleaning of {} segments from {}", merged.len(), merged[0].base))
 }
 
-/// Damages a batch, cuts a segment short, or loses one that is not the first.
+/// Damages a batch, or cuts a segment short.
 pub(super) fn records(
     disk: &mut dyn Disk,
     log: &UnifiedLog,
@@ -96,28 +95,22 @@ pub(super) fn records(
 ) -> Verdict<Option<String>> {
     let segment = rng.pick(segments);
     let path = stored::path(log.folder(), segment.base, "log");
-    match rng.below(5) {
-        0 if segment.base > segments[0].base => {
-            disk.remove(&path).map_err(failed)?;
-            Ok(Some(format!("the loss of {path}")))
-        }
-        1 if !segment.batches.is_empty() => {
-            let whole = segment.headers().take(rng.below(segment.batches.len() as u64) as usize);
-            let len = whole.map(|header| header.size).sum::<usize>() + rng.pick(&[0, 0, 1, 60]);
-            cut(disk, &path, len)
-        }
-        _ => Ok(batch(disk, log, segments, true, rng)?.map(|(_, harm)| harm)),
+    if segment.batches.is_empty() || rng.chance(3, 4) {
+        return batch(disk, log, segments, rng);
     }
+
+    let whole = segment.headers().take(rng.below(segment.batches.len() as u64) as usize);
+    let len = whole.map(|header| header.size).sum::<usize>() + rng.pick(&[0, 0, 1, 60]);
+    cut(disk, &path, len)
 }
 
-/// Damages a batch and returns its offset. Only a log that `is_recovered` notices a segment that ends too late.
-pub(super) fn batch(
+/// Damages a batch.
+fn batch(
     disk: &mut dyn Disk,
     log: &UnifiedLog,
     segments: &[Segment],
-    is_recovered: bool,
     rng: &mut Rng,
-) -> Verdict<Option<(i64, String)>> {
+) -> Verdict<Option<String>> {
     let segment = rng.pick(segments);
     let index = rng.below(segment.batches.len().max(1) as u64) as usize;
     let header = segment.headers().nth(index).filter(|it| it.base_offset >= log.log_start_offset().0);
@@ -132,7 +125,7 @@ pub(super) fn batch(
     let offset = header.base_offset;
     let may_move = !log.config().compact && offset > 0;
     let is_closed = segment.base < segments[segments.len() - 1].base;
-    let is_followed = index + 1 < segment.batches.len() || (is_recovered && is_closed);
+    let is_followed = index + 1 < segment.batches.len() || is_closed;
     let what = match rng.below(4) {
         0 if may_move => {
             bytes[..8].copy_from_slice(&(offset - 1).to_be_bytes());
@@ -142,37 +135,13 @@ pub(super) fn batch(
             bytes[..8].copy_from_slice(&(offset + 1).to_be_bytes());
             "a higher offset"
         }
-        2 => {
-            bytes[LEADER_EPOCH_LOW_BYTE] ^= 1;
-            "another leader epoch"
-        }
         _ => {
             bytes[*rng.pick(&[CHECKSUM, header.size - 1])] ^= 1;
             "a flipped bit"
         }
     };
     write(disk, &path, content)?;
-    Ok(Some((offset, format!("{what} in the batch at {offset}"))))
-}
-
-/// Loses a segment, the end of the last one, or the whole folder.
-pub(super) fn loss(
-    disk: &mut dyn Disk,
-    folder: &str,
-    segments: &[Segment],
-    rng: &mut Rng,
-) -> Verdict<String> {
-    let last = &segments[segments.len() - 1];
-    let path = match rng.below(3) {
-        0 if !last.batches.is_empty() => {
-            let kept = last.headers().rev().skip(1).map(|header| header.size).sum();
-            return cut(disk, &stored::path(folder, last.base, "log"), kept).map(Option::unwrap_or_default);
-        }
-        1 => folder.to_owned(),
-        _ => stored::path(folder, rng.pick(segments).base, "log"),
-    };
-    disk.remove(&path).map_err(failed)?;
-    Ok(format!("the loss of {path}"))
+    Ok(Some(format!("{what} in the batch at {offset}")))
 }
 
 fn cut(disk: &mut dyn Disk, path: &str, len: usize) -> Verdict<Option<String>> {

@@ -3,10 +3,10 @@
 mod harm;
 
 use trial_disk::SimDisk;
-use trial_log::log_dir::{self, CheckpointFile};
+use trial_log::log_dir;
 use trial_log::{LogOpen, RecoveryReport, UnifiedLog};
 use trial_node::{Disk, Offset, Rng};
-use trial_wire::{Batch, Batches};
+use trial_wire::Batch;
 
 use super::checkpoints::{self, Checkpointed};
 use super::replica::Stop;
@@ -39,8 +39,7 @@ impl Drill<'_> {
         let folder = self.log.folder();
         let harm = match kind {
             0 => return self.check_shutdown_marker(&mut disk, rng),
-            1 => return self.check_reads_of_damage(&mut disk, options, rng),
-            2..=6 => None,
+            1..=6 => None,
             // An empty log has nothing to rebuild from, and may leave a damaged file as it is.
             7..=8 if self.log.log_start_offset() == self.log.log_end_offset() => None,
             7..=8 => harm::side_file(&mut disk, folder, rng)?,
@@ -111,7 +110,7 @@ impl Drill<'_> {
         let bounds = (log.log_start_offset().0, log.log_end_offset().0);
         let due = (start.max(head.first_base), end.max(start));
         require!(bounds == due, "it spans {bounds:?}, but {due:?} was due");
-        require!(!report.lost_front, "it is taken to have lost its first segments");
+        require!(!report.lost_epochs, "it is taken to have lost its leader epochs");
         require!(end == head.end || end >= start || log.truncations() > 0, "its loss went unnoticed");
 
         let names = disk.list(log.folder()).map_err(failed)?;
@@ -163,63 +162,16 @@ impl Drill<'_> {
         self.check_holds(log, disk, if is_emptied { &[] } else { &kept }).map(drop).map_err(told)
     }
 
-    /// Requires that a reader never gets a batch which the device has damaged after it was flushed.
-    fn check_reads_of_damage(&self, disk: &mut SimDisk, options: LogOpen, rng: &mut Rng) -> Verdict {
-        let Some((offset, harm)) = harm::batch(disk, self.log, self.segments, false, rng)? else {
-            return Ok(());
-        };
-        disk.lose_power(rng);
-        let Ok((log, _)) = self.open(disk, options) else { return Ok(()) };
-
-        // The log's end comes from the batches after the last index entry, so these must be in order.
-        for view in log.segment_views() {
-            let indexed = view.offset_index().next_back().map_or(0, |(_, position)| position);
-            let tail = stored::read_from(view, indexed.into(), disk).unwrap_or_default();
-            let is_in_order = tail.is_sorted_by(|a, b| a.header().next_offset() <= b.header().base_offset);
-            require!(
-                is_in_order,
-                "after {harm}, segment {} opens with batches that overlap",
-                view.base_offset()
-            );
-        }
-
-        let earlier = (offset - rng.below(4).cast_signed()).max(log.log_start_offset().0);
-        for (from, max_bytes) in [(offset, 1), (earlier, usize::MAX)] {
-            let Ok(read) = log.read(disk, Offset(from), max_bytes, log.log_end_offset(), true) else {
-                continue;
-            };
-            let is_genuine = |batch: Batch| stored::batches(self.segments).any(|it| *it == batch);
-            let is_sound = Batches::new(read.records).all(|batch| batch.is_ok_and(is_genuine));
-            require!(is_sound, "after {harm}, a read from offset {from} returns the damaged batch");
-        }
-        Ok(())
-    }
-
-    /// Requires that a clean shutdown counts once, and only if no records are lost afterwards (KIP-966).
+    /// Requires that a clean shutdown counts once (KIP-966).
     fn check_shutdown_marker(&self, disk: &mut SimDisk, rng: &mut Rng) -> Verdict {
         const BROKER_EPOCH: i64 = 70;
-        let (directory, name) = checkpoints::split(self.log.folder());
-        let Some((topic, Ok(partition))) = name.rsplit_once('-').map(|(topic, it)| (topic, it.parse()))
-        else {
-            return Ok(());
-        };
-        let entries = [(topic, partition, self.log.log_end_offset())].into_iter();
-        log_dir::write_checkpoint(disk, directory, CheckpointFile::RecoveryPoint, entries).map_err(failed)?;
+        let (directory, _) = checkpoints::split(self.log.folder());
         log_dir::write_clean_shutdown(disk, directory, BROKER_EPOCH).map_err(failed)?;
         disk.lose_power(rng);
 
-        let loss = if rng.chance(1, 2) {
-            Some(harm::loss(disk, self.log.folder(), self.segments, rng)?)
-        } else {
-            None
-        };
-        let due = [loss.is_none().then_some(BROKER_EPOCH), None];
-        for due in due {
+        for due in [Some(BROKER_EPOCH), None] {
             let found = log_dir::take_clean_shutdown(disk, directory).map_err(failed)?;
-            require!(
-                found == due,
-                "after a shutdown and {loss:?}, the previous epoch is {found:?}, not {due:?}"
-            );
+            require!(found == due, "after a shutdown, the previous epoch is {found:?}, not {due:?}");
         }
         Ok(())
     }
