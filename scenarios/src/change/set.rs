@@ -287,11 +287,16 @@ impl Setting {
     fn set_in_list(&self, scenario: &Scenario, file: &mut Table, list: &str, path: &str) -> bool {
         let service = scenario.known_services.manifests().find(|service| service.table == list);
         let names = service.and_then(|service| service.configs);
+        // A topic may be named like a table, as `users` is.
+        let is_topic =
+            |name: &str| list == "topic" && scenario.topics.iter().any(|it| it.get_ref().name == name);
         let is_for_all = is_topic_config(path)
             || names.is_some_and(|names| {
                 (names.is_own)(path) || CLIENTS.iter().any(|client| is_client_config(client, path))
             })
-            || path.split_once('.').is_none_or(|(first, _)| PROPERTY_TABLES.contains(&first));
+            || path
+                .split_once('.')
+                .is_none_or(|(first, _)| PROPERTY_TABLES.contains(&first) && !is_topic(first));
 
         let mut is_set = false;
         for (entry, number) in entries(file, list).zip(1_usize..) {
