@@ -67,6 +67,13 @@ pub enum Subject {
     /// Something that cannot be traced to single events.
     #[default]
     Other,
+    /// A reader without a promise misses at most so many deletions in a compacted topic.
+    MissedDeletions {
+        /// The reader and its loss, in a clause.
+        deed: String,
+        /// The settings that may be to blame.
+        weaknesses: Vec<crate::promise::Weakness>,
+    },
 }
 
 /// The meaning of a violation. It has a copy of what its property declares, because the reader of a record need not

@@ -193,6 +193,10 @@ fn unmet_in_words(record: &RunRecord, unmet: &Expectation) -> String {
     match (id.demand(), subject) {
         // The settings are causes, which come later.
         (Demand::NoHarm(_), Subject::Breach { deed, .. }) => format!("{deed}{}", consequence(record, unmet)),
+        (_, Subject::MissedDeletions { deed, .. }) => format!(
+            "{deed}{} (to accept such a loss, raise expect.lost_max or use --allow lost-records)",
+            consequence(record, unmet)
+        ),
         (Demand::NoHarm(_), _) => format!("{found}{}", consequence(record, unmet)),
         (Demand::Recovers, _) if let Some(max_ns) = id.bound() => {
             format!("{found}, and the guarantee allows at most {}", span(max_ns))

@@ -145,6 +145,9 @@ impl AnyRun {
         record.expectations.extend(bounds::judge(&watch.scenario.expect, &record));
         record.expectations.extend(share_groups::bounds(&watch.scenario.expect, &record));
         view.judge_lag(&mut record);
+        if self.stopped.is_none() {
+            view.judge_deletions(&mut record);
+        }
         crate::symptoms::judge(&mut record, self.real.is_some());
         record.kinder_defaults.extend(view.kinder_defaults(&record));
 

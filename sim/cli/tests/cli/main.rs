@@ -18,6 +18,7 @@ mod compose;
 mod damaged_files;
 mod data_dir;
 mod dead_ends;
+mod deletions;
 mod earlier_versions;
 mod explain;
 mod figures;

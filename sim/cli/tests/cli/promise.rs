@@ -22,10 +22,10 @@ const LATE_READER: &str = "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup =
 const CAMPAIGN: &str = "campaign s.toml --fresh --no-shrink --no-reruns --report c --seeds";
 
 /// A folder with the scenario `s.toml`.
-struct Design(PathBuf);
+pub(crate) struct Design(PathBuf);
 
 impl Design {
-    fn new(test: &str, parts: &[&str]) -> Design {
+    pub(crate) fn new(test: &str, parts: &[&str]) -> Design {
         let folder = folder(&format!("promise-{test}"));
         fs::write(folder.join("s.toml"), parts.concat()).unwrap();
         Design(folder)
@@ -33,7 +33,7 @@ impl Design {
 
     /// Runs a line of arguments, which must end with this exit code and print all of `phrases`.
     #[track_caller]
-    fn expect(&self, line: &str, code: i32, phrases: &[&str]) -> String {
+    pub(crate) fn expect(&self, line: &str, code: i32, phrases: &[&str]) -> String {
         let output = trial_in(&self.0).args(line.split(' ')).output().unwrap();
         let printed = text(&output.stdout) + &text(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{line}\n{printed}");
@@ -162,15 +162,6 @@ fn tiering_is_brought_about_or_is_a_warning() {
         &["__remote_log_metadata"],
     );
     design.expect(&tiered("out"), 2, &["tiering was not tested"]);
-}
-
-#[test]
-fn tombstones_that_can_expire_during_an_outage_are_a_warning() {
-    let design = Design::new("tombstones", &["promise = 'at-least-once'", CLUSTER, PIPELINE]);
-    let line = format!("{CAMPAIGN} 1 --set workload.1.keys=3 --set topic.in.cleanup.policy=compact");
-
-    assert!(!design.expect(&line, 0, &[]).contains("miss a deletion"));
-    design.expect(&format!("{line} --set topic.in.delete.retention.ms=60000"), 0, &["miss a deletion"]);
 }
 
 const POISONED: &str = "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup = 'g'\nconfig.auto.offset.reset = 'earliest'\n\

@@ -108,7 +108,7 @@ fn can_fail(bug: KafkaFault, expectation: &Expectation) -> bool {
         || bug.breaks().iter().any(|property| property.is_about_recovery());
 
     match (&expectation.subject, expectation.id.demand()) {
-        (Subject::Harm, _) => false,
+        (Subject::Harm | Subject::MissedDeletions { .. }, _) => false,
         (Subject::Lost, _) => breaks(Property::LostWrite),
         (Subject::Duplicated, _) => breaks(Property::Duplicate),
         (Subject::OutOfOrder, _) => breaks(Property::ProducerOrder),

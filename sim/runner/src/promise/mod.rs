@@ -1,5 +1,6 @@
 //! Holds a run to its scenario's promise. `trial_promises` is the judge; this module gathers its evidence.
 
+mod deletions;
 mod kafka_bugs;
 mod stages;
 mod survive;

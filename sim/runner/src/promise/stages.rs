@@ -22,13 +22,13 @@ const RETENTION: [(&str, &[&str]); 2] = [
 ];
 
 /// Workloads that share a group and its topics, or else one workload.
-struct Team<'a> {
-    name: String,
+pub(super) struct Team<'a> {
+    pub name: String,
     group: Option<String>,
     /// Each with the prefix by which `--set` finds it.
-    members: Vec<(&'a Workload, String)>,
-    producers: Vec<u32>,
-    consumers: Vec<u32>,
+    pub members: Vec<(&'a Workload, String)>,
+    pub producers: Vec<u32>,
+    pub consumers: Vec<u32>,
 }
 
 impl ClusterView<'_> {
@@ -51,6 +51,9 @@ impl ClusterView<'_> {
                 }
             }
             stages.extend(own);
+        }
+        for missed in self.missed_deletions() {
+            missed.add_to(&mut stages);
         }
         stages.into_iter().map(|stage| self.placed(stage, record)).collect()
     }
@@ -116,7 +119,7 @@ impl ClusterView<'_> {
     }
 
     /// Lists the settings that limit the retention of these topics. One that another overrides is no suspect.
-    fn retention_limits(&self, names: &[String]) -> Vec<Weakness> {
+    pub(super) fn retention_limits(&self, names: &[String]) -> Vec<Weakness> {
         let scenario = &self.watch.scenario;
         let topics = scenario.topics.iter().map(|it| it.get_ref()).filter(|it| names.contains(&it.name));
 
@@ -144,7 +147,7 @@ impl ClusterView<'_> {
         limits
     }
 
-    fn teams(&self) -> Vec<Team<'_>> {
+    pub(super) fn teams(&self) -> Vec<Team<'_>> {
         let scenario = &self.watch.scenario;
         let workloads =
             scenario.workloads.iter().map(|it| it.get_ref()).zip(ClientNumbers::of(scenario).0).enumerate();
@@ -315,7 +318,7 @@ fn add_received(stage: &mut Stage, received: &Received, resets: Vec<Weakness>) {
 }
 
 impl Team<'_> {
-    fn inputs(&self) -> Vec<String> {
+    pub fn inputs(&self) -> Vec<String> {
         let topics = self
             .members
             .iter()

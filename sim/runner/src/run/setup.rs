@@ -220,7 +220,14 @@ fn watch_cluster(
     options: &RunOptions,
 ) -> ClusterWatch {
     let mut checkers = Checkers::new(&scenario.selected_properties());
-    checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
+    checkers.describe(DeclaredLoad {
+        wall_start_ms,
+        has_services: !scenario.services.is_empty(),
+        may_compact_later: scenario
+            .admin_steps()
+            .any(|it| !it.topic_config.is_empty() || !it.broker_config.is_empty()),
+        ..hosts::load(&scenario)
+    });
     if scenario.has_promise {
         checkers.follow_reads();
     }

@@ -63,6 +63,8 @@ pub(crate) struct RemovableRecords {
     pub(crate) superseded: OffsetSet,
     /// The last committed record of each key in a compacted topic.
     last_of_key: SortedMap<Vec<u8>, Offset>,
+    /// Each overwritten record of a key, in the order of the overwriting. It is kept only for a run with readers.
+    overwritten: Vec<Overwritten>,
     /// Records of open transactions.
     open: SortedMap<ProducerId, Vec<KeyedRecord>>,
 }
@@ -71,6 +73,14 @@ pub(crate) struct RemovableRecords {
 struct KeyedRecord {
     key: Vec<u8>,
     offset: Offset,
+    tombstone: bool,
+}
+
+/// A record whose key has a later one.
+#[derive(Clone, Copy, Debug)]
+struct Overwritten {
+    offset: Offset,
+    by: Offset,
     tombstone: bool,
 }
 
@@ -88,6 +98,25 @@ impl RemovableRecords {
     /// The offset of each tombstone that is the last committed record of its key.
     pub(crate) fn last_tombstones(&self) -> impl Iterator<Item = Offset> {
         self.last_of_key.values().copied().filter(|offset| self.superseded.contains(offset))
+    }
+
+    /// Lists the tombstones that a reader lacks: each is the last record of its key, and the newest record of that key
+    /// that the reader has is a value.
+    pub(crate) fn tombstones_lacked(&self, has_read: &dyn Fn(Offset) -> bool) -> Vec<Offset> {
+        let unread = self.last_tombstones().filter(|offset| !has_read(*offset));
+        let mut tombstone_of = SortedMap::from_iter(unread.map(|offset| (offset, offset)));
+        let mut newest_read = SortedMap::<Offset, Overwritten>::new();
+
+        for record in self.overwritten.iter().rev() {
+            let Some(tombstone) = tombstone_of.get(&record.by).copied() else { continue };
+            tombstone_of.insert(record.offset, tombstone);
+            if has_read(record.offset)
+                && newest_read.get(&tombstone).is_none_or(|it| it.offset < record.offset)
+            {
+                newest_read.insert(tombstone, *record);
+            }
+        }
+        newest_read.into_iter().filter(|(_, read)| !read.tombstone).map(|(tombstone, _)| tombstone).collect()
     }
 
     /// Returns true if no record may have been removed.
@@ -132,13 +161,13 @@ impl RemovableRecords {
     }
 
     /// Applies a record below the high watermark. Must be called in offset order.
-    fn committed(&mut self, record: &LogRecordView<'_>) {
+    fn committed(&mut self, record: &LogRecordView<'_>, has_readers: bool) {
         if record.control {
             let ended = self.open.remove(&record.producer_id).unwrap_or_default();
             match record.key.map(ControlType::of_key) {
                 Some(Ok(ControlType::Commit)) => {
                     for record in ended {
-                        self.settle(record);
+                        self.settle(record, has_readers);
                     }
                 }
                 _ => self.superseded.extend(ended.iter().map(|record| record.offset)),
@@ -154,19 +183,25 @@ impl RemovableRecords {
         if record.transactional {
             self.open.entry(record.producer_id).or_default().push(keyed);
         } else {
-            self.settle(keyed);
+            self.settle(keyed, has_readers);
         }
     }
 
     /// Applies a record that has become visible to `read_committed` consumers. Transactional records may
     /// arrive out of offset order.
-    fn settle(&mut self, KeyedRecord { key, offset, tombstone }: KeyedRecord) {
+    fn settle(&mut self, KeyedRecord { key, offset, tombstone }: KeyedRecord, has_readers: bool) {
         if tombstone {
             self.superseded.insert(offset);
         }
         let last = self.last_of_key.entry(key).or_insert(offset);
         if *last != offset {
-            self.superseded.insert(offset.min(*last));
+            let older = offset.min(*last);
+            if has_readers {
+                // Until now, only being a tombstone can have made it removable.
+                let tombstone = self.superseded.contains(&older);
+                self.overwritten.push(Overwritten { offset: older, by: offset.max(*last), tombstone });
+            }
+            self.superseded.insert(older);
             *last = offset.max(*last);
         }
     }
@@ -310,16 +345,17 @@ pub(crate) fn log_start_moved(
 pub(crate) fn committed(
     (broker, disk): (&dyn BrokerView, &mut dyn Disk),
     tp: TopicIdPartition,
-    removable: &mut RemovableRecords,
+    (load, removable): (&DeclaredLoad, &mut RemovableRecords),
     to: Offset,
 ) -> Result<(), DiskError> {
     if to <= removable.keys_read {
         return Ok(());
     }
     let from = std::mem::replace(&mut removable.keys_read, to);
+    let has_readers = load.has_services || !load.readers.is_empty();
     broker.records(disk, tp, from, &mut |record| {
         if record.offset < to {
-            removable.committed(&record);
+            removable.committed(&record, has_readers);
         }
     })
 }

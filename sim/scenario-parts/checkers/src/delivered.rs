@@ -46,8 +46,13 @@ impl Reads {
         }
     }
 
+    /// Forgets what a consumer has read.
+    pub fn forget(&mut self, consumer: u32) {
+        self.0.retain(|(of, _), _| *of != consumer);
+    }
+
     /// Returns the offsets that any of the consumers has read, in order.
-    fn of(&self, consumers: &[u32], slot: u32) -> Vec<Range<Offset>> {
+    pub fn of(&self, consumers: &[u32], slot: u32) -> Vec<Range<Offset>> {
         let mut all = Vec::from_iter(consumers.iter().filter_map(|it| self.0.get(&(*it, slot))).flatten());
         all.stable_sort_by_key(|run| run.start);
 

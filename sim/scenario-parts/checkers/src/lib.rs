@@ -42,6 +42,7 @@ mod exchange;
 #[cfg(test)]
 mod exchange_tests;
 mod forgotten;
+mod kept_keys;
 mod lagging;
 mod late_end_txn;
 mod links;
@@ -85,6 +86,7 @@ pub use cause::Cause;
 pub use contracts::needs_probe;
 pub use delivered::{Received, Written};
 pub use exchange::Occasion;
+pub use kept_keys::{KeptKeys, TableReader};
 pub use links::{Links, Part};
 pub use liveness::{ClusterState, GroupSize, Stall, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts};
@@ -299,6 +301,8 @@ pub struct Checkers {
     share: Option<Box<share::ShareGroups>>,
     /// Set if the scenario has a promise.
     reads: Option<delivered::Reads>,
+    /// The reads of compacted topics that are still part of a reader's state.
+    table_reads: delivered::Reads,
     findings: Findings,
 }
 
@@ -362,6 +366,7 @@ impl Checkers {
             outside: None,
             share: None,
             reads: None,
+            table_reads: delivered::Reads::default(),
             findings: Findings::new(properties),
         }
     }
@@ -380,6 +385,7 @@ impl Checkers {
             if let Some(reads) = &mut self.reads {
                 reads.note(event, slot);
             }
+            self.follow_table_reads(event, slot);
         }
 
         let kind = EventKinds::of(event);

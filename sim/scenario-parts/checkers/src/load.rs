@@ -22,6 +22,10 @@ pub struct DeclaredLoad {
     pub shuffled: SortedSet<TopicName>,
     /// The readers of the workloads.
     pub readers: Vec<DeclaredReader>,
+    /// True if the run has a service, which may read topics too.
+    pub has_services: bool,
+    /// True if an operator may switch compaction on for a topic that has been read.
+    pub may_compact_later: bool,
     /// The pipelines. No two of them may read and write the same topics.
     pub pipelines: Vec<DeclaredPipeline>,
 }

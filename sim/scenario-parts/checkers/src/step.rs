@@ -144,7 +144,7 @@ impl Checkers {
             let replica = broker.replica(id);
             if let Some(replica) = replica {
                 let tp = TopicPartition { topic: replica.topic.clone(), partition: id.partition };
-                let Some((_, removable)) = self.history.removable_for(&tp, id.topic_id) else { continue };
+                let Some(removable) = self.history.removable_for(&tp, id.topic_id) else { continue };
                 deletion::committed((broker, disk), id, removable, replica.high_watermark)?;
             }
             if replica.is_none_or(|replica| replica.high_watermark < end) {
@@ -251,7 +251,7 @@ impl Checkers {
         let lost = change.lost;
         if let Some(to) = change.newly_committed().filter(|_| !self.may_have_inherited_mark(&change)) {
             if self.compacted.contains(&change.name.topic)
-                && let Some((_, removable)) = self.history.removable_for(change.name, tp.topic_id)
+                && let Some(removable) = self.history.removable_for(change.name, tp.topic_id)
             {
                 deletion::committed((broker, disk), tp, removable, to)?;
             }

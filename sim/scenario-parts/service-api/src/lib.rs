@@ -44,7 +44,7 @@ pub use scenario::{Problem, ScenarioView};
 pub use suspect::{Lookup, Remedy, ServiceSuspect, SettingTable};
 pub use tiered::{REMOTE_STORAGE_ENABLE, uses_tiered_storage};
 pub use watcher::{
-    CauseScope, Findings, LogEnds, Loss, RunView, RunningProcess, ServiceViolation, WatchOptions,
+    CauseScope, Findings, LogEnds, Loss, PassedOver, RunView, RunningProcess, ServiceViolation, WatchOptions,
     WatchedStep, Watcher, out_of_service,
 };
 

@@ -78,6 +78,25 @@ pub trait Watcher: DynClone + Send {
     fn stages(&self, _run: &dyn RunView) -> Vec<Stage> {
         Vec::new()
     }
+
+    /// Lists the records that its readers went past, where a tombstone among them would have deleted something. It is called
+    /// only if the run has a compacted topic.
+    fn passed_over(&self, _run: &dyn RunView) -> Vec<PassedOver> {
+        Vec::new()
+    }
+}
+
+/// The records of one partition that a service went past without getting them.
+#[derive(Clone, Debug)]
+pub struct PassedOver {
+    /// The [`Stage::name`] of the reader.
+    pub reader: String,
+    /// The cluster of the partition, unless it is the service's own.
+    pub cluster: Option<String>,
+    /// The partition.
+    pub partition: TopicPartition,
+    /// The offsets of those records, ascending.
+    pub offsets: Vec<Offset>,
 }
 
 /// A step of a client or a broker.

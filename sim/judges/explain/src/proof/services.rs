@@ -1,6 +1,6 @@
 //! Proposes the settings that a scenario's services and the stages of its promise suspect.
 
-use trial_run_record::{Chain, RunEdit, RunRecord, SettingEdit, SuspectKind};
+use trial_run_record::{Chain, RunEdit, RunRecord, SettingEdit, Subject, SuspectKind};
 use trial_scenarios::Scenario;
 
 use super::suspect::{Change, Standing, Suspect};
@@ -27,7 +27,12 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
 }
 
 pub(super) fn weaknesses(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
-    let weaknesses = record.promise.iter().flat_map(|promise| &promise.weaknesses);
+    let explained = record.expectations.iter().filter(|it| chain.expectations.contains(&it.id));
+    let of_deletions = explained.flat_map(|it| match &it.subject {
+        Subject::MissedDeletions { weaknesses, .. } => &weaknesses[..],
+        _ => &[],
+    });
+    let weaknesses = record.promise.iter().flat_map(|promise| &promise.weaknesses).chain(of_deletions);
     let suspects = weaknesses.clone().map(|weakness| {
         let clause = super::blame_of(chain, &weakness.setting)
             .unwrap_or_else(|| format!("{} {}", weakness.setting, weakness.effect));

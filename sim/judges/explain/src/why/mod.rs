@@ -277,6 +277,12 @@ impl<'a> Facts<'a> {
                 it.blame_weaknesses(settings);
                 Some(deed.clone())
             }),
+            Subject::MissedDeletions { deed, weaknesses } => self.chain(|it| {
+                for weakness in weaknesses {
+                    it.blame(weakness.setting.clone(), &weakness.effect);
+                }
+                Some(deed.clone())
+            }),
             Subject::Harm | Subject::Other => self.chain(|it| it.account_of_unmet(expectation)),
         };
 

@@ -71,12 +71,6 @@ impl Campaign {
             ..Scope::default()
         };
 
-        if self.summary.has_held() && timers::may_miss_tombstones(scenario) {
-            let what = "delete.retention.ms is shorter than the longest outage, so a consumer can miss a deletion; \
-                        Trial does not check for that. Raise it, or lower longest_outage";
-            self.summary.reservations.push(ReservationKind::NotJudged.because(what.to_owned()));
-        }
-
         // The other shards have the rest.
         if self.setup.shard.is_none_or(|shard| shard == Shard::WHOLE) {
             let has_all = self.note_aims_left(&all);

@@ -258,6 +258,17 @@ impl Readers {
         })
     }
 
+    /// Returns true for a workload's consumer that has no group, and so no offsets.
+    pub(crate) fn lacks_group(&self, consumer: u32) -> bool {
+        self.reader(consumer).is_some_and(|reader| reader.group.is_none())
+    }
+
+    /// Returns true if a reset took the consumer's reader past `offset`.
+    pub(crate) fn was_moved_past(&self, consumer: u32, slot: u32, offset: Offset) -> bool {
+        let mut jumps = self.progress(consumer, slot).into_iter().flat_map(|progress| &progress.jumps);
+        jumps.any(|(range, jump)| !matches!(jump, Jump::Back | Jump::ResetBack) && range.contains(&offset))
+    }
+
     fn reader(&self, consumer: u32) -> Option<&DeclaredReader> {
         self.index.get(&consumer).map(|index| &self.readers[*index])
     }

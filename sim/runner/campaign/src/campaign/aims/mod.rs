@@ -7,6 +7,7 @@
 
 mod clients;
 mod copies;
+mod deletions;
 pub(super) mod features;
 mod load;
 pub(super) mod races;
@@ -24,6 +25,7 @@ use trial_scenarios::write::render;
 use trial_sorted::Sort;
 
 use self::clients::Clients;
+use self::deletions::Deletions;
 use self::features::Haste;
 use self::load::Lull;
 
@@ -55,6 +57,9 @@ pub(super) struct Aim {
     /// The rare work of brokers that is brought about.
     #[serde(skip_serializing_if = "Option::is_none")]
     haste: Option<Haste>,
+    /// The keys that are deleted while the readers are away.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deletions: Option<Deletions>,
 }
 
 /// The kinds of [`Aim`].
@@ -106,8 +111,9 @@ impl Aim {
     pub fn text(&self, scenario: &Scenario, mut file: Table) -> String {
         scenario.clear_faults(&mut file);
         scenario.prolong(&mut file, self.until);
-        load::fit(scenario, &mut file, self.until, &self.lulls);
         self.haste.iter().for_each(|haste| haste.apply(&mut file));
+        self.deletions.iter().for_each(|deletions| deletions.apply(scenario, &mut file));
+        load::fit(scenario, &mut file, self.until, &self.lulls);
 
         // A roll would take one more server.
         if let (true, Some(Value::Array(steps))) = (self.at.takes_servers(), file.get_mut("admin")) {

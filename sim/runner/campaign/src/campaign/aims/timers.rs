@@ -15,6 +15,7 @@ use trial_workloads::Workload;
 
 use super::clients::{Clients, reads};
 use super::copies::{Copies, Turn};
+use super::deletions::Deletions;
 use super::features::{Feature, Haste};
 use super::load::{Inflow, Lull, workloads};
 use super::{Aim, AimedAt, REBOOT, VICTIMS_MAX};
@@ -104,12 +105,6 @@ pub fn too_long(scenario: &Scenario) -> Vec<Timer> {
     let mut seen = SortedSet::new();
     timers.retain(|timer| seen.insert(timer.name.clone()));
     timers
-}
-
-/// Returns true if tombstones can expire while a workload that reads them is down. Only services are judged for missing one.
-pub fn may_miss_tombstones(scenario: &Scenario) -> bool {
-    workloads(scenario).any(|it| it.consumer().is_some())
-        && of(scenario).into_iter().any(|it| it.name == "delete.retention.ms" && it.is_in_reach(scenario))
 }
 
 /// Returns false for a broker's timer that belongs to something that the design does not use.
@@ -210,6 +205,10 @@ impl Timer {
         self.name == "retention.bytes"
     }
 
+    fn is_of_tombstones(&self) -> bool {
+        self.name == "delete.retention.ms"
+    }
+
     /// Returns true if one fault serves this timer and a `longer` one.
     fn shares_fault_with(&self, longer: &Timer) -> bool {
         let is_plain = |timer: &Timer| timer.check.is_none() && timer.absence != Absence::Readers;
@@ -232,7 +231,9 @@ impl Timer {
             "offsets.retention.minutes" => self.length + longest_session(scenario) + CHECKED + MARGIN,
             // The last record of a segment must expire, and the scenario's own load does not pause.
             _ if self.absence == Absence::Readers => {
-                self.length + (scenario.duration.max(clients.from + LEAD) - clients.from) + CHECKED + MARGIN
+                let loaded = scenario.duration.max(clients.from + LEAD) - clients.from;
+                let cleaning = if self.is_of_tombstones() { Deletions::CLEANING.times(2) } else { CHECKED };
+                self.length + loaded + cleaning + MARGIN
             }
             _ => self.length + self.check.map_or(Span::ZERO, |_| CHECKED) + MARGIN,
         };
@@ -272,11 +273,14 @@ fn outlast(timers: &[Timer], clients: &Clients<'_>, copies: &Copies<'_>) -> Opti
             let at = if longest.needs_load() { AimedAt::Backlog } else { AimedAt::ClientTimers };
             let spared = spared_by(timers, clients);
             let is_chosen = |actor: &Actor| reads(actor) && !actor.hosts.iter().any(|it| spared.contains(it));
-            (
-                "readers down".to_owned(),
-                at,
-                late.strike(&is_chosen, usize::MAX, None, &Fault::Kill, Some(lasts)),
-            )
+
+            // A reader without offsets forgets its keys when it dies, so only standing still can make it keep one.
+            let pauses = |actor: &Actor| longest.is_of_tombstones() && actor.commit.is_none();
+            let faults = [
+                late.strike(&|it| is_chosen(it) && !pauses(it), usize::MAX, None, &Fault::Kill, Some(lasts)),
+                late.strike(&|it| is_chosen(it) && pauses(it), usize::MAX, None, &Fault::Pause, Some(lasts)),
+            ];
+            ("readers down".to_owned(), at, faults.concat())
         }
         Absence::Instance => {
             let pauses = late.strike(&reads, 1, None, &Fault::Pause, Some(lasts));
@@ -294,6 +298,7 @@ fn outlast(timers: &[Timer], clients: &Clients<'_>, copies: &Copies<'_>) -> Opti
         }
     };
 
+    let first = faults.iter().map(|fault| fault.at).min()?;
     let start = faults.iter().map(|fault| fault.at).max()?;
     let names = Vec::from_iter(SortedSet::from_iter(timers.iter().map(|it| it.name.clone())));
     let name = format!("{what} for {}, beyond {}", lasts.in_words(), listed(&names, 2));
@@ -301,7 +306,12 @@ fn outlast(timers: &[Timer], clients: &Clients<'_>, copies: &Copies<'_>) -> Opti
 
     // One lull lasts until the fault, and another through it. Only writes can show that a cluster does without its servers.
     aim.lulls.push(Lull { from: Span::ZERO, to: from.max(LEAD) - LEAD });
-    if at == AimedAt::ClientTimers {
+    if longest.is_of_tombstones() {
+        let topics = timers.iter().filter_map(|it| it.topic.clone()).collect();
+        let deletions = Deletions::new(topics, first, clients.scenario.duration.max(start + LEAD));
+        aim.lulls.push(deletions.lull(first + lasts));
+        aim.deletions = Some(deletions);
+    } else if at == AimedAt::ClientTimers {
         aim.lulls.push(Lull { from: start + LEAD, to: start + lasts });
     }
     aim.haste = match longest.name.as_str() {

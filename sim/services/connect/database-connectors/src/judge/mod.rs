@@ -17,7 +17,9 @@ use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
 use trial_run_record::promise::Stage;
 use trial_run_record::{Account, ReservationKind, ServiceRecord};
-use trial_service_api::{Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher};
+use trial_service_api::{
+    Findings, PassedOver, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
+};
 
 pub use self::expect::ExpectedRows;
 use self::harm::Harm;
@@ -170,6 +172,10 @@ impl Watcher for TableWatcher {
         let pipeline = &self.deployment.pipeline;
         let sources = pipeline.routes.iter().map(|route| self.stage_of_route(route, &figures));
         sources.chain(pipeline.sinks.iter().map(|sink| self.stage_of_sink(sink, &figures, run))).collect()
+    }
+
+    fn passed_over(&self, run: &dyn RunView) -> Vec<PassedOver> {
+        self.deployment.pipeline.sinks.iter().flat_map(|sink| self.passed_over_by(sink, run)).collect()
     }
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {

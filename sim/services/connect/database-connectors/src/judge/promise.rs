@@ -3,7 +3,7 @@
 use trial_node::{Offset, TopicPartition};
 use trial_run_record::SettingEdit;
 use trial_run_record::promise::{HarmKind, Stage, Weakness};
-use trial_service_api::RunView;
+use trial_service_api::{PassedOver, RunView};
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::{CopyFigures, Figures, MISSED_ROW, TableWatcher, WRONG_COPY};
@@ -133,6 +133,25 @@ impl TableWatcher {
             }
         }
         stage
+    }
+
+    /// Lists the records that a sink which deletes rows went past. A source's topic is left out, since the tables are compared.
+    pub(super) fn passed_over_by(&self, sink: &Sink, run: &dyn RunView) -> Vec<PassedOver> {
+        if !sink.settings.deletes || sink.has_transforms || self.databases[sink.settings.database].is_damaged
+        {
+            return Vec::new();
+        }
+
+        let routes = &self.deployment.pipeline.routes;
+        let mut passed = self.destination(sink, &run.committed_offsets()).passed_over();
+        passed.retain(|(tp, _)| routes.iter().all(|route| route.topic.as_deref() != Ok(tp.topic.as_str())));
+        let passed = passed.into_iter().map(|(partition, offsets)| PassedOver {
+            reader: format!("connector {}", sink.connector),
+            cluster: None,
+            partition,
+            offsets,
+        });
+        passed.collect()
     }
 
     fn add_copy(&self, stage: &mut Stage, sink: &Sink, copy: &CopyFigures) {

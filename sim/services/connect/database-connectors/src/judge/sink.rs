@@ -57,6 +57,24 @@ impl<'a> Destination<'a> {
         behind.map(|(topic, index, _)| TopicPartition::new(topic.to_owned(), index))
     }
 
+    /// Lists the offsets below the group's position whose records it has not written, for each partition.
+    pub fn passed_over(self) -> Vec<(TopicPartition, Vec<Offset>)> {
+        let writes = self.database.writes.get(&self.sink.connector);
+        let partitions =
+            self.logs.partitions(|topic| self.sink.reads(topic)).map(|(topic, partition, log)| {
+                let is_written = |offset: i64| {
+                    let origin = Origin { topic: topic.to_owned(), partition, offset };
+                    writes.is_some_and(|writes| writes.contains_key(&origin))
+                };
+                let committed = self.committed(topic, partition);
+                let unwritten =
+                    log.records.iter().map(|it| it.offset).filter(|it| *it < committed && !is_written(*it));
+                let offsets = SortedSet::from_iter(unwritten.map(Offset));
+                (TopicPartition::new(topic.to_owned(), partition), offsets.into_iter().collect())
+            });
+        partitions.collect()
+    }
+
     pub fn intake(self) -> Intake {
         let mut intake = Intake::default();
         intake.figures.connector.clone_from(&self.sink.connector);

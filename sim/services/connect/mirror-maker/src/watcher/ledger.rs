@@ -245,6 +245,12 @@ impl Ledger {
         (0..if is_judged { passed } else { 0 }).filter(lacks_copy)
     }
 
+    /// Lists the offsets of the originals that the mirror has gone past without a copy, for whatever reason.
+    pub fn passed_over(&self) -> impl Iterator<Item = Offset> {
+        let passed = &self.originals[..if self.has_reused_offsets { 0 } else { self.frontier }];
+        passed.iter().filter(|it| it.copies.is_none()).map(|it| it.offset)
+    }
+
     /// Lists the aborted originals whose copies a `read_committed` consumer of the target gets.
     pub fn revealed(&self) -> impl Iterator<Item = &Original> {
         self.aborted.iter().map(|index| &self.originals[*index]).filter(|it| it.copies.is_some())

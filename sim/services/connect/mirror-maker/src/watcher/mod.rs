@@ -19,8 +19,8 @@ use trial_run_record::ReservationKind::{KnownDifference, NotJudged};
 use trial_run_record::promise::Stage;
 use trial_run_record::{Account, Reservation, ServiceRecord};
 use trial_service_api::{
-    Findings, OriginalEvent, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchedStep,
-    Watcher,
+    Findings, OriginalEvent, PassedOver, RunView, RunningProcess, Service, ServiceNode, ServiceViolation,
+    WatchedStep, Watcher,
 };
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
@@ -264,6 +264,10 @@ impl Watcher for MirrorWatcher {
 
     fn stages(&self, run: &dyn RunView) -> Vec<Stage> {
         self.flows.iter().flat_map(|flow @ (watch, _)| watch.stages(is_done(flow, run))).collect()
+    }
+
+    fn passed_over(&self, _run: &dyn RunView) -> Vec<PassedOver> {
+        self.flows.iter().flat_map(|(watch, _)| watch.passed_over()).collect()
     }
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {

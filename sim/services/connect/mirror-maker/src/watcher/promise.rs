@@ -2,6 +2,7 @@
 
 use trial_run_record::promise::{HarmKind, Stage, Weakness};
 use trial_run_record::{Mishandling, Subject};
+use trial_service_api::PassedOver;
 
 use super::flow::FlowWatch;
 use super::properties::{GAP, ORDER};
@@ -30,6 +31,16 @@ impl FlowWatch {
             return vec![whole];
         }
         record.topics.into_iter().map(|topic| self.stage_of(topic, whole.clone())).collect()
+    }
+
+    pub fn passed_over(&self) -> impl Iterator<Item = PassedOver> {
+        let flow = &self.flow;
+        self.pairs.iter().filter(|_| !flow.changes_records).map(|pair| PassedOver {
+            reader: flow.to_string(),
+            cluster: Some(flow.from.clone()),
+            partition: pair.source.clone(),
+            offsets: pair.ledger.passed_over().collect(),
+        })
     }
 
     fn stage_of(&self, TopicRecord { topic, copy, figures }: TopicRecord, whole: Stage) -> Stage {

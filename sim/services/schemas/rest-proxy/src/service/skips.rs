@@ -139,6 +139,14 @@ impl Ledger {
         counts.sum()
     }
 
+    /// Lists the offsets below the group's position that no client got, for each partition.
+    pub fn passed_over(&self) -> impl Iterator<Item = (TopicPartition, Vec<Offset>)> {
+        self.partitions.iter().map(|(index, ledger)| {
+            let unread = (0..ledger.passed).filter(|it| !ledger.received.contains(*it));
+            (TopicPartition::new(self.topic.clone(), *index), unread.map(Offset).collect())
+        })
+    }
+
     pub fn skips(&self, run: &dyn RunView) -> Vec<Skip> {
         let skips = self.partitions.iter().filter_map(|(index, ledger)| {
             let partition = TopicPartition::new(self.topic.clone(), *index);

@@ -7,7 +7,8 @@ use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProper
 use trial_run_record::promise::{HarmKind, Stage, Weakness};
 use trial_run_record::{Account, ChainStep, ClientPeriod, ServiceRecord, SuspectSetting};
 use trial_service_api::{
-    CauseScope, Deployment, Findings, RunView, Service, ServiceNode, ServiceViolation, WatchedStep, Watcher,
+    CauseScope, Deployment, Findings, PassedOver, RunView, Service, ServiceNode, ServiceViolation,
+    WatchedStep, Watcher,
 };
 use trial_sorted::Sort;
 use trial_text::format::counted;
@@ -214,6 +215,13 @@ impl Watcher for RestWatcher {
         stage.violated(SKIP, HarmKind::Lost, self.record.skipped, "skipped {}");
         stage.expired = ledger.expired(run);
         vec![stage]
+    }
+
+    fn passed_over(&self, _run: &dyn RunView) -> Vec<PassedOver> {
+        let passed = self.ledger.iter().flat_map(Ledger::passed_over).map(|(partition, offsets)| {
+            PassedOver { reader: format!("group {GROUP}"), cluster: None, partition, offsets }
+        });
+        passed.collect()
     }
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {

@@ -148,6 +148,12 @@ impl Plan {
         })
     }
 
+    /// Returns true if it makes a table of this input, from which a record without a value deletes a row.
+    pub fn reads_as_table(&self, topic: &str) -> bool {
+        let mut nodes = self.0.nodes.iter().enumerate();
+        nodes.any(|(id, node)| matches!(node.operator, Operator::ToTable) && self.origin(id) == Some(topic))
+    }
+
     /// Names the topics that the plan writes, without internal ones.
     pub fn output_topics(&self) -> Vec<&str> {
         self.external_topics(|part, topic| part.sinks.contains(topic))

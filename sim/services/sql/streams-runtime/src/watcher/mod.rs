@@ -18,8 +18,8 @@ use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
 use trial_run_record::ServiceRecord;
 use trial_run_record::promise::Stage;
 use trial_service_api::{
-    CauseScope, Findings, GroupProgress, RunView, RunningProcess, Service, ServiceNode, ServiceViolation,
-    WatchOptions, WatchedStep, Watcher,
+    CauseScope, Findings, GroupProgress, PassedOver, RunView, RunningProcess, Service, ServiceNode,
+    ServiceViolation, WatchOptions, WatchedStep, Watcher,
 };
 
 use crate::audit::{Audit, Ending};
@@ -117,6 +117,16 @@ impl Watcher for QueryWatcher {
             results.map(|(application, outcome)| promise::stage(query, application, outcome, run))
         });
         stages.collect()
+    }
+
+    fn passed_over(&self, _run: &dyn RunView) -> Vec<PassedOver> {
+        let mut passed = Vec::new();
+        for query in self.queries.entries() {
+            for (application, outcome) in query.program.applications.iter().zip(self.outcomes(query)) {
+                passed.extend(promise::passed_over(query, application, outcome));
+            }
+        }
+        passed
     }
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {

@@ -2,7 +2,8 @@
 
 use trial_run_record::Mishandling::{Dropped, Failed, Late, Surplus};
 use trial_run_record::promise::{HarmKind, Stage, Weakness};
-use trial_service_api::RunView;
+use trial_service_api::{PassedOver, RunView};
+use trial_sorted::SortedMap;
 
 use super::QueryWatcher;
 use super::mishandled::subject;
@@ -83,6 +84,27 @@ pub(super) fn stage(
     }
     stage.expired = passed().filter(|(tp, offset)| run.has_expired(tp, *offset)).count() as u64;
     stage
+}
+
+/// Lists the records that the tables of a query went past. A stream has no keys to delete.
+pub(super) fn passed_over(
+    query: &QueryEntry,
+    application: &Application,
+    outcome: &Outcome,
+) -> Vec<PassedOver> {
+    let mut by_partition = SortedMap::<_, Vec<_>>::new();
+    for (tp, offsets) in &outcome.passed_over {
+        by_partition.entry(tp.clone()).or_default().extend(offsets.iter().copied());
+    }
+
+    let of_tables = by_partition.into_iter().filter(|(tp, _)| application.plan.reads_as_table(&tp.topic));
+    let passed = of_tables.map(|(partition, offsets)| PassedOver {
+        reader: title(query),
+        cluster: None,
+        partition,
+        offsets,
+    });
+    passed.collect()
 }
 
 fn title(query: &QueryEntry) -> String {
