@@ -9,6 +9,7 @@ mod effects;
 mod faults;
 mod intervention;
 mod loss;
+mod outcomes;
 mod recovery;
 mod regions;
 mod rerun;

@@ -76,6 +76,7 @@ impl ClusterView<'_> {
                 | Symptom::TransactionOpenAtCoordinator
                 | Symptom::TransactionOpenAtProducer
                 | Symptom::OffsetsUncommitted
+                | Symptom::ConsumerBusy
                 | Symptom::ServiceUncommitted
                 | Symptom::ServiceBehind => {}
                 _ => hosts.extend(parts.iter().flat_map(|part| self.watch.checkers.links().owners(part))),

@@ -21,6 +21,9 @@ pub(crate) fn judge(record: &mut RunRecord, has_real_brokers: bool) {
         match compared.symptom.kind {
             SymptomKind::Lag => *compared = lag(&compared.symptom, &record.lags),
             SymptomKind::Error | SymptomKind::Event => *compared = counted(&compared.symptom, record),
+            SymptomKind::PollTimeout | SymptomKind::Expelled if has_happened(&compared.symptom, record) => {
+                *compared = compared.symptom.compared(Some(0), Some(0));
+            }
             _ => {}
         }
         record.expectations.extend(bound(index, compared));
@@ -39,6 +42,24 @@ fn lag(symptom: &IncidentSymptom, lags: &[GroupLag]) -> ComparedSymptom {
         compared.difference = Some(symptom.but("has no `expect.lag_max` to measure it by"));
     }
     compared
+}
+
+/// Finds a lost membership among the errors. The outages show it only once the application has heard of lost partitions,
+/// which it may never do.
+fn has_happened(symptom: &IncidentSymptom, record: &RunRecord) -> bool {
+    let own = record.errors.iter().filter(|it| it.group.is_some());
+    let own = own.filter(|it| symptom.place.is_none() || it.group == symptom.place);
+    let has = |reason: &str, group: &Option<String>| {
+        own.clone().any(|it| it.reason == reason && it.group == *group)
+    };
+
+    // The session of a process that has died ends too, but that process is refused no request.
+    let has_outlived_session =
+        |group: &Option<String>| has("member-expired", group) && has("unknown-member", group);
+    own.clone().any(|it| {
+        it.reason == "poll-timeout"
+            || (symptom.kind == SymptomKind::Expelled && has_outlived_session(&it.group))
+    })
 }
 
 /// Compares a symptom that is a number of errors or events.

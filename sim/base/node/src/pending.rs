@@ -122,4 +122,6 @@ pub enum Symptom {
     ServiceUnassigned,
     /// Anything else, such as on a real cluster, whose runs no campaign groups.
     Other,
+    /// An application is still at work on the records of a poll, or in its rebalance listener.
+    ConsumerBusy,
 }

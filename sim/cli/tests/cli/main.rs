@@ -70,6 +70,7 @@ mod suspects;
 mod symptoms;
 mod troubles;
 mod untested;
+mod unfinished_work;
 mod users_files;
 mod verbose;
 mod verdicts;

@@ -107,6 +107,9 @@ impl AnyRun {
                 for (id, pending) in self.watch.cluster_ids().zip(&mut pending).filter(|_| !is_drained) {
                     pending.splice(..0, self.running_in_crash_loop(id, end).into_iter().map(Stall::from));
                 }
+                if !is_over {
+                    self.await_outcomes(progress)?;
+                }
                 return Ok(pending);
             }
 
@@ -315,8 +318,25 @@ impl ClusterView<'_> {
             Stall::new(pending.because(why), vec![reader, Part::Partition(tp.clone())])
         };
 
+        // A client that a fault holds for good learns nothing more.
+        let is_free = !self.run.is_struck(host);
         let mut unfinished = unfinished_at(client);
+        for reader in client.busy.iter().filter(|_| is_free) {
+            let summary = format!(
+                "consumer {} is still at work on its poll of {}",
+                reader.number,
+                reader.since.in_words()
+            );
+            let end = format!("it would be done at {}", reader.until.in_words());
+            unfinished.push(Pending::new(Symptom::ConsumerBusy, summary).because(end));
+        }
+
         for consumer in &client.consumers {
+            let is_member = is_free && consumer.epoch.is_some_and(|epoch| epoch > 0);
+            if let Some(group) = consumer.group.as_ref().filter(|_| is_member) {
+                *state.believed_members.entry(group.to_string()).or_default() += 1;
+            }
+
             // A member that gave up its partitions to rejoin is behind in none of them. If it writes too, it may
             // have to read again what it had not committed.
             let is_rejoining = consumer.epoch.is_some()

@@ -49,6 +49,8 @@ pub struct ClusterState<'a> {
     pub behind: Vec<Stall>,
     /// The groups whose members also produce, as those members see them.
     pub writing_groups: SortedMap<String, GroupSize>,
+    /// The number of consumers that take themselves for members of each group.
+    pub believed_members: SortedMap<String, usize>,
     /// Leaves out leaders, replicas and the transactions in logs, which take a visit to every replica.
     pub skips_replicas: bool,
 }
@@ -294,8 +296,22 @@ fn pending_at_coordinator(
             vec![Part::Partition(name)],
         ));
     }
-    broker.coordinator_entries(p.id, &mut |entry| pending.extend(unfinished(broker, p.id, &entry)));
+    broker.coordinator_entries(p.id, &mut |entry| {
+        pending.extend(unfinished(broker, p.id, &entry).or_else(|| unnoticed_removal(state, &entry)));
+    });
     pending.extend(assignments_under_way(state, broker, p.id));
+}
+
+/// A member that has been removed finds out with its next request, and only then loses its partitions and its commits.
+fn unnoticed_removal(state: &ClusterState<'_>, entry: &CoordinatorEntry<'_>) -> Option<Stall> {
+    let CoordinatorEntry::Group { group, members, .. } = entry else { return None };
+    (state.believed_members.get(*group)? > members).then(|| {
+        let summary = format!("a consumer has yet to learn that it is no longer a member of group {group}");
+        Stall::new(
+            Pending::new(Symptom::ConsumerOutsideGroup, summary),
+            vec![Part::Group((*group).to_owned())],
+        )
+    })
 }
 
 /// Under KIP-848, a group is stable once its coordinator has sent the last assignment. A member that has yet to receive

@@ -436,6 +436,7 @@ impl App for Reader {
             own.group = None;
         }
         view.poison.extend(self.error_handler.as_ref().and_then(|it| it.last_failure.clone()));
+        view.busy.extend(self.source.busy());
         view.consumers.push(own);
     }
 

@@ -75,7 +75,9 @@ pub use steering::Steering;
 pub use stream::StreamWorkload;
 pub use timing::Lifetime;
 pub use value_size::ValueSize;
-pub use view::{AssignedPartition, ClientView, ConsumerView, ProducerView, TransactionView, WorkerView};
+pub use view::{
+    AssignedPartition, BusyReader, ClientView, ConsumerView, ProducerView, TransactionView, WorkerView,
+};
 
 #[cfg(test)]
 mod tests;

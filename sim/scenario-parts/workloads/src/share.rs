@@ -21,7 +21,7 @@ use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig};
 use super::kind::{ClientContext, InvalidField, Kind, WorkerRole, topic_name};
 use super::namespace::Namespace;
 use super::processing::{ProcessingTime, ProcessingTimeChange};
-use super::view::{ClientView, WorkerView};
+use super::view::{BusyReader, ClientView, WorkerView};
 
 const MODE: &str = "share.acknowledgement.mode";
 
@@ -232,6 +232,7 @@ impl WorkloadConfig for ShareWorkload {
             max_poll_records,
             acquire_mode,
             tasks: VecDeque::new(),
+            polled_at: Time::ZERO,
             renew_at: None,
             is_stopping: false,
         }))
@@ -249,6 +250,7 @@ struct Worker {
     acquire_mode: AcquireMode,
     /// The records of the last poll that are not acknowledged.
     tasks: VecDeque<Task>,
+    polled_at: Time,
     renew_at: Option<Time>,
     /// SIGTERM was received.
     is_stopping: bool,
@@ -308,6 +310,11 @@ impl App for Worker {
     }
 
     fn show(&self, view: &mut ClientView) {
+        view.busy.extend(self.tasks.back().map(|last| BusyReader {
+            number: self.number,
+            since: self.polled_at,
+            until: last.done_at,
+        }));
         view.workers.extend((!self.is_stopping).then(|| WorkerView {
             number: self.number,
             group: self.plan.group.clone(),
@@ -329,6 +336,7 @@ impl Worker {
 
     /// Polls, and returns true if there were records.
     fn take(&mut self, now: Now, io: &mut Io<'_>) -> bool {
+        self.polled_at = now.mono;
         let mut done_at = now.mono;
         let taken = self.consumer.take(now, &mut |delivery, record| {
             done_at += self.plan.job.processing_time.at(done_at);

@@ -21,7 +21,7 @@ use super::config::ClientConfig;
 use super::node::conn_of;
 use super::poison::{Poison, PoisonRecord};
 use super::processing::ProcessingTime;
-use super::view::{AssignedPartition, ConsumerView};
+use super::view::{AssignedPartition, BusyReader, ConsumerView};
 use super::writer::Writer;
 
 /// The time a supervisor takes to start a consumer again after a fatal error.
@@ -73,6 +73,7 @@ pub(super) struct Source {
     /// The records left to process, and the time at which the first is done. They are counted off one by one,
     /// so that a paused process makes no progress.
     processing: Option<(usize, Time)>,
+    polled_at: Time,
     /// The partition index and offset of each record of the last poll, if they take time.
     last_poll: Vec<(usize, Offset)>,
     /// Set if commits can overtake processing. A record then enters the history only once it is processed.
@@ -148,6 +149,7 @@ impl Source {
             fresh: Box::new(consumer.clone()),
             poll_loop,
             processing: None,
+            polled_at: Time::ZERO,
             last_poll: Vec::new(),
             in_hand: commits_meanwhile.then(VecDeque::new),
             poisoned: Vec::new(),
@@ -191,6 +193,13 @@ impl Source {
     /// Returns true while the application is busy with the records of the last poll, or in its listener.
     pub fn is_processing(&self) -> bool {
         self.processing.is_some() || !self.poisoned.is_empty() || self.consumer.is_in_callback()
+    }
+
+    /// Describes the work that keeps the application from polling, if it has any.
+    pub fn busy(&self) -> Option<BusyReader> {
+        let records = self.processing.map(|(left, at)| self.poll_loop.processing_time.end_of(at, left - 1));
+        let until = records.max(self.consumer.callback_ends_at())?;
+        Some(BusyReader { number: self.number, since: self.polled_at, until })
     }
 
     /// Returns true if the consumer has failed and its restart is not due yet.
@@ -397,6 +406,7 @@ impl Source {
         }
 
         self.learn_partitions();
+        self.polled_at = now.mono;
         self.last_poll.clear();
         let takes_time = self.poll_loop.processing_time.at(now.mono) > Span::ZERO;
         let number = self.number;
@@ -493,6 +503,7 @@ impl Source {
 
         let mut polled = 0;
         if self.unprocessed.is_empty() {
+            self.polled_at = now.mono;
             let queue = &mut self.unprocessed;
             polled =
                 self.consumer.take_batches(now, decode, &mut |index, batch| queue.push_back((index, batch)));

@@ -13,10 +13,24 @@ pub struct ClientView {
     pub consumers: Vec<ConsumerView>,
     /// The members of share groups that are not shutting down.
     pub workers: Vec<WorkerView>,
+    /// The consumers and workers whose application is at work between two polls.
+    pub busy: Vec<BusyReader>,
     /// The scheduled times of the operator's calls that are under way or still to come, in order.
     pub unfinished_calls: Vec<Time>,
     /// Each consumer's last failure at a poison record.
     pub poison: Vec<crate::PoisonFailure>,
+}
+
+/// An application that is processing records or is in its rebalance listener. It learns what has become of its membership, its
+/// locks and its transaction only afterwards.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BusyReader {
+    /// The run-wide consumer number.
+    pub number: u32,
+    /// The time of its last poll, on the client's clock.
+    pub since: Time,
+    /// The time at which it will be done.
+    pub until: Time,
 }
 
 /// A snapshot of a producer.

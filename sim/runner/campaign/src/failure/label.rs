@@ -46,6 +46,7 @@ symptom_labels! {
     ConsumerOutsideGroup = "consumer is not a member of",
     ConsumerRejoining = "consumer is still rejoining its group;",
     ConsumerRevoking = "consumer is still revoking partitions in",
+    ConsumerBusy = "a consumer is still at work",
     OffsetsUncommitted = "consumer has uncommitted offsets in group",
     ShareGroupBehind = "a share group is behind",
     AuditDown = "the audit client is not running",

@@ -103,6 +103,7 @@ impl App for ExactlyOnce {
 
     fn show(&self, view: &mut ClientView) {
         view.producers.push(self.transactor.producer_view(self.stopped));
+        view.busy.extend(self.source.busy());
         view.consumers.push(self.source.view(!self.work.is_empty()));
     }
 }

@@ -133,6 +133,7 @@ impl App for Plain {
             holdup: self.writer.holdup(),
             ..ProducerView::default()
         });
+        view.busy.extend(self.source.busy());
         view.consumers.push(self.source.view(!self.work.is_empty()));
     }
 }

@@ -37,6 +37,11 @@ impl Consumer {
         self.group.as_ref().is_some_and(|group| group.callback.is_some())
     }
 
+    /// Returns the time at which the running rebalance callback ends.
+    pub fn callback_ends_at(&self) -> Option<Time> {
+        Some(self.group.as_ref()?.callback.as_ref()?.until)
+    }
+
     /// Calls one method of the listener, after any that is running. Returns true if it blocks.
     pub(super) fn begin_callback(&mut self, now: Now, method: fn(&CallbackTimes) -> Span) -> bool {
         let group = self.group_mut();
