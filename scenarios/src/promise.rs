@@ -175,8 +175,6 @@ impl Scenario {
     pub(crate) fn unanswered(&self) -> Option<Reservation> {
         let what = if self.survive.is_some() && self.must_survive().is_none() {
             "survive has no effect without a guarantee; add one, as in promise = \"at-least-once\""
-        } else if self.app().is_some() && self.promise.is_some_and(|it| it.recovery_max.is_some()) {
-            "the guarantee's time to recover is not judged for an application"
         } else if self.app().is_some() && self.has_promise && !self.actors().is_empty() {
             "the guarantee is judged for the application, but not for the workloads and services beside it"
         } else {

@@ -5,7 +5,8 @@
 use trial_run_record::promise::HarmKind;
 use trial_text::format::{count, counted, listed};
 
-use super::{TestRecord, TestVerdict, TryOutcome, TryRecord};
+use super::{TestRecord, TryOutcome, TryRecord};
+use crate::Verdict;
 use crate::layout::sentences;
 
 const NO_FIX: &str = "Trial recognizes no common mistake here. The report lists the application's requests and \
@@ -28,8 +29,8 @@ impl Answer {
     pub fn of(record: &TestRecord) -> Answer {
         match (record.leading_case(), record.verdict) {
             (Some(case), _) => of_failure(record, case),
-            (None, TestVerdict::Pass) => of_pass(record),
-            (None, _) => Answer { why: record.why.clone(), ..Answer::default() },
+            (None, Verdict::Pass) => of_pass(record),
+            (None, _) => Answer { why: record.why.clone(), warnings: record.warnings(), ..Answer::default() },
         }
     }
 

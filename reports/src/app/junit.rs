@@ -3,14 +3,14 @@
 use trial_sorted::SortedMap;
 use trial_text::format::seconds;
 
-use super::{TestRecord, TestVerdict, TryOutcome, TryRecord};
-use crate::JunitCase;
+use super::{TestRecord, TryOutcome, TryRecord};
 use crate::run::{CaseFailure, CaseResult};
+use crate::{JunitCase, Verdict};
 
 impl TestRecord {
-    /// Returns one case for each try. A test without a verdict gets an errored one too, so that it never looks green.
-    /// A pass with warnings gets one that is skipped, or errored if `is_strict`.
-    pub fn junit_cases(&self, is_strict: bool) -> Vec<JunitCase> {
+    /// Returns one case for each try. An inconclusive test gets an errored one too, so that it never looks green.
+    /// A pass with warnings gets one that is skipped.
+    pub fn junit_cases(&self) -> Vec<JunitCase> {
         let mut cases = Vec::new();
         let mut uses: SortedMap<String, u32> = SortedMap::new();
         for tried in &self.tries {
@@ -24,18 +24,14 @@ impl TestRecord {
             );
         }
 
-        let is_red = self.tries.iter().any(|tried| tried.outcome.is_failure());
-        if self.verdict != TestVerdict::Pass && !is_red {
-            let why = self.why.as_deref().unwrap_or("no verdict");
-            cases.push(JunitCase::aborted("verdict".to_owned(), &self.app, "", why));
+        if self.verdict == Verdict::Inconclusive {
+            let missing = self.why.iter().flat_map(|why| why.lines()).map(without_escapes).collect();
+            cases.push(JunitCase::inconclusive(self.app.clone(), "verdict".to_owned(), 0, missing));
         }
         if self.has_warnings() {
             let warnings = Vec::from_iter(self.reservations.iter().map(|warning| &*warning.what));
             let reason = format!("pass, with warnings: {}", warnings.join("; "));
-            let result = match is_strict {
-                true => CaseResult::Aborted(reason),
-                false => CaseResult::Skipped { class: format!("trial.{}", self.app), wall_ns: 0, reason },
-            };
+            let result = CaseResult::Skipped { class: format!("trial.{}", self.app), wall_ns: 0, reason };
             cases.push(JunitCase::new(self.app.clone(), "reservations".to_owned(), result));
         }
         cases

@@ -3,7 +3,8 @@
 use trial_text::format::{count, counted, seconds, span};
 
 use super::answer::Answer;
-use super::{HarmRecord, RECORD_FILE, TestRecord, TestVerdict, TryOutcome, TryRecord, evidence, sequence};
+use super::{HarmRecord, RECORD_FILE, TestRecord, TryOutcome, TryRecord, evidence, sequence};
+use crate::Verdict;
 use crate::layout::{
     Block, Cell, Column, Labelled, PAGE_END, Section, Table, Text, ToHtml, esc, menu, page_start, prose,
     strip,
@@ -42,7 +43,7 @@ impl TestRecord {
         cases.truncate(CASES_MAX);
 
         let checked = &self.checked;
-        let warnings = if self.verdict == TestVerdict::Pass { Vec::new() } else { self.warnings() };
+        let warnings = if self.verdict == Verdict::Fail { self.warnings() } else { Vec::new() };
         let sections = [
             self.leading_case().map(|case| self.failure(case)).unwrap_or_default(),
             list("warnings", "Warnings", &warnings),
@@ -66,22 +67,22 @@ impl TestRecord {
     /// Returns the class and the words of the verdict.
     fn badge(&self) -> (&'static str, String) {
         match self.verdict {
-            TestVerdict::Pass if self.has_warnings() => {
+            Verdict::Pass if self.has_warnings() => {
                 ("caveat", format!("pass, with {}", counted(self.reservations.len() as u64, "warning")))
             }
-            TestVerdict::Pass => ("pass", "✓ pass".to_owned()),
-            TestVerdict::Fail => ("fail", "✗ fail".to_owned()),
-            TestVerdict::Unjudged => ("caveat", "no verdict".to_owned()),
+            Verdict::Pass => ("pass", "✓ pass".to_owned()),
+            Verdict::Fail => ("fail", "✗ fail".to_owned()),
+            Verdict::Inconclusive => ("caveat", "inconclusive".to_owned()),
         }
     }
 
     fn header(&self, answer: &Answer) -> String {
         let result = match self.verdict {
-            TestVerdict::Pass => "passed",
-            TestVerdict::Fail => "failed",
-            TestVerdict::Unjudged => "has no verdict",
+            Verdict::Pass => "it passed",
+            Verdict::Fail => "it failed",
+            Verdict::Inconclusive => "the result is inconclusive",
         };
-        let mut about = format!("Tested for {}, it {result} {}", self.promise, self.extent());
+        let mut about = format!("Tested for {}, {result} {}", self.promise, self.extent());
         if let Some(brokers) = &self.brokers {
             about += &format!(", on {brokers}");
         }
@@ -101,7 +102,7 @@ impl TestRecord {
         let Some(case) = self.leading_case().or_else(|| self.typical_case()) else { return String::new() };
         let Some(picture) = sequence::draw(case) else { return String::new() };
         let caption = match self.verdict {
-            TestVerdict::Fail => String::new(),
+            Verdict::Fail => String::new(),
             _ => format!("<p class=\"note\">One of the test cases: {}.</p>\n", prose(&case.about)),
         };
         format!("<div class=\"lead\">\n{caption}{picture}</div>\n")

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use serde::Serialize;
 
 use super::Account;
+use crate::layout::sentences;
+use crate::{Fate, Reservation, Tolerance, Verdict};
 
 /// The name and version of the JSON form.
 pub const SCHEMA: &str = "trial.test/1";
@@ -28,10 +30,13 @@ pub struct TestRecord {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why_real_clock: Option<String>,
     /// The verdict.
-    pub verdict: TestVerdict,
-    /// The things that were asked for, but not tried or not judged. `--strict` accepts no pass that has any.
-    pub reservations: Vec<crate::Reservation>,
-    /// The harm and its moment in the most telling failed try, or the reason why there is no verdict.
+    pub verdict: Verdict,
+    /// The gaps and the warnings. Their kinds say whether the test may pass.
+    pub reservations: Vec<Reservation>,
+    /// Those that the user accepts.
+    #[serde(skip)]
+    pub tolerance: Tolerance,
+    /// The harm and its moment in the most telling failed try, or what an inconclusive test lacks and what to do.
     pub why: Option<String>,
     /// The mistake behind `why` and its usual fix, if the requests show it.
     pub fix: Option<String>,
@@ -77,20 +82,6 @@ pub struct SearchRecord {
     pub unconfirmed: Vec<String>,
 }
 
-/// The verdict on an application.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
-#[serde(rename_all = "lowercase")]
-pub enum TestVerdict {
-    /// Faults hit it, and it kept its promise in every try.
-    Pass,
-    /// It broke its promise or stopped working in some try.
-    Fail,
-    /// Nothing was shown either way, as when no fault hit it.
-    #[default]
-    Unjudged,
-}
-
 /// One run of the application on a new cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
@@ -114,7 +105,7 @@ pub struct TryRecord {
     pub repeat: Option<String>,
     /// Its share of [`TestRecord::reservations`].
     #[serde(skip)]
-    pub reservations: Vec<crate::Reservation>,
+    pub reservations: Vec<Reservation>,
     /// Its account for the terminal and the page.
     #[serde(skip)]
     pub account: Account,
@@ -242,6 +233,32 @@ pub struct OutputLine {
 }
 
 impl TestRecord {
+    /// Adds a reservation. One that cannot change the verdict is only a limit.
+    pub fn add(&mut self, reservation: Reservation) {
+        match reservation.kind.fate() {
+            Fate::Note => self.not_checked.push(reservation.what),
+            Fate::Warning | Fate::Inconclusive => self.reservations.push(reservation),
+        }
+    }
+
+    /// Fills in the verdict and its reason. An `obstacle` rules out a pass, whatever the user allows.
+    pub fn decide(&mut self, obstacle: Option<String>) {
+        self.verdict = self.tolerance.verdict(self.leading.is_some(), &self.reservations);
+        if let Some(case) = self.leading_case() {
+            (self.why, self.fix, self.mistake) = (case.why.clone(), case.fix.clone(), case.mistake.clone());
+            return;
+        }
+
+        let refused = self.reservations.iter().filter(|it| self.tolerance.refuses(it));
+        let mut missing = Vec::from_iter(obstacle);
+        missing.extend(Reservation::explain_all(refused));
+        if !missing.is_empty() {
+            self.verdict = Verdict::Inconclusive;
+            self.why =
+                Some(Vec::from_iter(missing.iter().map(|reason| first_line_as_sentence(reason))).join("\n"));
+        }
+    }
+
     /// Adds a sentence to the reason for the verdict.
     pub fn remark(&mut self, sentence: String) {
         *self.why.get_or_insert_default() += &format!(" {sentence}");
@@ -262,4 +279,10 @@ impl TryOutcome {
     pub fn is_failure(self) -> bool {
         matches!(self, TryOutcome::Harmed | TryOutcome::Stuck)
     }
+}
+
+/// The application's own lines may follow a reason, and stay as they are.
+fn first_line_as_sentence(reason: &str) -> String {
+    let (first, rest) = reason.split_at(reason.find('\n').unwrap_or(reason.len()));
+    sentences([&first.to_owned()]) + rest
 }

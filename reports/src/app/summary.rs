@@ -4,9 +4,9 @@
 
 use trial_text::format::{count, counted};
 
+use super::TestRecord;
 use super::answer::{Answer, recovery};
-use super::{TestRecord, TestVerdict};
-use crate::ReservationKind;
+use crate::Verdict;
 use crate::layout::{Length, Summary};
 
 /// The most failed test cases that `--details` lists after the leading one.
@@ -51,19 +51,8 @@ impl TestRecord {
         }
         if self.has_warnings() {
             line += &format!(", with {}", counted(self.reservations.len() as u64, "warning"));
-            line.extend(self.gravest_warning().map(|what| format!(": {what}")));
         }
         line
-    }
-
-    /// Names the warning that is about the application itself, and not about the extent of the test.
-    fn gravest_warning(&self) -> Option<String> {
-        let with =
-            |kind| self.tries.iter().filter(move |case| case.reservations.iter().any(|it| it.kind == kind));
-        match with(ReservationKind::LongStall).max_by_key(|case| case.longest_stall_ns) {
-            Some(case) => Some(format!("it stalled for {}", case.stall())),
-            None => with(ReservationKind::UnaskedExit).next().map(|_| "it exited by itself".to_owned()),
-        }
     }
 
     fn add_answer(&self, out: &mut Summary) {
@@ -90,7 +79,7 @@ impl TestRecord {
     }
 
     fn add_first_limits(&self, out: &mut Summary) {
-        if self.verdict != TestVerdict::Pass {
+        if self.verdict != Verdict::Pass {
             return;
         }
         let all = self.limits();
@@ -103,7 +92,7 @@ impl TestRecord {
     }
 
     fn add_details(&self, out: &mut Summary) {
-        if self.verdict == TestVerdict::Pass {
+        if self.verdict == Verdict::Pass {
             self.checked.iter().for_each(|sentence| out.paragraph("checked", sentence));
             self.limits().iter().for_each(|limit| out.paragraph("not checked", limit));
         }

@@ -2,8 +2,8 @@ use expect_test::expect;
 use trial_run_record::promise::HarmKind;
 
 use super::*;
-use crate::Junit;
 use crate::layout::Length;
+use crate::{Junit, ReservationKind, Verdict};
 
 fn tried(name: &str, outcome: TryOutcome, why: Option<&str>) -> TryRecord {
     TryRecord {
@@ -64,7 +64,7 @@ fn green() -> TestRecord {
         schema: SCHEMA,
         app: "pipeline.py".to_owned(),
         promise: "exactly-once".to_owned(),
-        verdict: TestVerdict::Pass,
+        verdict: Verdict::Pass,
         kept: Some("None of 120 input records was lost or written twice.".to_owned()),
         checked: vec!["Each input was written once.".to_owned()],
         not_checked: vec!["The order of records.".to_owned()],
@@ -140,7 +140,7 @@ fn red(words: &str) -> TestRecord {
     let mut record = green();
     record.app = words.to_owned();
     record.checked.push(text("checked"));
-    record.verdict = TestVerdict::Fail;
+    record.verdict = Verdict::Fail;
     record.why.clone_from(&leading.why);
     record.fix.clone_from(&leading.fix);
     record.mistake.clone_from(&leading.mistake);
@@ -150,14 +150,14 @@ fn red(words: &str) -> TestRecord {
     record
 }
 
-fn unjudged() -> TestRecord {
+fn inconclusive() -> TestRecord {
     let why = Some("No fault hit it.\nIt ended too early.".to_owned());
-    TestRecord { verdict: TestVerdict::Unjudged, why, report: None, ..green() }
+    TestRecord { verdict: Verdict::Inconclusive, why, report: None, ..green() }
 }
 
 fn junit(record: &TestRecord) -> String {
     let mut document = Junit::default();
-    for case in record.junit_cases(false) {
+    for case in record.junit_cases() {
         document.add(&case, None).unwrap();
     }
     let mut xml = Vec::new();
@@ -195,13 +195,13 @@ fn a_green_summary_names_its_limits() {
 }
 
 #[test]
-fn a_summary_without_a_verdict_claims_nothing() {
+fn an_inconclusive_summary_claims_nothing() {
     expect![[r#"
-        pipeline.py: NOT JUDGED (exactly-once), after 2 test cases
+        pipeline.py: INCONCLUSIVE (exactly-once), after 2 test cases
 
           WHY           No fault hit it.
                         It ended too early."#]]
-    .assert_eq(&unjudged().summary(Length::Brief));
+    .assert_eq(&inconclusive().summary(Length::Brief));
 }
 
 #[test]
@@ -267,8 +267,7 @@ fn the_picture_marks_the_records_that_went_wrong() {
 
 #[test]
 fn a_pass_draws_allowed_duplicates_before_its_warnings() {
-    let warning =
-        crate::ReservationKind::FaultMissed.because("the fault never fired in test case join".to_owned());
+    let warning = ReservationKind::CaseMissed.because("the fault never fired in test case join".to_owned());
     let mut record = TestRecord { reservations: vec![warning], ..green() };
     record.tries[0].account.sample = sample(Some(HarmKind::Twice));
     assert_eq!(boxes(&record, "output")[3], "20 wrong allowed");
@@ -324,9 +323,9 @@ fn junit_has_a_case_for_each_test_case() {
 }
 
 #[test]
-fn junit_without_a_verdict_is_not_green() {
+fn inconclusive_junit_is_not_green() {
     assert!(junit(&green()).contains(r#"tests="2" skipped="1" failures="0" errors="0""#));
-    assert!(junit(&unjudged()).contains(r#"tests="3" skipped="1" failures="0" errors="1""#));
+    assert!(junit(&inconclusive()).contains(r#"tests="3" skipped="1" failures="0" errors="1""#));
 }
 
 #[test]
@@ -340,8 +339,7 @@ fn the_page_escapes_all_text_and_begins_with_the_failure() {
 
 #[test]
 fn every_form_of_a_pass_shows_its_warnings() {
-    let warning =
-        crate::ReservationKind::FaultMissed.because("the fault never fired in test case join".to_owned());
+    let warning = ReservationKind::CaseMissed.because("the fault never fired in test case join".to_owned());
     let record = TestRecord { reservations: vec![warning], ..green() };
 
     for form in [record.summary(Length::Brief), record.to_html()] {
@@ -357,4 +355,26 @@ fn the_json_has_nothing_of_the_account() {
     bare.kept = None;
     bare.tries.iter_mut().for_each(|case| case.account = Account::default());
     assert_eq!(bare.files().unwrap()[0], whole.files().unwrap()[0]);
+}
+
+#[test]
+fn every_form_says_what_a_gap_leaves_open_until_it_is_allowed() {
+    let mut record = green();
+    record.add(ReservationKind::UnaskedExit.because("it exited".to_owned()));
+    let mut allowed = record.clone();
+
+    record.decide(None);
+    for form in [
+        record.summary(Length::Brief),
+        record.to_html(),
+        junit(&record),
+        record.files().unwrap()[0].1.clone(),
+    ] {
+        assert!(form.to_lowercase().contains("inconclusive"), "{form}");
+        assert!(form.contains("It exited.") && form.contains("--allow unasked-exit"), "{form}");
+    }
+
+    allowed.tolerance.allowed.push(ReservationKind::UnaskedExit);
+    allowed.decide(None);
+    assert_eq!((allowed.verdict, allowed.warnings()), (Verdict::Pass, vec!["It exited.".to_owned()]));
 }

@@ -5,7 +5,8 @@ use std::path::Path;
 use trial_sorted::Sort;
 use trial_text::format::{count, counted, seconds};
 
-use super::{HarmRecord, TestRecord, TestVerdict, TryOutcome, TryRecord};
+use super::{HarmRecord, TestRecord, TryOutcome, TryRecord};
+use crate::Verdict;
 use crate::layout::sentences;
 use crate::words::shell_word;
 
@@ -18,14 +19,14 @@ impl TestRecord {
         self.tries.get(self.leading?)
     }
 
-    /// Returns true for a pass with warnings, which `--strict` does not accept.
-    pub fn has_warnings(&self) -> bool {
-        self.verdict == TestVerdict::Pass && !self.reservations.is_empty()
+    pub(super) fn has_warnings(&self) -> bool {
+        self.verdict == Verdict::Pass && !self.reservations.is_empty()
     }
 
-    /// Lists the warnings, as sentences.
-    pub fn warnings(&self) -> Vec<String> {
-        self.reservations.iter().map(|warning| sentences([&warning.what])).collect()
+    /// Lists the reservations as sentences, except for those that `why` tells.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let is_told = |it| self.verdict == Verdict::Inconclusive && self.tolerance.refuses(it);
+        self.reservations.iter().filter(|it| !is_told(it)).map(|warning| sentences([&warning.what])).collect()
     }
 
     /// Lists what was not checked, except for the hangs that the answer tells.
@@ -33,7 +34,7 @@ impl TestRecord {
         let hangs = self.tries.iter().filter(|case| case.has_excused_hang());
         let told =
             Vec::from_iter(hangs.filter_map(|case| Some(format!("{}: {}", case.name, case.why.as_ref()?))));
-        let is_told = |limit: &String| self.verdict == TestVerdict::Pass && told.contains(limit);
+        let is_told = |limit: &String| self.verdict == Verdict::Pass && told.contains(limit);
         self.not_checked.iter().filter(|limit| !is_told(limit)).cloned().collect()
     }
 
@@ -61,22 +62,12 @@ impl TestRecord {
 
         let missed = those(|outcome| outcome == TryOutcome::Missed);
         match self.verdict {
-            TestVerdict::Fail => format!("in {} of {cases}", count(those(TryOutcome::is_failure))),
-            TestVerdict::Pass if missed == 0 => format!("in {cases}"),
-            TestVerdict::Pass => {
+            Verdict::Fail => format!("in {} of {cases}", count(those(TryOutcome::is_failure))),
+            Verdict::Pass if missed == 0 => format!("in {cases}"),
+            Verdict::Pass => {
                 format!("in {} of {cases}; in {} the fault never fired", count(all - missed), count(missed))
             }
-            TestVerdict::Unjudged => format!("after {cases}"),
-        }
-    }
-}
-
-impl TestVerdict {
-    pub(super) fn word(self) -> &'static str {
-        match self {
-            TestVerdict::Pass => "pass",
-            TestVerdict::Fail => "FAIL",
-            TestVerdict::Unjudged => "NOT JUDGED",
+            Verdict::Inconclusive => format!("after {cases}"),
         }
     }
 }

@@ -95,8 +95,18 @@ kinds! {
 
     /// The application exited by itself in a run without faults.
     UnaskedExit "unasked-exit" Inconclusive,
-    /// The application stalled for far longer than the fault and its own timeouts explain.
-    LongStall "long-stall" Inconclusive,
+    /// A kind of fault, or a test case that the user named, never hit the application.
+    NotHit "not-hit" Inconclusive,
+    /// The fault of a test case that Trial chose never fired, but others of its kind did.
+    CaseMissed "case-missed" Warning "Leave it out with --skip.",
+    /// A fault of the scenario had no end, so Trial ended it once the scenario was over.
+    FaultEnded "fault-ended" Warning "Give the fault a `for`.",
+    /// A test case stalled or broke off, but passed when it ran alone or on the real clock.
+    NotRepeated "not-repeated" Warning,
+    /// The application ran on the real clock, so its outages were short.
+    RealClock "real-clock" Warning,
+    /// A limit of `trial test` that the manual states, or something that the user left out.
+    TestLimit "test-limit" Note,
 
     // Imports.
 

@@ -68,6 +68,7 @@ fn absorb(whole: &mut AppEntry, other: AppEntry) -> Vec<&'static str> {
     whole.headers.extend(other.headers);
     whole.output_topics.extend(other.output_topics);
     whole.other_topics.extend(other.other_topics);
+    whole.allow.extend(other.allow);
     whole.only.extend(other.only);
     whole.skip.extend(other.skip);
 

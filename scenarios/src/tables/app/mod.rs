@@ -11,8 +11,9 @@ use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use toml::{Spanned, Table};
 use trial_node::{Comparison, Promise, Span};
+use trial_run_record::ReservationKind;
 use trial_sorted::SortedMap;
-use trial_text::quantity;
+use trial_text::{dashed, quantity};
 
 use crate::Scenario;
 use crate::check::{Basis, Problems};
@@ -118,7 +119,8 @@ pub struct AppEntry {
     /// its transactions.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub max_downtime: Option<Span>,
-    /// The longest time for which it may leave work waiting while nothing hinders it. By default, only getting stuck fails.
+    /// The longest time for which it may leave work waiting while nothing hinders it. By default, that is the time to recover of the
+    /// scenario's `promise`, or else what the fault, its timeouts and a refresh of its metadata explain.
     #[serde(default, with = "quantity::OptionalSpanText")]
     pub max_stall: Option<Span>,
     /// The real time that the test should take. What the default test cases leave of it goes to a search with combined faults.
@@ -137,7 +139,11 @@ pub struct AppEntry {
     /// Stops at the first failure.
     #[serde(default)]
     pub fail_fast: bool,
-    /// Accepts no pass with warnings.
+    /// The kinds of gap that a pass may have, such as `"not-hit"`. An inconclusive verdict names its kind.
+    #[serde(default, deserialize_with = "allowed_kinds")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
+    pub allow: Vec<ReservationKind>,
+    /// Accepts no pass with a warning that `allow` does not name.
     #[serde(default)]
     pub strict: bool,
     /// The report folder, relative to the scenario's file. By default it is `trial-report/NAME-test`.
@@ -181,7 +187,25 @@ impl AppInput {
     }
 }
 
+fn allowed_kinds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<ReservationKind>, D::Error> {
+    crate::causes::names(deserializer, |name| AppEntry::allowed_kind(name).map(|kind| vec![kind]))
+}
+
 impl AppEntry {
+    /// Parses an entry of `allow`.
+    ///
+    /// # Errors
+    /// A message on what may be allowed. An application's own damage is accepted only by a weaker guarantee.
+    pub fn allowed_kind(name: &str) -> Result<ReservationKind, String> {
+        let standard = dashed(name);
+        ReservationKind::allowable().find(|kind| kind.name() == standard).ok_or_else(|| {
+            format!(
+                "{name:?} is no kind of gap; a test takes the one that its verdict names, such as not-hit or unasked-exit. \
+                 To accept losses or duplicates, choose a weaker promise"
+            )
+        })
+    }
+
     /// The most instances that a user may ask for. A try may add one, so a file may have one more.
     pub const INSTANCES_MAX: u32 = 64;
     /// The default of `partitions`.

@@ -30,13 +30,13 @@ Examples:
   trial test --in orders --table users --input users=users.tsv --out out -- ./join
   trial test --http /orders --out out --result ./ids.sh -- ./shop --port {port}
   trial test                                             with the settings in trial.toml
-  trial test mine.toml --strict --junit out.xml          the scenario's [[app]], for a CI server
+  trial test mine.toml --junit out.xml                   the scenario's [[app]], for a CI server
 
 The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in INSTANCE.
 In its arguments, in --env and in a --template, {bootstrap}, {instance} and {dir} are replaced.
 {bootstrap:list} is a list in brackets, {bootstrap:0} one broker, and {bootstrap:host} and {bootstrap:port} its parts.
-Exit codes: 0 it kept its guarantee, 1 it broke it or got stuck, 2 bad input, no verdict, or warnings with --strict.
-A stall that a known limit of the client library explains is reported, but does not fail the test.")]
+Exit codes: 0 it kept its guarantee, 1 it broke it or got stuck, 2 inconclusive or bad input.
+A stall fails the test unless a fault, a timeout, a refresh of metadata or a known bug of the client explains it.")]
 pub struct TestArgs {
     /// A scenario with the cluster, more faults, or an [[app]] that these flags override; or a Compose file.
     /// [default: three brokers, or trial.toml if there is no command]
@@ -167,7 +167,8 @@ pub struct TestArgs {
     /// transactions have timed out]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub max_downtime: Option<Span>,
-    /// Fail if the application leaves work waiting for longer than this while nothing hinders it.
+    /// Fail if the application leaves work waiting for longer than this while nothing hinders it. [default: as long as
+    /// the fault, its timeouts and a refresh of its metadata explain]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub max_stall: Option<Span>,
     /// After the default test cases, search with combined faults until the test has taken this long. Shrinking a late

@@ -25,7 +25,7 @@ fn test_for(args: Result<TestArgs>, junit: Option<&Path>) -> Result<Verdict> {
     if let (Err(error), Some(junit)) = (&args, junit) {
         trial_commands::out::junit::report_bad_input(junit, "trial test", &format!("{error:#}"));
     }
-    test(args?).map(Verdict::from)
+    test(args?)
 }
 
 /// Describes the test of the scenario's application.

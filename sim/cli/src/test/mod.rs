@@ -12,7 +12,7 @@ mod results;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow};
 use trial_app_test::{Obstacle, Progress, Secrets, Subject, TestPlan};
 use trial_commands::exit;
 use trial_commands::flags::app::SETTINGS_FILE;
@@ -21,7 +21,8 @@ use trial_commands::out::file::FlagFile;
 use trial_commands::out::status::Status;
 use trial_commands::out::{complain, say, try_complaint};
 use trial_commands::version::BUILD;
-use trial_reports::app::{TestRecord, TestVerdict};
+use trial_reports::Verdict;
+use trial_reports::app::TestRecord;
 use trial_reports::layout::Length;
 use trial_reports::printed::TryList;
 use trial_text::format::count;
@@ -34,8 +35,8 @@ use crate::keeper::keeper;
 
 static STOP: AtomicBool = AtomicBool::new(false);
 
-/// Tests the application. Returns true if it kept its guarantee; having no verdict is an error.
-pub fn test(mut args: TestArgs) -> Result<bool> {
+/// Tests the application. Listing its test cases counts as a pass.
+pub fn test(mut args: TestArgs) -> Result<Verdict> {
     if args.scenario.is_none() && args.command.is_empty() && Path::new(SETTINGS_FILE).exists() {
         args.scenario = Some(Named::new(SETTINGS_FILE));
     }
@@ -43,11 +44,10 @@ pub fn test(mut args: TestArgs) -> Result<bool> {
     let mut suite = Suite::create(&args)?;
     let subject = prepare(&mut args).inspect_err(|error| suite.abort(error))?;
     if args.list {
-        return list(&args, &subject).map(|()| true);
+        return list(&args, &subject).map(|()| Verdict::Pass);
     }
 
     // The file may ask for these too.
-    let is_strict = subject.app.strict;
     args.report.clone_from(&subject.app.report);
     if args.junit != subject.app.junit {
         args.junit.clone_from(&subject.app.junit);
@@ -60,19 +60,8 @@ pub fn test(mut args: TestArgs) -> Result<bool> {
     } else {
         say!("{}", record.summary(trial_commands::out::length()));
     }
-    suite.end(&record, is_strict)?;
-    if is_strict && record.has_warnings() {
-        // The summary has the warnings already.
-        let warnings = if args.json { format!(": {}", record.warnings().join(" ")) } else { String::new() };
-        bail!("{} passed with warnings, which --strict does not accept{warnings}", record.app);
-    }
-
-    match (record.verdict, record.why.filter(|_| args.json)) {
-        (TestVerdict::Pass, _) => Ok(true),
-        (TestVerdict::Fail, _) => Ok(false),
-        (TestVerdict::Unjudged, Some(why)) => bail!("no verdict on {}: {why}", record.app),
-        (TestVerdict::Unjudged, None) => bail!("no verdict on {}", record.app),
-    }
+    suite.end(&record)?;
+    Ok(record.verdict)
 }
 
 /// Reads what to test. No earlier JUnit file may outlive a failure of that.

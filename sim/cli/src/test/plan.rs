@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use trial_app_test::{Keeper, Selection, Subject, TestPlan};
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
@@ -44,7 +44,13 @@ pub fn subject(args: &TestArgs) -> Result<Subject> {
         app.promise = terms.delivery;
         app.ordered |= terms.ordered;
     }
+    if let Some(terms) = scenario.as_ref().and_then(|it| it.promise) {
+        app.max_stall = app.max_stall.or(terms.recovery_max);
+    }
     args.amend(&mut app);
+    for name in &args.options.changes.allow {
+        app.allow.push(AppEntry::allowed_kind(name).map_err(|why| anyhow!("--allow: {why}"))?);
+    }
     args.check_aims(&app)?;
     check_command(args, &app)?;
 

@@ -8,7 +8,8 @@ use trial_app_test::TestPlan;
 use trial_commands::flags::brokers::BrokerArgs;
 use trial_commands::out::complain;
 use trial_real_broker_run::fit;
-use trial_reports::app::{TestRecord, TestVerdict, TryOutcome};
+use trial_reports::Verdict;
+use trial_reports::app::{TestRecord, TryOutcome};
 
 /// Makes the tries of `--only` on real brokers. Without that flag, the simulator chooses one, since each takes a minute.
 pub fn repeat(
@@ -29,14 +30,14 @@ pub fn repeat(
         let first_fired =
             record.tries.iter().find(|it| it.fault_ns.is_some() && it.outcome == TryOutcome::Held);
         let Some(chosen) =
-            record.leading_case().or(first_fired).filter(|_| record.verdict != TestVerdict::Unjudged)
+            record.leading_case().or(first_fired).filter(|_| record.verdict != Verdict::Inconclusive)
         else {
-            complain!("note: nothing ran on {software}, because the test has no verdict in the simulator");
+            complain!("note: nothing ran on {software}, because the test is inconclusive in the simulator");
             return Ok(record);
         };
         complain!(
             "note: {} in the simulator; repeating the test case {} on {software}",
-            if record.verdict == TestVerdict::Pass { "all test cases passed" } else { "it fails" },
+            if record.verdict == Verdict::Pass { "all test cases passed" } else { "it fails" },
             chosen.name
         );
         plan.selection.only = vec![chosen.name.clone()];
@@ -53,10 +54,10 @@ pub fn repeat(
     let real = sweep(&plan)?;
     match simulated {
         // Luck in one real try does not make a wrong application right.
-        Some(mut failed) if failed.verdict == TestVerdict::Fail && real.verdict != TestVerdict::Fail => {
+        Some(mut failed) if failed.verdict == Verdict::Fail && real.verdict != Verdict::Fail => {
             let outcome = match real.verdict {
-                TestVerdict::Pass => "The test case held".to_owned(),
-                _ => format!("There was no verdict ({})", real.why.unwrap_or_default()),
+                Verdict::Pass => "The test case held".to_owned(),
+                _ => format!("It was inconclusive ({})", real.why.unwrap_or_default()),
             };
             failed.remark(format!("This was in the simulator. {outcome} on {software}."));
             Ok(failed)

@@ -183,7 +183,7 @@ mod tests {
             --id=-x --in-id i --id-key --id-header h --compare ids --ordered --resend --result r --reset s \
             --cleanup c --database d --proxy A=u --env A=b --template t --own-folder \
             --start-timeout 9s --max-delay 8s --min-downtime 2s --max-downtime 3s --max-stall 4s --skip k \
-            --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1 --strict";
+            --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1 --allow not-hit --strict";
         let line = format!("trial test {flags} --only kill-after:EndTxn");
         assert_eq!(repeated(&line.replace(' ', "|"), Caller::Test, 1), line);
     }

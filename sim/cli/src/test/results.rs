@@ -102,9 +102,9 @@ impl Suite {
     }
 
     /// Writes the results.
-    pub fn end(self, record: &TestRecord, is_strict: bool) -> Result<()> {
+    pub fn end(self, record: &TestRecord) -> Result<()> {
         let Some(mut file) = self.file else { return Ok(()) };
-        let added = record.junit_cases(is_strict).iter().try_for_each(|case| file.add(case, None));
+        let added = record.junit_cases().iter().try_for_each(|case| file.add(case, None));
         added.and_then(|()| file.finish()).with_context(|| unwritten(file.path()))
     }
 }

@@ -63,6 +63,7 @@ fn contradictions_are_refused_before_anything_starts() {
         ("--in a/b --out b", "--in \"a/b\" is not a topic's name"),
         ("--in a --out __b", "--out \"__b\" is not a topic's name"),
         ("--in a --out b --instances 65", "1..=64"),
+        ("--in a --out b --allow lost-records", "choose a weaker promise"),
         ("--in a --out b --env MODE", "expected NAME=VALUE"),
         ("--in a --out b --seeds 1-5", "that has some, or use --seed"),
         ("--in a --out b --input missing.txt", "--input missing.txt: cannot be read"),

@@ -28,6 +28,7 @@ use crate::real_time::{self, Doubt};
 use crate::rig::{ClusterSetup, Oddity, Oversight, Rig, Seen};
 use crate::script::{Player, Strike};
 use crate::share_group::ShareGroup;
+use crate::stall_limit::{self, StallLimit};
 use crate::tries::{Script, Try, WriteRates};
 use crate::{Outside, TestPlan, account, client_bugs, evidence, warnings, words};
 
@@ -101,14 +102,19 @@ pub(crate) fn attempt(
             let mut again = attempt(Shared { plan, ..shared }, it, baseline, session)?;
             // A race need not come again, but a lease that has ended in real time explains the first outcome.
             if seen.has_hurried_call && !again.record.outcome.is_failure() {
-                again.record.reservations.push(ReservationKind::NotJudged.because(format!(
+                // A hurried clock makes a sound application stall, but it should not make it harm records.
+                let kind = match record.outcome {
+                    TryOutcome::Harmed => ReservationKind::NotJudged,
+                    _ => ReservationKind::NotRepeated,
+                };
+                again.record.reservations.push(kind.because(format!(
                     "test case {} failed while a service was slow, but not on the real clock; repeat it with --speed 1",
                     it.name
                 )));
             }
             return Ok(again);
         }
-        Some(Doubt::Unjudged(why)) => {
+        Some(Doubt::Inconclusive(why)) => {
             return Err(Halt::Blocked(Obstacle::new(why).with_output(&seen.output)));
         }
         Some(Doubt::Unwatched) => record.remark(real_time::UNWATCHED.to_owned()),
@@ -196,7 +202,7 @@ fn attempt_once(
     };
     let broken = cluster.violations.first().map(|violation| violation.property.to_string());
     conclude(&mut record, it, &evidence, broken);
-    record.reservations = warnings::of_try(&cluster.reservations, &evidence, &record);
+    record.reservations = warnings::of_try(&cluster.reservations, &evidence);
     if it.script == Script::AsWritten && !schedule.is_empty() {
         record.account.fault = Some(format!("the scenario's fault schedule ran ({})", listed(&schedule, 3)));
     }
@@ -277,24 +283,24 @@ fn find(rig: &mut Rig<'_>, input: &[Prepared], it: &Try) -> Result<Findings, Hal
 /// Fills in the outcome and its reason. `broken` is a property that the cluster itself broke.
 fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: Option<String>) {
     let Evidence { plan, script, findings, seen, .. } = *evidence;
-    let broken_bound = plan.timing.max_stall.filter(|bound| seen.longest_stall > *bound);
+    let limit = StallLimit::exceeded(evidence);
     let moment = words::moment(plan, it, findings.strike.as_ref());
 
     (record.outcome, record.why) = if !findings.caught.harms.is_empty() {
         (TryOutcome::Harmed, Some(format!("{}, {moment}.", words::harm(plan, &findings.caught.harms))))
     } else if evidence.is_stuck() {
         let stall = words::stall(findings, &moment);
-        match excuse_for_stall(evidence).filter(|_| broken_bound.is_none()) {
+        match excuse_for_stall(evidence).filter(|_| !matches!(limit, Some(StallLimit::Given(_)))) {
             Some(excuse) => (TryOutcome::Held, Some(format!("{stall} {excuse}"))),
             None => (TryOutcome::Stuck, Some(stall)),
         }
-    } else if let Some(bound) = broken_bound {
-        (TryOutcome::Stuck, Some(words::long_stall(seen.longest_stall, bound, &moment)))
+    } else if let Some(limit) = limit {
+        (TryOutcome::Stuck, Some(limit.in_words(seen, &moment)))
     } else if findings.strike.is_none() && !matches!(script, Script::Calm { .. }) {
-        let why = if evidence.seen.lacks_spare {
+        let why = if seen.lacks_spare {
             "One more instance did not come up beside the others; each needs ports and files of its own."
         } else {
-            "The fault never fired, because the request or the write that it waited for did not come."
+            "The request or the write that the fault waited for did not come."
         };
         (TryOutcome::Missed, Some(why.to_owned()))
     } else if *script == Script::AsWritten && !findings.idle_faults.is_empty() {
@@ -313,6 +319,14 @@ fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: O
     };
 
     record.account = account::of(it, evidence, record.outcome);
+    if matches!(limit, Some(StallLimit::Explained(_)))
+        && record.outcome == TryOutcome::Stuck
+        && !evidence.is_stuck()
+    {
+        record.fix = Some(stall_limit::FIX.to_owned());
+        record.account.fix.clone_from(&record.fix);
+    }
+
     match broken {
         Some(property) if record.why.is_some() => {
             record.remark(format!(

@@ -2,15 +2,17 @@
 //!
 //! There are at least two such runs, with different batches, offsets and dates.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use trial_node::Span;
 use trial_process::WriteKind;
 use trial_promises::{Comparison, Entry, Expected, Offer, Spread, Unlearnable};
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::attempt::{Attempt, Findings};
 use crate::conduct::Conduct;
+use crate::input::Prepared;
 use crate::obstacle::Obstacle;
 use crate::plan::Drive;
 use crate::share_group::ShareGroup;
@@ -40,6 +42,16 @@ pub(crate) struct Baseline {
     pub has_long_poll: bool,
     /// See [`Seen::longest_stall`](crate::rig::Seen::longest_stall).
     pub longest_stall: Span,
+    /// See [`Seen::unexplained_stall`](crate::rig::Seen::unexplained_stall).
+    pub unexplained_stall: Span,
+    /// See [`Seen::start_waited`](crate::rig::Seen::start_waited).
+    pub start_waited: Span,
+    /// See [`Seen::commits_late`](crate::rig::Seen::commits_late).
+    pub commits_late: bool,
+    /// See [`Seen::has_own_connection`](crate::rig::Seen::has_own_connection).
+    pub has_own_connection: bool,
+    /// See [`Delivered::unsettled`](trial_promises::Delivered::unsettled).
+    pub unsettled: SortedSet<String>,
     /// See [`Seen::waiting_for_input`](crate::rig::Seen::waiting_for_input).
     pub waiting_for_input: SortedSet<String>,
     /// See [`Findings::bypassed`].
@@ -82,7 +94,7 @@ impl Baseline {
     pub fn of_first(plan: &TestPlan, first: &Attempt) -> Result<Baseline, Obstacle> {
         let Attempt { findings, seen, .. } = first;
         let hint = findings.version_hint.as_ref().map(|hint| format!("\nhint: {hint}")).unwrap_or_default();
-        let refuse = |what: String| Obstacle::new(what + &hint).with_output(&seen.output);
+        let refuse = |what: String| Obstacle::inconclusive(what + &hint).with_output(&seen.output);
         if findings.caught.stall.is_some() && plan.drive() == Drive::Streams {
             let first = findings.caught.delivered.inputs.first();
             let records = first.map_or("these".to_owned(), |input| format!("({input})"));
@@ -136,6 +148,11 @@ impl Baseline {
             longest_call: seen.longest_call,
             has_long_poll: seen.has_open_call,
             longest_stall: seen.longest_stall,
+            unexplained_stall: seen.unexplained_stall,
+            start_waited: seen.start_waited,
+            commits_late: seen.commits_late,
+            has_own_connection: seen.has_own_connection,
+            unsettled: caught.delivered.unsettled.clone(),
             waiting_for_input: seen.waiting_for_input.clone(),
             bypassed: findings.bypassed.clone(),
             has_go: seen.has_go,
@@ -167,6 +184,32 @@ impl Baseline {
             .any(|it| it.commit().is_some() && plan.streams().any(|stream| it.fetches(stream)))
     }
 
+    /// Lists the records that lead to no output, by their input and timestamp. Without ids, any of them may be one.
+    pub fn filtered(&self, plan: &TestPlan, input: &[Prepared]) -> SortedSet<(usize, i64)> {
+        let has_ids = matches!(plan.comparison, Comparison::Values | Comparison::Ids);
+        let answered = SortedSet::from_iter(self.outputs.iter().filter_map(|output| output.id.as_ref()));
+        let is_filtered = |entry: &Entry| match has_ids {
+            true => entry.id.as_ref().is_none_or(|id| !answered.contains(&id)),
+            false => self.outputs.len() < self.inputs.len(),
+        };
+
+        // A partition has its records in the order in which they were prepared.
+        let mut read: SortedMap<_, VecDeque<&Entry>> = SortedMap::new();
+        for entry in &self.inputs {
+            let Some(place) = &entry.place else { continue };
+            read.entry((plan.input_in(&place.topic), place.partition)).or_default().push_back(entry);
+        }
+
+        let mut filtered = SortedSet::new();
+        for record in input {
+            let entry = read.get_mut(&(Some(record.input), record.partition)).and_then(VecDeque::pop_front);
+            if entry.is_some_and(is_filtered) {
+                filtered.insert((record.input, record.timestamp));
+            }
+        }
+        filtered
+    }
+
     /// Returns true if there are outputs outside Kafka, and an application may write them unseen.
     pub fn misses_writes(&self, plan: &TestPlan, app: usize) -> bool {
         // Go bypasses libc for its writes, and so does any program that keeps the real clock.
@@ -181,9 +224,11 @@ impl Baseline {
         if self.expected.is_none() {
             // A report without its record is wrong in any run, but the outputs of a request are only learned.
             return match later.findings.caught.harms.first().filter(|_| plan.drive() == Drive::Requests) {
-                Some(harm) => {
-                    Err(Obstacle::new(explain(plan, &self.conducts, &Unlearnable::Differ(harm.what.clone()))))
-                }
+                Some(harm) => Err(Obstacle::inconclusive(explain(
+                    plan,
+                    &self.conducts,
+                    &Unlearnable::Differ(harm.what.clone()),
+                ))),
                 None => Ok(self.clone()),
             };
         }
@@ -192,7 +237,7 @@ impl Baseline {
             &first.findings.caught.delivered,
             &later.findings.caught.delivered,
         );
-        let expected = expected.map_err(|why| Obstacle::new(explain(plan, &self.conducts, &why)))?;
+        let expected = expected.map_err(|why| Obstacle::inconclusive(explain(plan, &self.conducts, &why)))?;
         Ok(Baseline { expected: Some(expected), ..self.clone() })
     }
 }

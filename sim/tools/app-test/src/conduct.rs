@@ -59,6 +59,8 @@ pub(crate) struct Conduct {
     pub groups: SortedMap<String, String>,
     /// The topics for which it has committed offsets.
     pub committed_topics: SortedSet<String>,
+    /// The offsets of its latest OffsetCommit for each partition, whatever the answer was.
+    pub sent_offsets: Offsets,
     /// The topics from which it got work, in the order of their first records.
     pub sources: Vec<String>,
     pub transactional_id: Option<String>,
@@ -260,6 +262,13 @@ impl Conduct {
 
             RequestKind::OffsetFetch(fetch) => self.asked_for_offsets(fetch),
             RequestKind::OffsetCommit(commit) => {
+                for topic in &commit.topics {
+                    let name = self.name(&topic.name, topic.topic_id).to_owned();
+                    for it in &topic.partitions {
+                        self.sent_offsets.insert((name.clone(), it.partition_index), it.committed_offset);
+                    }
+                }
+
                 let topics = commit.topics.iter().map(|it| (&it.name, it.topic_id));
                 if self.committed(&commit.group_id, topics) {
                     self.wrote(api, None);

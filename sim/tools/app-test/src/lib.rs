@@ -49,6 +49,7 @@ mod rig;
 mod script;
 mod secrets;
 mod share_group;
+mod stall_limit;
 mod start;
 mod subject;
 mod sweep;
@@ -115,7 +116,7 @@ pub enum Progress<'a> {
 /// fills in the record's `app`, `commit`, `report` and all `repeat` commands.
 ///
 /// # Errors
-/// [`Obstacle`].
+/// [`Obstacle`] if the input is bad, or the application does not start.
 pub fn test(
     plan: &TestPlan,
     stop: &AtomicBool,

@@ -13,11 +13,17 @@ use crate::printed::LastLines;
 pub struct Obstacle {
     pub(crate) what: String,
     pub(crate) output: Vec<OutputLine>,
+    /// True if the application has run, but Trial cannot learn its results. Anything else counts as bad input.
+    pub(crate) is_inconclusive: bool,
 }
 
 impl Obstacle {
     pub(crate) fn new(what: impl fmt::Display) -> Obstacle {
-        Obstacle { what: what.to_string(), output: Vec::new() }
+        Obstacle { what: what.to_string(), output: Vec::new(), is_inconclusive: false }
+    }
+
+    pub(crate) fn inconclusive(what: impl fmt::Display) -> Obstacle {
+        Obstacle { is_inconclusive: true, ..Obstacle::new(what) }
     }
 
     pub(crate) fn with_output(self, output: &[OutputLine]) -> Obstacle {

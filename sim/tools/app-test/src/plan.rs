@@ -8,6 +8,7 @@ use bytes::Bytes;
 use trial_node::Span;
 use trial_process::Keeper;
 use trial_promises::{Comparison, IdSource, Promise};
+use trial_reports::Tolerance;
 use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
 use trial_scenarios::ports::PortPlan;
@@ -63,6 +64,8 @@ pub struct TestPlan {
     pub services: Vec<&'static str>,
     /// The number of partitions of the topics that the scenario lacks.
     pub partitions: u32,
+    /// The reservations that a pass may have.
+    pub tolerance: Tolerance,
     /// The tries to make.
     pub selection: Selection,
     /// The number of tries at once. By default it follows from the cores and the application.

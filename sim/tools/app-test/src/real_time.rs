@@ -12,7 +12,7 @@ use crate::baseline::Baseline;
 use crate::catch_up::Caught;
 use crate::rig::Seen;
 
-const UNKNOWN_LEASE: &str = "results were still missing, but the application's statements read the database's clock, which Trial \
+const UNKNOWN_LEASE: &str = "results were missing or late, but the application's statements read the database's clock, which Trial \
     cannot speed up, so a lease or a delay there may not have ended. Give the longest such time with --max-delay, and Trial \
     waits for it in real time. If they hold no work back, give --max-delay 1s";
 
@@ -25,8 +25,8 @@ pub(crate) const UNWATCHED: &str = "The application also talks to a service with
 pub(crate) enum Doubt {
     /// Make it again on the real clock.
     Repeat,
-    /// Give no verdict, for this reason.
-    Unjudged(&'static str),
+    /// Neither pass nor fail it, for this reason.
+    Inconclusive(&'static str),
     /// Keep the failure, and add [`UNWATCHED`].
     Unwatched,
 }
@@ -46,13 +46,15 @@ pub(crate) fn doubt(
     let is_fast = seen.follows_clock() == Some(true) && !plan.takes_turns();
     let may_come_later = |kind| matches!(kind, HarmKind::Lost | HarmKind::Partial);
     let Caught { harms, unreached, stall, .. } = &findings.caught;
-    let lacks_results = !harms.is_empty() || *unreached > 0 || stall.is_some();
+    // Without `--max-stall`, any other failure is a stall that nothing else explains.
+    let lacks_results =
+        !harms.is_empty() || *unreached > 0 || stall.is_some() || plan.timing.max_stall.is_none();
     let only_lacks_results = lacks_results && harms.iter().all(|harm| may_come_later(harm.kind));
     let may_hold_lease =
         only_lacks_results && (baseline.reads_database_clock || findings.reads_database_clock);
 
     if may_hold_lease && plan.timing.max_delay.is_none() {
-        Some(Doubt::Unjudged(UNKNOWN_LEASE))
+        Some(Doubt::Inconclusive(UNKNOWN_LEASE))
     } else if is_fast && (may_hold_lease || seen.has_hurried_call) {
         Some(Doubt::Repeat)
     } else if is_fast && only_lacks_results && baseline.has_other_peers {
@@ -75,11 +77,12 @@ mod tests {
         let (loss, repeat) = (Harmed(Lost, "1"), Harmed(Twice, "1"));
         for (facts, expected) in [
             (&[loss][..], None),
-            (&[loss, ReadsDatabaseClock], Some(Doubt::Unjudged(UNKNOWN_LEASE))),
-            (&[loss, ReadsDatabaseClock, RealClock], Some(Doubt::Unjudged(UNKNOWN_LEASE))),
+            (&[loss, ReadsDatabaseClock], Some(Doubt::Inconclusive(UNKNOWN_LEASE))),
+            (&[loss, ReadsDatabaseClock, RealClock], Some(Doubt::Inconclusive(UNKNOWN_LEASE))),
             (&[loss, ReadsDatabaseClock, MaxDelay(90)], Some(Doubt::Repeat)),
             (&[loss, ReadsDatabaseClock, MaxDelay(90), RealClock], None),
             (&[StalledFor(99), MaxStall(9), ReadsDatabaseClock], None),
+            (&[StalledFor(400), ReadsDatabaseClock], Some(Doubt::Inconclusive(UNKNOWN_LEASE))),
             (&[loss, repeat, ReadsDatabaseClock], None),
             (&[repeat, HurriedCall], Some(Doubt::Repeat)),
             (&[repeat, HurriedCall, RealClock], None),

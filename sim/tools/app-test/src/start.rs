@@ -19,13 +19,14 @@ const TABLES_FLUSHED: Patience = Patience::of(35, 35, 50);
 
 /// Starts all instances, and waits until they are ready for input. If `is_renumbered`, the members of a group count from 1.
 pub(crate) fn start_all(rig: &mut Rig<'_>, is_renumbered: bool) -> Result<(), Halt> {
-    let (plan, began) = (rig.plan, rig.mark());
+    let (plan, began, waited) = (rig.plan, rig.mark(), rig.waited());
     start_instances(rig, is_renumbered)?;
     for (index, app) in plan.apps.iter().enumerate() {
         app.reads.iter().try_for_each(|topic| wait_for_reading(rig, index, topic))?;
     }
     wait_for_tables(rig)?;
     rig.seen.start_took = rig.mark().fair - began.fair;
+    rig.seen.start_waited = rig.waited() - waited;
     Ok(())
 }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 use trial_node::{Span, Time};
 use trial_process::{Exit, WriteKind};
 use trial_promises::{Entry, Harm, HarmKind, Offer, Place, Spread};
+use trial_reports::Tolerance;
 use trial_runner::spec::Build;
 use trial_scenarios::ports::PortPlan;
 use trial_sorted::SortedSet;
@@ -133,6 +134,8 @@ pub(crate) enum Fact {
     Harmed(HarmKind, &'static str),
     Stalls(Stall),
     StalledFor(u64),
+    /// Trial saw a reason for this much of that stall.
+    HadReasonFor(u64),
     Unreached(usize),
 }
 
@@ -396,7 +399,13 @@ impl State {
             }
             Fact::Uses(name) => conduct.library = Library::named(name),
             Fact::MaxStall(seconds) => self.plan.timing.max_stall = Some(Span::from_secs(seconds)),
-            Fact::StalledFor(seconds) => self.seen.longest_stall = Span::from_secs(seconds),
+            Fact::StalledFor(seconds) => {
+                self.seen.longest_stall = Span::from_secs(seconds);
+                self.seen.unexplained_stall = self.seen.longest_stall;
+            }
+            Fact::HadReasonFor(seconds) => {
+                self.seen.unexplained_stall = self.seen.longest_stall - Span::from_secs(seconds)
+            }
             Fact::Aborts => conduct.aborts += 1,
             Fact::AcksOne => conduct.has_weak_acks = true,
             Fact::AcksZero => conduct.has_no_acks = true,
@@ -518,6 +527,7 @@ fn plan() -> TestPlan {
         scenario: None,
         services: Vec::new(),
         partitions: 1,
+        tolerance: Tolerance::default(),
         selection: Selection {
             only: Vec::new(),
             skip: Vec::new(),

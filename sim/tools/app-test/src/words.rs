@@ -199,12 +199,6 @@ pub(crate) fn harm(plan: &TestPlan, harms: &[Harm]) -> String {
     Vec::from_iter(harms.chunk_by(|a, b| a.kind == b.kind).map(of_kind)).join(" and ")
 }
 
-/// Describes a stall that is longer than `--max-stall`.
-pub(crate) fn long_stall(stall: Span, bound: Span, moment: &str) -> String {
-    let stall = stall.as_millis().div_ceil(1000);
-    format!("The application stalled for {stall} s {moment}. --max-stall allows {}.", seconds(bound))
-}
-
 /// Describes an application that stopped making progress.
 pub(crate) fn stall(findings: &Findings, moment: &str) -> String {
     let hint = findings.version_hint.as_ref().map(|hint| format!(" Hint: {hint}.")).unwrap_or_default();

@@ -24,6 +24,10 @@ def outputs(record):
             return [{"amount": record["amount"]}]
         case "filters-and-splits":
             return [record] * (record["id"] % 3)
+        case "commits-outputs-of-a-few-keys":
+            return [record] * (record["id"] % 4 == 0)
+        case "commits-most-outputs":
+            return [record] * (record["id"] > 60)
         case "random":
             return [record] * (os.urandom(1)[0] % 2)
         case "first-per-key":
@@ -76,15 +80,24 @@ consumer = Consumer(SERVERS | {"group.id": "quirky", "auto.offset.reset": "earli
 brokers = producer.list_topics().brokers.values() if QUIRK == "needs-all-brokers" else []
 consumer.subscribe(["other" if QUIRK == "other-topic" else "in"], on_assign=assigned)
 print("subscribed")
+if QUIRK == "dozes-after-restart" and IS_RESTARTED:
+    time.sleep(280)
 
 while True:
     batch = [message for message in consumer.consume(100, 0.2) if not message.error()]
     while batch and QUIRK == "needs-all-brokers" and not all(map(is_up, brokers)):
         time.sleep(5)
+    if QUIRK == "hangs" and any(json.loads(message.value())["id"] > 40 for message in batch):
+        time.sleep(1e6)
     for message in batch:
         for output in outputs(json.loads(message.value())):
             producer.produce("elsewhere" if QUIRK == "other-output" else "out", json.dumps(output), message.key())
-    if batch:
+    if QUIRK.startswith("commits-"):
+        producer.flush()
+        for message in batch:
+            if outputs(json.loads(message.value())):
+                consumer.commit(message, asynchronous=False)
+    elif batch:
         producer.flush()
         # Whether a pause makes a commit fail is chance, so "forgets" must not be restarted for that.
         with suppress(KafkaException) if QUIRK == "forgets" else nullcontext():

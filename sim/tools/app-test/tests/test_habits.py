@@ -1,5 +1,8 @@
 """`trial test` on the habits of well-known programs. scripts/check/apps --shelf runs the programs themselves."""
 
+import json
+import os
+import subprocess
 import sys
 import threading
 import time
@@ -30,8 +33,11 @@ def test_an_unusable_template_is_named(text, cause, tmp_path):
     assert ran.returncode == 2 and "--template app.toml" in ran.stderr and cause in ran.stderr
 
 
-def test_a_crash_on_leftover_state_is_a_warning_and_its_advice_ends_it(tmp_path):
-    (warning,) = verdict(ONE_CASE, [*HABITS, "stateful"], tmp_path)["reservations"]
+def test_a_crash_on_leftover_state_is_inconclusive_and_its_advice_ends_it(tmp_path):
+    assert run(ONE_CASE, [*HABITS, "stateful"], tmp_path).returncode == 2
+
+    (tmp_path / "trial.toml").write_text(f'[[app]]\ncommand = {json.dumps([*HABITS, "stateful"])}\nallow = "unasked-exit"')
+    (warning,) = verdict(ONE_CASE, folder=tmp_path)["reservations"]
     assert warning["kind"] == "unasked-exit" and "another cluster" in warning["what"] and "--own-folder" in warning["what"]
 
     assert verdict(f"{ONE_CASE} --own-folder", [*HABITS, "stateful"], tmp_path)["reservations"] == []
@@ -64,6 +70,17 @@ def test_a_slow_service_uses_up_no_timeout():
         server.shutdown()
 
     assert (result["verdict"], result["reservations"]) == ("pass", [])
+
+
+def test_a_process_outside_the_command_is_not_hit(tmp_path):
+    """The command only hands its job to a daemon, as `docker run` does."""
+    daemon = 'while read -r servers <job && [ "$servers" != end ]; do kill $last; KAFKA_BOOTSTRAP_SERVERS=$servers "$@" & last=$!; done; kill $last'
+    os.mkfifo(tmp_path / "job")
+    with subprocess.Popen(["sh", "-c", daemon, "daemon", *HABITS, "none"], cwd=tmp_path, stderr=subprocess.DEVNULL):
+        ran = run(ONE_CASE, ["sh", "-c", "echo $KAFKA_BOOTSTRAP_SERVERS >job; sleep 1000000"], tmp_path)
+        (tmp_path / "job").write_text("end\n")
+
+    assert ran.returncode == 2 and "`docker run`" in json.loads(ran.stdout)["why"]
 
 
 def test_a_mistyped_input_gets_no_other_advice():

@@ -49,10 +49,10 @@ def test_a_database_fails_and_is_removed_after_each_try(way, mistake, flags, tmp
     assert not list(tmp_path.iterdir())
 
 
-def test_a_loss_that_the_databases_clock_may_explain_gets_no_verdict(flags, tmp_path):
+def test_a_loss_that_the_databases_clock_may_explain_is_inconclusive(flags, tmp_path):
     ran = run(f"{flags} --only database-drop-commit", [*SHAPES, "ledger", "swallows-with-lease"], tmp_path)
 
-    assert ran.returncode == 2 and "the database's clock" in ran.stderr
+    assert ran.returncode == 2 and "the database's clock" in json.loads(ran.stdout)["why"]
 
 
 def test_a_database_that_never_failed_is_named(flags, tmp_path):

@@ -47,12 +47,9 @@ def test_the_list_of_test_cases_has_its_schema():
         (["sh", "-c", "echo waiting; sleep 1000000"], "did not connect to Kafka within 5 s", "waiting"),
         (["yes", "noise"], "floods its output", "noise"),
         ([*QUIRKY, "other-topic"], "does not read `in`, but asks for `other`", "subscribed"),
-        ([*QUIRKY, "other-output"], "it writes to `elsewhere`", "subscribed"),
-        ([*QUIRKY, "no-ids"], "the outputs have no id", "subscribed"),
-        ([*QUIRKY, "crashes"], "never catches up", "ValueError: no such column"),
     ],
 )
-def test_what_cannot_be_judged_gets_one_message_with_its_last_lines(command, message, last_line):
+def test_what_does_not_start_gets_one_message_with_its_last_lines(command, message, last_line):
     ran = run(command, scenario=["--start-timeout", "5s"])
 
     assert ran.returncode == 2
@@ -60,17 +57,32 @@ def test_what_cannot_be_judged_gets_one_message_with_its_last_lines(command, mes
     assert f"app-0 | {last_line}" in ran.stderr
 
 
-def test_runs_without_faults_that_differ_give_no_verdict():
-    ran = run([*QUIRKY, "random"])
+@pytest.mark.parametrize(
+    ("quirk", "reasons"),
+    [
+        ("other-output", ["it writes to `elsewhere`", "app-0 | subscribed"]),
+        ("no-ids", ["The outputs have no id", "app-0 | subscribed"]),
+        ("crashes", ["never catches up", "app-0 | ValueError: no such column"]),
+        ("random", ["two runs without faults differ"]),
+    ],
+)
+def test_results_that_cannot_be_learned_are_inconclusive_and_no_bad_input(quirk, reasons):
+    result = verdict([*QUIRKY, quirk])
 
-    assert ran.returncode == 2
-    assert "two runs without faults differ" in ran.stderr
+    assert (result["code"], result["verdict"]) == (2, "inconclusive") and "error:" not in result["stderr"]
+    assert all(reason in result["why"] for reason in reasons), result["why"]
+
+
+def test_an_application_that_hangs_without_faults_does_not_pass_for_a_filter():
+    result = verdict([*QUIRKY, "hangs"], only="close-after")
+
+    assert (result["code"], result["verdict"]) == (2, "inconclusive")
 
 
 def test_an_application_that_no_fault_hit_is_not_green():
     result = verdict([*QUIRKY, "none"], only="no-faults")
 
-    assert (result["code"], result["verdict"]) == (2, "unjudged")
+    assert (result["code"], result["verdict"]) == (2, "inconclusive")
 
 
 @pytest.mark.parametrize(("promise", "code"), [("at-least-once", 0), ("exactly-once", 1)])
@@ -79,6 +91,13 @@ def test_a_filter_is_held_to_its_own_results_and_its_promise(promise, code):
 
     assert result["code"] == code
     assert any("40 inputs should have no output" in line for line in result["not_checked"])
+
+
+@pytest.mark.parametrize("quirk", ["commits-outputs-of-a-few-keys", "commits-most-outputs"])
+def test_a_filter_need_not_commit_what_it_drops(quirk):
+    result = verdict([*QUIRKY, quirk], only="chain:input+wait:5m+input+wait:5m+input+wait:5m", scenario=["--only", "close-after"])
+
+    assert (result["code"], result["reservations"]) == (0, [])
 
 
 def test_a_filter_that_forgets_in_a_restart_is_red():
@@ -114,27 +133,28 @@ def test_an_application_that_does_not_come_back_is_stuck():
     assert (result["code"], result["tries"][-1]["outcome"]) == (1, "stuck")
 
 
-def test_a_written_fault_that_never_fires_is_named(tmp_path):
+@pytest.mark.parametrize(("flags", "expected"), [([], (2, "inconclusive")), (["--allow", "fault-missed"], (0, "pass"))])
+def test_a_written_fault_that_never_fires_must_be_allowed(tmp_path, flags, expected):
     scenario = tmp_path / "two-faults.toml"
     scenario.write_text("""
         duration = "20s"
         cluster.nodes = 3
         fault = [{ when.after = "EndTxn", kill = "sender", for = "1s" }, { at = "10s", kill = "app-0", for = "1s" }]
     """)
-    result = verdict([*QUIRKY, "none"], only="scenario", scenario=[scenario])
+    result = verdict([*QUIRKY, "none"], only="scenario", scenario=[scenario, *flags])
 
-    assert result["verdict"] == "pass"
+    assert (result["code"], result["verdict"]) == expected
     assert any("after EndTxn" in line and "never fired" in line for line in result["not_checked"])
-    assert (result["code"], [each["kind"] for each in result["reservations"]]) == (0, ["fault-missed"])
+    assert [each["kind"] for each in result["reservations"]] == ["fault-missed"]
 
 
 def test_waits_that_do_not_follow_the_skips_lead_to_the_real_clock_and_fail_strict(tmp_path):
     junit = tmp_path / "junit.xml"
     result = verdict([*QUIRKY, "own-clock"], only="close-after", scenario=["--strict", "--junit", junit])
 
-    assert (result["code"], result["verdict"]) == (2, "pass")
+    assert (result["code"], result["verdict"]) == (2, "inconclusive")
     assert "starts again on the real one" in result["stderr"]
-    assert '<error message="pass, with warnings: the application ran in real time' in junit.read_text()
+    assert 'type="inconclusive"' in junit.read_text() and "--allow real-clock" in junit.read_text()
 
 
 def test_ignoring_sigterm_is_told_once():
@@ -151,6 +171,14 @@ def test_copies_that_disturb_each_other_run_one_by_one():
 
     assert [attempt["outcome"] for attempt in result["tries"]] == ["held"] * 6
     assert "one by one" in result["stderr"]
+
+
+def test_a_second_instance_that_never_comes_up_leaves_zombies_untested():
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    result = verdict([*QUIRKY, "fixed-port", str(port)], only="kill-after:OffsetCommit,zombie-after", scenario=["-j1"])
+
+    assert result["code"] == 2 and "ports and files of its own" in result["why"] and "--allow not-hit" in result["why"]
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])

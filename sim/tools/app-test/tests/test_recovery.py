@@ -4,6 +4,7 @@ import json
 import shlex
 import subprocess
 
+import pytest
 from test_quirks import QUIRKY, TEST, verdict
 
 
@@ -42,6 +43,30 @@ def test_a_bound_on_stalls_counts_a_lost_broker_but_not_refused_writes():
     result = verdict([*QUIRKY, "needs-all-brokers"], only=only, scenario=["--max-stall", "45s", "-j1"])
 
     assert [each["outcome"] for each in result["tries"][-2:]] == ["stuck", "held"]
+
+
+@pytest.mark.parametrize(("flags", "code"), [([], 1), (["--max-stall", "6m"], 0)])
+def test_a_stall_that_nothing_explains_fails_unless_it_is_accepted(flags, code):
+    result = verdict([*QUIRKY, "dozes-after-restart"], only="restart-when-idle", scenario=["-j1", *flags])
+
+    assert result["code"] == code
+    assert code == 0 or ("stalled for" in result["why"] and "--max-stall" in result["fix"])
+
+
+def test_a_scenarios_time_to_recover_bounds_stalls(tmp_path):
+    scenario = tmp_path / "quick.toml"
+    scenario.write_text('promise = "at-least-once, recover in 10s"')
+    result = verdict([*QUIRKY, "none"], only="kill-after:Produce", scenario=[scenario, "-j1", "--max-downtime", "5s"])
+
+    assert result["code"] == 1 and "allows 10 s" in result["why"]
+
+
+def test_expectations_beside_an_application_are_not_taken_for_met(tmp_path):
+    scenario = tmp_path / "expects.toml"
+    scenario.write_text('expect.duplicated_max = 0\napp = [{ command = "app", in = "in", out = "out" }]')
+    result = verdict([*QUIRKY, "none"], only="close-after", scenario=[scenario, "-j1"])
+
+    assert result["code"] == 2 and "expect.duplicated_max" in result["why"]
 
 
 def test_only_a_fault_that_no_application_could_bear_is_healed_and_that_is_said(tmp_path):

@@ -40,5 +40,5 @@ def test_one_record_that_cannot_be_decoded_rules_out_green(mistake, reason):
     ran = run(mistake, "--records", "10")
 
     assert ran.returncode == 2
-    assert ran.stderr.count("cannot be decoded") == 1, ran.stderr
-    assert reason in ran.stderr
+    assert ran.stdout.count("cannot be decoded") == 1, ran.stdout
+    assert reason in ran.stdout

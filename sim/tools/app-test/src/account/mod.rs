@@ -13,6 +13,7 @@ use trial_text::format::{count, counted, listed};
 use crate::baseline::Baseline;
 use crate::diagnosis::{Evidence, excuse_for_stall, is_only_sent, is_only_stored};
 use crate::plan::Drive;
+use crate::stall_limit::StallLimit;
 use crate::tries::{Script, Try};
 use crate::verdict::without_ids;
 use crate::{TestPlan, words};
@@ -26,10 +27,10 @@ pub(crate) fn of(case: &Try, evidence: &Evidence<'_>, outcome: TryOutcome) -> Ac
     let strike = findings.strike.as_ref();
     let moment = if strike.is_some() { "after a fault" } else { "without any fault" };
 
-    let happened = match (outcome, plan.timing.max_stall) {
+    let happened = match (outcome, StallLimit::exceeded(evidence)) {
         (TryOutcome::Harmed, _) => Some(damage(evidence)),
         _ if evidence.is_stuck() => Some(words::stall(findings, moment)),
-        (TryOutcome::Stuck, Some(bound)) => Some(words::long_stall(seen.longest_stall, bound, moment)),
+        (TryOutcome::Stuck, Some(limit)) => Some(limit.in_words(seen, moment)),
         _ => None,
     };
     let stall_cause = stall_cause(evidence);

@@ -58,12 +58,33 @@ fn a_stall_in_the_client_is_excused_if_a_restart_brought_all_outputs() {
 }
 
 #[test]
+fn a_stall_fails_if_neither_the_fault_nor_a_timeout_explains_it() {
+    let stall = StalledFor(266);
+    check(
+        Script::RollingRestart,
+        &[
+            (&[stall], TryOutcome::Stuck),
+            (&[StalledFor(150)], TryOutcome::Held),
+            (&[stall, HadReasonFor(200)], TryOutcome::Held),
+            (&[stall, TransactionTimeout(120)], TryOutcome::Held),
+            (&[stall, MaxStall(300)], TryOutcome::Held),
+            (&[stall, MaxDelay(300)], TryOutcome::Held),
+            (&[stall, Stalls(InLibrdkafka(Hang::FetchingOffsets))], TryOutcome::Held),
+        ],
+    );
+
+    let chain = |steps: &str| Script::Chain(steps.parse().unwrap());
+    check(chain("broker-kill:leader:4m"), &[(&[stall], TryOutcome::Held)]);
+    check(chain("kill:4m"), &[(&[stall], TryOutcome::Stuck)]);
+}
+
+#[test]
 fn a_bound_on_stalls_allows_no_excuse() {
     let hang = Stalls(InLibrdkafka(Hang::FetchingOffsets));
     check(
         Script::Join(None),
         &[
-            (&[StalledFor(300)], TryOutcome::Held),
+            (&[StalledFor(300), HadReasonFor(300), MaxStall(60)], TryOutcome::Stuck),
             (&[StalledFor(60), MaxStall(60)], TryOutcome::Held),
             (&[StalledFor(61), MaxStall(60)], TryOutcome::Stuck),
             (&[hang, StalledFor(70)], TryOutcome::Held),

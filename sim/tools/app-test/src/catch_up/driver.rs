@@ -9,7 +9,7 @@ use super::accepted::{self, Scope};
 use super::observation::Observation;
 use super::streams::{self, Ending, Goal};
 use super::{Caught, GIVEN_UP, Stall, producing};
-use crate::obstacle::Halt;
+use crate::obstacle::{Halt, Obstacle};
 use crate::plan::Drive;
 use crate::rig::{Patience, Reader, Rig};
 use crate::script::has_nothing_to_show;
@@ -30,6 +30,7 @@ pub(crate) fn catch_up(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Caug
         (Drive::Streams, None) => {
             let ending = settle_streams(rig, None)?;
             if ending.needs_flush_without_goal(&rig.reading()) {
+                rig.seen.commits_late = true;
                 rig.stop_all()?;
             }
             Ok(Caught { stall: ending.stall(), ..read_all(rig)? })
@@ -174,15 +175,15 @@ fn read_all(rig: &mut Rig<'_>) -> Result<Caught, Halt> {
         Reader::new(rig.run(), rig.plan, rig.plan.sink.topics.iter().chain(rig.plan.streams()));
 
     if !rig.wait(Patience::of(1_000, 1_000, 0), |rig| rig.is_output_read())? {
-        return Err(Halt::because(match rig.clients.reader.awaits_registry() {
+        return Err(Halt::Blocked(Obstacle::inconclusive(match rig.clients.reader.awaits_registry() {
             true => "the records cannot be decoded, because the schema registry does not answer",
             false => {
                 "the topics cannot be read to their end; a partition has no leader, or a transaction hangs"
             }
-        }));
+        })));
     }
     if let Some(what) = rig.clients.reader.unreadable() {
-        return Err(Halt::because(what));
+        return Err(Halt::Blocked(Obstacle::inconclusive(what)));
     }
 
     let is_input = |entry: &Entry| entry.topic().is_some_and(|topic| rig.plan.is_stream(topic));

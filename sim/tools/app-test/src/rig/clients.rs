@@ -20,7 +20,7 @@ use trial_world::HostCore;
 use super::schemas::{Decoder, RawRecord};
 use super::tap::Tap;
 use crate::TestPlan;
-use crate::conduct::Offsets;
+use crate::conduct::{Offsets, Partition};
 use crate::encoding::stamp;
 use crate::input::Prepared;
 
@@ -37,6 +37,8 @@ pub(crate) struct Feeder {
     pub schema_ids: Vec<[Option<u32>; 2]>,
     /// The offset of the last acknowledged record in each partition.
     pub last_offsets: Offsets,
+    /// The input and the timestamp of the last record that was sent to each partition. They identify it in every try.
+    pub last_sent: SortedMap<Partition, (usize, i64)>,
     /// The number of acknowledged records.
     pub written: usize,
     /// The first error that cost a record.
@@ -97,6 +99,7 @@ impl Feeder {
             unsent: VecDeque::new(),
             schema_ids: Vec::new(),
             last_offsets: SortedMap::new(),
+            last_sent: SortedMap::new(),
             written: 0,
             error: None,
         }
@@ -107,6 +110,8 @@ impl Feeder {
             let [key_id, value_id] = self.schema_ids[input.input];
             stamp(&mut input.record.key, key_id);
             stamp(&mut input.record.value, value_id);
+            let partition = (self.topics[input.input].clone(), input.partition);
+            self.last_sent.insert(partition, (input.input, input.timestamp));
             self.unsent.push_back(input);
         }
     }

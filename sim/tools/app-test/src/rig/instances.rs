@@ -201,6 +201,7 @@ impl Rig<'_> {
                 let is_foreign = |port: &u16| !self.ports.contains(port) && !self.app_ports.contains(port);
                 let peers = running.process.new_peer_ports();
                 self.seen.has_other_peers |= peers.iter().any(is_foreign);
+                self.seen.has_own_connection |= peers.iter().any(|port| self.ports.contains(port));
                 self.seen.peer_ports.extend(peers);
             }
             let terminated = running.terminated.filter(|_| !running.is_paused);
@@ -281,6 +282,7 @@ impl Rig<'_> {
         self.instances[instance as usize].running = Some(running);
         let app = self.cluster.apps[instance as usize];
         self.cluster.conducts[app].process_started();
+        self.cluster.waits.process_started(instance);
         self.seen.starts += 1;
         self.instances[instance as usize].start = self.seen.starts;
         self.event(format!("{} started", self.who(instance)));

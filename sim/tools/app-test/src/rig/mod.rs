@@ -22,6 +22,7 @@ mod stalls;
 mod tap;
 mod traffic;
 mod turns;
+mod waits;
 mod writes;
 
 use std::hash::{BuildHasher, RandomState};
@@ -123,6 +124,10 @@ pub(crate) struct Seen {
     pub come_up: SortedMap<u32, bool>,
     /// The idle time until all instances were at work.
     pub start_took: Duration,
+    /// The same in the time by which stalls are measured.
+    pub start_waited: Span,
+    /// True if it has fallen silent with input that it had fetched, but not committed. Only a run without faults looks.
+    pub commits_late: bool,
     /// The longest time without progress after which the application went on, once it had all input.
     pub lull: Span,
     /// The topics in which it commits for ever, without an output.
@@ -144,6 +149,8 @@ pub(crate) struct Seen {
     pub has_other_peers: bool,
     /// The ports of all connections. Only the first run has them.
     pub peer_ports: SortedSet<u16>,
+    /// True if one of those leads to the cluster or to a proxy.
+    pub has_own_connection: bool,
     /// True for each kind of write whose service a proxy made fail.
     pub failed_services: [bool; 3],
     /// The longest real time in which a service behind a proxy was silent before it answered.
@@ -154,6 +161,8 @@ pub(crate) struct Seen {
     pub has_hurried_call: bool,
     /// See [`stalls`].
     pub longest_stall: Span,
+    /// The longest part of a stall for which Trial saw no reason.
+    pub unexplained_stall: Span,
     /// The faults without an end that Trial had to heal, in words.
     pub healed: Vec<String>,
     /// One for each round of a chain that was played.
@@ -305,7 +314,7 @@ impl<'a> Rig<'a> {
             watches_writes: setup.baseline.is_none() && !plan.takes_turns(),
             oversight,
             ports,
-            stalls: Stalls::default(),
+            stalls: Stalls::new(setup.baseline.map(|it| it.filtered(plan, setup.input)).unwrap_or_default()),
             stall_limit: setup.stall_limit,
             has_faults: setup.has_faults,
             is_throttled: false,
@@ -408,6 +417,11 @@ impl<'a> Rig<'a> {
 
     pub fn mark(&self) -> Mark {
         Mark { at: self.now(), fair: self.pace.fair }
+    }
+
+    /// See [`Pace::waited`].
+    pub fn waited(&self) -> Span {
+        self.pace.waited
     }
 
     /// Returns true if time can be skipped while the application runs.

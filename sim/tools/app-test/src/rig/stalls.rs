@@ -1,38 +1,100 @@
 //! Measures the longest stall: the time in which work waited, nothing kept the application from it, and it did none.
+//!
+//! It also measures the part of a stall for which Trial saw no reason. A refresh of metadata is a reason only in
+//! hindsight: it must have corrected what a client knew, and the stall must end soon after it.
 
 use trial_node::{Span, Time};
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::Rig;
-use crate::conduct::Partition;
+use crate::conduct::{LONG_ABSENCE_MIN, Partition};
 use crate::plan::Drive;
 
 /// The time between two looks, and so the precision of the result.
 const INTERVAL: Span = Span::from_secs(1);
+/// The time in which a client gets back to work after a refresh. Its group may have to form again.
+const AFTER_REFRESH: Span = LONG_ABSENCE_MIN;
 
 /// The stalls of one try.
 #[derive(Default)]
 pub(super) struct Stalls {
-    /// The furthest position in each queue of work, and the time since which it counts as stalled.
-    queues: SortedMap<Partition, (i64, Span)>,
+    /// The furthest position in each queue of work, and its stall.
+    queues: SortedMap<Partition, (i64, OpenStall)>,
+    /// The longest unexplained part of the stalls that have ended.
+    unexplained: Span,
+    /// See [`Baseline::filtered`](crate::baseline::Baseline::filtered).
+    filtered: SortedSet<(usize, i64)>,
     looked: Time,
     /// The number of requests at the last look.
     offers: usize,
 }
 
+/// A stall that has not ended. Its times are those of [`Pace::waited`](super::pace::Pace::waited).
+#[derive(Clone, Copy, Default)]
+struct OpenStall {
+    since: Span,
+    /// Its length at the last look.
+    length: Span,
+    /// The part in which Trial saw a reason to wait.
+    explained: Span,
+    /// The part in which a client's metadata was out of date.
+    outdated: Span,
+    /// Its length at the last refresh.
+    refreshed: Span,
+}
+
+impl OpenStall {
+    fn unexplained(self) -> Span {
+        let has_refresh_helped = self.length <= self.refreshed + AFTER_REFRESH;
+        let reasons = if has_refresh_helped { self.explained + self.outdated } else { self.explained };
+        self.length - reasons.min(self.length)
+    }
+
+    /// Returns the unexplained part, and begins anew.
+    fn end(&mut self, now: Span) -> Span {
+        std::mem::replace(self, OpenStall { since: now, ..OpenStall::default() }).unexplained()
+    }
+}
+
 impl Stalls {
+    pub fn new(filtered: SortedSet<(usize, i64)>) -> Stalls {
+        Stalls { filtered, ..Stalls::default() }
+    }
+
     /// Returns the length of the queue's stall so far. Its work is done when the position has reached `end`.
-    fn look(&mut self, now: Span, queue: Partition, position: i64, end: i64) -> Span {
-        let (furthest, since) = self.queues.entry(queue).or_insert((position, now));
+    fn look(&mut self, now: Span, queue: Partition, position: i64, end: i64, has_reason: bool) -> Span {
+        let new = OpenStall { since: now, ..OpenStall::default() };
+        let (furthest, stall) = self.queues.entry(queue).or_insert((position, new));
         // A position goes back after a restart, and is unknown while a coordinator loads.
         if position > *furthest || *furthest >= end {
-            (*furthest, *since) = (position.max(*furthest), now);
+            *furthest = position.max(*furthest);
+            self.unexplained = self.unexplained.max(stall.end(now));
         }
-        now - *since
+
+        let length = now - stall.since;
+        if has_reason {
+            stall.explained += length - stall.length;
+        }
+        stall.length = length;
+        length
     }
 
     fn excuse(&mut self, now: Span) {
-        self.queues.values_mut().for_each(|(_, since)| *since = now);
+        for (_, stall) in self.queues.values_mut() {
+            self.unexplained = self.unexplained.max(stall.end(now));
+        }
+    }
+
+    /// Notes that a refresh has corrected metadata of this age.
+    fn refresh(&mut self, age: Span) {
+        for (_, stall) in self.queues.values_mut() {
+            stall.outdated += age.min(stall.length - stall.refreshed);
+            stall.refreshed = stall.length;
+        }
+    }
+
+    fn longest_unexplained(&self) -> Span {
+        self.queues.values().map(|(_, stall)| stall.unexplained()).fold(self.unexplained, Span::max)
     }
 }
 
@@ -43,15 +105,41 @@ impl Rig<'_> {
         }
         self.stalls.looked = self.now();
 
-        let waited = self.pace.waited;
-        if self.is_throttled || !self.down.is_empty() || self.run().hinders_applications() {
-            return self.stalls.excuse(waited);
+        if let Some(age) = self.cluster.waits.take_refresh() {
+            self.stalls.refresh(age);
         }
 
-        for (queue, position, end) in self.queues() {
-            self.seen.longest_stall =
-                self.seen.longest_stall.max(self.stalls.look(waited, queue, position, end));
+        let waited = self.pace.waited;
+        if self.is_throttled || !self.down.is_empty() || self.run().hinders_applications() {
+            self.stalls.excuse(waited);
+        } else {
+            let has_reason = self.has_reason_to_wait();
+            for (queue, position, end) in self.queues() {
+                let has_reason = has_reason || self.lacks_only_commit(&queue, end);
+                let stall = self.stalls.look(waited, queue, position, end, has_reason);
+                self.seen.longest_stall = self.seen.longest_stall.max(stall);
+            }
         }
+        self.seen.unexplained_stall = self.stalls.longest_unexplained();
+    }
+
+    /// Returns true if a client waits for an answer, or Trial has yet to restart an instance.
+    fn has_reason_to_wait(&self) -> bool {
+        self.cluster.waits.awaits_answer(self.now())
+            || self.instances.iter().any(|it| it.is_wanted && it.restart_at.is_some())
+    }
+
+    /// Returns true if the work in a partition may be done. An application need not repeat a commit that failed, or commit
+    /// a record that it filters out, and its timer may be longer than a run without faults.
+    fn lacks_only_commit(&self, queue: &Partition, end: i64) -> bool {
+        let has_tried = self.conducts().iter().any(|it| it.sent_offsets.get(queue) >= Some(&end));
+        let feeders = [&self.clients.feeder, &self.clients.transactor];
+        let is_last_filtered = feeders
+            .iter()
+            .filter_map(|it| it.last_sent.get(queue))
+            .any(|last| self.stalls.filtered.contains(last));
+        let commits_late = self.baseline.is_some_and(|it| it.commits_late);
+        has_tried || ((is_last_filtered || commits_late) && self.has_fetched_all())
     }
 
     /// Lists the queues of work, each with the application's position and its end.
@@ -83,7 +171,8 @@ mod tests {
     fn a_stall_lasts_while_work_waits_and_the_position_gets_no_further() {
         let mut stalls = Stalls::default();
         let look = |stalls: &mut Stalls, second, position, end| {
-            stalls.look(Span::from_secs(second), Partition::default(), position, end).as_millis() / 1000
+            stalls.look(Span::from_secs(second), Partition::default(), position, end, false).as_millis()
+                / 1000
         };
 
         assert_eq!([0, 50].map(|second| look(&mut stalls, second, 4, 4)), [0, 0], "nothing waits");
@@ -93,5 +182,33 @@ mod tests {
         stalls.excuse(Span::from_secs(85));
         assert_eq!(look(&mut stalls, 90, 4, 9), 5);
         assert_eq!(look(&mut stalls, 95, 5, 9), 0);
+    }
+
+    #[test]
+    fn a_refresh_explains_only_a_stall_that_ends_soon_after_it() {
+        let unexplained = |length: u64, refreshes: &[(u64, u64)], reason_until: u64| {
+            let mut stalls = Stalls::default();
+            for second in 0..=length + 1 {
+                if let Some((_, age)) = refreshes.iter().find(|(at, _)| *at == second) {
+                    stalls.refresh(Span::from_secs(*age));
+                }
+                let position = i64::from(second > length);
+                stalls.look(
+                    Span::from_secs(second),
+                    Partition::default(),
+                    position,
+                    1,
+                    second <= reason_until,
+                );
+            }
+            stalls.longest_unexplained().as_millis() / 1000
+        };
+
+        assert_eq!(unexplained(480, &[], 0), 480);
+        assert_eq!(unexplained(480, &[], 300), 180);
+        assert_eq!(unexplained(305, &[(301, 300)], 0), 5);
+        assert_eq!(unexplained(609, &[(301, 300), (601, 300)], 0), 9);
+        assert_eq!(unexplained(305, &[(301, 2)], 0), 303, "its metadata was fresh");
+        assert_eq!(unexplained(480, &[(301, 300)], 0), 480, "the refresh did not help");
     }
 }

@@ -14,6 +14,7 @@ use trial_world::pushback::for_each_error;
 
 use super::Reaction;
 use super::traffic::Traffic;
+use super::waits::Waits;
 use crate::client_bugs::Library;
 use crate::conduct::Conduct;
 use crate::{TestPlan, words};
@@ -41,6 +42,7 @@ pub(super) struct Tap {
     /// The application of each instance.
     pub apps: Vec<usize>,
     pub traffic: Traffic,
+    pub waits: Waits,
     /// One for each round of a chain so far.
     pub reactions: Vec<Reaction>,
     /// The inputs for Trial's own clients.
@@ -66,6 +68,7 @@ impl Tap {
             conducts: vec![Conduct::new(plan); plan.apps.len()],
             apps,
             traffic: Traffic::new(hosts),
+            waits: Waits::default(),
             reactions: Vec::new(),
             own_arrivals: Vec::new(),
             senders: Vec::new(),
@@ -118,6 +121,7 @@ impl ServedCluster for Tap {
                 reaction.request(request_api(&request.body));
             }
             self.traffic.request(self.cluster.now(), instance, conn, &request, conduct);
+            self.waits.request(self.cluster.now(), instance, conn, &request);
         }
         self.cluster.request(conn, request, frame)
     }
@@ -144,12 +148,17 @@ impl ServedCluster for Tap {
                 {
                     let conduct = &mut self.conducts[self.apps[instance as usize]];
                     self.traffic.response(self.cluster.now(), instance, *conn, response, conduct);
+                    self.waits.response(self.cluster.now(), *conn, response);
                     if let Some(reaction) = self.reactions.last_mut() {
                         reaction.response(&response.body);
                     }
                     let has_input = conduct.response(&response.body);
                     self.note_progress(&response.body, has_input);
                     has_input
+                }
+                Input::Closed { conn, .. } => {
+                    self.waits.closed(*conn);
+                    false
                 }
                 other => matches!(other, Input::HttpResponse { .. }),
             };
@@ -178,6 +187,7 @@ impl ServedCluster for Tap {
     }
 
     fn close(&mut self, conn: ConnId) {
+        self.waits.closed(conn);
         self.cluster.close(conn);
     }
 

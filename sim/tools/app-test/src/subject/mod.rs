@@ -9,6 +9,7 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use trial_node::Span;
+use trial_reports::Tolerance;
 use trial_runner::spec::Build;
 use trial_scenarios::ports::PortPlan;
 use trial_scenarios::secret::Mask;
@@ -138,6 +139,7 @@ impl Subject {
             ports: self.ports.clone(),
             services: self.services.clone(),
             partitions: app.partitions(),
+            tolerance: self.tolerance(),
             selection,
             jobs: app.jobs.and_then(NonZeroUsize::new),
             speed: app.speed.unwrap_or(crate::SPEED),
@@ -146,6 +148,12 @@ impl Subject {
             real: None,
             build,
         })
+    }
+
+    fn tolerance(&self) -> Tolerance {
+        let mut allowed = self.app.allow.clone();
+        allowed.extend(self.scenario.iter().flat_map(|scenario| scenario.tolerance().allowed));
+        Tolerance { allowed, strict: self.app.strict }
     }
 
     fn apps(&self) -> Vec<App> {

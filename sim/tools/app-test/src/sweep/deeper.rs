@@ -7,7 +7,6 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use trial_node::Span;
-use trial_reports::ReservationKind;
 use trial_reports::app::{SearchRecord, TryOutcome, TryRecord};
 use trial_sorted::SortedMap;
 
@@ -106,8 +105,8 @@ impl Sweep<'_> {
                     .entry(tries[index].target)
                     .and_modify(|search| search.learn(&seen.played, &seen.reactions));
                 if record.outcome == TryOutcome::Held && record.longest_stall_ns >= slowest.longest_stall_ns {
-                    slowest = TryRecord { session: None, ..record.clone() };
-                    slowest.reservations.retain(|it| it.kind == ReservationKind::LongStall);
+                    // The search chose these steps, so the user counts on none of them.
+                    slowest = TryRecord { session: None, reservations: Vec::new(), ..record.clone() };
                 }
 
                 summary.tries += 1;

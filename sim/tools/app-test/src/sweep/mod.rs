@@ -170,9 +170,16 @@ impl<'a> Sweep<'a> {
         self.records.extend(earlier);
         let (baseline, may_overlap) = match learned {
             Ok(learned) => learned,
-            Err(Halt::Blocked(obstacle)) => return Err(obstacle),
-            Err(Halt::Stopped | Halt::Stalled) => {
-                return Ok(verdict::of(plan, std::mem::take(&mut self.records), None));
+            Err(Halt::Blocked(obstacle)) if !obstacle.is_inconclusive => return Err(obstacle),
+            Err(halt) => {
+                if let Halt::Blocked(obstacle) = halt {
+                    self.blocked = Some(obstacle.to_string());
+                }
+                return Ok(verdict::without_baseline(
+                    plan,
+                    std::mem::take(&mut self.records),
+                    self.blocked.clone(),
+                ));
             }
         };
 
@@ -199,7 +206,7 @@ impl<'a> Sweep<'a> {
             is_whole: is_whole && !(search.is_some() && self.brakes.stop.load(Ordering::Relaxed)),
             search,
         };
-        Ok(verdict::of(plan, std::mem::take(&mut self.records), Some(coverage)))
+        Ok(verdict::of(plan, std::mem::take(&mut self.records), &coverage))
     }
 
     /// Makes the first run without faults. It stops the sweep if that has to start again with another plan.
@@ -296,20 +303,39 @@ impl<'a> Sweep<'a> {
             made.insert(index, record);
         }
 
-        self.make_twin(tries, baseline, &mut made);
-        let mut made = Vec::from_iter(made.into_iter().map(|(index, record)| (&tries[index], record)));
         // A file that was written once need not be written again, as a cache or a log is not. Only an output counts.
         let may_be_output = |it: &Try| {
             self.plan.sink.command.is_some() && !baseline.writes[it.target].has(WriteKind::Database)
         };
-        made.retain(|(it, record)| {
+        made.retain(|index, record| {
             record.outcome != TryOutcome::Missed
-                || may_be_output(it)
-                || it.script.write().is_none_or(|aim| aim.kind != WriteKind::File)
+                || may_be_output(&tries[*index])
+                || tries[*index].script.write().is_none_or(|aim| aim.kind != WriteKind::File)
         });
+
+        self.repeat_missed(tries, baseline, &mut made);
+        self.make_twin(tries, baseline, &mut made);
+        let mut made = Vec::from_iter(made.into_iter().map(|(index, record)| (&tries[index], record)));
         contrast::refine(self.plan, baseline, &mut made);
         self.records.truncate(known);
         self.records.extend(made.into_iter().map(|(_, record)| record));
+    }
+
+    /// Gives each fault that never fired a second chance, since the application's timing or a try beside it may be to blame.
+    fn repeat_missed(&mut self, tries: &[Try], baseline: &Baseline, made: &mut SortedMap<usize, TryRecord>) {
+        for (index, it) in tries.iter().enumerate() {
+            if self.blocked.is_some() || made.values().any(|record| record.outcome.is_failure()) {
+                return;
+            }
+            if made.get(&index).is_some_and(|record| verdict::is_unfired(record, made.values()))
+                && let Ok(Attempt { record, .. }) = self.alone(it, Some(baseline))
+            {
+                if record.outcome.is_failure() {
+                    self.keep(record.clone());
+                }
+                made.insert(index, record);
+            }
+        }
     }
 
     /// Says once if the test will take long.
@@ -322,7 +348,7 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    fn unfinished(&mut self, it: &Try, Obstacle { what, output }: Obstacle) -> TryRecord {
+    fn unfinished(&mut self, it: &Try, Obstacle { what, output, .. }: Obstacle) -> TryRecord {
         let why = format!("The test case {} could not be judged: {what}.", it.name);
         self.blocked.get_or_insert(why.clone());
         TryRecord { outcome: TryOutcome::Missed, why: Some(why), output, ..blank_record(self.plan, it) }
