@@ -29,7 +29,7 @@ inputs:
 
 outputs:
   verdict:
-    description: pass, fail or unjudged. A failed download or build is unjudged.
+    description: pass, fail, inconclusive, or error for bad input and for a failed download or build.
     value: ${{ steps.trial.outputs.verdict }}
 
 runs:

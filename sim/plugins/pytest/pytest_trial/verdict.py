@@ -14,7 +14,7 @@ from . import binary
 from .binary import TrialError
 
 SCHEMA = "trial.test/1"
-HEADLINES = {"pass": "pass", "fail": "FAIL", "unjudged": "NOT JUDGED"}
+HEADLINES = {"pass": "pass", "fail": "FAIL", "inconclusive": "INCONCLUSIVE"}
 
 
 @dataclass(frozen=True)
@@ -31,7 +31,7 @@ class Try:
 
 @dataclass(frozen=True)
 class Verdict:
-    """The result of `trial test --json`. The verdict is `pass`, `fail` or `unjudged`."""
+    """The result of `trial test --json`. The verdict is `pass`, `fail` or `inconclusive`."""
 
     app: str
     promise: str
@@ -52,7 +52,7 @@ class Verdict:
 
     @property
     def failed(self) -> bool:
-        """True if the application broke its promise. One that was not judged has neither passed nor failed."""
+        """True if the application broke its promise. An inconclusive test has neither passed nor failed."""
         return self.verdict == "fail"
 
     def __str__(self) -> str:

@@ -34,13 +34,22 @@ def test_no_expression_is_pasted_into_a_script():
     assert scripts == ["""run: '"$GITHUB_ACTION_PATH/run"'"""]
 
 
-@pytest.mark.parametrize(("code", "verdict"), [(0, "pass"), (1, "fail"), (2, "unjudged")])
-def test_the_exit_code_and_the_summary_are_passed_on(tmp_path, stand_in, code, verdict):
-    stand_in(code, stdout="the summary\n")
+@pytest.mark.parametrize(
+    ("code", "summary", "verdict"),
+    [
+        (0, "app: pass", "pass"),
+        (1, "app: FAIL", "fail"),
+        (2, "app: INCONCLUSIVE (exactly-once)", "inconclusive"),
+        (2, '{"verdict":"inconclusive"}', "inconclusive"),
+        (2, "app: pass", "error"),
+    ],
+)
+def test_the_exit_code_and_the_summary_are_passed_on(tmp_path, stand_in, code, summary, verdict):
+    stand_in(code, stdout=f"{summary}\n")
 
     assert run(tmp_path).returncode == code
     assert (tmp_path / "output").read_text() == f"verdict={verdict}\n"
-    assert (tmp_path / "summary").read_text() == "    the summary\n"
+    assert (tmp_path / "summary").read_text() == f"    {summary}\n"
 
 
 def test_an_open_quote_is_bad_input(tmp_path, stand_in):

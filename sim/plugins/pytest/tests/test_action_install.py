@@ -105,16 +105,16 @@ def test_it_builds_if_the_release_lacks_this_machine(tmp_path: Path) -> None:
         ({"SHA256SUMS": Partial(b"00")}, "cannot download"),
     ],
 )
-def test_a_broken_download_is_unjudged(tmp_path: Path, release: Files, damage: Files, cause: str) -> None:
+def test_a_broken_download_is_an_error(tmp_path: Path, release: Files, damage: Files, cause: str) -> None:
     release.update(damage)
-    expect(tmp_path, 2, "unjudged", cause)
+    expect(tmp_path, 2, "error", cause)
 
 
 @pytest.mark.parametrize("binary", ["", "scripts/trial", "./missing"])
-def test_a_broken_build_or_binary_is_unjudged(tmp_path: Path, binary: str) -> None:
+def test_a_broken_build_or_binary_is_an_error(tmp_path: Path, binary: str) -> None:
     for script in ["trial", "build"]:
         write_program(tmp_path / "scripts" / script, "exit 1")
-    expect(tmp_path, 2, "unjudged", "the application was not tested", repository="", binary=binary)
+    expect(tmp_path, 2, "error", "the application was not tested", repository="", binary=binary)
 
 
 def shell(folder: Path, commands: str) -> subprocess.CompletedProcess[str]:

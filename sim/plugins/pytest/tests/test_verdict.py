@@ -46,12 +46,12 @@ def test_a_verdict_can_be_inspected(trial, stand_in):
     assert [(attempt.name, attempt.outcome) for attempt in verdict.tries] == [("kill-after:EndTxn", "harmed"), ("pause", "held")]
 
 
-def test_not_judged_is_neither_green_nor_red(trial, stand_in):
-    stand_in(2, verdict="unjudged", why="It never connected.")
+def test_inconclusive_is_neither_green_nor_red(trial, stand_in):
+    stand_in(2, verdict="inconclusive", why="It never connected.")
     verdict = trial.judge("app.py")
     assert (verdict.passed, verdict.failed) == (False, False)
 
-    with pytest.raises(pytest.fail.Exception, match="NOT JUDGED.*\n.*It never connected"):
+    with pytest.raises(pytest.fail.Exception, match="INCONCLUSIVE.*\n.*It never connected"):
         trial.test("app.py")
 
 

@@ -5,7 +5,7 @@ import java.util.Map;
 import trial.internal.Json;
 
 /**
- * The result of {@code trial test --json}. The verdict is {@code pass}, {@code fail} or {@code unjudged}. {@code why},
+ * The result of {@code trial test --json}. The verdict is {@code pass}, {@code fail} or {@code inconclusive}. {@code why},
  * {@code fix}, {@code repeat} and {@code report} may be null.
  */
 public record Verdict(String app, String promise, String verdict, String why, String fix, String repeat,
@@ -18,14 +18,14 @@ public record Verdict(String app, String promise, String verdict, String why, St
         return verdict.equals("pass");
     }
 
-    /** True if the application broke its promise. One that was not judged has neither passed nor failed. */
+    /** True if the application broke its promise. An inconclusive test has neither passed nor failed. */
     public boolean failed() {
         return verdict.equals("fail");
     }
 
     @Override
     public String toString() {
-        String headline = "%s: %s (%s)".formatted(app, passed() ? "pass" : failed() ? "FAIL" : "NOT JUDGED", promise);
+        String headline = "%s: %s (%s)".formatted(app, passed() ? "pass" : failed() ? "FAIL" : "INCONCLUSIVE", promise);
         if (failed()) {
             long red = tries.stream().filter(attempt -> List.of("harmed", "stuck").contains(attempt.outcome())).count();
             headline += ", in " + red + " of " + tries.size() + " test cases";

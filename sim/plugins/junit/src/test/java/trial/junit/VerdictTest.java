@@ -47,11 +47,11 @@ class VerdictTest {
     }
 
     @Test
-    void notJudgedIsNeitherGreenNorRed(Trial trial) throws IOException {
-        standIn(2, ANSWER.formatted("unjudged"));
+    void inconclusiveIsNeitherGreenNorRed(Trial trial) throws IOException {
+        standIn(2, ANSWER.formatted("inconclusive"));
 
         assertFalse(trial.command("app").judge().failed());
-        assertThrows(AssertionError.class, trial.command("app")::test);
+        assertTrue(assertThrows(AssertionError.class, trial.command("app")::test).getMessage().contains("INCONCLUSIVE"));
     }
 
     @Test
