@@ -67,6 +67,7 @@ impl TestRecord {
             Verdict::Pass => {
                 format!("in {} of {cases}; in {} the fault never fired", count(all - missed), count(missed))
             }
+            Verdict::Inconclusive if all == 0 => "before any fault".to_owned(),
             Verdict::Inconclusive => format!("after {cases}"),
         }
     }

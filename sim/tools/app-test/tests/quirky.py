@@ -27,7 +27,7 @@ def outputs(record):
         case "commits-outputs-of-a-few-keys":
             return [record] * (record["id"] % 4 == 0)
         case "commits-most-outputs":
-            return [record] * (record["id"] > 60)
+            return [record] * (not 3 < record["id"] < 60)
         case "random":
             return [record] * (os.urandom(1)[0] % 2)
         case "first-per-key":

@@ -95,7 +95,7 @@ def test_a_filter_is_held_to_its_own_results_and_its_promise(promise, code):
 
 @pytest.mark.parametrize("quirk", ["commits-outputs-of-a-few-keys", "commits-most-outputs"])
 def test_a_filter_need_not_commit_what_it_drops(quirk):
-    result = verdict([*QUIRKY, quirk], only="chain:input+wait:5m+input+wait:5m+input+wait:5m", scenario=["--only", "close-after"])
+    result = verdict([*QUIRKY, quirk], only="chain:slow-link:30ms+input+wait:4m", scenario=["-j1"])
 
     assert (result["code"], result["reservations"]) == (0, [])
 
@@ -179,6 +179,14 @@ def test_a_second_instance_that_never_comes_up_leaves_zombies_untested():
     result = verdict([*QUIRKY, "fixed-port", str(port)], only="kill-after:OffsetCommit,zombie-after", scenario=["-j1"])
 
     assert result["code"] == 2 and "ports and files of its own" in result["why"] and "--allow not-hit" in result["why"]
+
+
+def test_a_step_of_a_written_chain_that_finds_nothing_to_act_on_is_a_gap():
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    result = verdict([*QUIRKY, "fixed-port", str(port)], only="chain:slow-link:30ms+join", scenario=["-j1"])
+
+    assert result["code"] == 2 and "step join never fired" in result["why"]
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])

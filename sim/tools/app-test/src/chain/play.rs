@@ -39,6 +39,8 @@ struct Performance<'p, 'r, 'a> {
     first_strike: Option<Time>,
     /// The faults of this round that wait for a request.
     armed: Vec<(FaultId, Step)>,
+    /// The steps of this round that found nothing to act on.
+    idle: Vec<Step>,
     /// True while a proxy waits for the commit that it should hit.
     has_trap: bool,
     /// The faults that end with this round.
@@ -76,6 +78,7 @@ pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<
         repertoire,
         first_strike: None,
         armed: Vec::new(),
+        idle: Vec::new(),
         has_trap: false,
         standing: Vec::new(),
         to_undo: Vec::new(),
@@ -127,7 +130,9 @@ impl Performance<'_, '_, '_> {
             }
         }
 
-        let has_struck = |step: &&Step| self.armed.iter().all(|(_, waiting)| waiting != *step);
+        let has_struck = |step: &&Step| {
+            !self.idle.contains(step) && self.armed.iter().all(|(_, waiting)| waiting != *step)
+        };
         self.player.rig.seen.played.push(steps.iter().filter(has_struck).copied().collect());
         self.end_round()
     }
@@ -135,6 +140,7 @@ impl Performance<'_, '_, '_> {
     fn end_round(&mut self) -> Result<(), Halt> {
         let rig = &mut *self.player.rig;
         self.armed.clear();
+        self.idle.clear();
         self.standing.drain(..).try_for_each(|fault| rig.heal(fault))?;
         rig.release_writes()?;
         rig.heal_unbearable()?;
@@ -186,6 +192,7 @@ impl Performance<'_, '_, '_> {
             Verb::BrokerMove if rig.move_leaders()? => {}
             Verb::Throttle if rig.throttle(usual)? => self.undo_later(step),
             Verb::EmptyTransaction | Verb::Gaps | Verb::Join | Verb::BrokerMove | Verb::Throttle => {
+                self.idle.push(*step);
                 return Ok(());
             }
             _ if proxied_kind(step.verb).is_some() => {
@@ -253,7 +260,10 @@ impl Performance<'_, '_, '_> {
         let rig = &mut *self.player.rig;
         let id = match rig.inject(&fault) {
             // No broker may have the role just now.
-            Err(Halt::Blocked(_)) if step.role.is_some() => return Ok(()),
+            Err(Halt::Blocked(_)) if step.role.is_some() => {
+                self.idle.push(*step);
+                return Ok(());
+            }
             injected => injected?,
         };
         self.standing.extend((step.verb == Verb::SlowLink).then_some(id));
