@@ -85,7 +85,9 @@ pub(crate) fn merged(run: &BenchRun) -> Histogram {
 /// Describes the throughput and latency of a run, or why it was overloaded.
 pub fn latencies(run: &BenchRun, terms: Terms) -> String {
     let acked = throughput(run);
+    let has_damage = run.state == RunState::Failed || run.loads.iter().any(|load| load.unread > 0);
     match run.state {
+        _ if has_damage => format!("The producers reached {}.", rate_name(acked)),
         RunState::Overloaded => {
             let limit =
                 limits::describe(run).map_or(String::new(), |limit| format!(" The limit is {limit}."));

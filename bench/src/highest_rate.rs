@@ -1,7 +1,7 @@
 //! Plans the runs that find the highest sustained rate, by the same rules for every target.
 
 use trial_node::Span;
-use trial_reports::BenchRun;
+use trial_reports::{BenchRun, RunState};
 use trial_text::format::precise_span;
 use trial_workloads::{Pace, Rate};
 
@@ -76,6 +76,10 @@ impl HighestRate {
 
     /// Returns the stage to run next, or `None` at the end.
     pub fn next_stage(&self) -> Option<BenchStage> {
+        if self.has_run_that(RunState::Interrupted) || self.has_run_that(RunState::Failed) {
+            return None;
+        }
+
         let lower = self.search.found().zip(LOWER_PERCENTS.get(self.lower.len()));
         let lower =
             lower.map(|(found, percent)| Rate::per_1000_s(found.records_per_1000_s() * percent / 100));
@@ -87,6 +91,10 @@ impl HighestRate {
             Pace::Steady(Rate::per_1000_s(records.max(1) as u64))
         });
         Some(BenchStage { name: rate_name(rate), paces: paces.collect(), ..self.base.clone() })
+    }
+
+    fn has_run_that(&self, state: RunState) -> bool {
+        self.runs.iter().chain(&self.lower).any(|run| run.state == state)
     }
 
     /// Takes the result of [`HighestRate::next_stage`].
@@ -122,7 +130,12 @@ impl HighestRate {
     pub fn answer(mut self, terms: Terms, interrupted: bool) -> BenchAnswer {
         let bound =
             self.p99.map_or(String::new(), |p99| format!(" with a p99 of at most {}", precise_span(p99.0)));
+        // A lower rate would only make the refused records rarer.
+        let has_failed = self.has_run_that(RunState::Failed);
+        self.best = self.best.filter(|_| !has_failed);
+
         let answer = match self.search.found().zip(self.best) {
+            None if has_failed => "The search for the highest rate ended there.".to_owned(),
             None if interrupted => "Interrupted before a sustainable rate was found.".to_owned(),
             None => {
                 format!("No rate was sustained{bound}: even {} was too high.", rate_name(self.search.fails()))
@@ -172,7 +185,7 @@ fn first_guess(unthrottled: &BenchRun, shares: &[u64]) -> Rate {
 
 #[cfg(test)]
 mod tests {
-    use trial_reports::{LoadResult, RunState};
+    use trial_reports::LoadResult;
 
     use super::*;
 

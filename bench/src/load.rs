@@ -108,7 +108,7 @@ pub struct BenchTopic {
 }
 
 /// Consumers that read all topics of a load.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Group {
     /// `group.id`; if `None`, each consumer gets a fixed assignment.
     pub id: Option<String>,
@@ -116,6 +116,8 @@ pub struct Group {
     pub consumers: u32,
     /// Consumer configs.
     pub config: Properties,
+    /// The time that a consumer spends on each record.
+    pub processing_time: Span,
 }
 
 impl Group {

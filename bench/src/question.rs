@@ -12,7 +12,7 @@ use crate::answer::{Terms, latencies, merged, peak, throughput, was_reached};
 use crate::cost;
 use crate::highest_rate::{HighestRate, is_over_quota};
 use crate::load::Properties;
-use crate::session::{BenchSession, BenchStage, End, ProgressListener, SessionError, StageRunner};
+use crate::session::{BenchSession, BenchStage, End, ProgressListener, SessionError, StageRunner, worse};
 use crate::trade_off::{self, Goal};
 use crate::verdict::{carried, sweep_headline};
 
@@ -95,6 +95,12 @@ pub struct BenchAnswer {
 }
 
 impl BenchAnswer {
+    /// Returns true if all runs that the `question` calls for have come to their end.
+    pub fn is_complete(&self, question: &BenchQuestion) -> bool {
+        let planned = if let BenchQuestion::Sweep { variants, .. } = question { variants.len() } else { 1 };
+        self.runs.len() >= planned && self.runs.iter().all(|run| run.state != RunState::Interrupted)
+    }
+
     /// Recommends one of the settings that `runs` have measured. Also returns the runs in a tie, with the best first.
     pub fn of_sweep(runs: Vec<BenchRun>, goal: Goal) -> (BenchAnswer, Vec<usize>) {
         let pooled = trial_reports::pooled(&runs);
@@ -232,7 +238,7 @@ fn highest_rate(
     let mut search = HighestRate::new(base_stage, p99, unthrottled);
 
     let mut timing = session.timing();
-    while let Some(stage) = search.next_stage().filter(|_| !progress.is_interrupted()) {
+    while let Some(stage) = search.next_stage() {
         // A run must not pay for the one before it, nor end before its own excess shows.
         if was_over_quota {
             progress.status("waiting for the quota to recover");
@@ -319,9 +325,22 @@ fn send(
     let failed: u64 = run.loads.iter().flat_map(|load| load.failed.values()).sum();
 
     let took = precise_span(run.measured_ns);
-    let mut answer = format!("The producers sent {} in {took}: {}.", counted(sent, "record"), carried(&run));
-    if let (Some(offered), RunState::Overloaded) = (run.offered_per_s(), run.state) {
-        answer += &format!(" That is less than the {} asked for.", words::records_per_s(offered));
+    let records = counted(sent, "record");
+    let has_readers = run.loads.iter().any(|load| !load.groups.is_empty());
+    let mut answer = if has_readers {
+        format!("Sending and reading {records} took {took}: {}.", carried(&run))
+    } else {
+        format!("The producers sent {records} in {took}: {}.", carried(&run))
+    };
+    if matches!(run.state, RunState::Overloaded | RunState::Failed) {
+        let lag = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.lag).max().unwrap_or(0);
+        if let Some(offered) =
+            run.offered_per_s().filter(|offered| throughput(&run).records_per_s() < *offered)
+        {
+            answer += &format!(" That is less than the {} asked for.", words::records_per_s(offered));
+        } else if lag > 0 {
+            answer += &format!(" The consumers were {} behind by then.", counted(lag, "record"));
+        }
     }
     answer.extend(rest(&run, sent + failed, wanted));
     Ok(BenchAnswer {
@@ -342,6 +361,7 @@ fn read(
     wanted: Count,
     progress: &mut dyn ProgressListener,
 ) -> Result<BenchAnswer, SessionError> {
+    let question = "the time to read these records".to_owned();
     let mut available = wanted;
     if session.loads().iter().any(|load| load.producers > 0) {
         let records = Some(wanted.records.unwrap_or(FILLED_MAX).min(FILLED_MAX));
@@ -352,6 +372,10 @@ fn read(
             ..base_stage.clone()
         };
         let filled = session.run_counted(&filling, Count { records, reads: false, ..wanted }, progress)?;
+        if filled.state != RunState::Sustained {
+            let answer = "The topic could not be filled, so nothing was read.".to_owned();
+            return Ok(BenchAnswer { question, answer, runs: vec![filled], best: Some(0) });
+        }
         available.records = Some(filled.loads.iter().map(|load| load.acked_records).sum());
     }
     let run =
@@ -376,12 +400,7 @@ fn read(
         }
         _ => answer.extend(rest(&run, records, wanted)),
     }
-    Ok(BenchAnswer {
-        question: "the time to read these records".to_owned(),
-        answer,
-        runs: vec![run],
-        best: Some(0),
-    })
+    Ok(BenchAnswer { question, answer, runs: vec![run], best: Some(0) })
 }
 
 /// Says how long all records would take, if the run ended after `done` of them.
@@ -404,7 +423,7 @@ fn backlog(
 
     let together = BenchStage { name: "consumers catch up".to_owned(), ..base_stage.clone() };
     let most = after.times(10).max(Span::from_secs(60));
-    let run = session.run_stage(&together, Span::ZERO, End::Read { most }, progress)?;
+    let mut run = session.run_stage(&together, Span::ZERO, End::Read { most }, progress)?;
 
     let lag: u64 = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.lag).sum();
     let piled: u64 = before.loads.iter().map(|load| load.acked_records).sum();
@@ -413,7 +432,13 @@ fn backlog(
     let began =
         intervals().filter(|interval| interval.read_records > 0).map(|interval| interval.from_ns).min();
     let ended = intervals().map(|interval| interval.from_ns + interval.length_ns).max();
-    let took = began.zip(ended).map(|(began, ended)| Span(ended - began)).filter(|_| lag < piled / 10);
+    let took = began
+        .zip(ended)
+        .map(|(began, ended)| Span(ended - began))
+        .filter(|_| lag < piled / 10 || run.measured_ns < most.0);
+    if took.is_none() {
+        run.state = worse(run.state, RunState::Overloaded);
+    }
 
     let read: u64 = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.read_records).sum();
     let calm = merged(&before).percentile(990_000);

@@ -119,6 +119,7 @@ impl<'a> TopicClients<'a> {
                     id: consume.group.clone(),
                     consumers: workload.clients(),
                     config: properties(&consume.config),
+                    processing_time: consume.processing_time,
                 }),
                 Workload::Produce(_) | Workload::Consume(_) => {}
                 other => return Err(LoadError::Kind { kind: other.name() }),

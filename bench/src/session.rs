@@ -3,6 +3,7 @@
 mod bystanders;
 mod clients;
 mod counted;
+pub mod ending;
 mod part;
 mod queue;
 mod stepwise;
@@ -250,8 +251,8 @@ pub trait StageRunner {
     /// Returns the durations of a stage.
     fn timing(&self) -> Timing;
 
-    /// Starts a stage's clients, waits for a steady state, measures, and stops its producers. Consumers keep
-    /// running into the next stage unless it changes their configs.
+    /// Starts a stage's clients, waits for a steady state, measures, stops its producers and lets the consumers finish.
+    /// They keep running into the next stage unless it changes their configs.
     fn run_stage(
         &mut self,
         stage: &BenchStage,
@@ -679,8 +680,8 @@ impl<E: Engine<Member>> StageRunner for BenchSession<E> {
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
         self.begin(stage)?;
-        let run = self.observe(stage, Some(warmup_max), end, progress)?;
-        self.stop_producers(stage)?;
+        let mut run = self.observe(stage, Some(warmup_max), end, progress)?;
+        self.end_stage(stage, &mut run, progress)?;
         Ok(run)
     }
 
@@ -822,12 +823,14 @@ pub fn offered(pace: &Pace, within: Span) -> Option<u64> {
     Some(rate.records_in(within))
 }
 
-fn worse(one: RunState, other: RunState) -> RunState {
+/// Returns the state that says more against a run.
+pub fn worse(one: RunState, other: RunState) -> RunState {
     let rank = |state| match state {
         RunState::Sustained => 0,
         RunState::Unsteady => 1,
         RunState::Overloaded => 2,
-        RunState::Interrupted => 3,
+        RunState::Failed => 3,
+        RunState::Interrupted => 4,
     };
     if rank(other) > rank(one) { other } else { one }
 }

@@ -276,7 +276,7 @@ fn draft(cluster: &ClusterSpec, loads: &[Load]) -> Draft {
     for load in loads {
         for BenchTopic { name, partitions, replication_factor, config } in &load.topics {
             draft.sections.push(DraftSection::topic(name, *partitions, *replication_factor, config));
-            for Group { id, consumers, config } in &load.groups {
+            for Group { id, consumers, config, .. } in &load.groups {
                 draft.sections.push(DraftSection::consumers(name, id.as_deref(), *consumers, config.clone()));
             }
         }

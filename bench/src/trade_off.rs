@@ -227,9 +227,9 @@ fn choose(runs: &[BenchRun], alike: Vec<usize>, goal: Goal) -> Choice {
 }
 
 /// Returns whether a run kept up within the goal's p99; `None` if another run could say otherwise.
-fn meets(run: &BenchRun, goal: Goal) -> Option<bool> {
+pub(crate) fn meets(run: &BenchRun, goal: Goal) -> Option<bool> {
     let is_unthrottled = goal.seeks_throughput && run.offered_per_s().is_none();
-    let has_failed = run.loads.iter().any(|load| !load.failed.is_empty());
+    let has_failed = run.loads.iter().any(|load| !load.failed.is_empty() || load.unread > 0);
     if has_failed || !(is_unthrottled || was_reached(run)) {
         return Some(false);
     }

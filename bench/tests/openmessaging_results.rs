@@ -51,6 +51,7 @@ fn load(name: &str, seconds: u64, keeps_latencies: bool) -> LoadResult {
         batch_bytes: 50_000,
         failed: SortedMap::from([("REQUEST_TIMED_OUT".to_owned(), 2 * seconds)]),
         backlog: 0,
+        unread: 0,
         produce: all(0),
         waiting: histogram(1..=10),
         groups: vec![group("billing"), group("search")],
@@ -100,6 +101,9 @@ fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
         runs: runs.into_iter().map(run).collect(),
         best: None,
         tied: Vec::new(),
+        verdict: None,
+        reservations: Vec::new(),
+        damage: Vec::new(),
     }
 }
 

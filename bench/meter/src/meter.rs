@@ -12,6 +12,7 @@ use trial_observer::Member;
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
+use trial_workloads::ConsumerView;
 use trial_world::pushback::{Pushback, Throttles};
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
@@ -84,6 +85,8 @@ struct MeteredLoad {
     total: Totals,
     /// Since the last interval ended.
     latest: Latest,
+    /// The records that have failed since the stage began, by error.
+    failed_in_stage: SortedMap<String, u64>,
     /// False if only the totals need latencies.
     times_intervals: bool,
     omitted: OmittedBytes,
@@ -127,7 +130,7 @@ struct Partition {
     early: SortedMap<i64, Vec<(usize, Time)>>,
     /// Each group's position; initially the offset at which the load began.
     positions: Vec<i64>,
-    /// The end of each group's latest read. Unlike a position, only a read moves it.
+    /// The end of each group's latest read. Unlike a position, only its consumers move it.
     read: Vec<i64>,
     /// The offset of the first acknowledged record.
     start: Option<i64>,
@@ -148,6 +151,7 @@ impl Meter {
             partitions: load.topics.iter().map(|_| Vec::new()).collect(),
             total: Totals::new(load.groups.len()),
             latest: Latest::default(),
+            failed_in_stage: SortedMap::new(),
             times_intervals: true,
             omitted: OmittedBytes::default(),
         });
@@ -191,6 +195,7 @@ impl Meter {
         }
         for load in &mut self.loads {
             load.latest = Latest::default();
+            load.failed_in_stage.clear();
         }
     }
 
@@ -225,6 +230,50 @@ impl Meter {
         groups.map(|group| group.read_records).min().unwrap_or(0)
     }
 
+    /// Counts the records of the measurement so far that some group has yet to read. Unlike a lag, it needs no offsets,
+    /// so it also covers `acks=0`.
+    pub fn unread_records(&self) -> u64 {
+        let of_load = |load: &MeteredLoad| {
+            let least_read = load.total.groups.iter().map(|group| group.read_records).min();
+            least_read.map_or(0, |read| load.total.acked_records.saturating_sub(read))
+        };
+        self.loads.iter().map(of_load).sum()
+    }
+
+    /// Moves each group that has read nothing of a partition to where its consumer began. With `auto.offset.reset=latest`,
+    /// the records from before its join would otherwise count as lag for ever.
+    pub fn skip_to_start(&mut self, consumers: &[ConsumerView]) {
+        for consumer in consumers {
+            let Some(&Some((_, group))) = self.consumers.get(consumer.number as usize) else { continue };
+            for assigned in &consumer.partitions {
+                let Some(position) = assigned.position else { continue };
+                let Some((load, topic)) = self.partition(&assigned.tp) else { continue };
+
+                let partition = &mut load.partitions[topic][assigned.tp.partition as usize];
+                if partition.read[group] == 0 && position.0 > partition.positions[group] {
+                    partition.read[group] = position.0;
+                    partition.positions[group] = position.0;
+                }
+            }
+        }
+    }
+
+    /// Ends a measurement that has covered the clients' stop. A record that is still unread counts as read `now`, and
+    /// the failures are those of the whole stage.
+    pub fn end_stage(&mut self, now: Time, status: &[LoadStatus]) -> Vec<LoadResult> {
+        for load in &mut self.loads {
+            load.total.failed = std::mem::take(&mut load.failed_in_stage);
+            for partition in load.partitions.iter().flatten() {
+                for (group, position) in load.total.groups.iter_mut().zip(&partition.positions) {
+                    for (_, intended) in partition.acked.iter().filter(|(offset, _)| *offset >= position) {
+                        record(&mut group.end_to_end, now, intended, FINEST_PART);
+                    }
+                }
+            }
+        }
+        self.end(status)
+    }
+
     /// Ends the measurement and returns the result of each load.
     pub fn end(&mut self, status: &[LoadStatus]) -> Vec<LoadResult> {
         self.measuring = false;
@@ -241,6 +290,7 @@ impl Meter {
                 batch_bytes: total.batch_bytes,
                 failed: total.failed,
                 backlog: status.backlog,
+                unread: 0,
                 produce: total.produce,
                 waiting: total.waiting,
                 groups: groups
@@ -387,7 +437,9 @@ impl Meter {
             }
             Measure::Failed { producer, intended, error, .. } => {
                 let load = self.producers.get(*producer as usize).copied();
-                if let Some(load) = load.filter(|_| measuring).and_then(|load| self.loads.get_mut(load)) {
+                let Some(load) = load.and_then(|load| self.loads.get_mut(load)) else { return };
+                *load.failed_in_stage.entry((*error).to_owned()).or_default() += count(intended);
+                if measuring {
                     *load.total.failed.entry((*error).to_owned()).or_default() += count(intended);
                 }
             }

@@ -52,7 +52,7 @@ pub async fn ask(
     if let BenchQuestion::HighestRate { p99 } = question {
         let unthrottled = session.run(&HighestRate::unthrottled(&base_stage), progress).await?;
         let mut search = HighestRate::new(base_stage, *p99, unthrottled);
-        while let Some(stage) = search.next_stage().filter(|_| !progress.is_interrupted()) {
+        while let Some(stage) = search.next_stage() {
             search.record(session.run(&stage, progress).await?);
         }
         return Ok(search.answer(Terms::RABBITMQ, progress.is_interrupted()));

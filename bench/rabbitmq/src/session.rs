@@ -10,10 +10,11 @@ use lapin::{Channel, Connection};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use trial_bench::load::Load;
-use trial_bench::session::{BenchStage, Phase, ProgressListener, Timing};
+use trial_bench::session::ending::{self, Readers};
+use trial_bench::session::{BenchStage, Phase, ProgressListener, Timing, worse};
 use trial_bench::steady;
 use trial_node::{Span, Time};
-use trial_reports::{BenchInterval, BenchRun, RunState};
+use trial_reports::{BenchInterval, BenchRun, LoadResult, RunState};
 use trial_workloads::Pace;
 
 use super::address::Address;
@@ -184,11 +185,9 @@ impl<'a> RabbitSession<'a> {
 
         let mut state = RunState::Sustained;
         let mut results = Vec::new();
-        for (index, (load, series)) in self.loads.iter().zip(series).enumerate() {
-            let groups: Vec<String> =
-                load.groups.iter().map(|group| group.id.clone().unwrap_or_default()).collect();
-            let mut result =
-                self.shared[index].tally().end(&load.name, &groups, work.schedules[index].intended());
+        for (index, series) in series.into_iter().enumerate() {
+            let mut result = self.end_measurement(index, work.schedules[index].intended());
+            self.shared[index].tally().begin();
             result.offered_per_1000_s = offered(&stage.paces[index], Span::from_secs(1_000));
             let of_load = steady::judge(
                 &series[first..],
@@ -201,12 +200,9 @@ impl<'a> RabbitSession<'a> {
             result.series = series;
             results.push(result);
         }
-        if progress.is_interrupted() {
-            state = RunState::Interrupted;
-        }
 
-        self.stop(work, progress).await?;
-        Ok(BenchRun {
+        let ending = self.stop(work, progress).await?;
+        let mut run = BenchRun {
             name: stage.name.clone(),
             state,
             warmup_ns: from.since(begun).0,
@@ -220,7 +216,19 @@ impl<'a> RabbitSession<'a> {
             varied: Default::default(),
             cost: None,
             probe: None,
-        })
+        };
+        if progress.is_interrupted() {
+            run.state = RunState::Interrupted;
+        } else {
+            ending::complete(&mut run, &ending, Readers::Own);
+        }
+        Ok(run)
+    }
+
+    fn end_measurement(&self, index: usize, intended: u64) -> LoadResult {
+        let load = &self.loads[index];
+        let groups = Vec::from_iter(load.groups.iter().map(|group| group.id.clone().unwrap_or_default()));
+        self.shared[index].tally().end(&load.name, &groups, intended)
     }
 
     fn produce(&self, stage: &BenchStage) -> StageTasks {
@@ -281,12 +289,13 @@ impl<'a> RabbitSession<'a> {
         self.producing.iter().any(|connection| connection.status().blocked())
     }
 
-    /// Stops the stage's producers, lets consumers catch up, and purges anything they do not read in time.
+    /// Stops the stage's producers, lets consumers catch up, and purges anything they do not read in time. Returns the
+    /// figures of that time.
     async fn stop(
         &mut self,
         mut work: StageTasks,
         progress: &dyn ProgressListener,
-    ) -> Result<(), RabbitError> {
+    ) -> Result<Vec<LoadResult>, RabbitError> {
         for schedule in &work.schedules {
             schedule.stop();
         }
@@ -301,10 +310,12 @@ impl<'a> RabbitSession<'a> {
         while unread(self) && self.clock.now() < deadline && !progress.is_interrupted() {
             sleep(Duration::from_millis(20)).await;
         }
+
+        let ending = Vec::from_iter((0..self.loads.len()).map(|index| self.end_measurement(index, 0)));
         if unread(self) && !progress.is_interrupted() {
             self.purge().await?;
         }
-        Ok(())
+        Ok(ending)
     }
 
     async fn purge(&self) -> Result<(), RabbitError> {
@@ -340,10 +351,4 @@ fn is_silent(series: &[Vec<BenchInterval>]) -> bool {
 fn offered(pace: &Pace, within: Span) -> Option<u64> {
     let Pace::Steady(rate) = pace else { return None };
     Some((u128::from(within.0) * u128::from(rate.records) / u128::from(rate.per.0.max(1))) as u64)
-}
-
-fn worse(one: RunState, other: RunState) -> RunState {
-    let order = [RunState::Sustained, RunState::Unsteady, RunState::Overloaded, RunState::Interrupted];
-    let rank = |state| order.iter().position(|other| *other == state);
-    if rank(other) > rank(one) { other } else { one }
 }

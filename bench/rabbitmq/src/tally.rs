@@ -178,6 +178,7 @@ impl Tally {
             batches: 0,
             batch_bytes: 0,
             failed: total.failed,
+            unread: 0,
             backlog: self.backlog(intended),
             produce: total.produce,
             waiting: total.waiting,

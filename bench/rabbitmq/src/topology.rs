@@ -204,6 +204,7 @@ mod tests {
             id: Some(n.to_string()),
             consumers: *consumers,
             config: config.clone(),
+            ..Group::default()
         };
         Load {
             name: "orders".to_owned(),

@@ -13,6 +13,7 @@ use std::path::Path;
 use crate::openmessaging::Openmessaging;
 use trial_client::producer::ProducerConfig;
 use trial_node::Span;
+use trial_reports::{Reservation, ReservationKind};
 use trial_scenarios::corpus::{self, Contents};
 use trial_scenarios::write::ClusterSpec;
 use trial_scenarios::{Machine, Scenario};
@@ -50,8 +51,8 @@ pub struct BenchPlan {
     pub measured: Option<Span>,
     /// The things that the load's file asks for, and that the benchmark may depart from.
     pub wishes: Wishes,
-    /// Notes for the report.
-    pub notes: Vec<String>,
+    /// The ways in which the load departs from its description.
+    pub notes: Vec<Reservation>,
     /// The OpenMessaging driver name, if any, for the result files written in that format.
     pub driver: Option<String>,
 }
@@ -113,16 +114,17 @@ impl BenchPlan {
 
         let mut notes = Vec::new();
         if !scenario.faults.is_empty() {
-            notes.push(format!(
+            notes.push(ReservationKind::LoadAdapted.because(format!(
                 "The scenario's faults were ignored; use `trial run {}` to inject them.",
                 trial_reports::words::shell_word(named)
-            ));
+            )));
         }
         if scenario.node_configs().next().is_some() {
-            notes.push(
-                "The scenario's node_config and rolls were ignored; all brokers have cluster.config."
-                    .to_owned(),
-            );
+            let what = "The scenario's node_config and rolls were ignored; all brokers have cluster.config.";
+            // A real cluster has its own brokers anyway.
+            let kind =
+                if request.is_real { ReservationKind::LoadAdapted } else { ReservationKind::SettingIgnored };
+            notes.push(kind.because(what.to_owned()));
         }
 
         let racks = scenario.cluster.racks.iter().collect::<SortedSet<_>>().len() as u32;
@@ -176,6 +178,7 @@ impl BenchPlan {
             id: Some(format!("sub-{n:03}")),
             consumers: described.consumers_per_subscription,
             config: described.consumer.clone(),
+            processing_time: Span::ZERO,
         });
 
         let rate = request.rate.or(described.rate);
@@ -209,7 +212,7 @@ impl BenchPlan {
             measured: described.measured,
             rate_is_ceiling: request.rate.is_none(),
         };
-        let notes = described.notes(real, transaction);
+        let notes = adapted(described.notes(real, transaction));
         Ok(BenchPlan {
             loads: vec![load],
             question: request.question(Some(asked)),
@@ -286,7 +289,8 @@ impl BenchPlan {
 
     /// Says what JSON records would weigh in other formats.
     pub fn note_formats(&mut self) {
-        self.notes.extend(self.contents.first().map(crate::formats::notes).unwrap_or_default());
+        let notes = self.contents.first().map(crate::formats::notes).unwrap_or_default();
+        self.notes.extend(notes.into_iter().map(|note| ReservationKind::Measurement.because(note)));
     }
 
     /// Switches tiered storage on for all topics. Trial's brokers get segments that close within a measurement.
@@ -396,6 +400,10 @@ impl BenchPlan {
         }
         Ok(())
     }
+}
+
+fn adapted(notes: Vec<String>) -> Vec<Reservation> {
+    notes.into_iter().map(|note| ReservationKind::LoadAdapted.because(note)).collect()
 }
 
 /// Returns the `latency` and the `bandwidth` of a scenario's object store, as far as the file has them.

@@ -63,8 +63,8 @@ impl BenchPlan {
                     bytes: wanted * mean_bytes(&load.values),
                 });
             }
-            if !self.notes.iter().any(|note| note == NOTE) {
-                self.notes.push(NOTE.to_owned());
+            if !self.notes.iter().any(|note| note.what == NOTE) {
+                self.notes.push(trial_reports::ReservationKind::LoadAdapted.because(NOTE.to_owned()));
             }
         }
         Ok(())

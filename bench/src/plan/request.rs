@@ -157,8 +157,9 @@ impl BenchRequest {
                 id: None,
                 consumers,
                 config: [("auto.offset.reset".into(), "earliest".into())].into(),
+                ..Group::default()
             },
-            false => Group { id: Some(numbered(groups, n)), consumers, config: Properties::new() },
+            false => Group { id: Some(numbered(groups, n)), consumers, ..Group::default() },
         };
         let fills = self.reads_alone() && !self.has_topic;
 

@@ -86,7 +86,7 @@ impl BenchPlan {
             machine: None,
             measured: request.duration,
             wishes: Wishes::default(),
-            notes,
+            notes: super::adapted(notes),
             driver: None,
         })
     }
@@ -130,7 +130,7 @@ fn loads(request: &BenchRequest, blend: &Blend<'_>, scale: f64) -> Vec<Load> {
         let members =
             alone.and_then(|topic| topic.consumers).map(|members| (f64::from(members) * share).ceil());
         let consumers = partitions.min(members.unwrap_or(clients).min(1e3) as u32);
-        let group = Group { id: None, consumers, config: Properties::new() };
+        let group = Group { id: None, consumers, ..Group::default() };
         Load {
             topics: vec![BenchTopic {
                 name: name.clone(),

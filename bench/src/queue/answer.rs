@@ -42,6 +42,10 @@ impl Work {
 
 /// Sums up the figures. A real time never stands beside a simulated one.
 pub fn answer(work: &Work, contenders: &[Contender]) -> String {
+    if contenders.is_empty() {
+        return "Nothing was measured.".to_owned();
+    }
+
     let is_simulated = |it: &Contender| it.target.kind == TargetKind::Simulated;
     let any_simulated = contenders.iter().any(is_simulated);
     let compared = contenders.iter().filter(|it| is_simulated(it) == any_simulated);

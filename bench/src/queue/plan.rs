@@ -169,7 +169,7 @@ fn load(work: &Work, like: &Load, name: &str, partitions: u32) -> Load {
         producer: properties([("linger.ms", "0")]),
         transaction: None,
         stands_for: None,
-        groups: vec![Group { id: Some(name.clone()), consumers: work.workers, config }],
+        groups: vec![Group { id: Some(name.clone()), consumers: work.workers, config, ..Group::default() }],
         name,
     }
 }

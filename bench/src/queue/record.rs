@@ -1,7 +1,7 @@
 //! The result of a comparison of queues, as `trial bench --queue --json` prints it.
 
 use serde::{Deserialize, Serialize};
-use trial_reports::{BenchSetting, BenchTarget, Histogram, RunState, Throttled};
+use trial_reports::{BenchSetting, BenchTarget, Histogram, Reservation, RunState, Throttled, Verdict};
 
 /// The JSON schema version. Within a version, fields are only ever added.
 pub const QUEUE_SCHEMA: &str = "trial.queue/1";
@@ -32,6 +32,12 @@ pub struct QueueRecord {
     pub offered_per_1000_s: u64,
     /// The time for which jobs were sent, in ns.
     pub measured_ns: u64,
+    /// The result, which the exit code follows. Results from before 0.7.0 lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verdict: Option<Verdict>,
+    /// The reasons why the comparison shows less than was asked. Each makes a pass inconclusive, unless it was allowed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reservations: Vec<Reservation>,
     /// The findings, in a few sentences.
     pub answer: String,
     /// Caveats, most important first.

@@ -1,9 +1,12 @@
 //! Renders a comparison of queues for the terminal, and as a page.
 
 use trial_reports::layout::{
-    Block, Column, Grid, PAGE_END, Section, Table, ToHtml, esc, prose, strip, unbroken,
+    Block, Column, Grid, Labelled, PAGE_END, Section, Table, ToHtml, esc, prose, strip, unbroken,
 };
-use trial_reports::{PAGE_FILE, ReportFiles, head, latency_chart, settings_section};
+use trial_reports::{
+    PAGE_FILE, ReportFiles, Reservation, Tolerance, Verdict, head, latency_chart, settings_section,
+    with_verdict,
+};
 use trial_text::format::{count, precise_span};
 
 use super::record::{Contender, QUEUE_FILE, QueueRecord};
@@ -38,8 +41,8 @@ fn time(contender: &Contender, ns: Option<u64>) -> String {
 }
 
 impl QueueRecord {
-    /// Renders the targets, the work, the table, the caveats and the answer.
-    pub fn to_text(&self) -> String {
+    /// Renders the targets, the work, the table, the caveats and the answer. An answer that is no pass comes first.
+    pub fn to_text(&self, tolerance: &Tolerance) -> String {
         let names = self.contenders.iter().map(|it| it.kind.name().to_owned());
         let mut rows = vec![Vec::from_iter([String::new()].into_iter().chain(names))];
         rows.extend(self.rows());
@@ -55,26 +58,43 @@ impl QueueRecord {
 
         // A server chooses its own name.
         let is_shown = |letter: &char| *letter == '\n' || !letter.is_control();
-        format!("{out}\n{}", self.answer).chars().filter(is_shown).collect()
+        let answer = with_verdict(self.verdict, &self.answer);
+        let gaps = self.gaps(tolerance).to_text();
+        let text = match self.verdict {
+            Some(Verdict::Pass) | None => format!("{out}{gaps}\n{answer}"),
+            Some(Verdict::Fail | Verdict::Inconclusive) => format!("{answer}\n{gaps}\n{}", out.trim_end()),
+        };
+        text.chars().filter(is_shown).collect()
     }
 
     /// Renders the record and its page.
-    pub fn files(&self) -> ReportFiles {
+    pub fn files(&self, tolerance: &Tolerance) -> ReportFiles {
         let json = serde_json::to_string_pretty(self).expect("a record has string keys only");
-        vec![(QUEUE_FILE.to_owned(), json + "\n"), (PAGE_FILE.to_owned(), self.to_html())]
+        vec![(QUEUE_FILE.to_owned(), json + "\n"), (PAGE_FILE.to_owned(), self.to_html(tolerance))]
     }
 
-    fn to_html(&self) -> String {
+    fn gaps(&self, tolerance: &Tolerance) -> Labelled {
+        let is_open = self.verdict == Some(Verdict::Inconclusive);
+        let decides = |reservation: &&Reservation| is_open && tolerance.refuses(reservation);
+        let mut lines = Labelled::default();
+        lines.add("MISSING", Reservation::explain_all(self.reservations.iter().filter(decides)));
+        lines.add("WARNING", self.reservations.iter().filter(|it| !decides(it)).map(Reservation::sentence));
+        lines
+    }
+
+    fn to_html(&self, tolerance: &Tolerance) -> String {
         let targets = self.targets();
         let facts = [
+            ("verdict", self.verdict.map(Verdict::word)),
             ("started", self.started.as_deref()),
             ("commit", Some(self.commit.as_str())),
             ("build", self.build.as_deref()),
         ];
         let header = format!(
-            "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}</header>\n",
+            "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}{}</header>\n",
             esc(&targets),
-            prose(&unbroken(&self.answer)),
+            prose(&unbroken(&with_verdict(self.verdict, &self.answer))),
+            self.gaps(tolerance).to_html(),
             Block::list_of_class("notes", &self.notes).to_html(),
             strip(facts.into_iter().filter_map(|(name, value)| Some((name, value?))))
         );

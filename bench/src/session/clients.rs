@@ -5,12 +5,14 @@ use std::sync::Arc;
 use trial_faults::{Fault, Hosts};
 use trial_node::view::BrokerView;
 use trial_node::{Behavior, KafkaFault, RunMark, Span, Time};
+use trial_reports::{BenchRun, RunState};
 use trial_runner::{Member, MemberConfig};
 use trial_wire::StrBytes;
 use trial_workloads::{ClientConfig, DrainWorkload, Share, StreamWorkload, WorkloadConfig, topic_name};
 use trial_world::{Engine, HostId, HostSpec, MachineProfile};
 
-use super::{BenchSession, BenchStage, Client, Join, SessionError};
+use super::ending::{self, Readers};
+use super::{BenchSession, BenchStage, Client, Join, LoadPart, ProgressListener, SessionError};
 use crate::load::Properties;
 
 /// Time allowed for a stage's clients to stop.
@@ -164,7 +166,7 @@ impl<E: Engine<Member>> BenchSession<E> {
                             start_at: Time::ZERO,
                             stop_at: None,
                             decode: !stage.reuse,
-                            processing_time: stage.processing_time,
+                            processing_time: stage.processing_time + group.processing_time,
                             config,
                         });
                         let host = self.start("consumer", profile.unwrap_or_default(), workload);
@@ -187,20 +189,63 @@ impl<E: Engine<Member>> BenchSession<E> {
         is_skipped
     }
 
-    /// Stops the stage's producers and lets the consumers catch up.
-    pub(super) fn stop_producers(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
-        let stopping = std::mem::take(&mut self.producers);
-        if self.excess.ends_stage() || trial_memory_budget::is_spent() {
+    /// Stops the stage's producers, lets the consumers catch up, and completes the `run` with that.
+    pub(super) fn end_stage(
+        &mut self,
+        stage: &BenchStage,
+        run: &mut BenchRun,
+        progress: &dyn ProgressListener,
+    ) -> Result<(), SessionError> {
+        self.meter.begin();
+        let is_killed = self.excess.ends_stage() || trial_memory_budget::is_spent();
+        if is_killed {
             // A clean stop would send all that is due.
-            return self.apply(&Fault::Kill(self.hosts(&stopping)));
+            let stopping = std::mem::take(&mut self.producers);
+            self.apply(&Fault::Kill(self.hosts(&stopping)))?;
+        } else {
+            self.stop_producers()?;
+            self.await_reads(stage, run, progress)?;
         }
-        self.stop(&stopping)?;
-        let deadline = self.engine.now() + STOP_TIMEOUT;
-        let unread = |session: &mut Self| {
-            session.status(stage).iter().any(|load| load.lags.iter().any(|lag| *lag > 0))
+
+        let readers = match self.part {
+            _ if is_killed || !stage.consumes || progress.is_interrupted() => Readers::NotAwaited,
+            LoadPart::Whole => Readers::Own,
+            LoadPart::Copied { .. } | LoadPart::Dealt { .. } => Readers::Shared,
         };
-        while unread(self) && self.engine.now() < deadline && !trial_memory_budget::is_spent() {
-            self.engine.run_until(self.engine.now() + Span::from_millis(50), &mut self.meter)?;
+        ending::complete(run, &self.ending(stage), readers);
+        if progress.is_interrupted() {
+            run.state = RunState::Interrupted;
+        }
+        Ok(())
+    }
+
+    pub(super) fn stop_producers(&mut self) -> Result<(), SessionError> {
+        let stopping = std::mem::take(&mut self.producers);
+        self.stop(&stopping)?;
+        self.meter.skip_to_start(&self.consumer_views());
+        Ok(())
+    }
+
+    fn await_reads(
+        &mut self,
+        stage: &BenchStage,
+        run: &BenchRun,
+        progress: &dyn ProgressListener,
+    ) -> Result<(), SessionError> {
+        let now = self.engine.now();
+        let deadline = now + STOP_TIMEOUT;
+        let patience = if stage.consumes { ending::blind_patience(run) } else { Span::ZERO };
+        let is_reading = |session: &mut Self| {
+            session.engine.now() < now + patience
+                || session.status(stage).iter().any(|load| load.lags.iter().any(|lag| *lag > 0))
+        };
+
+        while is_reading(self)
+            && self.engine.now() < deadline
+            && !progress.is_interrupted()
+            && !trial_memory_budget::is_spent()
+        {
+            self.wait(Span::from_millis(50))?;
         }
         Ok(())
     }

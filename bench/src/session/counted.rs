@@ -1,4 +1,6 @@
 //! Measures a number of records from the first moment to the last, as Kafka's own tools do.
+//!
+//! If the load has consumers, the last moment is that of their last read.
 
 use trial_meter::Guarded;
 use trial_node::{Span, Time};
@@ -8,7 +10,8 @@ use trial_workloads::Pace;
 use trial_world::Engine;
 
 use super::{
-    BenchSession, BenchStage, Phase, ProgressListener, SessionError, StageRunner, as_suffix, check_silence,
+    BenchSession, BenchStage, Phase, ProgressListener, STOP_TIMEOUT, SessionError, StageRunner, as_suffix,
+    check_silence,
 };
 use crate::question::Count;
 
@@ -17,12 +20,21 @@ const STEP: Span = Span::from_millis(2);
 /// A paced run keeps up if it ends at most this much after its schedule, and one part in [`LATE_PART`] more.
 const LATE: Span = Span::from_millis(500);
 const LATE_PART: u64 = 20;
+/// The consumers of a run that was cut short keep up if they have read all but one part in this many.
+const UNREAD_PART: u64 = 10;
 
-/// The records that are done, and the time at which the latest was.
+/// The records that are done, those of them that consumers have yet to read, and the time at which either last changed.
 #[derive(Clone, Copy)]
 struct Done {
     records: u64,
+    unread: u64,
     at: Time,
+}
+
+impl Done {
+    fn has_all(self, count: Count) -> bool {
+        count.records.is_some_and(|all| self.records >= all)
+    }
 }
 
 impl<E: Engine<Member>> BenchSession<E> {
@@ -47,12 +59,12 @@ impl<E: Engine<Member>> BenchSession<E> {
         self.meter.begin_stage(begun);
         let start = self.begin_measurement(progress);
         let mut series: Vec<Vec<BenchInterval>> = vec![Vec::new(); self.loads.len()];
-        let mut done = Done { records: 0, at: begun };
+        let mut done = Done { records: 0, unread: 0, at: begun };
         while !self.is_counted(count, begun, done) && !progress.is_interrupted() {
             let from = self.engine.now();
             let cpu_before = progress.cpu_ns();
             while self.engine.now() < from + self.timing.interval && !self.is_counted(count, begun, done) {
-                done = self.step(count, done)?;
+                done = self.step(stage, count, done)?;
             }
             self.check_clients(progress)?;
 
@@ -72,45 +84,58 @@ impl<E: Engine<Member>> BenchSession<E> {
         }
 
         let mut run = self.end_measurement(stage, &start, progress);
+        // The wait for records that never came is no part of the reading.
+        if self.has_given_up(count, done) {
+            run.measured_ns = done.at.since(begun).0;
+        }
+
         let last_error = self.meter.client_errors().last();
         if progress.is_interrupted() {
             run.state = RunState::Interrupted;
         } else if count.reads && done.records == 0 {
             return Err(SessionError::NothingRead {
-                waited: Span(run.measured_ns),
+                waited: self.engine.now().since(begun),
                 last_error: as_suffix(last_error),
             });
         } else if !count.reads && series.iter().flatten().all(|interval| interval.acked_records == 0) {
-            return Err(self.silence(Span(run.measured_ns)));
-        } else if self.excess.ends_stage() || is_late(&stage.paces, Span(run.measured_ns), done.records) {
+            return Err(self.silence(self.engine.now().since(begun)));
+        } else if self.excess.ends_stage()
+            || is_late(&stage.paces, Span(run.measured_ns), done.records)
+            || done.unread > done.records / UNREAD_PART
+        {
             run.state = RunState::Overloaded;
         }
 
-        // The wait for records that never came is no part of the reading.
-        if count.reads && self.engine.now().since(done.at) >= count.patience {
-            run.measured_ns = done.at.since(begun).0;
-        }
         for (load, series) in run.loads.iter_mut().zip(series) {
             load.series = series;
         }
-        self.stop_producers(stage)?;
+        self.end_stage(stage, &mut run, progress)?;
         Ok(run)
     }
 
-    fn step(&mut self, count: Count, before: Done) -> Result<Done, SessionError> {
+    fn step(&mut self, stage: &BenchStage, count: Count, before: Done) -> Result<Done, SessionError> {
         let mut guarded = Guarded { meter: &mut self.meter, excess: &mut self.excess, is_warming_up: false };
         self.engine.run_until(self.engine.now() + STEP, &mut guarded)?;
 
         let records = if count.reads { self.meter.read_records() } else { self.meter.settled_records() };
-        Ok(if records > before.records { Done { records, at: self.engine.now() } } else { before })
+        let unread = if stage.consumes { self.meter.unread_records() } else { 0 };
+        let has_changed = (records, unread) != (before.records, before.unread);
+        Ok(if has_changed { Done { records, unread, at: self.engine.now() } } else { before })
     }
 
     fn is_counted(&self, count: Count, begun: Time, done: Done) -> bool {
-        let now = self.engine.now();
-        count.records.is_some_and(|all| done.records >= all)
-            || count.most.is_some_and(|most| now.since(begun) >= most)
-            || (count.reads && now.since(done.at) >= count.patience)
-            || self.excess.ends_stage()
+        let is_over = if done.has_all(count) {
+            done.unread == 0
+        } else {
+            count.most.is_some_and(|most| self.engine.now().since(begun) >= most)
+        };
+        is_over || self.has_given_up(count, done) || self.excess.ends_stage()
+    }
+
+    /// Returns true if consumers have waited too long for their next record.
+    fn has_given_up(&self, count: Count, done: Done) -> bool {
+        let waited = self.engine.now().since(done.at);
+        if count.reads { waited >= count.patience } else { done.has_all(count) && waited >= STOP_TIMEOUT }
     }
 }
 

@@ -61,6 +61,9 @@ pub struct PartState {
     pub throttled: Option<Throttled>,
     /// The latest error of a client.
     pub last_error: Option<String>,
+    /// The result of [`BenchSession::ending`], if the leader has asked for it.
+    #[serde(default)]
+    pub ending: Vec<LoadResult>,
 }
 
 impl<E: Engine<Member>> BenchSession<E> {
@@ -75,8 +78,14 @@ impl<E: Engine<Member>> BenchSession<E> {
     /// # Errors
     /// [`SessionError`].
     pub fn halt_producers(&mut self) -> Result<(), SessionError> {
-        let stopping = std::mem::take(&mut self.producers);
-        self.stop(&stopping)
+        self.meter.begin();
+        self.stop_producers()
+    }
+
+    /// Returns the figures of each load since its producers were told to stop, with the failures of the whole stage.
+    pub fn ending(&mut self, stage: &BenchStage) -> Vec<LoadResult> {
+        let status = self.status(stage);
+        self.meter.end_stage(self.engine.now(), &status)
     }
 
     /// Measures the running stage until `end`, and returns the figures of each load.
@@ -100,6 +109,7 @@ impl<E: Engine<Member>> BenchSession<E> {
             assignment: self.assignment(),
             throttled: self.meter.throttled(),
             last_error: self.meter.client_errors().last().map(str::to_owned),
+            ending: Vec::new(),
         }
     }
 }

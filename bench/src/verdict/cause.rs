@@ -42,7 +42,8 @@ impl Cause {
 pub(super) fn of(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
     match run.state {
         RunState::Interrupted => return None,
-        RunState::Overloaded => return Some(limit(record, run)),
+        RunState::Failed => return Some(refusal(run)),
+        RunState::Overloaded => return Some(unarrived(record, run).unwrap_or_else(|| limit(record, run))),
         RunState::Sustained | RunState::Unsteady => {}
     }
     let load = slowest(run)?;
@@ -64,6 +65,31 @@ pub(super) fn of(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
         None => split,
     };
     Some(Cause::new(why, None))
+}
+
+/// Explains records that failed without an overload.
+pub(super) fn refusal(run: &BenchRun) -> Cause {
+    if run.loads.iter().any(|load| load.failed.contains_key("MESSAGE_TOO_LARGE")) {
+        let why = "Some records or batches are larger than the topic or the producer allows.";
+        let fix =
+            "Send smaller ones, or raise the topic's max.message.bytes and the producer's max.request.size.";
+        return Cause::new(why.to_owned(), Some(fix));
+    }
+    let why = "An overload does not explain that error. The latencies leave the failed records out.";
+    Cause::new(
+        why.to_owned(),
+        Some("Look for the error in the brokers' logs, and check the topic's and the producer's configs."),
+    )
+}
+
+/// Explains records that were sent with `acks=0` and never read.
+fn unarrived(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
+    let is_blind = |load: &LoadResult| load.unread > 0 && record.producer_config(load, "acks") == Some("0");
+    let why = "With acks=0, nothing tells whether the brokers refused those records or the consumers were too slow.";
+    run.loads
+        .iter()
+        .any(is_blind)
+        .then(|| Cause::new(why.to_owned(), Some("Repeat this with --acks 1 to see which.")))
 }
 
 /// Names what limits a run's throughput, or says that this was not measured.
@@ -130,10 +156,8 @@ fn slow_answers(run: &BenchRun) -> Option<Cause> {
 
 /// The note on the load generator is about one run of several, so this one must show the same.
 fn load_generator(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
-    let is_busy = |busy_ns: u64| busy_ns as f64 >= run.measured_ns as f64 * 0.9;
     let applies = |note: &&String| match NoteKind::of(note) {
-        Some(NoteKind::BusyClient) => run.client_cpu_ns.is_some_and(is_busy),
-        Some(NoteKind::BusyPart) => run.parts.iter().any(|part| is_busy(part.busy_ns)),
+        Some(NoteKind::BusyClient | NoteKind::BusyPart) => run.has_busy_generator(),
         Some(NoteKind::SlowPart) => run.state == RunState::Overloaded,
         _ => false,
     };

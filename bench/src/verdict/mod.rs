@@ -2,14 +2,18 @@
 
 mod cause;
 mod comparison;
+mod decision;
 mod real_limit;
 #[cfg(test)]
 mod tests;
 
 use trial_node::Span;
 use trial_reports::words::{bytes_rate, records_per_s};
-use trial_reports::{BenchRecord, BenchRun, BenchSubject, BenchVerdict, NoteKind, RunState, TargetKind};
-use trial_text::format::{count, counted, listed, precise_span};
+use trial_reports::{
+    BenchRecord, BenchRun, BenchSubject, BenchVerdict, NoteKind, Reservation, ReservationKind, RunState,
+    TargetKind, Tolerance, Verdict,
+};
+use trial_text::format::{counted, precise_span};
 use trial_workloads::Pace;
 
 use crate::answer::{merged, peak, throughput, was_reached};
@@ -19,9 +23,7 @@ use crate::{band, limits};
 use cause::Cause;
 
 pub use comparison::headline as sweep_headline;
-
-/// The most errors that a warning names.
-const ERRORS_MAX: usize = 3;
+pub use decision::{RECORDS_MIN, decide, gaps, is_stopped};
 
 /// The question of a benchmark, which its record has only in words.
 #[derive(Clone, Debug)]
@@ -59,9 +61,13 @@ impl Asked {
     }
 }
 
-/// Judges a record. One that was merged from files has nothing `asked`, and keeps its stored answer.
-pub fn verdict(record: &BenchRecord, asked: Option<&Asked>) -> (BenchVerdict, Option<NextBench>) {
-    let Finding { subject, headline, cause } = match asked {
+/// Explains a record's verdict. One that was merged from files has nothing `asked`, and keeps its stored answer.
+pub fn verdict(
+    record: &BenchRecord,
+    asked: Option<&Asked>,
+    tolerance: &Tolerance,
+) -> (BenchVerdict, Option<NextBench>) {
+    let Finding { subject, mut headline, mut cause } = match asked {
         Some(asked) if !record.runs.is_empty() => finding(record, asked),
         _ => {
             let BenchVerdict { subject, headline, .. } = BenchVerdict::stored(record);
@@ -70,13 +76,25 @@ pub fn verdict(record: &BenchRecord, asked: Option<&Asked>) -> (BenchVerdict, Op
         }
     };
 
+    // The stored answer opens with the records that went wrong.
+    if !record.failed_records().is_empty() || record.unread_records() > 0 {
+        headline.clone_from(&record.answer);
+    }
+    if let Some(run) = record.runs.iter().find(|run| run.state == RunState::Failed) {
+        cause = Some(cause::refusal(run));
+    }
+
     let notes = notes(record, subject, asked, cause.as_ref());
     let (why, fix, next) = match cause {
         Some(Cause { why, fix, next }) => (Some(why), fix, next),
         None => (None, None, None),
     };
-    let warnings = Vec::from_iter(failures(record, subject));
-    (BenchVerdict { subject, headline, why, fix, warnings, notes }, next)
+    let is_open = record.verdict == Some(Verdict::Inconclusive);
+    let decides = |reservation: &&Reservation| is_open && tolerance.refuses(reservation);
+    let missing = Reservation::explain_all(record.reservations.iter().filter(decides));
+    let warnings =
+        Vec::from_iter(record.reservations.iter().filter(|it| !decides(it)).map(Reservation::sentence));
+    (BenchVerdict { subject, headline, missing, why, fix, warnings, notes }, next)
 }
 
 fn finding(record: &BenchRecord, asked: &Asked) -> Finding {
@@ -85,6 +103,9 @@ fn finding(record: &BenchRecord, asked: &Asked) -> Finding {
         // A file's rate was far out of reach, so a search has followed.
         (BenchQuestion::Latency, _) => Finding { headline: record.answer.clone(), ..highest(record, None) },
         (BenchQuestion::HighestRate { p99 }, _) => highest(record, *p99),
+        (BenchQuestion::Sweep { .. }, _) if is_stopped(record) => {
+            Finding { subject: BenchSubject::TradeOff, headline: record.answer.clone(), cause: None }
+        }
         (BenchQuestion::Sweep { goal, .. }, _) => {
             let pooled = record.pooled();
             match &pooled.runs[..] {
@@ -93,7 +114,10 @@ fn finding(record: &BenchRecord, asked: &Asked) -> Finding {
                     Finding { subject: BenchSubject::TradeOff, headline: record.answer.clone(), cause }
                 }
                 [only] if only.varied.is_empty() => {
-                    let Finding { headline, cause, .. } = single(&pooled, only, asked);
+                    let Finding { mut headline, cause, .. } = single(&pooled, only, asked);
+                    if was_reached(only) && decision::meets_goal(record, *goal) == Some(false) {
+                        headline = format!("{}, but not{}.", headline.trim_end_matches('.'), goal.within());
+                    }
                     let cause = cause.map(|cause| Cause { next: None, ..cause });
                     Finding { subject: BenchSubject::TradeOff, headline, cause }
                 }
@@ -127,6 +151,9 @@ fn single(record: &BenchRecord, run: &BenchRun, asked: &Asked) -> Finding {
         // Without acknowledgements, only the session knows how far the brokers were behind.
         (RunState::Overloaded, _) if !has_acks => record.answer.clone(),
         (RunState::Overloaded, _) => fell_behind(run),
+        _ if record.reservations.iter().any(|it| it.kind == ReservationKind::TooShort) => {
+            format!("The run was too short to tell whether the load is sustained, at {}.", carried(run))
+        }
         (_, Some(_)) if !has_acks => format!("The producers sent {} with acks=0.", carried(run)),
         (_, Some(_)) => format!("{target} kept up with {}.", carried(run)),
         (_, None) if asked.is_uneven => format!("{target} kept up with the changing load."),
@@ -178,17 +205,17 @@ fn fell_behind(run: &BenchRun) -> String {
 
 fn highest(record: &BenchRecord, p99: Option<Span>) -> Finding {
     let best = record.best.and_then(|best| record.runs.get(best));
-    let found = best.and_then(BenchRun::offered_per_s).unwrap_or(0.0);
-    let rate = |run: &&BenchRun| run.offered_per_s().unwrap_or(0.0);
-    let above = record.runs.iter().filter(|run| rate(run) > found && run.state != RunState::Interrupted);
-    let failed = above.min_by(|one, other| rate(one).total_cmp(&rate(other)));
+    let failed = rate_above(record);
 
-    let is_interrupted = record.runs.iter().any(|run| run.state == RunState::Interrupted);
+    let is_open = record
+        .reservations
+        .iter()
+        .any(|it| matches!(it.kind, ReservationKind::Interrupted | ReservationKind::LoadGenerator));
     let headline = match best {
         Some(best) => format!(
             "{} sustains {} {}{}.",
             target(record),
-            if is_interrupted { "at least" } else { "up to" },
+            if is_open { "at least" } else { "up to" },
             carried(best),
             p99.map_or(String::new(), |p99| format!(" with a p99 of at most {}", precise_span(p99.0)))
         ),
@@ -200,7 +227,7 @@ fn highest(record: &BenchRecord, p99: Option<Span>) -> Finding {
             let latencies = merged(run);
             let slow = precise_span(latencies.percentile(990_000).or(latencies.max()).unwrap_or(0));
             cause::of_slowness(record, run)
-                .after(&format!("At {}, p99 was {slow}.", records_per_s(rate(&run))))
+                .after(&format!("At {}, p99 was {slow}.", records_per_s(rate(run))))
         }
         _ => {
             // Just above the highest rate a resource may not look full yet, as it does in the unthrottled run.
@@ -213,6 +240,17 @@ fn highest(record: &BenchRecord, p99: Option<Span>) -> Finding {
     Finding { subject: BenchSubject::Rates, headline, cause: Some(Cause { next: None, ..cause }) }
 }
 
+/// Returns the run of a search at the lowest rate that did not hold.
+fn rate_above(record: &BenchRecord) -> Option<&BenchRun> {
+    let found = record.best.and_then(|best| record.runs.get(best)).map_or(0.0, rate);
+    let above = record.runs.iter().filter(|run| rate(run) > found && run.state != RunState::Interrupted);
+    above.min_by(|one, other| rate(one).total_cmp(&rate(other)))
+}
+
+fn rate(run: &BenchRun) -> f64 {
+    run.offered_per_s().unwrap_or(0.0)
+}
+
 fn target(record: &BenchRecord) -> &'static str {
     if record.target.kind == TargetKind::Rabbitmq { "RabbitMQ" } else { "The cluster" }
 }
@@ -221,25 +259,6 @@ fn target(record: &BenchRecord) -> &'static str {
 pub(crate) fn carried(run: &BenchRun) -> String {
     let bytes = run.per_second(run.loads.iter().map(|load| load.acked_bytes).sum());
     format!("{} ({})", records_per_s(throughput(run).records_per_s()), bytes_rate(bytes))
-}
-
-fn failures(record: &BenchRecord, subject: BenchSubject) -> Option<String> {
-    // A search overloads the cluster on purpose.
-    let runs = match (subject, record.best) {
-        (BenchSubject::Rates, Some(best)) => record.runs.get(best..=best)?,
-        _ => &record.runs[..],
-    };
-    let mut errors: Vec<String> = Vec::new();
-    let mut records = 0;
-    for (error, failed) in runs.iter().flat_map(|run| &run.loads).flat_map(|load| &load.failed) {
-        records = failed.saturating_add(records);
-        if !errors.contains(error) {
-            errors.push(error.clone());
-        }
-    }
-    let errors = listed(&errors, ERRORS_MAX);
-    (records > 0)
-        .then(|| format!("The producers gave up on {} of the records, with {errors}.", count(records)))
 }
 
 /// Picks the stored notes that bear on the result, and shortens the one on the model.

@@ -44,7 +44,7 @@ fn asked(question: BenchQuestion) -> Asked {
 
 /// Returns the headline, the reason, the fix and the next flag, as one text.
 fn said(record: &BenchRecord, question: BenchQuestion) -> String {
-    let (verdict, next) = verdict(record, Some(&asked(question)));
+    let (verdict, next) = verdict(record, Some(&asked(question)), &Tolerance::default());
     let next = next.map(|next| format!("{} {}", next.flag, next.value.unwrap_or_default()));
     [Some(verdict.headline), verdict.why, verdict.fix, next].map(Option::unwrap_or_default).join(" | ")
 }
@@ -120,11 +120,12 @@ fn consumers_that_fall_behind_are_told_from_producers() {
 }
 
 #[test]
-fn failed_records_get_a_warning() {
+fn failed_records_open_the_answer() {
     let mut run = run(4, 1);
     run.loads[0].failed.insert("RECORD_LIST_TOO_LARGE".to_owned(), 7);
-    let warnings = verdict(&record(vec![run], "5"), None).0.warnings;
-    assert_eq!(warnings, ["The producers gave up on 7 of the records, with RECORD_LIST_TOO_LARGE."]);
+    let mut record = record(vec![run], "5");
+    record.lead_with_damage();
+    assert_says(&record, &["The producers gave up on 7 records, with RECORD_LIST_TOO_LARGE."]);
 }
 
 #[test]
@@ -203,4 +204,28 @@ fn a_sweep_advises_neither_a_weaker_guarantee_nor_a_machine() {
     let machines = sweep(&[("machine=a", 50), ("machine=b", 5)]);
     assert!(machines.starts_with("machine=b keeps up, and needs the least CPU"), "{machines}");
     assert!(!machines.contains("cheapest") && !machines.contains("Set "), "{machines}");
+}
+
+#[test]
+fn a_search_that_the_load_generator_ended_says_nothing_of_the_cluster() {
+    let kinds = |cpu_ms| {
+        let above = BenchRun { client_cpu_ns: Some(cpu_ms * MS), ..overloaded() };
+        let mut held = run(4, 3);
+        held.loads[0].series = vec![BenchInterval { measured: true, ..Default::default() }; 4];
+        let gaps = gaps(&record(vec![held, above], "5"), &asked(BenchQuestion::HighestRate { p99: None }));
+        Vec::from_iter(gaps.iter().map(|gap| gap.kind))
+    };
+    assert_eq!([kinds(300), kinds(950)], [vec![], vec![ReservationKind::LoadGenerator]]);
+}
+
+#[test]
+fn a_timeout_fails_a_search_only_at_the_rate_that_it_reports() {
+    let decided = |failing: usize, error: &str| {
+        let mut record = record(vec![run(4, 3), overloaded()], "5");
+        record.runs[failing].loads[0].failed.insert(error.to_owned(), 1);
+        decide(&mut record, Some(&asked(BenchQuestion::HighestRate { p99: None })), &Tolerance::default());
+        record.verdict.unwrap()
+    };
+    assert_eq!(decided(1, "REQUEST_TIMED_OUT"), Verdict::Pass);
+    assert_eq!([decided(0, "REQUEST_TIMED_OUT"), decided(1, "MESSAGE_TOO_LARGE")], [Verdict::Fail; 2]);
 }

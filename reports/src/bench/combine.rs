@@ -33,7 +33,7 @@ pub(crate) fn run(parts: &[Part<'_>]) -> BenchRun {
     let rates: f64 = parts.iter().map(|part| part.run.per_second(records(part))).sum();
     let measured = if rates > 0.0 { (all as f64 * 1e9 / rates).round() as u64 } else { first.measured_ns };
     let state = |state| parts.iter().any(|part| part.run.state == state);
-    let states = [RunState::Overloaded, RunState::Interrupted, RunState::Unsteady];
+    let states = [RunState::Failed, RunState::Overloaded, RunState::Interrupted, RunState::Unsteady];
     BenchRun {
         name: first.name.clone(),
         state: states.into_iter().find(|one| state(*one)).unwrap_or(RunState::Sustained),
@@ -85,6 +85,7 @@ fn load(parts: &[Part<'_>], load: usize) -> LoadResult {
         batch_bytes: sum(|load| load.batch_bytes),
         failed,
         backlog: sum(|load| load.backlog),
+        unread: sum(|load| load.unread),
         produce: merged(loads.iter().map(|load| &load.produce)),
         waiting: merged(loads.iter().map(|load| &load.waiting)),
         groups,

@@ -19,6 +19,7 @@ impl RunState {
         match self {
             RunState::Sustained => "sustained",
             RunState::Overloaded => "overloaded",
+            RunState::Failed => "failed",
             RunState::Unsteady => "unsteady",
             RunState::Interrupted => "interrupted",
         }
@@ -64,6 +65,16 @@ impl BenchRun {
         let bytes = total(self.loads.iter().map(|load| load.acked_bytes));
         let cpu = u128::from(self.client_cpu_ns?);
         (bytes > 0).then(|| u64::try_from(cpu * 1_000_000 / u128::from(bytes)).unwrap_or(u64::MAX))
+    }
+
+    /// Returns true if the load generator, or one of its parts, had no CPU to spare.
+    pub fn has_busy_generator(&self) -> bool {
+        let is_busy = |busy_ns: u64| self.measured_ns > 0 && busy_ns as f64 >= self.measured_ns as f64 * 0.9;
+        if self.parts.is_empty() {
+            self.client_cpu_ns.is_some_and(is_busy)
+        } else {
+            self.parts.iter().any(|part| is_busy(part.busy_ns))
+        }
     }
 
     /// Returns the records offered per second; `None` unless every workload has a constant rate.

@@ -6,8 +6,8 @@ use trial_sorted::{Sort, SortedMap};
 
 use super::figures::total;
 use super::{
-    BENCH_SCHEMA, BenchInterval, BenchRecord, BenchRun, BenchSetting, BenchTarget, GroupResult, Histogram,
-    LoadResult, RunState, TargetKind,
+    BENCH_SCHEMA, BenchInterval, BenchRecord, BenchRun, BenchSetting, BenchTarget, Damage, GroupResult,
+    Histogram, LoadResult, RunState, TargetKind,
 };
 use crate::{Distribution, RunRecord};
 
@@ -79,7 +79,9 @@ pub fn from_run(record: &RunRecord) -> BenchRecord {
             bands: None,
         },
         commit: record.commit.clone(),
+        verdict: Some(record.verdict),
         answer: record.about.clone(),
+        damage: damage(record),
         notes: vec!["this is a scenario run, so its figures include faults and recovery".to_owned()],
         settings: settings.map(|(name, value)| setting("run", name, value)).into(),
         ..benchmark(LoadResult {
@@ -91,6 +93,15 @@ pub fn from_run(record: &RunRecord) -> BenchRecord {
             ..load(&record.scenario, series.collect())
         })
     }
+}
+
+/// Lists the records that went wrong in a run, with the losses first.
+fn damage(record: &RunRecord) -> Vec<Damage> {
+    let own = record.record_counts().into_iter().filter(|it| it.is_harm).map(|it| (it.title(), it.count));
+    let of_services =
+        record.service_record_counts().into_iter().map(|(fate, records)| (fate.to_owned(), records));
+    let all = own.chain([("unread".to_owned(), record.unread_records())]).chain(of_services);
+    all.map(|(fate, records)| Damage { fate, records }).collect()
 }
 
 /// Converts an OpenMessaging result.
@@ -178,12 +189,15 @@ fn benchmark(load: LoadResult) -> BenchRecord {
             bands: None,
         },
         question: "what was measured".to_owned(),
+        verdict: None,
+        reservations: Vec::new(),
         answer: String::new(),
         notes: Vec::new(),
         settings: Vec::new(),
         runs: vec![run],
         best: Some(0),
         tied: Vec::new(),
+        damage: Vec::new(),
     }
 }
 
@@ -199,6 +213,7 @@ fn load(name: &str, series: Vec<BenchInterval>) -> LoadResult {
         batch_bytes: 0,
         failed: SortedMap::new(),
         backlog: 0,
+        unread: 0,
         produce: Histogram::default(),
         waiting: Histogram::default(),
         groups: Vec::new(),

@@ -7,6 +7,7 @@
 use super::combine::{self, Part};
 use super::figures::{bytes_rate, rate, total};
 use super::{BenchRecord, BenchRun, BenchSetting, RunState, TargetKind};
+use crate::Verdict;
 use trial_sorted::SortedMap;
 use trial_text::format::precise_span;
 
@@ -83,7 +84,16 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
     let best = first.best.filter(|_| order.iter().all(|part| parts[*part].best == first.best));
     let best = best.or((runs.len() == 1).then_some(0));
     let started = order.iter().zip(&began).min_by_key(|(_, began)| **began);
-    Ok(BenchRecord {
+    let mut reservations = Vec::new();
+    for reservation in parts.iter().flat_map(|part| &part.reservations) {
+        if !reservations.contains(reservation) {
+            reservations.push(reservation.clone());
+        }
+    }
+
+    let mut merged = BenchRecord {
+        verdict: parts.iter().filter_map(|part| part.verdict).reduce(Verdict::and),
+        reservations,
         answer: answer(order.len(), best.and_then(|best| runs.get(best)).or(runs.first())),
         started: started.and_then(|(part, _)| parts[*part].started.clone()),
         notes,
@@ -96,7 +106,9 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
             .find(|tied| best.is_some() && !tied.is_empty())
             .unwrap_or_default(),
         ..first.clone()
-    })
+    };
+    merged.lead_with_damage();
+    Ok(merged)
 }
 
 /// Returns the parts' indexes, ordered by share.

@@ -5,7 +5,7 @@ use super::figures::{
 };
 use super::lead::{compared, lead, overview};
 use super::{BenchRecord, BenchRun, BenchSetting, BenchSubject, BenchVerdict, LoadResult, RunState, Windows};
-use super::{along, charts};
+use super::{along, charts, with_verdict};
 use crate::layout::{
     self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, ToHtml, esc, page_start, prose, unbroken,
 };
@@ -49,9 +49,10 @@ pub fn head(title: &str) -> String {
 
 fn header(record: &BenchRecord, verdict: &BenchVerdict) -> String {
     format!(
-        "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}{}{}</header>\n",
+        "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}{}{}{}</header>\n",
         esc(&record.target_name()),
-        prose(&unbroken(&verdict.headline)),
+        prose(&unbroken(&with_verdict(record.verdict, &verdict.headline))),
+        verdict.gaps().to_html(),
         verdict.reasons().to_html(),
         lead(record, verdict),
         verdict.figures(record).to_html(),
@@ -63,6 +64,7 @@ fn header(record: &BenchRecord, verdict: &BenchVerdict) -> String {
 fn about(record: &BenchRecord) -> Section {
     let brokers = record.target.brokers.to_string();
     let facts = [
+        ("verdict", record.verdict.map(crate::Verdict::word)),
         ("question", Some(record.question.as_str())),
         ("brokers", Some(brokers.as_str())),
         ("machine profile", record.target.profile.as_deref()),

@@ -41,7 +41,12 @@ fn append(pool: &mut BenchRun, run: &BenchRun) {
     }
 
     // A setting holds only if it held every time.
-    if run.state == RunState::Overloaded || pool.state == RunState::Sustained {
+    let is_worse = match run.state {
+        RunState::Failed => true,
+        RunState::Overloaded => pool.state != RunState::Failed,
+        _ => pool.state == RunState::Sustained,
+    };
+    if is_worse {
         pool.state = run.state;
     }
     add(&mut pool.measured_ns, run.measured_ns);
@@ -66,6 +71,7 @@ fn append_load(all: &mut LoadResult, load: &LoadResult, from_ns: u64) {
     add(&mut all.acked_bytes, load.acked_bytes);
     add(&mut all.batches, load.batches);
     add(&mut all.batch_bytes, load.batch_bytes);
+    add(&mut all.unread, load.unread);
     all.backlog = all.backlog.max(load.backlog);
     all.produce.merge(&load.produce);
     all.waiting.merge(&load.waiting);

@@ -25,7 +25,7 @@ pub(super) fn latency_by_rate(record: &BenchRecord, workload: &str) -> Option<St
         match run.state {
             RunState::Sustained | RunState::Unsteady => carried.push((offered, number, load)),
             RunState::Overloaded => drop(overloaded.insert(offered)),
-            RunState::Interrupted => {}
+            RunState::Failed | RunState::Interrupted => {}
         }
     }
     carried.stable_sort_by_key(|(offered, ..)| *offered);

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;
 
 use super::{Histogram, PackedHistogram};
+use crate::{Reservation, Verdict};
 
 /// The JSON schema version.
 pub const BENCH_SCHEMA: &str = "trial.bench/1";
@@ -29,6 +30,12 @@ pub struct BenchRecord {
     pub target: BenchTarget,
     /// The question in a few words, such as `the highest sustained rate`.
     pub question: String,
+    /// The result, which the exit code follows. Results from before 0.7.0 lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verdict: Option<Verdict>,
+    /// The reasons why the benchmark shows less than was asked. Each makes a pass inconclusive, unless it was allowed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reservations: Vec<Reservation>,
     /// The answer, in one sentence.
     pub answer: String,
     /// Caveats, most important first. Examples: the client was the bottleneck, a run never became steady,
@@ -44,6 +51,9 @@ pub struct BenchRecord {
     /// The runs that share the first place because their ranges overlap, with `best` first; absent if one run wins.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tied: Vec<usize>,
+    /// The records that went wrong in the scenario's run that this was converted from. The JSON form leaves it out.
+    #[serde(skip)]
+    pub damage: Vec<super::Damage>,
 }
 
 /// The system under test.
@@ -271,13 +281,15 @@ pub enum RunState {
     /// The client or cluster could not keep up. Latencies reflect the length of the run, not the speed of the
     /// cluster.
     Overloaded,
+    /// Records failed with an error that an overload does not explain.
+    Failed,
     /// The figures were still changing when warm-up timed out.
     Unsteady,
     /// The user stopped the run early.
     Interrupted,
 }
 
-/// The results of one workload. Except in `series`, counts cover the measurement only.
+/// The results of one workload. Except in `series` and `failed`, counts cover the measurement only.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct LoadResult {
@@ -295,10 +307,13 @@ pub struct LoadResult {
     /// Size of the acknowledged batches as sent, after compression. The compression ratio is
     /// `acked_bytes / batch_bytes`.
     pub batch_bytes: u64,
-    /// Failed records, by Kafka error name.
+    /// The records that producers gave up on, by Kafka error name. It includes the warm-up and the producers' stop.
     pub failed: SortedMap<String, u64>,
     /// Records due but not acknowledged at the end of the measurement.
     pub backlog: u64,
+    /// The records that the slowest group had not read even after the producers had stopped and Trial had waited.
+    #[serde(default)]
+    pub unread: u64,
     /// Latency from intended send time to acknowledgement.
     pub produce: Histogram,
     /// Time spent in the client, from intended send time until the batch was sent.
@@ -322,6 +337,7 @@ pub struct GroupResult {
     /// Records acknowledged but not read at the end of the measurement.
     pub lag: u64,
     /// Latency from intended send time to delivery to the application. Empty if it could not be measured.
+    /// If the group fell behind, it includes the records that were left: until they were read, or the wait for that ended.
     pub end_to_end: Histogram,
 }
 

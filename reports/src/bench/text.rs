@@ -1,7 +1,8 @@
 //! Renders a benchmark's result for the terminal.
 
 use super::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE, Row, SPREAD_NOTE, bytes_rate, rate};
-use super::{BenchRecord, BenchSubject, BenchVerdict, RunState, trade_off};
+use super::{BenchRecord, BenchSubject, BenchVerdict, RunState, trade_off, with_verdict};
+use crate::Verdict;
 use crate::layout::{Grid, Labelled, one_line, wrap};
 use trial_text::format::precise_span;
 
@@ -11,12 +12,13 @@ const LOADS_MAX: usize = 8;
 
 /// Renders one screen: what happened, its figures, why, what to change, and then the caveats.
 pub fn brief_bench_text(record: &BenchRecord, verdict: &BenchVerdict) -> String {
-    let headline = wrap(&one_line(&verdict.headline), WIDTH).join("\n") + "\n";
+    let headline = wrap(&one_line(&with_verdict(record.verdict, &verdict.headline)), WIDTH).join("\n") + "\n";
     let mut target = Labelled::default();
     target.add("cluster", [record.target_name()]);
 
     let parts = [
         headline,
+        verdict.gaps().to_text(),
         target.to_text() + &verdict.figures(record).to_text(),
         brief_table(record, verdict),
         verdict.reasons().to_text(),
@@ -27,7 +29,15 @@ pub fn brief_bench_text(record: &BenchRecord, verdict: &BenchVerdict) -> String 
 
 /// Renders the target, the stored answer with its reasons, all notes, and a table of all runs.
 pub fn bench_text(record: &BenchRecord, verdict: &BenchVerdict) -> String {
-    let mut out = format!("{}\n{}\n", one_line(&record.headline()), one_line(&record.answer));
+    let target = one_line(&record.headline());
+    let answer = one_line(&with_verdict(record.verdict, &record.answer));
+    let mut out = match record.verdict {
+        Some(Verdict::Pass) | None => format!("{target}\n{answer}\n"),
+        Some(Verdict::Fail | Verdict::Inconclusive) => {
+            format!("{answer}\n{}{target}\n", verdict.gaps().to_text())
+        }
+    };
+
     let mut reasons = verdict.reasons();
     reasons.add("WARNING", &verdict.warnings);
     if !reasons.is_empty() {
@@ -131,7 +141,7 @@ const CPU: Column = Column {
 const STATE: Column = Column {
     name: "state",
     cell: |row| row.run.state.name().to_owned(),
-    is_needed: |row| matches!(row.run.state, RunState::Unsteady | RunState::Interrupted),
+    is_needed: |row| matches!(row.run.state, RunState::Failed | RunState::Unsteady | RunState::Interrupted),
 };
 
 fn is_compressed(row: &Row<'_>) -> bool {

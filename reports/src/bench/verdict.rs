@@ -2,6 +2,7 @@
 
 use super::figures::{NONE, OVERLOADED_MARK, records_per_s};
 use super::{BenchRecord, BenchRun, LoadResult, RunState, Windows};
+use crate::Verdict;
 use crate::layout::Labelled;
 
 /// What happened in a benchmark, why, and what to change.
@@ -11,11 +12,13 @@ pub struct BenchVerdict {
     pub subject: BenchSubject,
     /// What happened, in a sentence or two.
     pub headline: String,
+    /// The reasons why the result is inconclusive, each with its way out.
+    pub missing: Vec<String>,
     /// The measured reason.
     pub why: Option<String>,
     /// The change to make or to try.
     pub fix: Option<String>,
-    /// Failures that the headline does not show.
+    /// The reservations that do not decide the verdict, because they were allowed or the benchmark failed anyway.
     pub warnings: Vec<String>,
     /// The caveats that bear on this result.
     pub notes: Vec<String>,
@@ -44,6 +47,7 @@ impl BenchVerdict {
         BenchVerdict {
             subject: if record.runs.len() > 1 { BenchSubject::Values } else { BenchSubject::Run },
             headline: record.answer.clone(),
+            missing: Vec::new(),
             why: None,
             fix: None,
             warnings: Vec::new(),
@@ -80,6 +84,12 @@ impl BenchVerdict {
         lines
     }
 
+    pub(super) fn gaps(&self) -> Labelled {
+        let mut lines = Labelled::default();
+        lines.add("MISSING", &self.missing);
+        lines
+    }
+
     pub(super) fn reasons(&self) -> Labelled {
         let mut lines = Labelled::default();
         lines.add("WHY", &self.why);
@@ -92,6 +102,14 @@ impl BenchVerdict {
         lines.add("WARNING", &self.warnings);
         lines.add("note", &self.notes);
         lines
+    }
+}
+
+/// Puts the verdict before an answer, unless it is a pass.
+pub fn with_verdict(verdict: Option<Verdict>, answer: &str) -> String {
+    match verdict {
+        Some(Verdict::Pass) | None => answer.to_owned(),
+        Some(verdict) => format!("{}: {answer}", verdict.word()),
     }
 }
 

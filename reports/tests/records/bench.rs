@@ -86,6 +86,9 @@ pub fn sweep() -> BenchRecord {
         runs: runs.map(|(name, shape)| run(name, &[("orders", shape, &["billing"])])).into(),
         best: Some(1),
         tied: Vec::new(),
+        verdict: None,
+        reservations: Vec::new(),
+        damage: Vec::new(),
     }
 }
 
@@ -139,6 +142,9 @@ pub fn simulated() -> BenchRecord {
         runs: vec![run],
         best: Some(0),
         tied: Vec::new(),
+        verdict: None,
+        reservations: Vec::new(),
+        damage: Vec::new(),
     }
 }
 
@@ -189,6 +195,7 @@ fn load(name: &str, shape: Shape, groups: &[&str]) -> LoadResult {
         batch_bytes: 0,
         failed: SortedMap::new(),
         backlog: 0,
+        unread: 0,
         produce: Histogram::default(),
         waiting: Histogram::default(),
         groups: vec![],

@@ -265,7 +265,7 @@ impl Arguments {
             Command::Run(args) => run::run(*args)?,
             Command::Campaign(args) => campaign::campaign(&args)?,
             Command::Shrink(args) => shrink::shrink(&args)?.into(),
-            Command::Bench(args) => bench::bench(&args)?.into(),
+            Command::Bench(args) => bench::bench(&args)?,
             Command::Compare(args) => compare::compare(&args)?.into(),
             Command::List(args) => list::list(&args)?.into(),
             Command::Why(args) => why::why(&args)?.into(),

@@ -72,7 +72,7 @@ impl PacedProbe {
             producers: self.clients,
             values: corpus::random(self.value_bytes, 100, Some(8)).corpus,
             producer: properties(&[("linger.ms", "0")]),
-            groups: vec![Group { id: None, consumers: self.clients, config: properties(&[]) }],
+            groups: vec![Group { id: None, consumers: self.clients, ..Group::default() }],
             ..CostProbe::Check.load(prefix, brokers)
         };
         load.topics[0].name = format!("{prefix}-{}", self.name);

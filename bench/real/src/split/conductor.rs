@@ -9,6 +9,7 @@ mod tests;
 
 use trial_bench::load::{Load, Properties};
 use trial_bench::question::{self, BenchAnswer, BenchQuestion};
+use trial_bench::session::ending::{self, Readers};
 use trial_bench::session::warm_up::{Assignment, JOIN_MAX, Join, WarmUp};
 use trial_bench::session::{
     BenchStage, End, PartState, Phase, ProgressListener, STOP_TIMEOUT, SessionError, StageRunner, Timing,
@@ -266,6 +267,36 @@ impl<'a> Conductor<'a> {
         )
     }
 
+    /// Stops the producers, lets the consumers catch up, and completes the `run` with that.
+    fn end_stage(
+        &mut self,
+        stage: &BenchStage,
+        run: &mut BenchRun,
+        progress: &dyn ProgressListener,
+    ) -> Result<(), SessionError> {
+        self.carry_out_idle(&Order::Stop)?;
+        if stage.consumes {
+            self.rest(ending::blind_patience(run), progress)?;
+        }
+        self.wait_until(Self::has_read_all, STOP_TIMEOUT, progress)?;
+
+        // The records that a lost part has left unread are not the cluster's fault.
+        let readers = match self.carry_out(&Order::Conclude) {
+            Ok(()) if stage.consumes && !progress.is_interrupted() => Readers::Own,
+            Ok(()) | Err(SessionError::PartLost(_)) => Readers::NotAwaited,
+            Err(error) => return Err(error),
+        };
+
+        self.meter.begin();
+        for state in &mut self.states {
+            self.meter.absorb(&std::mem::take(&mut state.ending));
+        }
+        let status = |load| LoadStatus { lags: self.meter.lags(load), ..LoadStatus::default() };
+        let status = Vec::from_iter((0..self.loads.len()).map(status));
+        ending::complete(run, &self.meter.end(&status), readers);
+        Ok(())
+    }
+
     /// Prepares to repeat a stage. Returns false if a lost part has no successor.
     fn regroup(&mut self, stage: &BenchStage, progress: &dyn ProgressListener) -> Result<bool, SessionError> {
         self.carry_out_idle(&Order::Stop)?;
@@ -300,7 +331,7 @@ impl StageRunner for Conductor<'_> {
         // A second try at building or reading a backlog would meet one of another size.
         let mut repeats =
             if stage.consumes && matches!(end, End::After(_) | End::AtLeast(_)) { REPEATS_MAX } else { 0 };
-        let run = loop {
+        let mut run = loop {
             match self.observe(stage, warmup_max, end, progress) {
                 Err(SessionError::PartLost(_)) if repeats > 0 && self.regroup(stage, progress)? => {
                     repeats -= 1
@@ -311,8 +342,10 @@ impl StageRunner for Conductor<'_> {
         };
 
         if !progress.is_interrupted() {
-            self.carry_out_idle(&Order::Stop)?;
-            self.wait_until(Self::has_read_all, STOP_TIMEOUT, progress)?;
+            self.end_stage(stage, &mut run, progress)?;
+        }
+        if progress.is_interrupted() {
+            run.state = RunState::Interrupted;
         }
         Ok(run)
     }

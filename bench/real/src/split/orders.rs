@@ -22,6 +22,8 @@ pub enum Order {
     Stop,
     /// Only answer, after this time.
     Wait(Span),
+    /// Report what has happened since [`Order::Stop`].
+    Conclude,
     /// Stop all clients, for good.
     End,
 }
@@ -92,6 +94,11 @@ fn take_orders(session: &mut Session, leader: &mut dyn Leader) -> Result<(), Ses
             }
             Order::Stop => session.halt_producers()?,
             Order::Wait(length) => session.wait(length)?,
+            Order::Conclude => {
+                let ending = session.ending(&stage);
+                leader.report(PartReport::Done(PartState { ending, ..session.state() }));
+                continue;
+            }
             Order::End => return Ok(()),
         }
         leader.report(PartReport::Done(session.state()));

@@ -205,7 +205,10 @@ impl Run<'_> {
             values: Corpus::new(vec![Default::default()]),
             producer,
             transaction: None,
-            groups: vec![Group { id: None, consumers, config: configs.consumer.clone() }; groups as usize],
+            groups: vec![
+                Group { id: None, consumers, config: configs.consumer.clone(), ..Group::default() };
+                groups as usize
+            ],
             stands_for: Some(real),
         }
     }

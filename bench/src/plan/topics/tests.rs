@@ -23,7 +23,7 @@ fn few_topics_run_one_by_one_and_scale_together() {
     let peaks = plan(&topics, None);
     let loads = Vec::from_iter(peaks.loads.iter().map(|load| (load.topics[0].name.as_str(), rate(load))));
     assert_eq!(loads, [("a-b", 900.0), ("ta-b", 100.0)]);
-    assert_eq!(peaks.notes.last().unwrap(), "Idle topics are left out: idle.");
+    assert_eq!(peaks.notes.last().unwrap().what, "Idle topics are left out: idle.");
 
     let scaled = plan(&topics, Some(Rate::per_second(50)));
     assert_eq!(Vec::from_iter(scaled.loads.iter().map(rate)), [45.0, 5.0]);
@@ -73,7 +73,7 @@ fn records_compress_by_their_ratio() {
     assert_eq!(codec(Shrinking::Unknown), None);
 
     let tiny = TopicLoad { record_bytes: 10, shrinking: Shrinking::Ratio(50.0), ..topic("tiny", 1.0) };
-    assert!(plan(&[tiny], None).notes.last().unwrap().ends_with("by more than 20 %: tiny."));
+    assert!(plan(&[tiny], None).notes.last().unwrap().what.ends_with("by more than 20 %: tiny."));
 }
 
 #[test]
@@ -87,5 +87,5 @@ fn keys_and_consumers_run_and_a_hot_partition_gets_a_note() {
     };
     let BenchPlan { loads, notes, .. } = plan(&[hot], None);
     assert_eq!((loads[0].keys, loads[0].groups[0].consumers), (Keys::Uniform(5), 7));
-    assert_eq!(notes.last().unwrap(), "The hot partitions of these topics are left out: a.");
+    assert_eq!(notes.last().unwrap().what, "The hot partitions of these topics are left out: a.");
 }

@@ -120,6 +120,21 @@ kinds! {
     // Sessions.
 
     // Benchmarks.
+
+    /// A benchmark was stopped before its end.
+    Interrupted "interrupted" Inconclusive,
+    /// A measurement was too short to answer its question.
+    TooShort "too-short" Inconclusive "Give a longer --duration.",
+    /// Consumers alone got fewer records than they were to read.
+    RecordsMissing "records-missing" Inconclusive "Fill the topic, ask for fewer records, or raise --timeout.",
+    /// A search for the highest rate met the limit of the load generator, and not that of the cluster.
+    LoadGenerator "load-generator" Inconclusive,
+    /// The simulated machines come from a calibration that failed its check.
+    MachineUnfit "machine-unfit" Inconclusive "Run `trial calibrate` again, or name another --machine.",
+    /// The load differs from its description in a way that the manual or the user's own flags call for.
+    LoadAdapted "load-adapted" Note,
+    /// A fact about how the figures were measured.
+    Measurement "measurement" Note,
 }
 
 impl ReservationKind {

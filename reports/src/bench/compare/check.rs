@@ -6,6 +6,8 @@ use super::pairs::{Matched, matched};
 use super::text::change;
 use super::whole_runs::RUNS_TO_RANK;
 use super::{Bound, CompareError, ComparedFigure, Condition, Judgement, Side, figure_of};
+use crate::Verdict;
+use crate::bench::RunState;
 
 /// The result of evaluating conditions, one line per figure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,6 +47,12 @@ pub fn check(sides: &[Side], conditions: &[Condition]) -> Result<Checked, Compar
                     name += &format!(" ({})", load.name);
                 }
                 match holds(load, condition, figure.as_ref(), (sides, side)) {
+                    // Partial figures can show that a condition is met, but not that it is not.
+                    Ok(Outcome::NotMet | Outcome::Doubtful(_))
+                        if let Some(why) = partial(load, condition, (sides, side)) =>
+                    {
+                        checked.undecided.push(format!("{condition}: {name} cannot be judged: {why}"));
+                    }
                     Ok(Outcome::NotMet) => {}
                     Ok(Outcome::Met(found)) => checked.holds.push(format!("{condition}: {name} is {found}")),
                     Ok(Outcome::Doubtful(why)) => checked.doubts.push(format!("{condition}: {name} {why}")),
@@ -54,6 +62,22 @@ pub fn check(sides: &[Side], conditions: &[Condition]) -> Result<Checked, Compar
         }
     }
     Ok(checked)
+}
+
+/// Says why the figures of a side that a condition needs cover only a part of its benchmark.
+fn partial(load: &Matched<'_>, condition: &Condition, (sides, side): (&[Side], usize)) -> Option<String> {
+    let baseline = matches!(condition.bound, Bound::Change(_)).then_some(0);
+    [side].into_iter().chain(baseline).find_map(|side| {
+        let Side { name, records } = &sides[side];
+        let has_run_that = |state| load.sides[side].iter().any(|case| case.run.state == state);
+        let is_inconclusive = records.iter().any(|record| record.verdict == Some(Verdict::Inconclusive));
+
+        if has_run_that(RunState::Failed) {
+            Some(format!("records failed in {name}, and its figures leave them out"))
+        } else {
+            is_inconclusive.then(|| format!("{name} is inconclusive; measure it again"))
+        }
+    })
 }
 
 /// Evaluates a condition, or returns the reason why that is impossible.

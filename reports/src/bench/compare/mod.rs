@@ -3,6 +3,7 @@
 mod answer;
 mod check;
 mod condition;
+mod damage;
 mod figure;
 mod noise;
 mod notes;
@@ -15,8 +16,8 @@ mod whole_runs;
 use serde::Serialize;
 use trial_text::format::counted;
 
-use super::BenchRecord;
 use super::tables::curve;
+use super::{BenchRecord, Damage};
 pub use check::{Checked, check};
 pub use condition::{Bound, Condition, ConditionError};
 pub use figure::Figure;
@@ -56,7 +57,8 @@ pub struct Comparison {
     pub schema: String,
     /// The benchmarks compared; the first is the baseline.
     pub sides: Vec<ComparedSide>,
-    /// One sentence for each side after the baseline, listing the differences that exceed noise.
+    /// One sentence for each side after the baseline, listing the differences that exceed noise. If records went wrong on
+    /// any side, the first opens with that.
     pub answers: Vec<String>,
     /// Caveats, such as simulated versus real time, overloaded runs or different loads.
     pub notes: Vec<String>,
@@ -78,6 +80,9 @@ pub struct ComparedSide {
     pub target: String,
     /// The benchmark's own answer.
     pub answer: String,
+    /// The records that were lost or went wrong in another way, over all repetitions; absent if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub damage: Vec<Damage>,
     /// The Trial commit that ran the benchmark.
     pub commit: String,
     /// Start time; null for simulated benchmarks.
@@ -209,6 +214,7 @@ pub fn compare(sides: &[Side]) -> Result<Comparison, CompareError> {
             name: side.name.clone(),
             target: record.headline(),
             answer: record.answer.clone(),
+            damage: damage::of(side),
             commit: record.commit.clone(),
             started: record.started.clone(),
             // Of a scenario's run, only names are recorded.
@@ -216,10 +222,16 @@ pub fn compare(sides: &[Side]) -> Result<Comparison, CompareError> {
         }
     };
     let loads: Vec<ComparedLoad> = cases.iter().map(compared).collect();
+    let compared_sides = Vec::from_iter(sides.iter().map(about));
+    let mut answers = answer::answers(&cases, &loads);
+    if let Some(first) = answers.first_mut() {
+        *first = [damage::sentences(&compared_sides), vec![first.clone()]].concat().join(" ");
+    }
+
     Ok(Comparison {
         schema: COMPARE_SCHEMA.to_owned(),
-        sides: sides.iter().map(about).collect(),
-        answers: answer::answers(&cases, &loads),
+        sides: compared_sides,
+        answers,
         notes: notes::notes(sides, &cases),
         settings: notes::settings(sides),
         loads,

@@ -2,6 +2,7 @@
 
 use super::pairs::Matched;
 use super::{DifferentSetting, Side, letter};
+use crate::Reservation;
 use crate::bench::figures::rate;
 use crate::bench::{BenchSetting, RunState, TargetKind};
 
@@ -41,6 +42,7 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
                 state(RunState::Overloaded),
                 "latencies reflect the length of the run and are not compared",
             ),
+            ("records failed", state(RunState::Failed), "latencies leave those records out"),
             ("never steady", state(RunState::Unsteady), "figures depend on when the measurement began"),
             ("interrupted", state(RunState::Interrupted), "figures cover only part of the run"),
         ] {
@@ -59,9 +61,15 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
         }
     }
 
-    let own: Vec<&Vec<String>> = sides.iter().map(|side| &side.records[0].notes).collect();
+    let own_notes = |side: &Side| {
+        let record = &side.records[0];
+        Vec::from_iter(
+            record.reservations.iter().map(Reservation::sentence).chain(record.notes.iter().cloned()),
+        )
+    };
+    let own = Vec::from_iter(sides.iter().map(own_notes));
     for (side, own_notes) in own.iter().enumerate() {
-        for note in *own_notes {
+        for note in own_notes {
             let holders: Vec<usize> = (0..sides.len()).filter(|other| own[*other].contains(note)).collect();
             if holders[0] == side {
                 notes.push(format!("{}: {note}", those(&|side| holders.contains(&side))));

@@ -1,7 +1,7 @@
 //! Renders a comparison for the terminal.
 
 use super::verdict::{Verdict, deciding, is_better};
-use super::{ComparedFigure, ComparedLoad, Comparison, Difference, Judgement, letter};
+use super::{ComparedFigure, ComparedLoad, Comparison, Difference, Judgement, damage, letter};
 use crate::bench::figures::{NONE, OVERLOADED_MARK};
 use crate::layout::{Grid, one_line};
 
@@ -24,7 +24,8 @@ pub fn brief_compare_text(comparison: &Comparison) -> String {
 
 /// Renders all figures, notes and settings, and the method.
 pub fn compare_text(comparison: &Comparison) -> String {
-    let mut out = String::new();
+    let mut out =
+        String::from_iter(damage::sentences(&comparison.sides).iter().map(|line| one_line(line) + "\n"));
     let sides = comparison.sides.iter().enumerate();
     out += &Grid::FIGURES
         .lines(&Vec::from_iter(sides.map(|(i, side)| vec![format!("{}  {}", letter(i), about(side))])));

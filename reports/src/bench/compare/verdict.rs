@@ -5,7 +5,8 @@ use trial_text::format::listed;
 use super::text::change;
 use super::whole_runs::is_large;
 use super::{
-    ComparedFigure, ComparedLoad, Comparison, Difference, DifferentSetting, Doubt, Figure, Judgement, letter,
+    ComparedFigure, ComparedLoad, Comparison, Difference, DifferentSetting, Doubt, Figure, Judgement, damage,
+    letter,
 };
 use crate::bench::NoteKind;
 use crate::layout::Labelled;
@@ -15,7 +16,7 @@ const NAMED_MAX: usize = 4;
 
 /// What a comparison's text and page open with.
 pub(super) struct Verdict {
-    /// One sentence for each side after the first.
+    /// One sentence for each kind of damage, or else for each side after the first.
     pub(super) headlines: Vec<String>,
     pub(super) reasons: Labelled,
     pub(super) caveats: Labelled,
@@ -35,17 +36,28 @@ impl Verdict {
     pub(super) fn of(comparison: &Comparison) -> Verdict {
         let mut verdict =
             Verdict { headlines: Vec::new(), reasons: Labelled::default(), caveats: Labelled::default() };
+        let damage = damage::sentences(&comparison.sides);
+        let mut speeds = Vec::new();
+        let mut reasons = Vec::new();
         let mut fixes = Vec::new();
         for side in 1..comparison.sides.len() {
             let standing = Standing::of(comparison, side);
-            verdict.headlines.push(standing.headline(side));
-            verdict.reasons.add("WHY", standing.why(comparison, side));
+            speeds.push(standing.headline(side));
+            reasons.extend(standing.why(comparison, side));
             fixes.extend(standing.fix(comparison, side));
         }
-        verdict.reasons.add("FIX", fixes);
         if let [only] = &comparison.sides[..] {
-            verdict.headlines.push(only.answer.clone());
+            speeds.push(only.answer.clone());
         }
+
+        if damage.is_empty() {
+            verdict.headlines = speeds;
+        } else {
+            verdict.headlines = damage;
+            verdict.reasons.add("speed", speeds);
+        }
+        verdict.reasons.add("WHY", reasons);
+        verdict.reasons.add("FIX", fixes);
 
         // A side's own notes follow the letters of the sides that have them.
         let is_background = |note: &str| {
@@ -145,7 +157,10 @@ impl Standing {
 
     fn fix(&self, comparison: &Comparison, side: usize) -> Option<String> {
         let is_same_cluster = comparison.sides[side].target == comparison.sides[0].target;
-        if self.worse.is_empty() || !is_same_cluster || !has_settings(comparison, side) {
+        // The faster side may be so only because it keeps fewer records.
+        let has_baseline_damage = !comparison.sides[0].damage.is_empty();
+        if self.worse.is_empty() || has_baseline_damage || !is_same_cluster || !has_settings(comparison, side)
+        {
             return None;
         }
         let name = letter(side);

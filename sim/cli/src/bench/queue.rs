@@ -9,13 +9,13 @@ use trial_commands::bench::queue::{Results, conclude, contend, on_simulated, pla
 use trial_commands::bench::{Bench, TerminalProgress};
 use trial_commands::flags::remote::RemoteArgs;
 use trial_rabbitmq::Address;
-use trial_reports::TargetKind;
+use trial_reports::{TargetKind, Verdict};
 
 use super::real;
 use super::served::Served;
 
-/// Runs the comparison. Returns true if it ran to its end and a contender kept up.
-pub fn compare(bench: &Bench) -> Result<bool> {
+/// Runs the comparison.
+pub fn compare(bench: &Bench) -> Result<Verdict> {
     let mut plan = plan(bench)?;
 
     // RabbitMQ comes last, so a wrong address would otherwise show only after minutes.

@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result};
 use trial_bench::plan::BenchPlan;
-use trial_commands::bench::{Bench, REAL, TerminalProgress, record, timing};
+use trial_commands::bench::{Bench, REAL, TerminalProgress, measurement_notes, record, timing};
 use trial_rabbitmq::Address;
 use trial_reports::BenchRecord;
 
@@ -19,7 +19,7 @@ pub fn measure(bench: &Bench, plan: &BenchPlan, address: &str) -> Result<BenchRe
     progress.done();
     let outcome = outcome.context("--rabbitmq")?;
     let target = outcome.software.target(&address);
-    let mut record = record(bench, plan, target, outcome.answer, outcome.notes);
+    let mut record = record(bench, plan, target, outcome.answer, measurement_notes(outcome.notes));
     record.started = Some(started);
     record.settings = outcome.settings;
     Ok(record)

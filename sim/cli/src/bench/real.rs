@@ -9,12 +9,12 @@ use trial_bench::session::{LoadPart, ProgressListener, Timing};
 use trial_bench_real::split::{Conductor, Follower, PartLinks, Parts, Rendezvous, fingerprint};
 use trial_bench_real::{ASSUMED_BYTES_PER_S, BenchCluster, DiskGuard, STEM, Usage, client_notes, probed};
 use trial_commands::bench::split::{follower_index, producers};
-use trial_commands::bench::{Bench, REAL, TerminalProgress, Tool, record, timing};
+use trial_commands::bench::{Bench, REAL, TerminalProgress, Tool, measurement_notes, record, timing};
 use trial_commands::flags::remote::RemoteArgs;
 use trial_commands::out::complain;
 use trial_commands::version::{self, Clients};
 use trial_node::Span;
-use trial_reports::{BenchRecord, TargetKind};
+use trial_reports::{BenchRecord, ReservationKind, TargetKind};
 
 /// Warm-up time assumed when estimating disk space.
 const WARM_UP: Span = Span::from_secs(10);
@@ -108,7 +108,10 @@ pub fn measure(
     let target = cluster.target(if bench.serve { TargetKind::Served } else { TargetKind::Real });
     let mut notes = [client_notes(&plan.question, &answer), cluster.notes.clone(), of_parts].concat();
     notes.push(version::note(version::PROFILE, Clients::Kafka));
-    Ok(Some(BenchRecord { started: Some(started), ..record(bench, plan, target, answer, notes) }))
+    Ok(Some(BenchRecord {
+        started: Some(started),
+        ..record(bench, plan, target, answer, measurement_notes(notes))
+    }))
 }
 
 /// Kafka's producer tool has a missing topic created, as a rule with one partition. Trial uses a temporary one.
@@ -118,9 +121,9 @@ fn without_missing_topic(bench: &Bench, plan: &mut BenchPlan, cluster: &BenchClu
     let is_missing = |name: &mut String| cluster.remote.info().topics.iter().all(|topic| topic.name != *name);
     if let Some(name) = bench.topic.take_if(|name| is_tool && is_missing(name)) {
         plan.loads.iter_mut().flat_map(|load| &mut load.topics).for_each(|topic| topic.partitions = 1);
-        plan.notes.push(format!(
+        plan.notes.push(ReservationKind::LoadAdapted.because(format!(
             "The cluster has no topic {name}, so the records went to a temporary one with one partition. Create it to keep them."
-        ));
+        )));
     }
     bench
 }

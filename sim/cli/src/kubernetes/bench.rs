@@ -20,7 +20,7 @@ use trial_commands::out::complain;
 use trial_kubernetes::log::Event;
 use trial_kubernetes::{Files, JobSpec, KubernetesError, Obstacle, dns};
 use trial_remote_cluster::{ClientProperties, ClusterError, ConnectFailure};
-use trial_reports::BenchRecord;
+use trial_reports::{BenchRecord, Verdict};
 use trial_scenarios::secret::{Mask, is_secret};
 
 use crate::bench::real;
@@ -92,12 +92,13 @@ fn spec(bench: &Bench) -> Result<JobSpec> {
 fn print(bench: &Bench) -> Result<bool> {
     let mut merge = "trial bench merge parts.log".to_owned();
     merge.extend(bench.report.iter().map(|folder| format!(" --report {}", path_word(folder))));
+    merge.extend(bench.allow.iter().map(|kind| format!(" --allow {}", kind.name())));
     merge.extend(bench.json.then_some(" --json"));
     kubernetes::print(&bench.kubernetes, &spec(bench)?, &merge)
 }
 
 /// Runs the Job, and has `finish` report on the record of its leader.
-fn run(bench: &Bench, finish: Finish<'_>) -> Result<bool> {
+fn run(bench: &Bench, finish: Finish<'_>) -> Result<Verdict> {
     let spec = spec(bench)?;
     let mut record = None;
     let Err(error) = kubernetes::run(&bench.kubernetes, &spec, &mut record) else {

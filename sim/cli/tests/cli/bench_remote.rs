@@ -159,7 +159,7 @@ fn ctrl_c_reports_what_was_measured_and_cleans_up() {
     kill_process(Pid::from_child(&process), Signal::INT).unwrap();
     let output = process.wait_with_output().unwrap();
     let record: BenchRecord = serde_json::from_slice(&output.stdout).unwrap();
-    assert_eq!((output.status.code(), record.runs[0].state), (Some(1), RunState::Interrupted));
+    assert_eq!((output.status.code(), record.runs[0].state), (Some(2), RunState::Interrupted));
     assert!(record.runs[0].loads[0].acked_records > 0);
     cluster.assert_empty("");
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process};
-use trial_reports::{BenchRecord, BenchRun};
+use trial_reports::{BenchRecord, BenchRun, ReservationKind, Verdict};
 
 use crate::harness::{Cluster, bench, folder, text, trial_in, wait_until};
 
@@ -150,7 +150,13 @@ fn a_sweep_that_was_stopped_goes_on_to_the_same_result() {
     let stopped = command().spawn().unwrap();
     wait_until("the first run is stored", || file.exists());
     kill_process(Pid::from_child(&stopped), Signal::INT).unwrap();
-    let said = text(&stopped.wait_with_output().unwrap().stdout);
+    let output = stopped.wait_with_output().unwrap();
+    let said = text(&output.stdout);
+    assert!(said.starts_with("INCONCLUSIVE: The sweep was stopped") && !said.contains("FIX"), "{said}");
+    assert_eq!(
+        (output.status.code(), stored().best, stored().verdict),
+        (Some(2), None, Some(Verdict::Inconclusive))
+    );
     assert!(said.contains("Run the same command to continue") && stored().runs.len() < 24, "{said}");
 
     let continued = command().output().unwrap();
@@ -210,7 +216,11 @@ fn the_tools_write_an_exact_number_and_read_it_without_a_trace() {
     assert_eq!(written(), 5_000);
 
     let consume = format!("--broker-list {servers} --topic t --group g --threads 1 --timeout 2000");
-    let record = measured(&folder, &format!("kafka-consumer-perf-test {consume} --messages 6000"));
+    let record = measured(
+        &folder,
+        &format!("kafka-consumer-perf-test {consume} --messages 6000 --allow records-missing"),
+    );
+    assert_eq!(record.reservations[0].kind, ReservationKind::RecordsMissing);
     assert_eq!(record.runs[0].loads[0].groups[0].read_records, 5_000);
     assert!(record.answer.contains("No more of the 6,000 came"), "{}", record.answer);
     assert_eq!((written(), served.admin("").groups().unwrap()), (5_000, vec![]));

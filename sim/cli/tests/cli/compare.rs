@@ -114,3 +114,21 @@ fn the_comparison_is_printed_as_text_and_json_and_written_as_a_page() {
     let (_, help, _) = compare(&folder, &["--help"]);
     expect_file!["../golden/compare-help.txt"].assert_eq(&help);
 }
+
+#[test]
+fn a_loss_comes_before_the_speed() {
+    let folder = crate::harness::folder("compare-loss");
+    let scenario = r#"duration = "30s"
+cluster = { nodes = 3, config = { "min.insync.replicas" = 2 } }
+topic = [{ name = "orders", partitions = 1, replication_factor = 3 }]
+workload = [{ kind = "produce", topic = "orders", rate = "5/s", config = { acks = "1" } }]
+fault = [{ at = "10s", partition = { between = [{ leader_of = "orders-0" }, { followers_of = "orders-0" }] }, for = "15s" }]"#;
+    std::fs::write(folder.join("orders.toml"), scenario).unwrap();
+    let (_, text, _) = compare(&folder, &["orders.toml", "--set", "acks=all", "--html", "page.html"]);
+
+    let first = text.lines().next().unwrap();
+    assert!(first.starts_with("A has ") && first.ends_with(" records lost and B has none."), "{text}");
+    assert!(
+        std::fs::read_to_string(folder.join("page.html")).unwrap().contains("<h1 class=\"answer\">A has")
+    );
+}

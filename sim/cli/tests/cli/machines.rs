@@ -265,7 +265,7 @@ fn a_scenario_survives_faults_on_a_machine_from_the_file_beside_it() {
 }
 
 #[test]
-fn a_benchmark_has_the_delay_of_a_fit_and_starts_its_notes_with_the_failed_check() {
+fn a_benchmark_has_the_delay_of_a_fit_and_is_inconclusive_after_its_failed_check() {
     let folder = folder("machines-failed-check");
     let file = "type,vcpu,memory_gib,network_gbit,volume_mb_s,request_delays,failed_check\n\
                 ours,4,16,10,400,100/70000/0,p50 was off by 60 %\n";
@@ -274,7 +274,8 @@ fn a_benchmark_has_the_delay_of_a_fit_and_starts_its_notes_with_the_failed_check
     let load = "--brokers 1 --consumers 0 --rate 20/s --warmup 1s --duration 1s";
     let output = trial(&folder, &format!("bench --machines ours.csv --machine ours {load} --json"));
     let record: trial_reports::BenchRecord = serde_json::from_slice(&output.stdout).unwrap();
-    assert!(record.notes[0].ends_with("failed its check: p50 was off by 60 %."), "{:?}", record.notes);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(record.reservations[0].what.ends_with("failed its check: p50 was off by 60 %"), "{record:?}");
     assert_eq!(record.runs[0].loads[0].produce.at_quantile(0.5) / 10_000_000, 7);
 }
 

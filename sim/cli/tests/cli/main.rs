@@ -7,6 +7,7 @@ mod bench_queue;
 mod bench_remote;
 mod bench_split;
 mod bench_sweep;
+mod bench_verdicts;
 mod blame;
 mod campaign;
 mod causes;

@@ -11,6 +11,7 @@ use trial_bench::plan::ValueStyle;
 use trial_campaign::campaign::Shard;
 use trial_node::Span;
 use trial_node::config::plain_value;
+use trial_reports::{ReservationKind, Tolerance};
 use trial_workloads::Rate;
 
 use crate::flags::kubernetes::{HEADING, KubernetesArgs};
@@ -47,7 +48,7 @@ Examples:
 
 Rates: 50000/s, 200k/s, 3000/min. Sizes: 100B, 1KiB, 64kB. Times: 250ms, 30s, 1m30s.
 To continue a sweep that was stopped, run the same command again.
-Exit codes: 0 measured, 1 no run was sustained, 2 bad input.")]
+Exit codes: 0 pass, 1 records failed or the load was not sustained, 2 inconclusive or bad input.")]
 #[command(mut_args = RemoteArgs::adapt(
     |bootstrap| bootstrap
         .help_heading("Target")
@@ -217,6 +218,9 @@ pub struct Bench {
     #[arg(long, value_name = "HOST:PORT", value_parser = leader, requires = "share", conflicts_with_all = ["parts", "serve", "rabbitmq", "queue"], help_heading = HEADING)]
     pub leader: Option<String>,
 
+    /// Accept this kind of gap in a pass, as an inconclusive result names it. Can be repeated.
+    #[arg(long, value_name = "KIND,...", value_delimiter = ',', value_parser = allowed)]
+    pub allow: Vec<ReservationKind>,
     /// Report folder, created if needed. [default: trial-report/bench, then bench-2 and so on]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
@@ -241,6 +245,11 @@ impl Bench {
     /// Returns true if several runs are compared or repeated.
     pub fn is_sweep(&self) -> bool {
         !self.sweep.is_empty() || self.codecs || self.repeat.is_some_and(|times| times > 1)
+    }
+
+    /// Returns the gaps that the user accepts.
+    pub fn tolerance(&self) -> Tolerance {
+        Tolerance { allowed: self.allow.clone(), strict: false }
     }
 
     /// Returns true if `--sweep` gives each run its rate.
@@ -305,6 +314,12 @@ pub fn sweep(text: &str) -> Result<(String, Vec<String>), String> {
         return Err("expected two or more comma-separated values, as in linger.ms=0,5,50".to_owned());
     }
     Ok((name, values))
+}
+
+fn allowed(text: &str) -> Result<ReservationKind, &'static str> {
+    let name = text.trim().to_lowercase().replace('_', "-");
+    let kind = ReservationKind::allowable().find(|kind| kind.name() == name);
+    kind.ok_or("expected the kind that an inconclusive result names, such as too-short")
 }
 
 fn ramp(text: &str) -> Result<(Rate, Rate), String> {

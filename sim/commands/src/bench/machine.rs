@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
+use trial_reports::{Reservation, ReservationKind};
 use trial_scenarios::Machine;
 use trial_scenarios::machines::{self, Fleet};
 
@@ -49,11 +50,12 @@ impl MachineFlags {
     }
 }
 
-/// Warns if the brokers' machine type comes from a calibration that failed its check.
-pub fn failed_check(table: &Machine, fleet: &Fleet) -> Result<Option<String>> {
+/// Returns a reservation if the brokers' machine type comes from a calibration that failed its check.
+pub fn failed_check(table: &Machine, fleet: &Fleet) -> Result<Option<Reservation>> {
     let name = &fleet.name;
     let failure = table.catalog()?.machine(name)?.failed_check.clone();
     Ok(failure.map(|failure| {
-        format!("Do not rely on these figures. The fit of {name:?} failed its check: {failure}.")
+        ReservationKind::MachineUnfit
+            .because(format!("Do not rely on these figures. The fit of {name:?} failed its check: {failure}"))
     }))
 }

@@ -8,6 +8,7 @@ pub mod parts;
 mod perf_test;
 mod progress;
 pub mod queue;
+mod record;
 pub mod request;
 mod simulation;
 pub mod split;
@@ -19,21 +20,16 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::load::Load;
 use trial_bench::plan::{BenchPlan, VALUE_BYTES_MAX};
-use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::queue::QUEUE_FILE;
 use trial_bench::session::Timing;
-use trial_bench::settings;
 use trial_bench::steady::LINGERING_PART;
-use trial_bench::verdict::{Asked, verdict};
+use trial_bench::verdict::{Asked, decide, verdict};
 use trial_node::Span;
 use trial_reports::layout::Length;
-use trial_reports::{
-    BENCH_FILES, BENCH_SCHEMA, BenchRecord, BenchTarget, INTERVAL_LOGS, NoteKind, PAGE_FILE, RunState,
-};
+use trial_reports::{BENCH_FILES, BenchRecord, INTERVAL_LOGS, PAGE_FILE, Verdict};
 
 use crate::out::{self, complain, say};
 use crate::results::report;
-use crate::version;
 use args::BROKERS;
 use parts::{PODS, REAL_TARGETS};
 
@@ -41,11 +37,10 @@ pub use args::{Bench, setting, sweep};
 pub use machine::MachineFlags;
 pub use perf_test::Tool;
 pub use progress::TerminalProgress;
+pub use record::{measurement_notes, record};
 pub use request::producer_properties;
 pub use unheeded::repeated;
 
-const INTERRUPTED: &str = "The benchmark was interrupted, so the results are partial.";
-const UNSTEADY: &str = "The results never stabilized and may differ on another run.";
 /// A long `linger.ms` lengthens a measurement up to this.
 const LENGTHENED_MAX: Span = Span::from_secs(300);
 /// The files that a new report replaces.
@@ -57,8 +52,8 @@ const REPORT_FILES: [&str; 8] = {
 /// The sampling interval and default measurement time on a real cluster.
 pub const REAL: (Span, Span) = (Span::from_millis(500), Span::from_secs(20));
 
-/// Runs the benchmark. Returns true if at least one run produced usable results.
-pub fn bench(bench: &Bench) -> Result<bool> {
+/// Runs the benchmark.
+pub fn bench(bench: &Bench) -> Result<Verdict> {
     bench.jobs.check()?;
     if let Some((first, parts)) = bench.files.split_first()
         && first.as_os_str() == "merge"
@@ -86,7 +81,7 @@ pub fn bench(bench: &Bench) -> Result<bool> {
     let mut plan = request::plan(bench)?;
     split::check(bench, &plan)?;
     if bench.kubernetes.manifests {
-        return (PODS.get().print)(bench);
+        return (PODS.get().print)(bench).map(Verdict::from);
     }
     preflight(bench, &plan)?;
     if bench.kubernetes.on.is_some() {
@@ -95,7 +90,7 @@ pub fn bench(bench: &Bench) -> Result<bool> {
 
     let Some(record) = measure(bench, &mut plan)? else {
         complain!("This part is done; part 1 has the outcome.");
-        return Ok(true);
+        return Ok(Verdict::Pass);
     };
     finish(bench, &record, Some(&plan))
 }
@@ -243,67 +238,15 @@ pub fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span
     Timing { interval, warmup_max: bench.warmup.unwrap_or(Span::from_secs(60)), measured }
 }
 
-/// Puts the answer into a record, with the notes that every benchmark has.
-pub fn record(
-    bench: &Bench,
-    plan: &BenchPlan,
-    target: BenchTarget,
-    mut answer: BenchAnswer,
-    mut notes: Vec<String>,
-) -> BenchRecord {
-    let state = |wanted: RunState| answer.runs.iter().any(|run| run.state == wanted);
-    notes.splice(..0, trial_memory_budget::spent().map(|reason| format!("{reason}.")));
-    if state(RunState::Interrupted) {
-        notes.insert(0, INTERRUPTED.to_owned());
-    }
-    if answer.best.is_some_and(|best| answer.runs[best].state == RunState::Unsteady) {
-        notes.insert(0, UNSTEADY.to_owned());
-    }
-
-    notes.extend(plan.wishes.shortfall(&answer));
-    for contents in &plan.contents {
-        let made_up =
-            if contents.made_up { "; compression of your own data will differ (--payload)" } else { "" };
-        notes.push(format!("{} {}{made_up}.", NoteKind::Records.opening(), contents.about));
-    }
-    notes.extend(plan.notes.iter().cloned());
-    let notes = Vec::from_iter(
-        notes
-            .iter()
-            .enumerate()
-            .filter(|(n, note)| !notes[..*n].contains(note))
-            .map(|(_, note)| note.clone()),
-    );
-    let tied = match plan.question {
-        BenchQuestion::Sweep { goal, .. } => BenchAnswer::of_sweep(answer.runs.clone(), goal).1,
-        _ => Vec::new(),
-    };
-    if plan.compares_codecs() && plan.contents.iter().all(|contents| contents.made_up) {
-        answer.answer += " The records are made up, so yours will compress differently.";
-    }
-
-    BenchRecord {
-        schema: BENCH_SCHEMA.to_owned(),
-        commit: version::COMMIT.to_owned(),
-        build: Some(version::PROFILE.to_owned()),
-        started: None,
-        target,
-        question: answer.question,
-        answer: answer.answer,
-        notes,
-        settings: settings::of(&plan.loads, &plan.cluster.config, bench.lone_share()),
-        tied,
-        runs: answer.runs,
-        best: answer.best,
-    }
-}
-
 /// Writes the report and prints the summary. A merged record has no plan.
-fn finish(bench: &Bench, record: &BenchRecord, plan: Option<&BenchPlan>) -> Result<bool> {
-    if record.runs.iter().all(|run| run.measured_ns == 0) && !trial_memory_budget::is_spent() {
-        bail!("interrupted before anything was measured");
-    }
-    let (verdict, next) = verdict(record, plan.map(Asked::of).as_ref());
+fn finish(bench: &Bench, record: &BenchRecord, plan: Option<&BenchPlan>) -> Result<Verdict> {
+    let asked = plan.map(Asked::of);
+    let tolerance = bench.tolerance();
+    let mut record = record.clone();
+    decide(&mut record, asked.as_ref(), &tolerance);
+    let record = &record;
+
+    let (verdict, next) = verdict(record, asked.as_ref(), &tolerance);
     let driver = plan.and_then(|plan| plan.driver.as_deref());
     let write = |folder: PathBuf| {
         // The OpenMessaging scripts expect a folder that holds only result files.
@@ -325,9 +268,7 @@ fn finish(bench: &Bench, record: &BenchRecord, plan: Option<&BenchPlan>) -> Resu
         page.iter().for_each(|page| say!("  report        {}", page.display()));
         out::mention_details("every run and note");
     }
-    crate::memory::lasted()?;
-    let trusted = record.runs.iter().any(|run| matches!(run.state, RunState::Sustained | RunState::Unsteady));
-    Ok(trusted)
+    Ok(record.verdict.expect("the verdict was decided above"))
 }
 
 /// Returns the first unused report folder.

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use trial_bench::plan::BenchPlan;
-use trial_reports::BenchRecord;
+use trial_reports::{BenchRecord, Verdict};
 use trial_slot::Slot;
 
 use super::Bench;
@@ -19,7 +19,7 @@ pub struct RealTargets {
     /// Runs the plan. A part that follows a leader gets no record.
     pub measure: fn(&Bench, &mut BenchPlan) -> Result<Option<BenchRecord>>,
     /// Does all the work of `--queue`.
-    pub compare_queues: fn(&Bench) -> Result<bool>,
+    pub compare_queues: fn(&Bench) -> Result<Verdict>,
 }
 
 /// Runs a benchmark's parts in the pods of a Job.
@@ -27,10 +27,10 @@ pub struct Pods {
     /// Prints the Job's manifests.
     pub print: fn(&Bench) -> Result<bool>,
     /// Runs the Job, and reports on the record of its leader.
-    pub run: fn(&Bench, Finish<'_>) -> Result<bool>,
+    pub run: fn(&Bench, Finish<'_>) -> Result<Verdict>,
     /// Takes the record from the paths that are saved logs of a Job's pods, and returns the others.
     pub read_logs: fn(&[PathBuf], &mut Option<BenchRecord>) -> Result<Vec<PathBuf>>,
 }
 
 /// Writes the report and prints the summary.
-pub type Finish<'a> = &'a dyn Fn(&BenchRecord) -> Result<bool>;
+pub type Finish<'a> = &'a dyn Fn(&BenchRecord) -> Result<Verdict>;

@@ -1,13 +1,17 @@
 //! `trial bench --queue`: gives the same jobs to a share group, a consumer group and RabbitMQ.
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use clap::Args;
 use trial_bench::queue::{self, ATTEMPTS_MAX, Chance, Contender, QUEUE_SCHEMA, QueuePlan, QueueRecord, Work};
 use trial_bench::session::{BenchSession, SessionError, Timing};
 use trial_bench::simulated::{self, Setup};
+use trial_bench::verdict::RECORDS_MIN;
 use trial_bench::{amounts, settings};
 use trial_node::Span;
-use trial_reports::{BENCH_FILES, BenchSetting, BenchTarget, INTERVAL_LOGS, TargetKind};
+use trial_reports::{
+    BENCH_FILES, BenchSetting, BenchTarget, INTERVAL_LOGS, Reservation, ReservationKind, RunState,
+    TargetKind, Verdict,
+};
 use trial_runner::Member;
 use trial_scenarios::Machine;
 use trial_workloads::Rate;
@@ -93,12 +97,14 @@ pub struct Results {
     pub contenders: Vec<Contender>,
     /// The notes on their clusters.
     pub notes: Vec<String>,
+    /// The reasons why their figures show less than was asked.
+    pub reservations: Vec<Reservation>,
     /// The settings of those clusters.
     pub settings: Vec<BenchSetting>,
 }
 
 /// Runs the comparison on a simulated cluster. Returns what [`conclude`] does.
-pub(super) fn compare(bench: &Bench) -> Result<bool> {
+pub(super) fn compare(bench: &Bench) -> Result<Verdict> {
     let plan = plan(bench)?;
     let mut progress = TerminalProgress::new(bench.json, false)?;
     let results = on_simulated(bench, &plan, &mut progress)?;
@@ -113,23 +119,41 @@ pub fn plan(bench: &Bench) -> Result<QueuePlan> {
     Ok(plan)
 }
 
-/// Reports the comparison, which has `started` at a real time unless it was simulated. Returns true if it ran to its
-/// end and a contender kept up.
+/// Reports the comparison, which has `started` at a real time unless it was simulated. It fails if all contenders
+/// fell behind.
 pub fn conclude(
     bench: &Bench,
     plan: &QueuePlan,
     mut results: Results,
     started: Option<String>,
-) -> Result<bool> {
+) -> Result<Verdict> {
     let is_complete =
         results.contenders.len() == QueuePlan::CONTENDERS.len() + usize::from(bench.rabbitmq.is_some());
     if !is_complete {
-        results.notes.insert(0, "The benchmark was interrupted, so a contender is missing.".to_owned());
+        let what = match trial_memory_budget::spent() {
+            Some(reason) => format!("A contender is missing: {reason}"),
+            None => "The benchmark was interrupted, so a contender is missing. Run it again, to its end"
+                .to_owned(),
+        };
+        results.reservations.push(ReservationKind::Interrupted.because(what));
+    }
+    for contender in
+        results.contenders.iter().filter(|contender| contender.figures.state == RunState::Unsteady)
+    {
+        let what = format!("Nothing shows whether {} keeps up", contender.kind.in_words());
+        results.reservations.push(ReservationKind::TooShort.because(what));
+    }
+    if plan.work.jobs() < RECORDS_MIN {
+        results
+            .reservations
+            .push(ReservationKind::TooShort.because(format!("Fewer than {RECORDS_MIN} jobs were sent")));
     }
 
-    let record = record(plan, results, started);
-    finish(bench, &record)?;
-    Ok(is_complete && record.contenders.iter().any(|contender| !contender.figures.fell_behind()))
+    let has_failed =
+        is_complete && results.contenders.iter().all(|contender| contender.figures.fell_behind());
+    let verdict = bench.tolerance().verdict(has_failed, &results.reservations);
+    finish(bench, &record(plan, results, started, verdict))?;
+    Ok(verdict)
 }
 
 fn work(bench: &Bench) -> Work {
@@ -163,7 +187,7 @@ pub fn timing(plan: &QueuePlan) -> Timing {
 pub fn on_simulated(bench: &Bench, plan: &QueuePlan, progress: &mut TerminalProgress) -> Result<Results> {
     let mut table = Machine::default();
     let fleet = bench.hardware.apply(&mut table)?;
-    let notes = Vec::from_iter(super::machine::failed_check(&table, &fleet)?);
+    let reservations = Vec::from_iter(super::machine::failed_check(&table, &fleet)?);
     let zones = bench.zones.unwrap_or(1);
     let cluster = &plan.bench.cluster;
     let setup = Setup { zones, ..Setup::on(cluster.clone(), &fleet) };
@@ -181,7 +205,12 @@ pub fn on_simulated(bench: &Bench, plan: &QueuePlan, progress: &mut TerminalProg
     };
 
     let contenders = contend(&mut session, plan, &target, progress)?;
-    Ok(Results { contenders, notes, settings: settings::of_machines(&table, zones) })
+    Ok(Results {
+        contenders,
+        notes: Vec::new(),
+        reservations,
+        settings: settings::of_machines(&table, zones),
+    })
 }
 
 /// Measures Kafka's contenders one after the other, until one is interrupted.
@@ -195,8 +224,8 @@ pub fn contend<E: Engine<Member>>(
     each.map_while(|kind| session.contend(plan, kind, target, progress).transpose()).collect()
 }
 
-fn record(plan: &QueuePlan, results: Results, started: Option<String>) -> QueueRecord {
-    let Results { contenders, mut notes, settings } = results;
+fn record(plan: &QueuePlan, results: Results, started: Option<String>, verdict: Verdict) -> QueueRecord {
+    let Results { contenders, mut notes, reservations, settings } = results;
     let work = &plan.work;
     notes.extend(queue::notes(work, &contenders));
     if started.is_some() {
@@ -213,6 +242,8 @@ fn record(plan: &QueuePlan, results: Results, started: Option<String>) -> QueueR
         workers: work.workers,
         offered_per_1000_s: work.rate.records_per_1000_s(),
         measured_ns: work.duration.0,
+        verdict: Some(verdict),
+        reservations,
         answer: queue::answer(work, &contenders),
         notes,
         settings: [plan.settings(), settings].concat(),
@@ -222,25 +253,20 @@ fn record(plan: &QueuePlan, results: Results, started: Option<String>) -> QueueR
 
 /// Writes the report and prints the summary.
 fn finish(bench: &Bench, record: &QueueRecord) -> Result<()> {
-    if record.contenders.is_empty() {
-        crate::memory::lasted()?;
-    }
-    ensure!(!record.contenders.is_empty(), "interrupted before anything was measured");
-
+    let tolerance = bench.tolerance();
     let mut page = None;
     if let Some(folder) = report_folder(bench) {
         // `trial compare` would take an earlier benchmark for this one.
         let has_earlier = folder.join(BENCH_FILES[0]).exists();
         let earlier = if has_earlier { [&BENCH_FILES[..], &[INTERVAL_LOGS]].concat() } else { Vec::new() };
-        page = Some(report::replace(&folder, &earlier, &record.files())?);
+        page = Some(report::replace(&folder, &earlier, &record.files(&tolerance))?);
     }
 
     if bench.json {
         say!("{}", serde_json::to_string(record).context("cannot serialize the results")?);
     } else {
-        say!("{}", record.to_text());
+        say!("{}", record.to_text(&tolerance));
         page.iter().for_each(|page| say!("\n  report  {}", page.display()));
     }
-    crate::memory::lasted()?;
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::load::Properties;
 use trial_bench::plan::{BenchPlan, BenchRequest, LoadOverrides};
-use trial_bench::question::Count;
+use trial_bench::question::{BenchQuestion, Count};
 use trial_bench::topics;
 use trial_node::Span;
 
@@ -47,6 +47,12 @@ pub fn plan(bench: &Bench) -> Result<BenchPlan> {
             "expected a scenario (.toml), a list of topics (.csv), or an OpenMessaging workload (.yaml) with an optional driver file"
         ),
     };
+
+    let has_readers = plan.loads.iter().any(|load| !load.groups.is_empty());
+    ensure!(
+        has_readers || !matches!(plan.question, BenchQuestion::Backlog { .. }),
+        "a backlog needs consumers that catch up with it, and the load has none"
+    );
 
     if bench.tiered {
         plan.tier(bench.local_retention, bench.is_real());

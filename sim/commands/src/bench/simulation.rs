@@ -7,10 +7,10 @@ use trial_bench::session::Timing;
 use trial_bench::simulated::{self, Setup};
 use trial_bench::{band, settings};
 use trial_node::Span;
-use trial_reports::{BenchRecord, BenchTarget, NoteKind, TargetKind, words};
+use trial_reports::{BenchRecord, BenchTarget, NoteKind, Reservation, TargetKind, words};
 use trial_scenarios::Machine;
 
-use super::{Bench, TerminalProgress, machine, record, timing};
+use super::{Bench, TerminalProgress, machine, measurement_notes, record, timing};
 
 /// The sampling interval and default measurement time.
 const SIMULATED: (Span, Span) = (Span::from_millis(250), Span::from_secs(5));
@@ -21,7 +21,7 @@ const CODEC_TIME: Span = Span::from_secs(1);
 struct Machines {
     table: Machine,
     name: String,
-    failed_check: Option<String>,
+    failed_check: Option<Reservation>,
     setup: Setup,
 }
 
@@ -54,9 +54,10 @@ pub(super) fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     let sizes_note = (setup.miniature && !bench.miniature).then(|| {
         format!("{}, as with --miniature; --no-reuse moves their bytes.", NoteKind::SizesOnly.opening())
     });
-    let notes = [Some(band_note), sizes_note, zone_note(&answer)].into_iter().flatten().collect();
+    let mut notes =
+        measurement_notes([Some(band_note), sizes_note, zone_note(&answer)].into_iter().flatten());
+    notes.extend(failed_check);
     let mut record = record(bench, plan, target, answer, notes);
-    record.notes.splice(..0, failed_check);
     record.settings.extend(settings::of_machines(&table, setup.zones));
     Ok(record)
 }

@@ -11,13 +11,18 @@ use trial_bench::band;
 use trial_bench::plan::{BenchPlan, ValueStyle};
 use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::trade_off::Goal;
-use trial_reports::{BENCH_FILES, BenchRecord, BenchRun, BenchSetting, NoteKind, RunState, bench_json};
+use trial_bench::verdict::is_stopped;
+use trial_reports::{
+    BENCH_FILES, BenchRecord, BenchRun, BenchSetting, NoteKind, Reservation, ReservationKind, RunState,
+    Verdict, bench_json,
+};
 use trial_text::format::counted;
 use trial_workloads::{Pace, Rate};
 
 use super::args::Bench;
 use super::grid::{Grid, Setting, variant};
-use super::{INTERRUPTED, UNSTEADY, request};
+use super::record::{UNSTEADY, add, name_no_winner};
+use super::{measurement_notes, request};
 use crate::input::files;
 use crate::out::complain;
 use crate::results::report;
@@ -28,8 +33,8 @@ const CODECS_PER_S: u64 = 5_000;
 /// The name of the setting that marks the record of an unfinished sweep.
 const UNFINISHED: &str = "unfinished sweep";
 
-/// Runs the sweep, and reports on it. Returns true if any run was sustained.
-pub(super) fn run(bench: &Bench) -> Result<bool> {
+/// Runs the sweep, and reports on it.
+pub(super) fn run(bench: &Bench) -> Result<Verdict> {
     let (with_payload, _copy) = with_payload_read(bench)?;
     let grid = Grid::of(&with_rate_for_codecs(with_payload))?;
     let mut plan = check(&grid)?;
@@ -64,40 +69,39 @@ pub(super) fn run(bench: &Bench) -> Result<bool> {
         complain!("note: continuing after {made} of {runs}; to start over, delete {}", folder.display());
     }
 
-    let is_done = |record: &BenchRecord| {
-        record.runs.len() >= order.len() && record.runs.iter().all(|run| run.state != RunState::Interrupted)
-    };
     for (number, (repetition, setting)) in order.iter().enumerate().skip(made) {
         let place = format!("{} of {}", number + 1, order.len());
         let record = measure(&grid.settings[*setting], *repetition, place)?;
         let so_far = joined(all.take(), record);
         let joined = all.insert(so_far);
         if let Some(folder) = &folder {
-            let marked = BenchRecord {
-                answer: INTERRUPTED.to_owned(),
-                settings: [&joined.settings[..], std::slice::from_ref(&mark)].concat(),
-                ..joined.clone()
-            };
+            let marked = marked(joined.clone(), &mark, order.len());
             report::replace(
                 folder,
                 &super::REPORT_FILES[1..],
                 &[(BENCH_FILES[0].to_owned(), bench_json(&marked))],
             )?;
         }
-        if super::progress::is_interrupted() {
+        if super::progress::is_interrupted() || is_stopped(joined) {
             break;
         }
     }
 
     plan.question = grid.question(goal);
     let mut record = concluded(bench, &plan, all.context("the sweep has no runs")?, goal);
-    if !is_done(&record) {
-        record.notes.retain(|note| note != INTERRUPTED);
-        let again = if folder.is_some() { " Run the same command to continue." } else { "" };
-        record.notes.insert(0, format!("{INTERRUPTED}{again}"));
+    if is_stopped(&record) {
         record.settings.push(mark);
     }
     super::finish(bench, &record, Some(&plan))
+}
+
+/// Makes the record that stays behind if the sweep is killed.
+fn marked(mut record: BenchRecord, mark: &BenchSetting, planned: usize) -> BenchRecord {
+    name_no_winner(&mut record, planned);
+    add(&mut record, [ReservationKind::Interrupted.because("The sweep has not ended".to_owned())]);
+    record.verdict = Some(Verdict::Inconclusive);
+    record.settings.push(mark.clone());
+    record
 }
 
 /// Gives a simulated comparison of codecs a rate, since thirteen saturated clusters take minutes.
@@ -202,9 +206,7 @@ fn measure(setting: &Bench, repetition: u32, place: String) -> Result<BenchRecor
 
 /// Returns true for a note that is made anew once all runs are there.
 fn depends_on_choice(note: &str) -> bool {
-    note.starts_with(INTERRUPTED)
-        || note == UNSTEADY
-        || matches!(NoteKind::of(note), Some(NoteKind::Model | NoteKind::Zones))
+    note == UNSTEADY || matches!(NoteKind::of(note), Some(NoteKind::Model | NoteKind::Zones))
 }
 
 fn joined(all: Option<BenchRecord>, next: BenchRecord) -> BenchRecord {
@@ -213,18 +215,18 @@ fn joined(all: Option<BenchRecord>, next: BenchRecord) -> BenchRecord {
     if let Some((all, next)) = all.target.bands.as_mut().zip(next.target.bands) {
         all.runs.extend(next.runs);
     }
-    for note in next.notes {
-        if !all.notes.contains(&note) {
-            all.notes.push(note);
-        }
-    }
+    add(&mut all, measurement_notes(next.notes));
+    add(&mut all, next.reservations);
     all
 }
 
 /// Picks the setting to recommend, and adds the notes that depend on it.
 fn concluded(bench: &Bench, plan: &BenchPlan, all: BenchRecord, goal: Goal) -> BenchRecord {
-    let BenchRecord { mut target, mut notes, runs, settings, started, .. } = all;
-    let (answer, _) = BenchAnswer::of_sweep(runs, goal);
+    let BenchRecord { mut target, mut notes, mut reservations, runs, settings, started, .. } = all;
+    let (mut answer, _) = BenchAnswer::of_sweep(runs, goal);
+    if !answer.is_complete(&plan.question) {
+        answer.best = None;
+    }
     if let Some(bands) = &mut target.bands {
         if let Some(best) = answer.best.and_then(|best| bands.runs.get(best)) {
             (bands.p50, bands.p99) = (best.p50.factors, best.p99.factors);
@@ -232,7 +234,15 @@ fn concluded(bench: &Bench, plan: &BenchPlan, all: BenchRecord, goal: Goal) -> B
         notes.insert(0, band::note(&plan.question, &answer, &plan.loads, bands));
         notes.extend(super::simulation::zone_note(&answer));
     }
-    BenchRecord { settings, started, ..super::record(bench, plan, target, answer, notes) }
+
+    // The runs show whether the sweep as a whole was interrupted.
+    reservations.retain(|reservation| !is_interruption(reservation));
+    reservations.extend(measurement_notes(notes));
+    BenchRecord { settings, started, ..super::record(bench, plan, target, answer, reservations) }
+}
+
+fn is_interruption(reservation: &Reservation) -> bool {
+    reservation.kind == ReservationKind::Interrupted
 }
 
 /// Finds the record that the same command has left unfinished, without the run that was cut short.
@@ -250,6 +260,7 @@ fn unfinished(bench: &Bench, mark: &BenchSetting) -> Option<(PathBuf, BenchRecor
         folders.into_iter().rev().find_map(|folder| Some((folder.clone(), read(&folder)?)))?;
 
     record.settings.retain(|setting| setting != mark);
+    record.reservations.retain(|reservation| !is_interruption(reservation));
     record.runs.retain(|run| run.state != RunState::Interrupted);
     if let Some(bands) = &mut record.target.bands {
         bands.runs.truncate(record.runs.len());

@@ -3,11 +3,13 @@
 use trial_bench::plan::BenchPlan;
 use trial_bench::question::BenchQuestion;
 use trial_metadata::config::ConfigScope;
+use trial_reports::{Reservation, ReservationKind};
 use trial_scenarios::machines::is_inert;
 use trial_sorted::SortedMap;
 use trial_workloads::Pace;
 
 use super::args::{BROKERS, Bench};
+use super::grid::variant;
 use super::request::producer_properties;
 
 /// Returns one sentence for each flag or config that the plan does not follow. Values may be secret, so they
@@ -33,19 +35,44 @@ pub fn notes(bench: &Bench, plan: &BenchPlan) -> Vec<String> {
         }
     }
 
-    for (flag, scope, given) in [
-        ("--broker-config", ConfigScope::Broker, &bench.broker_config),
-        ("--topic-config", ConfigScope::Topic, &bench.topic_config),
-    ] {
-        let inert = given.iter().filter(|(name, _)| {
-            !bench.is_real() && is_inert(scope, name, bench.kafka.unwrap_or_default(), !bench.serve)
-        });
-        notes.extend(inert.map(|(name, _)| format!("{flag} {name} has no effect on Trial's brokers")));
+    for (flag, name) in inert_configs(bench) {
+        notes.push(format!("{flag} {name} has no effect on Trial's brokers"));
     }
 
     let unused = unused_flags(bench, plan).into_iter().filter(|(_, applies, _)| *applies);
     notes.extend(unused.map(|(flag, _, reason)| format!("{flag} has no effect: {reason}")));
     notes
+}
+
+/// Finds the configs that one setting of a sweep varies, although they cannot change its run.
+pub(super) fn swept_in_vain(bench: &Bench, plan: &BenchPlan) -> Vec<Reservation> {
+    let variant = variant(bench);
+    let is_swept = |name: &str| variant.varied.keys().any(|varied| varied.rsplit(':').next() == Some(name));
+    let mut sentences = Vec::new();
+    for (_, name) in inert_configs(bench).into_iter().filter(|(_, name)| is_swept(name)) {
+        sentences.push(format!("The sweep varies {name}, which has no effect on Trial's brokers"));
+    }
+    if plan.loads.iter().all(|load| load.groups.is_empty()) {
+        let names = variant.consumer.keys();
+        sentences.extend(names.map(|name| format!("The sweep varies {name}, but the load has no consumers")));
+    }
+    sentences.into_iter().map(|what| ReservationKind::SettingIgnored.because(what)).collect()
+}
+
+/// Lists the given configs that Trial's brokers accept but do not follow, each with its flag.
+fn inert_configs(bench: &Bench) -> Vec<(&'static str, &str)> {
+    let mut inert = Vec::new();
+    for (flag, scope, given) in [
+        ("--broker-config", ConfigScope::Broker, &bench.broker_config),
+        ("--topic-config", ConfigScope::Topic, &bench.topic_config),
+    ] {
+        for (name, _) in given {
+            if !bench.is_real() && is_inert(scope, name, bench.kafka.unwrap_or_default(), !bench.serve) {
+                inert.push((flag, name.as_str()));
+            }
+        }
+    }
+    inert
 }
 
 /// Returns a note for each name that `given` has with different values.

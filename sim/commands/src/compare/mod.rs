@@ -37,8 +37,9 @@ pub fn compare(args: &CompareArgs) -> Result<bool> {
     };
     if let Some([first, second]) = parting.as_ref().map(Parting::outcomes)
         && first != second
+        && comparison.sides.iter().all(|side| side.damage.is_empty())
     {
-        // Without this, "no difference" would stand alone above a run that lost records.
+        // Without this, "no difference" would stand alone above a run that failed.
         comparison.notes.insert(
             0,
             format!("That compares only speed. The result of A is \"{first}\", and that of B \"{second}\"."),
