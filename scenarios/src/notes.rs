@@ -31,7 +31,8 @@ impl Scenario {
     /// Returns the reservations that follow from this cluster's settings alone.
     pub fn reservations(&self) -> Vec<Reservation> {
         let ignored = self.unobeyed_settings().map(|what| ReservationKind::SettingIgnored.because(what));
-        let of_file = self.dropped_bounds().chain(self.unanswered()).filter(|_| self.place.index == 0);
+        let of_file = self.dropped_bounds().chain(self.unanswered()).chain(self.unknown.clone());
+        let of_file = of_file.filter(|_| self.place.index == 0);
         self.inventories()
             .flat_map(|inventory| inventory.notes.iter().chain(&inventory.reservations))
             .filter(|reservation| reservation.kind.fate() != Fate::Note)

@@ -4,6 +4,7 @@ use serde::Deserialize;
 use toml::Spanned;
 use trial_faults::FaultEntry;
 use trial_node::{Behavior, Span, Time};
+use trial_run_record::Reservation;
 use trial_run_record::promise::{Survive, Terms};
 use trial_text::quantity;
 use trial_workloads::Workload;
@@ -133,6 +134,10 @@ pub struct Scenario {
     /// Each is a warning on a pass. `trial import` lists those that it has to leave out.
     #[serde(default, rename = "unsupported")]
     pub not_obeyed: Vec<String>,
+    /// All that `trial import` skipped or guessed, and that could decide the guarantee. Each entry makes a pass
+    /// inconclusive. Delete it once the scenario has the real value or client.
+    #[serde(default)]
+    pub unknown: Vec<Reservation>,
     /// Models Kafka 3.9 as Trial 0.3.0 did. Trial sets this to replay a session of that release; leave it out of your own files.
     #[serde(default)]
     pub early_3_9: bool,

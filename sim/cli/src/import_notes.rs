@@ -27,9 +27,20 @@ pub fn print_notes(summary: &str, files: &[FileAccount], notes: &[String]) {
 pub fn print_import(imported: &Imported, has_verdict: bool) {
     if length() == Length::Full {
         print_notes(&imported.summary, &imported.files, &imported.notes);
-        return imported.timeline.iter().for_each(|line| complain!("{line}"));
+        imported.timeline.iter().for_each(|line| complain!("{line}"));
+    } else {
+        brief(imported, has_verdict).iter().for_each(|line| complain!("{line}"));
     }
-    brief(imported, has_verdict).iter().for_each(|line| complain!("{line}"));
+
+    let unknown = &imported.design.unknown;
+    if !has_verdict && !unknown.is_empty() {
+        for it in unknown {
+            complain!("unknown: {}", it.what);
+        }
+        complain!(
+            "a pass of this scenario is inconclusive until you settle each [[unknown]] in it, and delete that entry"
+        );
+    }
 }
 
 fn brief(imported: &Imported, has_verdict: bool) -> Vec<String> {
@@ -55,7 +66,8 @@ fn brief(imported: &Imported, has_verdict: bool) -> Vec<String> {
             .chain(design.defects.iter().map(|it| &it.what))
             .any(|it| note.contains(it))
     };
-    let (first, rest): (Vec<&String>, Vec<&String>) = imported.notes.iter().partition(is_told);
+    let others = imported.notes.iter().filter(|note| design.unknown.iter().all(|it| it.what != **note));
+    let (first, rest): (Vec<&String>, Vec<&String>) = others.partition(is_told);
     let (notes, room) = if has_verdict { (rest, NOTES_MAX / 2) } else { ([first, rest].concat(), NOTES_MAX) };
     let shown = Vec::from_iter(notes.iter().take(room).map(|note| format!("note: {}", shortened(note))));
     let is_cut = notes.len() > room || notes.iter().any(|note| note.chars().count() > LETTERS_MAX);

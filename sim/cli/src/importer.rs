@@ -39,13 +39,13 @@ pub fn design_of(
     let imported = import(paths, &options_for(&paths[0], options))?;
     print_import(&imported, true);
 
-    let Design { made_up, profiles, defects, brokers, origins } = imported.design;
+    let Design { made_up, unknown, profiles, defects, brokers, origins } = imported.design;
     let defects = defects.into_iter().map(|it| Defect { what: it.what, changes: in_files(it.changes) });
     Ok(ImportedDesign {
         scenario: imported.toml,
         has_clients: origins.has_clients(),
         brokers,
-        facts: ImportFacts { assumed: made_up, profiles, defects: defects.collect(), hint: None },
+        facts: ImportFacts { assumed: made_up, unknown, profiles, defects: defects.collect(), hint: None },
         origins: Box::new(ImportOrigins(origins)),
     })
 }

@@ -51,8 +51,31 @@ fn a_defect_outlasts_a_merge_and_an_import() {
     assert!(printed.contains("producer.properties:2: change acks from 1 to all"), "{printed}");
 
     trial(&folder, "import app -o mine.toml", 0);
-    let printed = trial(&folder, "campaign mine.toml --seeds 1 --jobs 1", 0);
+    let printed = trial(&folder, "campaign mine.toml --seeds 1 --jobs 1", 2);
     assert!(printed.contains("a part that cannot start"), "{printed}");
+}
+
+#[test]
+fn a_guess_outlasts_a_merge_a_continued_campaign_and_an_import() {
+    let folder = folder("repository-guess");
+    create_dir_all(folder.join("app")).unwrap();
+    for name in ["one", "two"] {
+        let settings = "bootstrap.servers=kafka.invalid:1\nacks=${ACKS}\n";
+        write(folder.join(format!("app/{name}-producer.properties")), settings).unwrap();
+    }
+
+    let campaign = "campaign app --seeds 1 --jobs 1 --shard 1/1 --report shard --json";
+    for arguments in [campaign, campaign, "campaign merge shard --jobs 1 --json"] {
+        let printed = trial(&folder, arguments, 2);
+        for name in ["one", "two"] {
+            let guess = format!(r#""setting-guessed","what":"assumed acks=all, since app/{name}-producer"#);
+            // One is the import's fact, and the other the verdict's reservation.
+            assert_eq!(printed.matches(&guess).count(), 2, "{printed}");
+        }
+    }
+
+    assert!(trial(&folder, "import app -o mine.toml", 0).contains("unknown: assumed acks=all"));
+    assert!(trial(&folder, "run mine.toml", 2).contains("one-producer.properties:2"));
 }
 
 #[test]

@@ -7,8 +7,9 @@ use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
-use crate::clients::Clients;
+use crate::clients::{Client, Clients};
 use crate::connect::{Connector, Workers};
+use crate::notes::{Gap, Notes};
 use crate::origins::ServerFiles;
 use crate::services::Instances;
 use crate::wiring::{Security, Wiring};
@@ -71,7 +72,7 @@ pub(crate) struct Description {
     pub wiring: Option<Wiring>,
     /// The parts that were left out although a pass depends on them.
     pub not_obeyed: SortedSet<String>,
-    pub notes: Vec<String>,
+    pub notes: Notes,
     /// The phrases for all that Trial had to make up. Each can follow "assumed".
     pub made_up: Vec<String>,
     /// The topics that no file creates, and that Trial gave enough replicas.
@@ -160,8 +161,13 @@ impl Description {
         self.release.map(KafkaVersion::nearest)
     }
 
-    /// Returns a note if Trial lacks the release.
-    pub fn release_note(&self) -> Option<String> {
+    /// Adds a note if Trial lacks the release.
+    pub fn note_release(&mut self) {
+        let note = self.release_note();
+        self.notes.harmless().extend(note);
+    }
+
+    fn release_note(&self) -> Option<String> {
         let (major, minor) = self.release?;
         let kafka = self.kafka()?;
         // A tag such as `4` stands for the newest release of its line.
@@ -183,9 +189,9 @@ impl Description {
     }
 
     /// Notes something that Trial had to make up.
-    pub fn assume(&mut self, what: String) {
+    pub fn assume(&mut self, gap: Gap, what: String) {
         if !self.made_up.contains(&what) {
-            self.notes.push(format!("assumed {what}"));
+            self.notes.add(gap, format!("assumed {what}"));
             self.made_up.push(what);
         }
     }
@@ -221,7 +227,7 @@ impl Description {
         self.is_assumed = true;
         let why = if options.clients_only { "" } else { ", since no file describes a cluster" };
         let brokers = counted(brokers.into(), "broker");
-        self.assume(format!("{brokers} with min.insync.replicas={in_sync}{why}"));
+        self.assume(Gap::Harmless, format!("{brokers} with min.insync.replicas={in_sync}{why}"));
     }
 
     /// Makes up a cluster with the usual settings for production. `name` stands for it in the note.
@@ -241,19 +247,22 @@ impl Description {
         self.nodes = (0..brokers).map(node).collect();
         self.is_partial = false;
         self.is_assumed = true;
-        self.assume(format!(
-            "that {name} has {}, {} and min.insync.replicas={in_sync}; to change that, import its Kafka \
+        self.assume(
+            Gap::Harmless,
+            format!(
+                "that {name} has {}, {} and min.insync.replicas={in_sync}; to change that, import its Kafka \
              resource or server.properties too",
-            counted(brokers.into(), "broker"),
-            counted(replicas.into(), "replica")
-        ));
+                counted(brokers.into(), "broker"),
+                counted(replicas.into(), "replica")
+            ),
+        );
     }
 
     /// Puts controllers in the place of a ZooKeeper ensemble.
     pub fn replace_zookeeper(&mut self, servers: usize) {
         self.nodes.extend(vec![Node { is_controller: true, ..Node::default() }; servers]);
         self.set_release(KafkaVersion::V3_9.numbers());
-        self.notes.push(format!(
+        self.notes.harmless().push(format!(
             "replaced ZooKeeper with {}: Trial always runs KRaft, whose failover times differ",
             counted(servers as u64, "dedicated controller")
         ));
@@ -261,28 +270,43 @@ impl Description {
 
     /// Warns that the nodes named by `owner` keep their data only as long as their pods.
     pub fn warn_of_ephemeral_storage(&mut self, owner: &str) {
-        self.notes.push(format!(
-            "{owner}: the storage is ephemeral, so a pod that is replaced loses its data, but the scenario's disks \
+        self.notes.harmless().push(format!("{owner}: the storage is ephemeral, so a pod that is replaced loses its data, but the scenario's disks \
              survive and your cluster may fare worse; to lose one, add the fault file_lost with file = \"*\""
         ));
     }
 
     /// Notes that `names` are missing from the scenario, if there are any.
-    pub fn leave_out(&mut self, why: &str, names: &[String]) {
+    pub fn leave_out(&mut self, gap: Gap, why: &str, names: &[String]) {
         if !names.is_empty() {
-            self.notes.push(format!("left out ({why}): {}", first_few(names)));
+            self.notes.add(gap, format!("left out ({why}): {}", first_few(names)));
         }
     }
 
     /// Notes that settings are missing from the scenario, if there are any.
-    pub fn leave_out_settings(&mut self, why: &str, names: &[String]) {
-        self.notes.extend(settings_note(why, names));
+    pub fn leave_out_settings(&mut self, gap: Gap, why: &str, names: &[String]) {
+        if let Some(note) = settings_note(why, names) {
+            self.notes.add(gap, note);
+        }
+    }
+
+    /// Drops the user's clients. That is harmless if they are only a tool's files, and put no record at risk.
+    pub fn drop_clients(&mut self, gap: Gap, why: &str) {
+        let clients = std::mem::take(&mut self.clients);
+        if !clients.is_empty() {
+            let can_decide = clients.has_application || clients.all.iter().any(Client::has_risky_setting);
+            self.notes.add(gap.only_if(can_decide), format!("left out {}: {why}", clients.in_words()));
+        }
     }
 
     /// Picks one of the clusters that a source names.
     pub fn choose(&mut self, names: &[String], options: &ImportOptions) -> Result<usize, ImportError> {
         let Some(wanted) = &options.cluster else {
-            self.leave_out("other clusters; choose one with --cluster", names.get(1..).unwrap_or_default());
+            let gap = Gap::Files.only_if(options.working_folder.is_some());
+            self.leave_out(
+                gap,
+                "other clusters; choose one with --cluster",
+                names.get(1..).unwrap_or_default(),
+            );
             return Ok(0);
         };
         let unknown =

@@ -1,5 +1,6 @@
 //! The relation of an imported scenario to the user's files, for a campaign that answers in their words.
 
+use trial_run_record::Reservation;
 use trial_sorted::SortedSet;
 use trial_text::format::counted;
 
@@ -12,6 +13,8 @@ use crate::{Defect, Origins};
 pub struct Design {
     /// The phrases for all that Trial had to make up. Each can follow "assumed".
     pub made_up: Vec<String>,
+    /// All that Trial skipped or guessed, and that could decide the guarantee. The scenario has it as `[[unknown]]`.
+    pub unknown: Vec<Reservation>,
     /// A sentence on the profiles of each set of applications.
     pub profiles: Vec<String>,
     /// The mistakes with which a part cannot start. The scenario has that part in a form that can.
@@ -38,22 +41,14 @@ impl Design {
             servers.add_script(path, text);
         }
 
-        if !clients.is_empty() && !clients.unread.is_empty() {
-            let libraries = first_few(&Vec::from_iter(clients.unread.iter().cloned()));
-            clients.notes.push(format!("left out {libraries}; test such an application with `trial test`"));
-            not_obeyed.extend(clients.unread);
-        }
         not_obeyed.extend(clients.not_obeyed);
-        for what in SortedSet::from_iter(clients.made_up) {
-            cluster.assume(what);
+        for (what, gap) in clients.made_up {
+            cluster.assume(gap, what);
         }
-        let first = clients
-            .defects
-            .iter()
-            .map(|it| it.what.clone())
-            .chain(clients.profiles.clone())
-            .chain(clients.notes);
-        cluster.notes.splice(..0, first);
+        let first = clients.defects.iter().map(|it| it.what.clone()).chain(clients.profiles.clone());
+        clients.notes.harmless().splice(..0, first);
+        clients.notes.append(std::mem::take(&mut cluster.notes));
+        cluster.notes = clients.notes;
 
         let origins = Origins {
             clients: clients.all,
@@ -79,6 +74,7 @@ impl Design {
         );
         Design {
             made_up: cluster.made_up.clone(),
+            unknown: cluster.notes.unknown().to_vec(),
             profiles: clients.profiles,
             defects,
             brokers: (!cluster.is_assumed).then_some(layout.brokers.len()),

@@ -16,6 +16,7 @@ use crate::description::{Companions, Description, Node, first_few};
 use crate::evidence::{Evidence, Scanned, may_be_evidence};
 use crate::images::Image;
 use crate::mirrors::{self, Mirroring};
+use crate::notes::Gap;
 use crate::{
     FileAccount, ImportError, ImportOptions, appsettings, compose, dropped, foreign, helm, kubernetes,
     properties, terraform,
@@ -58,6 +59,10 @@ pub(crate) struct Sources {
     pub accounts: Vec<FileAccount>,
     /// The files of folders that could not be parsed. Beside evidence, they only get a note.
     malformed: Vec<ImportError>,
+    /// The places of the mistakes in those that seem to describe brokers or topics.
+    malformed_cluster: Vec<String>,
+    /// The compose files with brokers that were not taken, and may be production's.
+    rival_brokers: Vec<String>,
     /// True if the user named a file that is no evidence.
     has_named: bool,
     /// True if the user named evidence: a file, or a folder without config files.
@@ -87,7 +92,7 @@ pub(crate) fn check_found(cluster: &Description, quiet_logs: &[String]) -> Resul
     if !cluster.nodes.is_empty() || !cluster.topics.is_empty() {
         return Ok(());
     }
-    let notes: String = cluster.notes.iter().map(|note| format!("; {note}")).collect();
+    let notes: String = cluster.notes.lines().iter().map(|note| format!("; {note}")).collect();
     let nothing = match quiet_logs {
         [] => ImportError::new(&cluster.origin, format!("found no Kafka cluster; {EXPECTED}{notes}")),
         logs => ImportError::new(first_few(logs), format!("{NO_FACT}{notes}")),
@@ -110,10 +115,12 @@ impl Sources {
         paths: &[PathBuf],
         skipped: &SortedSet<PathBuf>,
         options: &ImportOptions,
-        clients: Clients,
+        mut clients: Clients,
     ) -> Result<Sources, ImportError> {
         let origin = first_few(&paths.iter().map(|path| shown(path)).collect::<Vec<_>>());
-        let mut start = Description { origin, clients, ..Description::default() };
+        // They hold even if the clients are dropped later.
+        let notes = std::mem::take(&mut clients.notes);
+        let mut start = Description { origin, clients, notes, ..Description::default() };
         let mut sources = Sources { evidence: Evidence::for_window(options)?, ..Sources::default() };
         for path in paths.iter().filter(|_| !options.clients_only) {
             if path.is_dir() {
@@ -125,17 +132,13 @@ impl Sources {
 
         if !start.clients.is_empty() {
             sources.settle_repository(paths, &mut start);
-        } else {
-            let unread = Vec::from_iter(start.clients.unread.iter().cloned());
-            start
-                .leave_out("clients whose defaults Trial does not know; run them with `trial test`", &unread);
         }
 
         if let Some(error) = sources.malformed.first().filter(|_| sources.evidence.is_empty()) {
             return Err(error.clone());
         }
         if sources.evidence.is_empty() {
-            start.notes.extend(sources.evidence.take_notes());
+            start.notes.harmless().extend(sources.evidence.take_notes());
         }
         if let Some(profile) = options.profiles.first().filter(|_| sources.compose.is_empty()) {
             return Err(ImportError::new(format!("--profile {profile}"), "applies only to compose files"));
@@ -153,13 +156,20 @@ impl Sources {
             name.rsplit('/').next().is_some_and(|name| name.contains("compose"))
         });
         self.malformed = of_kafka;
-        cluster
-            .leave_out("files that cannot be parsed", &Vec::from_iter(others.into_iter().map(|it| it.place)));
+        let (deciding, others): (Vec<_>, Vec<_>) =
+            others.into_iter().map(|it| it.place).partition(|it| self.malformed_cluster.contains(it));
+        cluster.leave_out(
+            Gap::Files,
+            "files on brokers or topics that cannot be parsed; mend or render them",
+            &deciding,
+        );
+        cluster.leave_out(Gap::Harmless, "files that cannot be parsed", &others);
 
         // A compose file that the user named wins over those of the folder.
         if self.compose.iter().any(|file| paths.contains(&file.path)) {
             self.compose.retain(|file| paths.contains(&file.path));
             self.rival_projects = None;
+            self.rival_brokers.clear();
         }
     }
 
@@ -171,19 +181,18 @@ impl Sources {
         self.start.clients.has_application
     }
 
-    pub fn drop_clients(&mut self, why: &str) {
-        let clients = std::mem::take(&mut self.start.clients);
-        self.start
-            .notes
-            .extend((!clients.is_empty()).then(|| format!("left out {}: {why}", clients.in_words())));
+    pub fn drop_clients(&mut self, gap: Gap, why: &str) {
+        self.start.drop_clients(gap, why);
     }
 
     /// Returns the config files alone, if the evidence in `files` only happened to lie among them.
     pub fn without_stray(&self, files: &[String]) -> Option<Sources> {
         let mut sources = (!self.has_named_evidence && self.malformed.is_empty()).then(|| self.clone())?;
-        sources
-            .start
-            .leave_out("logs or tools' output among the config files; name them to import them", files);
+        sources.start.leave_out(
+            Gap::Harmless,
+            "logs or tools' output among the config files; name them to import them",
+            files,
+        );
         Some(sources)
     }
 
@@ -209,7 +218,7 @@ impl Sources {
         for resource in kubernetes::take_strimzi(&mut self.resources, &["KafkaConnect", "KafkaConnector"]) {
             connect.add_resource(&resource)?;
         }
-        self.start.leave_out("connectors that are paused or stopped", &connect.halted);
+        self.start.leave_out(Gap::Harmless, "connectors that are paused or stopped", &connect.halted);
 
         let resources = kubernetes::take_strimzi(&mut self.resources, &["KafkaMirrorMaker2"]);
         let connectors = Vec::from_iter(connect.connectors.extract_if(.., |it| mirrors::is_of_mirror(it)));
@@ -250,13 +259,14 @@ impl Sources {
         properties::check_ids(&cluster.nodes)?;
         let mut kinds = SortedSet::new();
         for ImportError { place, what } in self.foreign {
-            if kinds.insert(what.clone()) {
-                cluster.notes.push(format!("left out {place}: it {what}"))
+            let gap = Gap::Files.only_if(shows_cluster(Path::new(&place)));
+            if kinds.insert(what.clone()) || gap != Gap::Harmless {
+                cluster.notes.add(gap, format!("left out {place}: it {what}"))
             } else {
                 self.unrelated.push(place)
             }
         }
-        cluster.leave_out("files without brokers or topics", &self.unrelated);
+        cluster.leave_out(Gap::Harmless, "files without brokers or topics", &self.unrelated);
         Ok(cluster)
     }
 
@@ -267,15 +277,16 @@ impl Sources {
         options: &ImportOptions,
     ) -> Result<Description, ImportError> {
         let malformed = Vec::from_iter(self.malformed.iter().map(|error| error.place.clone()));
-        self.start.leave_out("files that cannot be parsed", &malformed);
-        self.start.leave_out("logs without a line that Trial can use", &self.named_quiet_logs);
+        self.start.leave_out(Gap::Harmless, "files that cannot be parsed", &malformed);
+        self.start.leave_out(Gap::Harmless, "logs without a line that Trial can use", &self.named_quiet_logs);
         self.unrelated.retain(|name| !self.named_quiet_logs.contains(name));
         if !self.has_named_evidence {
-            self.start.notes.push(format!("took as evidence: {}", first_few(files)));
+            self.start.notes.harmless().push(format!("took as evidence: {}", first_few(files)));
         }
         if self.drop_services() {
             self.start
                 .notes
+                .harmless()
                 .push("left out MirrorMaker and Connect; import them without the logs".to_owned());
         }
 
@@ -289,7 +300,7 @@ impl Sources {
         let has_named = self.has_named;
         match self.describe(options) {
             Err(error) if !has_named => {
-                bare.notes.push(format!(
+                bare.notes.harmless().push(format!(
                     "left out the folder's config files because of {}; name those that apply",
                     error.place
                 ));
@@ -302,6 +313,8 @@ impl Sources {
     /// Reads the formats in turn, until one describes nodes.
     fn read(&mut self, options: &ImportOptions, cluster: &mut Description) -> Result<(), ImportError> {
         let mut unused = Vec::new();
+        // Compose files and samples are for developers, but these may be production's.
+        let mut deployed = Vec::new();
         kubernetes::read(&self.resources, options, cluster)?;
         let chosen = options.cluster.clone().or(self.kafka_names().into_iter().next());
         let own = chosen.map(|name| kubernetes::of_kafka(&self.resources, &name)).filter(|it| !it.is_empty());
@@ -311,6 +324,11 @@ impl Sources {
             self.rival_projects.take().map_or(Ok(()), Err)?;
             compose::read(&self.compose, options, cluster)?;
             self.compose.iter().for_each(|file| cluster.server_files.add_compose(file));
+            cluster.leave_out(
+                Gap::Files,
+                "other compose files with brokers; name the one to test",
+                &self.rival_brokers,
+            );
         } else {
             cluster.supervisor = Some(Supervisor::KUBERNETES);
             unused.extend(self.compose.iter().map(|file| shown(&file.path)));
@@ -326,7 +344,10 @@ impl Sources {
                 }
             }
         } else {
-            unused.extend(self.terraform.iter().map(|file| shown(&file.path)));
+            for file in &self.terraform {
+                let list = if clients::shows_cluster(&file.text) { &mut deployed } else { &mut unused };
+                list.push(shown(&file.path));
+            }
         }
 
         let values = self.values.iter().map(|file| shown(&file.document.path));
@@ -338,7 +359,7 @@ impl Sources {
             self.values.iter().rev().for_each(|file| cluster.server_files.add_file(&file.document.path));
             cluster.supervisor = Some(Supervisor::KUBERNETES).filter(|_| !cluster.nodes.is_empty());
         } else {
-            unused.extend(values);
+            deployed.extend(values);
         }
 
         if cluster.nodes.is_empty() {
@@ -348,7 +369,9 @@ impl Sources {
         } else {
             unused.extend(self.nodes.drain(..).map(|node| node.name));
         }
-        cluster.leave_out("another file describes the nodes", &unused);
+        cluster.leave_out(Gap::Harmless, "another file describes the nodes", &unused);
+        let gap = Gap::Files.only_if(options.working_folder.is_some());
+        cluster.leave_out(gap, "another file describes the nodes; name only the files to test", &deployed);
         Ok(())
     }
 
@@ -380,12 +403,17 @@ impl Sources {
                 has_configs = true;
             } else if matches!(&*extension(&path), "yaml" | "yml" | "json" | "properties" | "tf") {
                 let error = self.add_file(&path, false, cluster).err();
-                self.malformed.extend(error);
+                if let Some(error) = error {
+                    if shows_cluster(&path) {
+                        self.malformed_cluster.push(error.place.clone());
+                    }
+                    self.malformed.push(error);
+                }
                 has_configs |= self.evidence.files.last() != Some(&shown(&path));
             } else if may_be_evidence(&path, false)
                 && let Err(error) = self.scan(&path)
             {
-                cluster.notes.push(format!("left out {}: it {}", error.place, error.what));
+                cluster.notes.harmless().push(format!("left out {}: it {}", error.place, error.what));
             }
         }
 
@@ -430,10 +458,10 @@ impl Sources {
             if let Some(file) = nearest.filter(|it| !defaults.contains(&it.path)) {
                 defaults = vec![file.path.clone()];
                 if found.len() > 1 {
-                    cluster.assume(format!(
-                        "that {} has the cluster; to take another, name it too",
-                        shown(&file.path)
-                    ));
+                    cluster.assume(
+                        Gap::Harmless,
+                        format!("that {} has the cluster; to take another, name it too", shown(&file.path)),
+                    );
                 }
             }
         }
@@ -441,9 +469,22 @@ impl Sources {
             for path in &defaults {
                 self.compose.extend(documents(path, &read(path)?)?);
             }
-            let others =
-                found.iter().filter(|file| !defaults.contains(&file.path)).map(|file| shown(&file.path));
+            found.retain(|file| !defaults.contains(&file.path));
+            let taken: String = defaults.iter().filter_map(|path| read(path).ok()).collect();
+            let is_rival = |file: &&Document| {
+                let is_referred_to =
+                    taken.contains(&*file.path.file_name().unwrap_or_default().to_string_lossy());
+                may_have_broker(file)
+                    && !is_referred_to
+                    && !clients::is_before_production(file.path.strip_prefix(folder).unwrap_or(&file.path))
+            };
+            if !cluster.clients.is_empty() {
+                self.rival_brokers.extend(found.iter().filter(is_rival).map(|file| shown(&file.path)));
+            }
+
+            let others = found.iter().map(|file| shown(&file.path));
             cluster.leave_out(
+                Gap::Harmless,
                 "other compose files, unless the default ones refer to them",
                 &Vec::from_iter(others),
             );
@@ -598,7 +639,10 @@ impl Sources {
                 FileAccount::new(shown(path), taken_as, items.len(), "document").understanding(used),
             );
             if let Some((name, line)) = document.yaml.repeated_field() {
-                cluster.notes.push(format!("{}:{line}: {name} is given twice; took the last", shown(path)));
+                cluster
+                    .notes
+                    .harmless()
+                    .push(format!("{}:{line}: {name} is given twice; took the last", shown(path)));
             }
         }
 
@@ -610,7 +654,7 @@ impl Sources {
             _ if used > 0 => {}
             (Some(what), _) => self.foreign.push(ImportError::new(shown(path), what)),
             (None, Some(mistake)) if is_named => return Err(mistake),
-            (None, Some(mistake)) => cluster.notes.push(format!("left out {mistake}")),
+            (None, Some(mistake)) => cluster.notes.harmless().push(format!("left out {mistake}")),
             (None, None) => self.unrelated.push(shown(path)),
         }
         Ok(())
@@ -637,6 +681,11 @@ impl Sources {
 pub(crate) fn is_visible(entry: &DirEntry) -> bool {
     let name = entry.file_name().to_string_lossy();
     entry.depth() == 0 || !(name.starts_with('.') || name == "node_modules" || name == "trial-report")
+}
+
+/// Returns true if a file that no reader took seems to describe brokers or topics, or cannot even be opened.
+fn shows_cluster(path: &Path) -> bool {
+    read(path).ok().is_none_or(|text| clients::shows_cluster(&text))
 }
 
 /// Returns true if a compose file has a broker, or takes services from other files.

@@ -6,6 +6,8 @@ use trial_sorted::{Sort, SortedSet};
 use trial_text::format::counted;
 
 use crate::description::{BROKERS_MAX, Description, Node, first_few, number};
+use crate::notes::Gap;
+use crate::topics::decides_durability;
 use crate::{FailingPart, ImportError, ImportOptions};
 
 /// The configs that need as many brokers as they say, with Kafka's defaults.
@@ -97,9 +99,10 @@ impl Layout {
         }
         if options.brokers.is_none() && count > known {
             let count = counted(count.into(), "broker");
-            cluster.assume(format!(
-                "{count}, as the replication factors need; `trial import --brokers` sets the number"
-            ));
+            cluster.assume(
+                Gap::Harmless,
+                format!("{count}, as the replication factors need; `trial import --brokers` sets the number"),
+            );
         }
         if count != known {
             for topic in &mut cluster.topics {
@@ -116,7 +119,10 @@ impl Layout {
                 node.is_controller = true;
             }
             let count = counted(self.brokers.len().min(3) as u64, "broker");
-            cluster.assume(format!("that the controllers run on {count}, since the source names none"));
+            cluster.assume(
+                Gap::Harmless,
+                format!("that the controllers run on {count}, since the source names none"),
+            );
         }
     }
 
@@ -142,7 +148,7 @@ impl Layout {
             (unknown, "Kafka's defaults need more brokers; `trial import --bootstrap` shows your service's"),
         ];
         for (names, why) in reasons.iter().filter(|(names, _)| !names.is_empty()) {
-            cluster.notes.push(format!("lowered to {brokers} ({why}): {}", first_few(names)));
+            cluster.notes.harmless().push(format!("lowered to {brokers} ({why}): {}", first_few(names)));
         }
     }
 
@@ -179,7 +185,10 @@ impl Layout {
         let zones = counted(self.zones().len() as u64, "zone");
         let caveat =
             if is_rack_aware { "" } else { "; without broker.rack, your replicas may be spread worse" };
-        cluster.assume(format!("an even spread over {zones} (--zones) for {nodes} of unknown rack{caveat}"));
+        cluster.assume(
+            Gap::Harmless,
+            format!("an even spread over {zones} (--zones) for {nodes} of unknown rack{caveat}"),
+        );
     }
 }
 
@@ -216,12 +225,14 @@ fn shared_config(
             differing.push(name.clone());
         } else if winner.is_none() || votes(&winner) < values.len() {
             let value = winner.map_or("the default", String::as_str);
-            notes.push(format!("{name} differs between the nodes; all get {value}"));
+            notes.add(
+                Gap::Setting.only_if(decides_durability(name)),
+                format!("{name} differs between the nodes; all get {value}"),
+            );
         }
         let overrules = |(node, config): &(&Node, Configs)| !node.is_broker && config.get(name) != winner;
         if name == "min.insync.replicas" && usable.iter().any(overrules) {
-            notes.push(format!(
-                "took {name} from the brokers, but the controllers differ; a cluster created with Kafka 4.1 or later uses theirs"
+            notes.harmless().push(format!("took {name} from the brokers, but the controllers differ; a cluster created with Kafka 4.1 or later uses theirs"
             ));
         }
 

@@ -25,6 +25,9 @@
 //! Architecture invariant: an import runs nothing. It follows shell scripts and Terraform on paper, and notes
 //! what only a run could tell.
 //!
+//! Architecture invariant: a note has a `Gap`, which says whether it makes a pass inconclusive. Those that do stand in the
+//! scenario as `[[unknown]]`, so every command that runs it reaches the same verdict.
+//!
 //! Up to eight topics share the load: first one for each combination of replication factor,
 //! `min.insync.replicas`, unclean election and cleanup policy, then those that groups read. Each gets up to
 //! three of its groups, with up to three members. The other topics exist but stay idle.
@@ -50,6 +53,7 @@ mod layout;
 #[cfg(not(target_family = "wasm"))]
 mod live;
 mod mirrors;
+mod notes;
 mod options;
 mod origins;
 mod properties;
@@ -77,6 +81,7 @@ use connect::ConnectSetup;
 use description::Description;
 use files::Sources;
 use layout::Layout;
+use notes::Gap;
 
 pub use account::FileAccount;
 pub use compose::{OVERRIDE_MARK, ReplacedService, Replacement, ServiceRole};
@@ -161,7 +166,7 @@ fn from_sources(mut sources: Sources, options: &ImportOptions) -> Result<Importe
     // Evidence that lies among config files counts only if it shows an incident, and displaces no mirror or connector.
     let evidence = std::mem::take(&mut sources.evidence);
     let plain = sources.without_stray(&evidence.files).and_then(|rest| from_configs(rest, options).ok());
-    sources.drop_clients("an incident has its own load");
+    sources.drop_clients(Gap::Harmless, "an incident has its own load");
     let has_services = sources.clone().drop_services();
     let replay = sources
         .describe_beside_evidence(&evidence.files, options)
@@ -186,7 +191,7 @@ fn from_configs(mut sources: Sources, options: &ImportOptions) -> Result<Importe
     let (mirroring, mut connect) = sources.take_services()?;
     let flows = mirroring.flow_names();
     if !flows.is_empty() && options.cluster.is_none() {
-        sources.drop_clients("mirrors have their own load; choose one cluster with --cluster");
+        sources.drop_clients(Gap::Client, "mirrors have their own load; choose one cluster with --cluster");
         return checked(mirrors::scenario(mirroring, &connect, &sources, options)?);
     }
 
@@ -201,13 +206,14 @@ fn from_configs(mut sources: Sources, options: &ImportOptions) -> Result<Importe
         connect.connectors.retain(|known| companions.connectors.iter().all(|sent| !sent.includes(known)));
         connect.connectors.append(&mut companions.connectors);
     }
-    cluster.leave_out("mirrors, since --cluster asks for one cluster", &flows);
-    cluster.notes.extend(mirroring.notes.into_iter().filter(|_| flows.is_empty()));
+    cluster.leave_out(Gap::Harmless, "mirrors, since --cluster asks for one cluster", &flows);
+    cluster.notes.harmless().extend(mirroring.notes.into_iter().filter(|_| flows.is_empty()));
     if cluster.clients.has_application {
+        let gap = Gap::Client.only_if(!connect.connectors.is_empty());
         let names = std::mem::take(&mut connect).names();
-        cluster.leave_out("Connect; import its files without the applications", &names);
+        cluster.leave_out(gap, "Connect; import its files without the applications", &names);
     } else if !connect.connectors.is_empty() {
-        cluster.clients = Clients::default();
+        cluster.drop_clients(Gap::Client, "connectors have their own load; import the clients' files alone");
     }
     if cluster.nodes.is_empty() && cluster.obstacle.is_none() && !connect.names().is_empty() {
         cluster.assume_nodes("the cluster", options.brokers.unwrap_or(description::BROKERS_ASSUMED));
@@ -233,7 +239,7 @@ fn convert(
     connect: ConnectSetup,
     options: &ImportOptions,
 ) -> Result<Imported, ImportError> {
-    cluster.notes.extend(cluster.release_note());
+    cluster.note_release();
     let mut left_out = LeftOut::new(cluster.kafka().unwrap_or_default());
     left_out.not_obeyed.extend(cluster.not_obeyed.clone());
     let mut layout = Layout::new(&mut cluster, options, &mut left_out)?;
@@ -257,6 +263,7 @@ fn with_services(
 ) -> Result<Imported, ImportError> {
     let companions = cluster.companions.take().unwrap_or_default();
     let wiring = cluster.wiring.clone();
+    let is_for_real_clients = options.no_load || options.serve.is_some();
     let outline = |mut cluster: Description, options: &ImportOptions, left_out: &mut LeftOut| {
         topics::fit(&mut cluster, layout, options, left_out)?;
         let mut outline = write::outline(cluster, layout, options)?;
@@ -264,6 +271,10 @@ fn with_services(
             wiring.add_to(&mut outline, layout);
         }
         services::add_to(&mut outline, &companions);
+        // Real clients ask for a cluster that works, and not for a verdict on its files.
+        if is_for_real_clients {
+            outline.design.unknown.clear();
+        }
         Ok::<_, ImportError>(outline)
     };
 

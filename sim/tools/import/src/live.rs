@@ -5,13 +5,18 @@ use trial_sorted::SortedSet;
 use trial_text::format::counted;
 
 use crate::description::{Description, FEATURES, Group, INTERNAL_TOPICS, Node, Topic, release};
+use crate::notes::Gap;
 use crate::properties::{self, QUORUM_LISTS};
 
 const ENFORCED_QUOTAS: [&str; 3] = ["producer_byte_rate", "consumer_byte_rate", "controller_mutation_rate"];
 
 pub(crate) fn describe(mut survey: Survey) -> Description {
     let mut cluster = Description { origin: "a running cluster".to_owned(), ..Description::default() };
-    cluster.leave_out("could not be read", &survey.unread.iter().map(unread).collect::<Vec<_>>());
+    cluster.leave_out(
+        Gap::Harmless,
+        "could not be read",
+        &survey.unread.iter().map(unread).collect::<Vec<_>>(),
+    );
     add_nodes(&survey, &mut cluster);
     cluster.release = survey.info.software.release.and_then(release);
     cluster.features.extend(FEATURES.map(|name| (name, survey.features.get(name).copied().unwrap_or(0))));
@@ -32,7 +37,7 @@ pub(crate) fn describe(mut survey: Survey) -> Description {
     add_quotas(&survey.quotas, &mut cluster);
     let never =
         ["records", "offsets", "users", "ACLs", "the configs of groups", "the placement of internal topics"];
-    cluster.leave_out("never imported", &never.map(str::to_owned));
+    cluster.leave_out(Gap::Harmless, "never imported", &never.map(str::to_owned));
 
     let group = |GroupInfo { id, members, consumer_protocol, topics }| Group {
         id,
@@ -75,7 +80,7 @@ fn add_nodes(survey: &Survey, cluster: &mut Description) {
             let is_broker = holders.contains(id);
             nodes.push(Node { id: Some(*id), is_broker, ..Node::default() });
             if is_broker {
-                cluster.notes.push(format!("broker {id} is down now, but runs in the scenario"));
+                cluster.notes.harmless().push(format!("broker {id} is down now, but runs in the scenario"));
             }
         }
     }
@@ -86,7 +91,11 @@ fn add_nodes(survey: &Survey, cluster: &mut Description) {
 
     properties::add_nodes(nodes, cluster);
     if cluster.nodes.iter().any(|node| !node.is_broker) {
-        cluster.leave_out("brokers do not show them", &["the dedicated controllers' own configs".to_owned()]);
+        cluster.leave_out(
+            Gap::Harmless,
+            "brokers do not show them",
+            &["the dedicated controllers' own configs".to_owned()],
+        );
     }
 }
 
@@ -106,6 +115,7 @@ fn add_quotas(quotas: &[QuotaInfo], cluster: &mut Description) {
     }
     if skipped > 0 {
         cluster.leave_out(
+            Gap::Harmless,
             "scenarios have no quotas by user, address or request time",
             &[counted(skipped as u64, "quota")],
         );

@@ -78,6 +78,7 @@ pub(crate) fn add_nodes(mut nodes: Vec<Node>, cluster: &mut Description) {
         let kind = if is_broker { "also brokers" } else { "on machines of their own" };
         cluster
             .notes
+            .harmless()
             .push(format!("assumed that the controllers known only by address ({missing}) are {kind}"));
     } else if known == 0 && zookeepers > 0 {
         cluster.replace_zookeeper(zookeepers);

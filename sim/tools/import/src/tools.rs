@@ -6,6 +6,7 @@ use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
 
 use crate::description::{Description, Topic, first_few};
+use crate::notes::{Gap, Notes};
 use crate::shell::{Invocation, Trace, is_known, name_length};
 
 /// Parts of the names of the tools.
@@ -81,7 +82,7 @@ pub(crate) fn creates_topics(trace: &Trace) -> bool {
 
 /// Applies the calls of the script that `owner` runs, except those aimed at one of `other_hosts`.
 pub(crate) fn apply(owner: &str, trace: &Trace, other_hosts: &[String], cluster: &mut Description) {
-    let mut script = Script { cluster, problems: Vec::new(), conditional: Vec::new() };
+    let mut script = Script { cluster, problems: Notes::default(), conditional: Vec::new() };
     for call in trace.calls.iter().filter(|call| TOOLS.iter().any(|tool| call.words[0].contains(tool))) {
         let arguments = Arguments::of(call);
         let address = arguments.get("bootstrap-server").or(arguments.get("zookeeper")).unwrap_or_default();
@@ -102,24 +103,26 @@ pub(crate) fn apply(owner: &str, trace: &Trace, other_hosts: &[String], cluster:
     }
 
     let Script { cluster, mut problems, mut conditional } = script;
+    let calls_tools = trace.calls.iter().any(|call| TOOLS.iter().any(|tool| call.words[0].contains(tool)));
     if trace.is_incomplete {
-        problems.push(
+        problems.add(
+            Gap::Setting.only_if(calls_tools),
             "a part of its script could not be followed, so topics or configs may be missing".to_owned(),
         );
     }
     conditional.dedup();
     if !conditional.is_empty() {
-        problems.push(format!(
-            "assumed that the commands under a condition run, for {}",
-            first_few(&conditional)
-        ));
+        problems.add(
+            Gap::Harmless,
+            format!("assumed that the commands under a condition run, for {}", first_few(&conditional)),
+        );
     }
-    cluster.notes.extend(problems.iter().map(|problem| format!("{owner}: {problem}")));
+    cluster.notes.append(problems.about(owner));
 }
 
 struct Script<'a> {
     cluster: &'a mut Description,
-    problems: Vec<String>,
+    problems: Notes,
     /// The subjects of the commands that may not run.
     conditional: Vec<String>,
 }
@@ -129,32 +132,39 @@ impl Script<'_> {
         let Some(action) = ["create", "alter", "delete"].into_iter().find(|action| arguments.has(action))
         else {
             if arguments.has_unread && !arguments.has("list") && !arguments.has("describe") {
-                self.problems
-                    .push("left out a kafka-topics command whose options could not be read".to_owned());
+                self.problems.add(
+                    Gap::Setting,
+                    "left out a kafka-topics command whose options could not be read".to_owned(),
+                );
             }
             return;
         };
 
         let name = arguments.get("topic").unwrap_or_default();
         if name.is_empty() || !is_known(name) {
-            return self
-                .problems
-                .push(format!("left out a kafka-topics --{action}, since --topic {}", unusable(name)));
+            return self.problems.add(
+                Gap::Setting,
+                format!("left out a kafka-topics --{action}, since --topic {}", unusable(name)),
+            );
         }
         let single = ["topic", "partitions", "replication-factor", "replica-assignment"];
         if let Some(option) = single.iter().find(|option| arguments.all(option).count() > 1) {
-            return self
-                .problems
-                .push(format!("left out topic {name}: kafka-topics refuses --{option} given twice"));
+            return self.problems.add(
+                Gap::Harmless,
+                format!("left out topic {name}: kafka-topics refuses --{option} given twice"),
+            );
         }
         if arguments.has_unread {
-            self.problems.push(format!("topic {name}: some options of kafka-topics could not be read"));
+            self.problems
+                .add(Gap::Setting, format!("topic {name}: some options of kafka-topics could not be read"));
         }
 
         let known = self.cluster.topics.iter().position(|topic| topic.name == name);
         match (action, known) {
             ("delete", Some(_)) if !is_certain => {
-                return self.problems.push(format!("kept topic {name}, which is deleted under a condition"));
+                return self
+                    .problems
+                    .add(Gap::Harmless, format!("kept topic {name}, which is deleted under a condition"));
             }
             ("delete", _) => return self.cluster.topics.retain(|topic| topic.name != name),
             ("create", _) => {
@@ -179,19 +189,20 @@ impl Script<'_> {
     fn no_such_topic(&mut self, name: &str, is_certain: bool) {
         // Scripts often alter a topic if it exists, and create it otherwise.
         if is_certain {
-            self.problems
-                .push(format!("left out a change of topic {name}, which no earlier command creates"));
+            self.problems.add(
+                Gap::Setting,
+                format!("left out a change of topic {name}, which no earlier command creates"),
+            );
         }
     }
 
     /// Applies the options of `--create` or `--alter`.
     fn changed(&mut self, mut topic: Topic, arguments: &Arguments) -> Topic {
         let mut complain = |option: &str, value: &str| {
-            self.problems.push(format!(
-                "topic {}: --{option} {}, so the default applies",
-                topic.name,
-                unusable(value)
-            ));
+            self.problems.add(
+                Gap::Setting.only_if(option != "partitions"),
+                format!("topic {}: --{option} {}, so the default applies", topic.name, unusable(value)),
+            );
         };
 
         for (option, count) in
@@ -235,9 +246,10 @@ impl Script<'_> {
 
         let (subject, configs): (&str, Vec<&mut Configs>) = if let Some(name) = entity("topic") {
             if name.is_empty() || !is_known(name) {
-                return self
-                    .problems
-                    .push(format!("left out a kafka-configs --alter, since its topic {}", unusable(name)));
+                return self.problems.add(
+                    Gap::Setting,
+                    format!("left out a kafka-configs --alter, since its topic {}", unusable(name)),
+                );
             }
             match self.cluster.topics.iter_mut().find(|topic| topic.name == name) {
                 Some(topic) => (name, vec![&mut topic.config]),
@@ -253,12 +265,15 @@ impl Script<'_> {
         } else if entity("user").is_some_and(|user| self.add_scram_user(user, arguments)) {
             return;
         } else {
-            return self.problems.push("left out kafka-configs for users, quotas and the like".to_owned());
+            return self
+                .problems
+                .add(Gap::Harmless, "left out kafka-configs for users, quotas and the like".to_owned());
         };
 
         let added: Option<Vec<_>> = arguments.all("add-config").map(added_configs).collect();
         if added.is_none() || configs.is_empty() || arguments.has_unread || arguments.has("add-config-file") {
-            self.problems.push(format!("some options of kafka-configs for {subject} could not be read"));
+            self.problems
+                .add(Gap::Setting, format!("some options of kafka-configs for {subject} could not be read"));
         }
         for config in configs {
             config.retain(|name, _| {

@@ -7,6 +7,7 @@ use trial_text::wildcard::matches;
 
 use crate::description::{Description, Topic, number};
 use crate::layout::Layout;
+use crate::notes::Gap;
 use crate::{ImportError, ImportOptions, PARTITIONS_DEFAULT};
 
 /// The most topics that get producers and consumers.
@@ -53,8 +54,8 @@ pub(crate) fn fit(
             unplaced.push(topic.name.clone());
         }
     }
-    cluster.leave_out("replica placement on ids that no broker is known to have", &unplaced);
-    cluster.leave_out("replicas beyond the number of brokers", &lowered);
+    cluster.leave_out(Gap::Harmless, "replica placement on ids that no broker is known to have", &unplaced);
+    cluster.leave_out(Gap::Harmless, "replicas beyond the number of brokers", &lowered);
 
     rank(cluster);
     // Real clients need every topic as it is.
@@ -78,10 +79,10 @@ fn add_sample(cluster: &mut Description, layout: &Layout) {
 
     let sample =
         format!("the topic sample with replication factor {replicas}, since the source has no topics");
-    cluster.notes.push(format!("added {sample}"));
+    cluster.notes.harmless().push(format!("added {sample}"));
     cluster.made_up.push(sample);
     if replicas > 1 && !layout.config.contains_key("default.replication.factor") {
-        cluster.notes.push("the source has no default.replication.factor; without it, your own topics have one copy unless they ask for more".to_owned());
+        cluster.notes.harmless().push("the source has no default.replication.factor; without it, your own topics have one copy unless they ask for more".to_owned());
     }
 }
 
@@ -89,7 +90,7 @@ fn select(cluster: &mut Description, patterns: &[String]) -> Result<(), ImportEr
     drop_repeated(cluster);
     let illegal = cluster.topics.extract_if(.., |topic| !trial_scenarios::is_topic_name(&topic.name));
     let illegal: Vec<String> = illegal.map(|topic| topic.name).collect();
-    cluster.leave_out("topics with reserved or invalid names", &illegal);
+    cluster.leave_out(Gap::Harmless, "topics with reserved or invalid names", &illegal);
     check_patterns(patterns, &Vec::from_iter(cluster.topics.iter().map(|topic| topic.name.as_str())))?;
     cluster.topics.retain(|topic| is_selected(patterns, &topic.name));
     Ok(())
@@ -113,19 +114,30 @@ pub(crate) fn check_patterns(patterns: &[String], names: &[&str]) -> Result<(), 
 fn drop_repeated(cluster: &mut Description) {
     let mut first: SortedMap<String, Topic> = SortedMap::new();
     let mut differing = SortedSet::new();
+    let mut can_decide = false;
     cluster.topics.retain(|topic| match first.get(&topic.name) {
         Some(earlier) => {
+            can_decide |= durability(earlier) != durability(topic);
             differing.extend((earlier != topic).then(|| topic.name.clone()));
             false
         }
         None => first.insert(topic.name.clone(), topic.clone()).is_none(),
     });
-    cluster.leave_out("later definitions of topics that are given twice", &Vec::from_iter(differing));
+    cluster.leave_out(
+        Gap::Setting.only_if(can_decide),
+        "later definitions of topics that are given twice",
+        &Vec::from_iter(differing),
+    );
 }
 
 /// Returns all that decides how a topic takes a failure.
 pub(crate) fn durability(topic: &Topic) -> (Option<u32>, [Option<String>; 3]) {
     (topic.replicas, DURABILITY.map(|name| topic.config.get(name).cloned()))
+}
+
+/// Returns true for a config of a broker or a topic that decides how a topic takes a failure.
+pub(crate) fn decides_durability(name: &str) -> bool {
+    DURABILITY.iter().any(|it| name.ends_with(it)) || name.ends_with("replication.factor")
 }
 
 /// Puts one topic of each durability first, then those that groups read, and tools' topics last.
@@ -156,6 +168,15 @@ fn limit(cluster: &mut Description, partitions_max: u32) {
     let excess = cluster
         .topics
         .extract_if(.., |topic| room.checked_sub(size(topic)).map(|left| room = left).is_none());
-    cut.extend(excess.map(|topic| topic.name));
-    cluster.leave_out(&format!("over {partitions_max} partitions; see --topic and --max-partitions"), &cut);
+    let excess = Vec::from_iter(excess);
+    let can_decide = excess.iter().any(|topic| {
+        cluster.clients.all.iter().any(|it| it.topics.contains(&topic.name))
+            || cluster.topics.iter().all(|kept| durability(kept) != durability(topic))
+    });
+    cut.extend(excess.into_iter().map(|topic| topic.name));
+    cluster.leave_out(
+        Gap::Client.only_if(can_decide),
+        &format!("over {partitions_max} partitions; see --topic and --max-partitions"),
+        &cut,
+    );
 }

@@ -2,6 +2,7 @@
 
 use toml::{Table, Value};
 use trial_node::Span;
+use trial_run_record::Reservation;
 use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::{Configs, LeftOut};
@@ -12,7 +13,8 @@ use trial_text::format::counted;
 use crate::clients::load;
 use crate::description::{Description, Group, Node, Topic, first_few, number};
 use crate::layout::Layout;
-use crate::topics::LOADED_MAX;
+use crate::notes::Gap;
+use crate::topics::{LOADED_MAX, durability};
 use crate::{Design, FailingPart, ImportError, ImportOptions, Imported};
 
 /// Records per second, over all topics.
@@ -92,6 +94,11 @@ impl Outline {
     pub fn finish(self, left_out: &LeftOut) -> Imported {
         let mut draft = self.draft();
         draft.declare_not_obeyed(left_out.not_obeyed.iter().chain(&self.not_obeyed).cloned().collect());
+        let unknown = self.design.unknown.iter().map(|Reservation { kind, what }| {
+            DraftSection::item("unknown", vec![Entry::text("kind", kind.name()), Entry::text("what", what)])
+        });
+        draft.sections.splice(..0, unknown);
+
         let mut seen = SortedSet::new();
         let notes = self.notes.into_iter().chain(left_out.notes()).filter(|note| seen.insert(note.clone()));
         draft.notes = notes.map(|note| note.replace(char::is_control, " ")).collect();
@@ -137,7 +144,12 @@ pub(crate) fn outline(
     }
     tables.extend(cluster.topics.iter().map(|topic| topic_table(topic, layout)));
 
-    Ok(Outline { sections: tables, notes: cluster.notes, has_topics: !cluster.topics.is_empty(), ..outline })
+    Ok(Outline {
+        sections: tables,
+        notes: cluster.notes.lines().to_vec(),
+        has_topics: !cluster.topics.is_empty(),
+        ..outline
+    })
 }
 
 /// Returns the fault, and makes the scenario long enough for it.
@@ -214,6 +226,11 @@ pub(crate) fn workloads(
     shared: &[(&str, &str)],
 ) -> Vec<DraftSection> {
     let loaded = &cluster.topics[..cluster.topics.len().min(LOADED_MAX)];
+    let mut tested = SortedSet::from_iter(loaded.iter().map(durability));
+    let untested =
+        cluster.topics.iter().filter(|it| !it.name.starts_with('_') && tested.insert(durability(it)));
+    let untested = Vec::from_iter(untested.map(|it| it.name.clone()));
+
     let mut tables = Vec::new();
     let mut used = SortedSet::new();
     for topic in loaded {
@@ -251,13 +268,22 @@ pub(crate) fn workloads(
         cluster.made_up.push(load);
     }
     cluster.made_up.push("the settings of all producers and consumers".to_owned());
-    cluster.notes.push(format!(
+    cluster.notes.harmless().push(format!(
         "{}, with at most {MEMBERS_MAX} consumers per group and topic; clients have Kafka's defaults, except auto.offset.reset=earliest",
         loads.join("; ")
     ));
     let idle = cluster.groups.extract_if(.., |group| !used.contains(&group.id));
     let idle = Vec::from_iter(idle.map(|group| group.id));
-    cluster.leave_out(&format!("groups beyond {GROUPS_PER_TOPIC_MAX} for each topic with a load"), &idle);
+    cluster.leave_out(
+        Gap::Harmless,
+        &format!("groups beyond {GROUPS_PER_TOPIC_MAX} for each topic with a load"),
+        &idle,
+    );
+    cluster.leave_out(
+        Gap::Client,
+        &format!("a load on more than {LOADED_MAX} topics that differ; choose with --topic"),
+        &untested,
+    );
     tables
 }
 

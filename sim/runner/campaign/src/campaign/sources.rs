@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use trial_reports::{JunitCase, SettingEdit};
+use trial_reports::{JunitCase, Reservation, SettingEdit};
 
 use super::words::{Total, total};
 use super::{Campaign, FailureGroup};
@@ -45,6 +45,9 @@ pub struct Defect {
 pub struct ImportFacts {
     /// All that Trial had to make up.
     pub assumed: Vec<String>,
+    /// All that Trial skipped or guessed, and that could decide the guarantee.
+    #[serde(default)]
+    pub unknown: Vec<Reservation>,
     /// The profiles that were taken, and the others.
     pub profiles: Vec<String>,
     /// The mistakes that no run can show.
@@ -125,6 +128,13 @@ impl Campaign {
                 Vec::from_iter([what.clone()].into_iter().chain(changes.iter().map(FileAdvice::to_string)));
             let case = JunitCase::aborted(what.clone(), &self.summary.scenario, "", &lines.join("\n"));
             self.each_junit(&|file| file.amend(&case))?;
+        }
+
+        // The runs bring only the first of each kind.
+        for unknown in &facts.unknown {
+            if !self.summary.reservations.contains(unknown) {
+                self.summary.reservations.push(unknown.clone());
+            }
         }
         self.summary.import = Some(facts);
         Ok(())

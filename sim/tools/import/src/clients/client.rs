@@ -7,9 +7,11 @@ use trial_text::folded;
 use super::code::Scope;
 use super::settings::Setting;
 use super::{Clients, Given};
+use crate::notes::Gap;
 use crate::{Advice, Place};
 
 pub(crate) const STORE: &str = "enable.auto.offset.store";
+pub(super) const AT_RUN_TIME: &str = "gets its value at run time (write the value there, or in .env)";
 const KAFKA: &str = "Kafka's";
 pub(super) const IDEMPOTENCE: &str = "enable.idempotence";
 pub(super) const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
@@ -28,7 +30,7 @@ const SAFE: [(ClientKind, &str, &str); 6] = [
 const DECIDING: &str = "retries message.send.max.retries max.in.flight.requests.per.connection delivery.timeout.ms \
     message.timeout.ms max.poll.interval.ms session.timeout.ms";
 /// The values that put records at risk, the worst last.
-const RISKY: [(&str, &str); 9] = [
+pub(super) const RISKY: [(&str, &str); 9] = [
     (IDEMPOTENCE, "false"),
     ("retries", "0"),
     ("acks", "1"),
@@ -182,8 +184,7 @@ impl Client {
                 _ if !setting.is_known() && DECIDING.split_whitespace().any(|it| folded(it) == bare) => {
                     let Setting { key, place, .. } = setting;
                     clients
-                        .made_up
-                        .push(format!("the default for {key}, since {place} gets its value at run time"));
+                        .assume(Gap::Setting, format!("the default for {key}, since {place} {AT_RUN_TIME}"));
                 }
                 _ if !setting.is_known() => self.stand_in(&bare, setting),
                 _ => self.set(name, setting, clients),
@@ -198,7 +199,10 @@ impl Client {
             let is_obeyed = folded(&meant) == folded(name) && !name.contains('-');
             if !is_obeyed {
                 let Setting { key, place, .. } = setting;
-                clients.notes.push(format!("{place}: Java's client ignores {key}; it knows only {meant}"));
+                clients
+                    .notes
+                    .harmless()
+                    .push(format!("{place}: Java's client ignores {key}; it knows only {meant}"));
             }
             is_obeyed
         });
@@ -217,7 +221,8 @@ impl Client {
                 Vec::from_iter(meant.iter().flatten().filter(|it| it.0 == *name).map(|it| risk(name, &it.1)));
             if risks.iter().max() == Some(&risk(name, value)) && risks.iter().min() != risks.iter().max() {
                 let file = &scope.source.file;
-                clients.made_up.push(format!("{name}={value}, the least safe of the values in {file}"));
+                clients
+                    .assume(Gap::Harmless, format!("{name}={value}, the least safe of the values in {file}"));
                 last.push(given[index].clone());
                 self.is_blend = true;
             }
@@ -225,6 +230,50 @@ impl Client {
 
         given.append(&mut last);
         self.apply(given, clients);
+    }
+
+    /// Notes a safe setting that some of the `count` clients in a file of code may lack. Call it before the code is applied.
+    pub(super) fn doubt_shared_code(&self, scope: Scope<'_>, count: usize, clients: &mut Clients) {
+        let given = scope.settings(self.kind);
+        let times = |name: &str| {
+            given.iter().filter(|it| folded(it.name.trim_end_matches("_CONFIG")) == folded(name)).count()
+        };
+        // Each map of settings has an address, or else a group.
+        let maps = count.min(times("bootstrap.servers").max(times("group.id")));
+
+        for (_, name, _) in SAFE {
+            let default_of =
+                if name == "enable.auto.commit" && self.config.contains_key(STORE) { STORE } else { name };
+            let is_needed = self.value(default_of).is_some_and(|it| risk(default_of, it).is_some());
+            if is_needed && (1..maps).contains(&times(name)) {
+                let file = &scope.source.file;
+                clients.assume(
+                    Gap::Setting,
+                    format!("that all clients in {file} have the {name} that only some set (set it in each)"),
+                );
+            }
+        }
+    }
+
+    /// Lists its values that put records at risk or are unknown.
+    pub(super) fn risks(&self) -> Vec<String> {
+        let mut risks = Vec::new();
+        for (name, InForce { value, origin }) in self.config.iter().filter(|_| self.is_judged()) {
+            let what = match origin {
+                Origin::Unknown(_) => format!("an unknown {name}"),
+                _ if risk(name, value).is_some() => format!("{name}={value}"),
+                _ => continue,
+            };
+            risks.push(what);
+        }
+        risks
+    }
+
+    /// Returns true if its files put records at risk by a value of their own.
+    pub fn has_risky_setting(&self) -> bool {
+        self.config
+            .iter()
+            .any(|(name, it)| matches!(it.origin, Origin::Set(_)) && risk(name, &it.value).is_some())
     }
 
     /// Ranks clients of one kind by the harm that their settings can do.
@@ -314,15 +363,13 @@ impl Client {
         }
 
         let mut unknown: SortedMap<&Place, Vec<String>> = SortedMap::new();
-        for (name, InForce { value, origin }) in &self.config {
+        for (name, InForce { value, origin }) in self.config.iter().filter(|_| self.is_judged()) {
             if let Origin::Unknown(setting) = origin {
                 unknown.entry(&setting.place).or_default().push(format!("{name}={value}"));
             }
         }
         for (place, values) in unknown {
-            clients
-                .made_up
-                .push(format!("{}, since {place} gets its value at run time", values.join(" and ")));
+            clients.assume(Gap::Setting, format!("{}, since {place} {AT_RUN_TIME}", values.join(" and ")));
         }
     }
 
@@ -395,6 +442,11 @@ pub(crate) fn is_valid(name: &str, value: &str) -> bool {
         "enable.auto.commit" => value.parse::<bool>().is_ok(),
         _ => true,
     }
+}
+
+/// Returns true for a setting that decides what is delivered, in any spelling.
+pub(super) fn is_deciding(name: &str) -> bool {
+    SAFE.iter().any(|(_, known, _)| folded(known) == folded(name.trim_end_matches("_CONFIG")))
 }
 
 fn risk(name: &str, value: &str) -> Option<usize> {

@@ -62,6 +62,11 @@ impl Source {
         Some(self.place(token))
     }
 
+    /// Returns the expression that the file first gives a name.
+    pub fn value_of(&self, name: &str) -> Option<&[Token]> {
+        self.definitions.iter().find(|it| it.name == name).map(|it| &it.value[..])
+    }
+
     pub fn place(&self, token: &Token) -> Place {
         Place::new(&self.file, token.line)
     }

@@ -3,6 +3,8 @@
 //! Such files differ only in a word of their path, as `dev.properties` and `prod.properties` do. That word is their
 //! profile. A file without it is the base of the others.
 
+use std::path::Path;
+
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::folded;
 
@@ -54,6 +56,13 @@ pub(super) fn sort<'a>(app: &Application<'_>, files: &[&'a SettingsFile]) -> Vec
 
 fn rank(word: &str) -> Option<usize> {
     NAMES.iter().position(|row| row.iter().any(|name| name.eq_ignore_ascii_case(word)))
+}
+
+/// Returns true if a word of a path, or a profile, stands for a place that is not production.
+pub(crate) fn is_before_production(path: &Path) -> bool {
+    let path = path.to_string_lossy();
+    let ranks = Vec::from_iter(path.split(|it: char| !it.is_alphanumeric()).filter_map(rank));
+    !ranks.is_empty() && !ranks.contains(&0)
 }
 
 fn is_same(one: &str, other: &str) -> bool {
@@ -127,6 +136,8 @@ impl Alternatives<'_> {
         if !clients.profiles.contains(&sentence) {
             clients.profiles.push(sentence);
         }
+        let others = self.0.iter().map(|(it, _)| it).filter(|it| *it != taken && *it != BASE);
+        clients.untaken.extend(others.map(|it| (it.clone(), app.module.name.clone())));
         clients.environments.extend(app.chosen.iter().filter(|it| is_same(it, taken)).cloned().chain(names));
 
         // Each gets an account of its own lines, and none describes a server.

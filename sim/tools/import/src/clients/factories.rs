@@ -4,9 +4,11 @@ use std::path::Path;
 
 use trial_client::properties::ClientKind;
 
+use super::client::is_deciding;
 use super::code::{Scope, Source};
 use super::tokens::{Kind, Token};
 use super::{Application, Clients, plain};
+use crate::notes::Gap;
 
 const ADDRESSES: [&str; 2] = ["BOOTSTRAP_SERVERS", "bootstrap.servers"];
 /// The calls that copy a map.
@@ -39,9 +41,13 @@ pub(super) fn find<'a>(app: &Application<'a>, kind: ClientKind, clients: &mut Cl
             scope.settings(kind).iter().any(|it| !ADDRESSES.iter().any(|own| it.name.contains(own)));
         if has_settings && !is_used && !is_of_others {
             let file = &scope.source.file;
-            clients
-                .made_up
-                .push(format!("that the settings in {file} reach no client, since it builds no factory"));
+            // The search for stray values finds those that are written out.
+            let is_open =
+                scope.settings(kind).iter().any(|it| is_deciding(&it.name) && !it.setting.is_known());
+            clients.assume(
+                Gap::Setting.only_if(is_open),
+                format!("that the settings in {file} reach no client, since it builds no factory"),
+            );
         }
     }
     factories

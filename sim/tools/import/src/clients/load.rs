@@ -1,7 +1,7 @@
 //! Turns a repository's clients into topics and workloads, and makes up the ends that are missing.
 //!
-//! Stand-ins have safe settings, so that only the user's can break a guarantee. Up to eight topics get their clients:
-//! first those that bring a client with new settings or a topic of a new durability.
+//! Stand-ins have safe settings, so that only the user's can break a guarantee. A topic gets its clients if it
+//! brings a new pair of a client's settings and a durability. Other topics only fill the load up to eight.
 
 use toml::Table;
 use trial_client::properties::ClientKind;
@@ -9,10 +9,11 @@ use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::{DraftSection, Entry};
 use trial_sorted::{Sort, SortedSet};
 
-use super::client::{Offsets, STORE};
+use super::client::{AT_RUN_TIME, Offsets, STORE};
 use super::{Client, Clients, DeclaredTopic, Setting};
-use crate::description::{Description, Topic, first_few};
+use crate::description::{Description, Topic, first_few, number};
 use crate::layout::Layout;
+use crate::notes::Gap;
 use crate::topics::{LOADED_MAX, durability};
 use crate::write::{KEYS, MEMBERS_MAX, typed};
 use crate::{shell, tools};
@@ -28,6 +29,8 @@ const LATER_PROCESSING: [(&str, &str); 2] = [("at", "19s"), ("processing_time", 
 const LATE_START: &str = "6s";
 /// The most clients of one kind on one topic.
 const CLIENTS_MAX: usize = 3;
+/// The most topics that get a load because they differ.
+const DIFFERING_MAX: usize = 32;
 const SAMPLE: &str = "sample";
 
 /// Adds the topics that scripts and applications create or use, and gives every client a topic.
@@ -46,10 +49,10 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
             let mut topic = declared.topic();
             if let Some(unknown) = declared.replicas.as_ref().filter(|it| !it.is_known()) {
                 topic.replicas = sound;
-                cluster.assume(format!(
-                    "enough replicas for {}, since {} gets their number at run time",
-                    topic.name, unknown.place
-                ));
+                cluster.assume(
+                    Gap::Setting,
+                    format!("enough replicas for {}, since {} {AT_RUN_TIME}", topic.name, unknown.place),
+                );
             }
             for unknown in declared.config.iter().filter(|it| !it.setting.is_known()) {
                 clients.leave_out(&unknown.setting, "it gets its value at run time");
@@ -61,8 +64,11 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
         }
     }
 
-    guess_topics(&mut clients, cluster);
     let creates = layout.config.get("auto.create.topics.enable").is_none_or(|it| it == "true");
+    // The real topic may be one that the brokers create with too few replicas.
+    let creates_weak = creates
+        && number(&layout.config, "default.replication.factor").unwrap_or(1) < layout.sound_replicas();
+    guess_topics(&mut clients, Gap::Setting.only_if(creates_weak && !cluster.is_assumed), cluster);
     let mut created = Vec::new();
     let mut made_up = Vec::new();
     for name in clients.all.iter().flat_map(|it| &it.topics) {
@@ -75,14 +81,16 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
     }
 
     if !created.is_empty() {
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "no file creates these topics, so they get the brokers' defaults: {}",
             first_few(&created)
         ));
     }
     if !made_up.is_empty() {
-        cluster
-            .assume(format!("enough replicas for the topics that no file creates: {}", first_few(&made_up)));
+        cluster.assume(
+            Gap::Harmless,
+            format!("enough replicas for the topics that no file creates: {}", first_few(&made_up)),
+        );
     }
     cluster.made_up_topics = made_up;
     cluster.clients = clients;
@@ -115,12 +123,15 @@ pub(crate) fn add_scripted(clients: &Clients, cluster: &mut Description) {
         tools::apply(&crate::files::shown(path), &trace, &[], &mut found);
 
         found.topics.retain(|new| cluster.topics.iter().all(|known| known.name != new.name));
+        if !found.topics.is_empty() {
+            cluster.notes.append(found.notes);
+        }
         cluster.topics.append(&mut found.topics);
     }
 }
 
 /// Gives each client without a topic one that lacks its kind of client.
-fn guess_topics(clients: &mut Clients, cluster: &mut Description) {
+fn guess_topics(clients: &mut Clients, gap: Gap, cluster: &mut Description) {
     for index in 0..clients.all.len() {
         let Client { kind, owner, topics, .. } = &clients.all[index];
         if !topics.is_empty() {
@@ -136,7 +147,7 @@ fn guess_topics(clients: &mut Clients, cluster: &mut Description) {
         let name = known.iter().find(is_open).or(known.first()).map_or(SAMPLE.to_owned(), |it| (*it).clone());
 
         let verb = if *kind == ClientKind::Producer { "writes to" } else { "reads" };
-        cluster.assume(format!("that {owner} {verb} {name}, since its files do not name the topic"));
+        cluster.assume(gap, format!("that {owner} {verb} {name}, since its files do not name the topic"));
         clients.all[index].topics.push(name);
     }
 }
@@ -144,7 +155,7 @@ fn guess_topics(clients: &mut Clients, cluster: &mut Description) {
 /// Returns the workloads of the clients, and of the stand-ins.
 pub(crate) fn workloads(cluster: &mut Description) -> Vec<DraftSection> {
     let clients = &cluster.clients.all;
-    let (loaded, idle) = choose(cluster);
+    let Choice { loaded, alike, untested } = choose(cluster);
     let pipelines = pipelines(clients, &loaded);
     let mut tables = Vec::from_iter(pipelines.iter().map(|(from, to)| pipeline(from, to)));
 
@@ -201,7 +212,7 @@ pub(crate) fn workloads(cluster: &mut Description) -> Vec<DraftSection> {
         it.kind == ClientKind::Consumer && it.offsets == Offsets::Committed && it.group.is_none()
     });
 
-    cluster.assume(format!("a load of {RATE} records/s from each producer"));
+    cluster.assume(Gap::Harmless, format!("a load of {RATE} records/s from each producer"));
     for (what, names) in [
         ("a producer with safe settings for".to_owned(), unwritten),
         ("a reader with safe settings for".to_owned(), unread),
@@ -210,22 +221,38 @@ pub(crate) fn workloads(cluster: &mut Description) -> Vec<DraftSection> {
         ("a name for the consumer group of".to_owned(), nameless),
     ] {
         if !names.is_empty() {
-            cluster.assume(format!("{what} {}", first_few(&names)));
+            cluster.assume(Gap::Harmless, format!("{what} {}", first_few(&names)));
         }
     }
     if !anonymous.is_empty() {
         let owners = first_few(&anonymous);
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "a consumer of {owners} has a new group at each start, so no guarantee is checked for it"
         ));
     }
-    cluster.leave_out("clients with the settings of another on their topic", &Vec::from_iter(crowded));
-    cluster.leave_out(&format!("the clients of topics beyond {LOADED_MAX}; choose with --topic"), &idle);
+    cluster.leave_out(
+        Gap::Harmless,
+        "clients with the settings of another on their topic",
+        &Vec::from_iter(crowded),
+    );
+    cluster.leave_out(Gap::Harmless, "topics with the settings and the clients of another", &alike);
+    cluster.leave_out(
+        Gap::Client,
+        &format!("the clients of topics beyond {DIFFERING_MAX}; choose with --topic"),
+        &untested,
+    );
     tables
 }
 
-/// Splits the topics into those that get a load, and those with clients that do not.
-fn choose(cluster: &Description) -> (Vec<String>, Vec<String>) {
+/// The names of the topics, by what becomes of their clients.
+struct Choice {
+    loaded: Vec<String>,
+    /// The topics for which a loaded one stands.
+    alike: Vec<String>,
+    untested: Vec<String>,
+}
+
+fn choose(cluster: &Description) -> Choice {
     let clients_of = |topic: &Topic| {
         Vec::from_iter(cluster.clients.all.iter().filter(|it| it.topics.contains(&topic.name)))
     };
@@ -235,14 +262,17 @@ fn choose(cluster: &Description) -> (Vec<String>, Vec<String>) {
     let mut seen = SortedSet::new();
     let (first, rest): (Vec<&Topic>, Vec<&Topic>) = topics.into_iter().partition(|topic| {
         let before = seen.len();
-        seen.extend(clients_of(topic).into_iter().map(signature).chain([format!("{:?}", durability(topic))]));
+        let signatures = clients_of(topic).into_iter().map(signature).chain([String::new()]);
+        seen.extend(signatures.map(|it| (it, durability(topic))));
         seen.len() > before
     });
 
     let used = rest.into_iter().filter(|topic| !clients_of(topic).is_empty());
-    let mut loaded = Vec::from_iter(first.into_iter().chain(used).map(|topic| topic.name.clone()));
-    let idle = loaded.split_off(LOADED_MAX.min(loaded.len()));
-    (loaded, idle)
+    let mut loaded = Vec::from_iter(first.into_iter().map(|topic| topic.name.clone()));
+    let untested = loaded.split_off(DIFFERING_MAX.min(loaded.len()));
+    let mut alike = Vec::from_iter(used.map(|topic| topic.name.clone()));
+    loaded.extend(alike.drain(..LOADED_MAX.saturating_sub(loaded.len()).min(alike.len())));
+    Choice { loaded, alike, untested }
 }
 
 /// Sums up all that decides how a client behaves.

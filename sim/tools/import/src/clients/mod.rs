@@ -8,11 +8,13 @@
 //!    -> spring, stream, quarkus, plain: clients, whose topics and own settings come from `code` and `factories`
 //!       (sections: the clients that share one file)
 //!    -> rules: the settings that Kafka refuses
+//!    -> unread: the signs of clients and settings that all these have missed
 //!    -> load: their topics and workloads, and stand-ins for the missing ends
 //! ```
 //!
 //! Architecture invariant: addresses are never read, and only the settings that Trial's clients act on are kept. A
-//! value that only the running application knows gets a safe stand-in, so that it cannot fail a run.
+//! value that only the running application knows gets a safe stand-in, so that it cannot fail a run. It then makes a
+//! pass inconclusive.
 
 mod client;
 mod code;
@@ -20,6 +22,7 @@ mod containers;
 mod dockerfile;
 mod environments;
 mod factories;
+mod folders;
 pub(crate) mod load;
 mod plain;
 mod profiles;
@@ -31,10 +34,13 @@ mod spring;
 mod stream;
 mod tokens;
 mod tree;
+mod unread;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use trial_client::properties::ClientKind;
 use trial_sorted::{Sort, SortedMap, SortedSet};
+use trial_text::folded;
 use trial_text::format::counted;
 
 use self::code::{Scope, Source};
@@ -43,11 +49,16 @@ use self::settings::Settings;
 use self::tree::{Module, SettingsFile, Tree};
 use crate::description::first_few;
 use crate::files::shown;
+use crate::notes::{Gap, Notes};
+use crate::topics::decides_durability;
 use crate::{Defect, FileAccount, ImportError, ImportOptions, Place};
 
 pub(crate) use self::client::{Client, Library, Origin, Spelling, is_copied, is_valid};
+pub(crate) use self::environments::is_before_production;
+pub(crate) use self::folders::is_foreign;
 pub(crate) use self::settings::Setting;
-pub(crate) use self::tree::{CODE, SETTINGS, is_foreign};
+pub(crate) use self::tree::{CODE, SETTINGS};
+pub(crate) use self::unread::shows_cluster;
 
 /// A setting, and its name without the framework's prefix.
 #[derive(Clone, Debug)]
@@ -89,15 +100,18 @@ pub(crate) struct Clients {
     pub has_application: bool,
     /// A sentence for each set of profiles.
     pub profiles: Vec<String>,
-    pub made_up: Vec<String>,
-    pub notes: Vec<String>,
+    /// The phrases that can follow "assumed".
+    pub made_up: SortedMap<String, Gap>,
+    pub notes: Notes,
     pub not_obeyed: SortedSet<String>,
     pub defects: Vec<Defect>,
-    /// The libraries that are in use but not read, each with its application.
-    pub unread: SortedSet<String>,
+    /// The profiles that Trial could have taken in place of its choice, each with its application.
+    untaken: SortedSet<(String, String)>,
     /// The settings files that gave a client, each with its format and the lines of its settings.
     files: SortedMap<PathBuf, (&'static str, Vec<Place>)>,
     understood: SortedSet<Place>,
+    /// The settings in force that have an application's own names. Its code may hand them to a client.
+    own_settings: SortedSet<Place>,
     /// The names by which `--app-profile` can choose a settings file.
     environments: SortedSet<String>,
 }
@@ -129,10 +143,9 @@ impl<'a> Application<'a> {
         in_files.first_place(prefixes).or_else(first).or_else(empty)
     }
 
-    fn stand_in_for_config_server(&self, client: &mut Client, clients: &mut Clients) {
+    fn stand_in_for_config_server(&self, client: &mut Client) {
         if self.profiled.is_incomplete {
             client.stand_in_for_all(&client.home.clone());
-            clients.not_obeyed.insert(format!("the config server of {}", self.module.name));
         }
     }
 }
@@ -141,15 +154,25 @@ impl Clients {
     /// Reads files and folders.
     pub fn read(paths: &[PathBuf], options: &ImportOptions) -> Result<Clients, ImportError> {
         let tree = Tree::read(paths, &options.profiles)?;
-        let profiled =
-            Vec::from_iter(tree.modules.iter().map(|it| Profiled::read(it, &tree, &options.app_profiles)));
+        let mut clients = Clients::of(&tree, &options.app_profiles)?;
+        if options.app_profiles.is_empty() {
+            clients.note_untaken_profiles(&tree);
+        }
+        clients.note_stray_values(&tree.texts);
+        clients.notes.append(tree.notes);
+        Ok(clients)
+    }
+
+    /// Reads the clients under the `chosen` profiles, or else under those that each application takes.
+    fn of(tree: &Tree, chosen: &[String]) -> Result<Clients, ImportError> {
+        let profiled = Vec::from_iter(tree.modules.iter().map(|it| Profiled::read(it, tree, chosen)));
         let mut clients = Clients { scripts: tree.scripts.clone(), ..Clients::default() };
 
         let mut known = SortedSet::new();
         let mut passed_over = SortedSet::new();
         let mut choices: SortedMap<String, Vec<String>> = SortedMap::new();
         for (module, own) in tree.modules.iter().zip(&profiled) {
-            let profiled = host_of(module, &tree, &profiled).filter(|_| own.files.is_empty()).unwrap_or(own);
+            let profiled = host_of(module, tree, &profiled).filter(|_| own.files.is_empty()).unwrap_or(own);
             let mut sources = Vec::from_iter(tree.modules.iter().flat_map(|it| &it.sources));
             sources.stable_sort_by_key(|it| !module.sources.iter().any(|own| std::ptr::eq(own, *it)));
 
@@ -158,10 +181,11 @@ impl Clients {
                 settings: &profiled.settings,
                 profiled,
                 sources: &sources,
-                chosen: &options.app_profiles,
+                chosen,
             }) {
                 known.extend(profiled.known.iter().cloned());
-                if options.app_profiles.is_empty() && profiled.chosen_in.is_none() {
+                clients.untaken.extend(profiled.untaken().map(|it| (it, module.name.clone())));
+                if chosen.is_empty() && profiled.chosen_in.is_none() {
                     passed_over.extend(profiled.telling.iter().filter(|it| !profiled.active.contains(it)));
                 }
                 if let Some(choice) =
@@ -173,10 +197,8 @@ impl Clients {
         }
 
         known.extend(clients.environments.iter().cloned());
-        if let Some(unknown) = options
-            .app_profiles
-            .iter()
-            .find(|it| !known.contains(*it) && !["default", "prod"].contains(&it.as_str()))
+        if let Some(unknown) =
+            chosen.iter().find(|it| !known.contains(*it) && !["default", "prod"].contains(&it.as_str()))
         {
             let what = match Vec::from_iter(known) {
                 known if known.is_empty() => "found no application with profiles".to_owned(),
@@ -187,8 +209,47 @@ impl Clients {
         clients
             .profiles
             .extend(choices.iter().map(|(choice, owners)| format!("{}: {choice}", first_few(owners))));
-        clients.note_stray_profiles(&tree, &passed_over);
+        clients.note_stray_profiles(tree, &passed_over);
         Ok(clients)
+    }
+
+    /// Notes the profiles that may be production's, and under which an application runs a risk that it otherwise does not.
+    fn note_untaken_profiles(&mut self, tree: &Tree) {
+        let mut others: SortedMap<String, Option<Clients>> = SortedMap::new();
+        for (profile, owner) in std::mem::take(&mut self.untaken) {
+            if is_before_production(Path::new(&profile)) {
+                continue;
+            }
+
+            let read = || Clients::of(tree, std::slice::from_ref(&profile)).ok();
+            let Some(other) = others.entry(profile.clone()).or_insert_with(read) else { continue };
+            let known = self.risks(&owner);
+            if let Some(risk) = other.risks(&owner).into_iter().find(|it| !known.contains(it)) {
+                let note = format!(
+                    "left out the profile {profile} of {owner}, which has {risk}; say which one runs with --app-profile"
+                );
+                self.notes.add(Gap::Setting, note);
+            }
+        }
+    }
+
+    /// Lists all that can keep an application from its guarantee, in words that can follow "has".
+    fn risks(&self, owner: &str) -> Vec<String> {
+        let mut risks =
+            Vec::from_iter(self.all.iter().filter(|it| it.owner == owner).flat_map(Client::risks));
+        risks.extend(
+            self.defects
+                .iter()
+                .map(|it| format!("a part that cannot start ({})", it.what.trim_end_matches('.'))),
+        );
+        for DeclaredTopic { name, replicas, config, .. } in &self.topics {
+            let few = replicas.iter().filter(|it| it.number().is_none_or(|count| count < 3));
+            let weak = config.iter().filter(|it| decides_durability(&it.name)).map(|it| &it.setting);
+            risks.extend(
+                few.chain(weak).map(|it| format!("its own value for {} of {name} ({})", it.key, it.place)),
+            );
+        }
+        risks
     }
 
     /// Names the services that start a profile which Trial has `passed_over`, and whose application it cannot tell.
@@ -218,12 +279,57 @@ impl Clients {
         let has_framework = self.all.len() > before;
         if has_framework {
             app.profiled.files.iter().for_each(|file| self.claim(file, format));
+            let mut keys = SortedSet::new();
+            let winners = app.settings.entries.iter().rev().filter(|it| keys.insert(folded(&it.key)));
+            let is_own = |it: &&Setting| {
+                !["spring.", "mp.", "quarkus."].iter().any(|start| it.key.starts_with(start))
+                    && !(app.profiled.is_quarkus && it.key.starts_with("kafka."))
+            };
+            self.own_settings.extend(winners.filter(is_own).map(|it| it.place.clone()));
+            for missing in &app.profiled.missing {
+                let note = format!(
+                    "{} gets settings from {missing}, which is not in the repository; add a copy of its files, or use `trial test`",
+                    app.module.name
+                );
+                self.notes.add(Gap::Files, note);
+            }
         }
 
         plain::read(app, has_framework, self);
+        self.note_unread_code(app.module, before);
+        self.note_offsets_outside_transactions(app.module, before);
         self.topics.extend(app.scopes().flat_map(Scope::declared));
         self.has_application |= has_framework || (self.all.len() > before && !app.module.sources.is_empty());
         has_framework
+    }
+
+    /// Notes a transactional application that may commit its offsets apart from its output. Its clients start at `first`.
+    fn note_offsets_outside_transactions(&mut self, module: &Module, first: usize) {
+        let own = || self.all[first..].iter().filter(|it| it.link.is_none());
+        let is_function =
+            own().any(|it| it.is_transactional) && own().any(|it| it.kind == ClientKind::Consumer);
+        let joins = "ffsetsToTransaction offsets_to_transaction setTransactionManager setKafkaAwareTransactionManager \
+            ContainerFactoryConfigurer";
+        if !is_function || module.mention(&Vec::from_iter(joins.split_whitespace())).is_some() {
+            return;
+        }
+
+        // Spring Boot's own containers put them into the transaction.
+        let builds = |it: &Source| {
+            let container =
+                it.calls("ConcurrentKafkaListenerContainerFactory").next().map(|call| it.place(call.word));
+            container.or_else(|| plain::constructs(it, ClientKind::Consumer))
+        };
+        if let Some(place) = module.sources.iter().find_map(builds) {
+            self.assume(Gap::Setting, format!(
+                "that the consumer of {place} commits in its producer's transaction, though no code shows it (`trial test` can tell)"
+            ));
+        }
+    }
+
+    /// Notes something that Trial had to make up. The words can follow "assumed".
+    fn assume(&mut self, gap: Gap, what: String) {
+        self.made_up.insert(what, gap);
     }
 
     pub fn is_empty(&self) -> bool {
@@ -248,8 +354,7 @@ impl Clients {
 
     /// Counts the clients, as in `2 producers, 1 consumer`.
     pub fn in_words(&self) -> String {
-        let producers =
-            self.all.iter().filter(|it| it.kind == trial_client::properties::ClientKind::Producer).count();
+        let producers = self.all.iter().filter(|it| it.kind == ClientKind::Producer).count();
         let counts = [(producers, "producer"), (self.all.len() - producers, "consumer")];
         let present = counts.into_iter().filter(|(count, _)| *count > 0);
         Vec::from_iter(present.map(|(count, noun)| counted(count as u64, noun))).join(", ")
@@ -270,7 +375,7 @@ impl Clients {
     /// Notes a setting that could change what is delivered, and that the scenario lacks.
     fn leave_out(&mut self, Setting { key, place, .. }: &Setting, why: &str) {
         self.understood.remove(place);
-        self.notes.push(format!("{place}: left out {key}: {why}"));
+        self.notes.harmless().push(format!("{place}: left out {key}: {why}"));
         self.not_obeyed.insert(key.clone());
     }
 }

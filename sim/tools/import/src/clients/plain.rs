@@ -6,22 +6,23 @@
 
 use trial_client::properties::{ClientKind, advice_if_unknown};
 use trial_scenarios::server_properties::Configs;
-use trial_sorted::Sort;
+use trial_sorted::{Sort, SortedSet};
 use trial_text::folded;
 
-use super::client::{Client, Library, STORE, Spelling};
+use super::client::{Client, Library, STORE, Spelling, is_deciding};
 use super::code::{Scope, Source};
 use super::sections::{self, Sections};
 use super::settings::{Setting, Settings};
-use super::tokens::Token;
+use super::tokens::{Kind, Token, bracketed};
 use super::tree::{Module, SettingsFile};
-use super::{Application, Clients, Given, environments, profiles};
+use super::{Application, Clients, Given, environments, profiles, unread};
 use crate::description::first_few;
 use crate::files::{extension, shown};
+use crate::notes::Gap;
 use crate::{Place, appsettings, mirrors, properties};
 
 /// The names under which code imports librdkafka.
-const LIBRDKAFKA: [&str; 5] =
+pub(super) const LIBRDKAFKA: [&str; 5] =
     ["confluent_kafka", "confluent-kafka", "Confluent.Kafka", "rdkafka", "@confluentinc/kafka"];
 /// The starts of the names that only librdkafka has.
 const OF_LIBRDKAFKA: &str = "sasl.mechanisms sasl.username queue.buffering queued. enable.partition.eof \
@@ -32,20 +33,13 @@ const OF_OTHERS: &str = "key.converter connector.class ksql. kafkastore. applica
 const OF_PRODUCERS: &str = "acks request.required.acks enable.idempotence linger.ms key.serializer value.serializer transactional.id";
 const OF_CONSUMERS: &str =
     "group.id auto.offset.reset enable.auto.commit key.deserializer value.deserializer";
+/// The calls that add to a map of settings.
+const MERGES: &str = "update putAll load put setProperty SetKey Bind";
 const ADDRESSES: &str = "bootstrap.servers metadata.broker.list";
-/// The clients whose defaults Trial does not know, by the names under which code imports them.
-const UNREAD: [(&str, &str); 6] = [
-    ("kafkajs", "KafkaJS"),
-    ("/sarama", "Sarama"),
-    ("segmentio/kafka-go", "kafka-go"),
-    ("franz-go", "franz-go"),
-    ("aiokafka", "aiokafka"),
-    ("org.apache.kafka.streams", "Kafka Streams"),
-];
 
-/// Returns the place at which a file constructs a client of Java's library or of librdkafka.
-pub(super) fn constructs(source: &Source, kind: ClientKind) -> Option<Place> {
-    let names = match (kind, source.mention(&LIBRDKAFKA).is_some()) {
+/// Returns the calls that construct a client in this file, if it imports Java's library or librdkafka.
+fn constructors(source: &Source, kind: ClientKind) -> Option<&'static str> {
+    Some(match (kind, source.mention(&LIBRDKAFKA).is_some()) {
         (ClientKind::Producer, true) => {
             "Producer SerializingProducer AvroProducer NewProducer ProducerBuilder HighLevelProducer"
         }
@@ -53,28 +47,69 @@ pub(super) fn constructs(source: &Source, kind: ClientKind) -> Option<Place> {
         _ if source.mention(&["org.apache.kafka.clients"]).is_none() => return None,
         (ClientKind::Producer, _) => "KafkaProducer",
         _ => "KafkaConsumer",
-    };
-    let types = if kind == ClientKind::Producer {
-        ["FutureProducer", "BaseProducer"]
-    } else {
-        ["StreamConsumer", "BaseConsumer"]
-    };
-    let call = source.calls(names).next().map(|call| source.place(call.word));
-    call.or_else(|| source.mention(&types).filter(|_| source.language == "rs"))
+    })
 }
 
-/// Names the library that a file uses, if Trial does not know its defaults.
-fn unread_library(source: &Source) -> Option<&'static str> {
-    let imports_kafka = |pair: &[Token]| {
-        ["from", "import"].contains(&pair[0].name()) && pair[1].text.split('.').next() == Some("kafka")
-    };
-    if source.mention(&LIBRDKAFKA).is_some() {
-        None
-    } else if source.language == "py" && source.tokens.windows(2).any(imports_kafka) {
-        Some("kafka-python")
+/// Returns the place at which a file constructs a client of Java's library or of librdkafka.
+pub(super) fn constructs(source: &Source, kind: ClientKind) -> Option<Place> {
+    let names = constructors(source, kind)?;
+    let types: &[&str] = if kind == ClientKind::Producer {
+        &["FutureProducer", "BaseProducer", "ThreadedProducer"]
     } else {
-        UNREAD.iter().find(|(import, _)| source.mention(&[import]).is_some()).map(|(_, library)| *library)
+        &["StreamConsumer", "BaseConsumer"]
+    };
+    let call = source.calls(names).next().map(|call| source.place(call.word));
+    call.or_else(|| source.mention(types).filter(|_| source.language == "rs"))
+}
+
+/// Finds the place at which a file adds settings that it does not hold itself to those of a client.
+fn merges_unseen(source: &Source, kind: ClientKind) -> Option<Place> {
+    let is_in_sight = |it: &Token| source.value_of(it.name()).is_some_and(|value| value[0].is("{"));
+    let mut given = Vec::from_iter(source.calls(constructors(source, kind)?).flat_map(|it| it.arguments));
+    let names =
+        Vec::from_iter(given.iter().filter_map(|it| Some(it.last()?.name())).filter(|it| !it.is_empty()));
+    given.extend(names.iter().filter_map(|name| source.value_of(name)));
+
+    let tokens = &source.tokens;
+    for at in (0..tokens.len()).filter(|at| tokens[*at].is("{")) {
+        let (entries, after) = bracketed(&tokens[at..]);
+        if entries.iter().any(|it| it[0].text == "bootstrap.servers") {
+            given.push(&tokens[at..tokens.len() - after.len()]);
+        }
     }
+
+    let spread = given.iter().flat_map(|it| (0..it.len()).map(move |at| &it[..=at])).find_map(|start| {
+        let (word, before) = start.split_last()?;
+        let is_merged = match before {
+            _ if word.text.starts_with("...") || word.text == "Object.assign" => true,
+            [.., one, two] if one.is("*") && two.is("*") => {
+                !word.text.starts_with(|it: char| it.is_ascii_digit())
+            }
+            [.., bar] => bar.is("|") && source.language == "py",
+            [] => false,
+        };
+        (is_merged && word.kind == Kind::Word && !is_in_sight(word)).then_some(word)
+    });
+    let assigned = (0..tokens.len()).filter(|at| names.contains(&tokens[*at].name())).find_map(|at| {
+        let rest = &tokens[at + 1..];
+        match &rest[usize::from(rest.first()?.is(")"))..] {
+            [open, key, close, equals, ..] if open.is("[") && close.is("]") && equals.is("=") => {
+                Some(key).filter(|it| it.name().starts_with(char::is_lowercase))
+            }
+            _ => None,
+        }
+    });
+    let changed = source.calls(MERGES).find(|call| {
+        let Some([first, ..]) = call.arguments.first() else { return false };
+        let is_on_settings = call.word.text.rsplit('.').nth(1).is_some_and(|it| names.contains(&it));
+        let is_one_setting = call.arguments.len() == 2
+            && (first.kind == Kind::Text || first.name().starts_with(char::is_uppercase));
+        let is_literal = first.is("{") || is_in_sight(first) || is_one_setting;
+        (is_on_settings && !is_literal)
+            || (call.word.name() == "Bind"
+                && call.arguments.iter().flat_map(|it| *it).any(|it| names.contains(&it.name())))
+    });
+    spread.or(assigned).or(changed.map(|it| it.word)).map(|it| source.place(it))
 }
 
 /// A file with the settings of a client.
@@ -276,8 +311,7 @@ pub(super) fn is_loaded_by(file: &SettingsFile, source: &Source) -> bool {
 /// Adds a module's clients. With `has_framework`, only its code counts.
 pub(super) fn read(app: &Application<'_>, has_framework: bool, clients: &mut Clients) {
     let module = app.module;
-    let unread = Vec::from_iter(module.sources.iter().filter_map(unread_library));
-    clients.unread.extend(unread.iter().map(|library| format!("{library} in {}", module.name)));
+    let has_unread = module.sources.iter().any(|it| unread::library(it).is_some());
 
     let files = module.files.iter().filter(|file| !(has_framework && profiles::is_of_framework(file)));
     let alternatives = environments::sort(app, &Vec::from_iter(files));
@@ -297,7 +331,7 @@ pub(super) fn read(app: &Application<'_>, has_framework: bool, clients: &mut Cli
         }
 
         // The code shows which clients there are, so another file is for a tool, another place or another library.
-        let has_code = !unread.is_empty() || module.sources.iter().any(|it| constructs(it, kind).is_some());
+        let has_code = has_unread || module.sources.iter().any(|it| constructs(it, kind).is_some());
         let unused = files.iter().filter(|it| it.is_for(kind) && !used.contains(&it.file.path) && !has_code);
         for file in unused.flat_map(|it| it.sections(kind, false)) {
             let Some((home, spelling)) = file.home(kind) else { continue };
@@ -336,15 +370,19 @@ fn read_constructed(
         if let Some(taken) = file {
             let rivals =
                 fitting().filter(|it| it.is_for(kind) == taken.is_for(kind) && !std::ptr::eq(*it, taken));
-            let rivals = Vec::from_iter(rivals.map(|it| shown(&it.file.path)));
-            clients.made_up.extend((!rivals.is_empty()).then(|| {
-                format!(
-                    "that {} loads {}, and not {}",
-                    place.file,
-                    shown(&taken.file.path),
-                    first_few(&rivals)
-                )
-            }));
+            let rivals = Vec::from_iter(rivals);
+            let deciding = |file: &ClientFile<'_>| {
+                let given = file.given(kind).into_iter().filter(|(_, it)| is_deciding(&it.name));
+                SortedSet::from_iter(given.map(|(_, it)| (it.name, it.setting.value)))
+            };
+            if !rivals.is_empty() {
+                let gap = Gap::Setting.only_if(rivals.iter().any(|it| deciding(it) != deciding(taken)));
+                let rivals = first_few(&Vec::from_iter(rivals.iter().map(|it| shown(&it.file.path))));
+                clients.assume(
+                    gap,
+                    format!("that {} loads {}, and not {rivals}", place.file, shown(&taken.file.path)),
+                );
+            }
         }
 
         let is_helper = |it: &Scope<'_>| constructs(it.source, kind).is_none() && has_address(it);
@@ -356,7 +394,9 @@ fn read_constructed(
     if sections.iter().any(|it| it.is_used_by(scope.source, kind, app.module)) {
         sections.retain(|it| it.is_used_by(scope.source, kind, app.module));
     }
-    let sees_all = file.is_some() || helper.is_some() || has_address(&scope);
+    let sees_start = helper.is_some() || has_address(&scope);
+    let unseen = if sees_start { merges_unseen(scope.source, kind) } else { Some(place.clone()) };
+    let count = constructors(scope.source, kind).map_or(1, |names| scope.source.calls(names).count());
 
     let mut add = |file: Option<&ClientFile<'_>>| {
         let in_code = if scope.source.language == "cs" { Spelling::DotNet } else { Spelling::Code };
@@ -368,9 +408,8 @@ fn read_constructed(
         let is_librdkafka = scope.source.mention(&LIBRDKAFKA).is_some();
         let mut client = Client::new(&app.module.name, kind, home, spelling);
         add_defaults(&mut client, app.module, is_librdkafka);
-        if !sees_all {
-            client.stand_in_for_all(&place);
-            clients.not_obeyed.insert(format!("the settings file that {} loads", scope.source.file));
+        if let Some(place) = unseen.as_ref().filter(|_| file.is_none()) {
+            client.stand_in_for_all(place);
         }
 
         client.topics = if kind == ClientKind::Producer { scope.written() } else { scope.subscribed() };
@@ -379,6 +418,7 @@ fn read_constructed(
             client.topics = file.topics(client.topics);
             clients.claim(file.file, format_name(is_librdkafka));
         }
+        client.doubt_shared_code(scope, count, clients);
         for code in helper.into_iter().chain([scope]) {
             client.apply_code(code, clients);
         }

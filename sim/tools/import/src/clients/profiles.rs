@@ -1,14 +1,19 @@
 //! Puts an application's settings together from its files, for the profiles that are active.
 
+use std::path::Path;
+
 use trial_sorted::{Sort, SortedSet};
 use trial_text::folded;
 
+use super::environments::is_before_production;
 use super::settings::{Setting, Settings};
 use super::tree::{Module, SettingsFile, Tree};
-use crate::files::extension;
+use crate::files::{extension, without_login};
 
 /// The names of the files that the frameworks read by themselves, in rising precedence.
 const BASE_NAMES: [&str; 3] = ["microprofile-config", "bootstrap", "application"];
+/// The sources of imports that may be absent, hold only secrets, or are a config server.
+const NOT_MISSED: [&str; 6] = ["optional:", "vault", "secret", "configtree:", "sm:", "configserver:"];
 /// The parts of a name that make a setting matter to an import.
 const TELLING: [&str; 4] = ["kafka", "topic", "spring.cloud.stream", "mp.messaging"];
 
@@ -27,6 +32,8 @@ pub(super) struct Profiled<'a> {
     pub is_quarkus: bool,
     /// True if it gets settings from a config server whose files are not in the repository.
     pub is_incomplete: bool,
+    /// The sources of its settings that the repository lacks.
+    pub missing: Vec<String>,
 }
 
 /// Settings that apply together.
@@ -89,6 +96,14 @@ impl<'a> Profiled<'a> {
         profiled
     }
 
+    /// Lists the other profiles that the application could run with.
+    pub fn untaken(&self) -> impl Iterator<Item = String> {
+        let is_local = self.active.iter().any(|it| is_before_production(Path::new(it)));
+        let fallback = if self.is_quarkus { "prod" } else { "default" };
+        let others = self.known.iter().cloned().chain(is_local.then(|| fallback.to_owned()));
+        others.filter(|it| !self.active.contains(it))
+    }
+
     /// Chooses the profiles, and takes the layers that apply with them.
     fn activate(&mut self, module: &Module, layers: &[Layer], chosen: &[String]) {
         let common = merged(module, layers, &[]);
@@ -120,16 +135,23 @@ impl<'a> Profiled<'a> {
     fn add_imports(&mut self, module: &'a Module, tree: &'a Tree, layers: &mut Vec<Layer>) {
         let imports = self.settings.get("spring.config.import").map(|it| it.items()).unwrap_or_default();
         let all_files = || tree.modules.iter().flat_map(|it| &it.files);
-        for name in imports.iter().filter_map(|it| it.rsplit([':', '/']).next()).filter(|it| !it.is_empty()) {
-            if let Some(file) = module.files.iter().chain(all_files()).find(|file| file.path.ends_with(name))
-            {
+        for import in &imports {
+            let name = import.rsplit([':', '/']).next().unwrap_or_default();
+            let is_meant = |path: &Path| !name.is_empty() && path.ends_with(name);
+            if let Some(file) = module.files.iter().chain(all_files()).find(|file| is_meant(&file.path)) {
                 layers.extend(layers_of(file, &[]));
                 self.files.push(file);
+            } else if !NOT_MISSED.iter().any(|it| import.contains(it))
+                && !tree.seen.iter().any(|it| is_meant(it))
+            {
+                self.missing.push(without_login(import));
             }
         }
 
         let has_server = imports.iter().any(|it| it.contains("configserver:"))
             || self.settings.get("spring.cloud.config.uri").is_some();
+
+        self.is_incomplete = has_server;
         if has_server && let Some(name) = self.settings.text("spring.application.name") {
             let served = Vec::from_iter(all_files().filter(|file| profile_of(file, &name).is_some()));
             let is_shared = |file: &&SettingsFile| {
@@ -141,6 +163,9 @@ impl<'a> Profiled<'a> {
                 layers.extend(layers_of(file, &[&name, "application"]));
                 self.files.push(file);
             }
+        }
+        if self.is_incomplete {
+            self.missing.push("a config server".to_owned());
         }
     }
 }

@@ -9,6 +9,7 @@ use super::Clients;
 use super::client::{Client, IDEMPOTENCE, IN_FLIGHT, InForce, KAFKA_2, Library, Offsets, Origin};
 use crate::Defect;
 use crate::description::number;
+use crate::notes::Gap;
 
 const DELIVERY: &str = "delivery.timeout.ms";
 const REQUEST: &str = "request.timeout.ms";
@@ -82,9 +83,9 @@ impl Client {
             return;
         }
 
-        clients.made_up.push(format!(
+        clients.assume(Gap::Setting, format!(
             "a client before Kafka 4.0 for {}, which gives up idempotence for more than 5 requests in flight; \
-             later ones refuse to start",
+             later ones refuse to start (set enable.idempotence)",
             self.owner
         ));
         self.adjust(IDEMPOTENCE, false);

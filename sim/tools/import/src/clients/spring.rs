@@ -10,6 +10,7 @@ use super::settings::{Setting, Settings};
 use super::tokens::Call;
 use super::{Application, Clients, Given};
 use crate::Place;
+use crate::notes::Gap;
 
 /// The settings that Spring Boot has its own names for. Any other must stand below `properties`.
 const OWN_NAMES: [(&str, &str); 16] = [
@@ -67,7 +68,10 @@ pub(super) fn given(settings: &Settings, kind: ClientKind, clients: &mut Clients
         let meant = Translation::new(kind, &[(rest, setting.value.clone())]).properties.pop_first();
         if let Some((name, _)) = meant.filter(|_| is_unbound) {
             let Setting { key: written, place, .. } = setting;
-            clients.notes.push(format!("{place}: Spring Boot ignores {written}; write {}", key(kind, &name)));
+            clients
+                .notes
+                .harmless()
+                .push(format!("{place}: Spring Boot ignores {written}; write {}", key(kind, &name)));
         }
     }
     given.extend(Given::all(settings.under(&format!("{}.properties", prefix(kind)))));
@@ -114,7 +118,7 @@ fn read_producers(app: &Application<'_>, place: &Place, clients: &mut Clients) {
     let shared = Vec::from_iter(shared.chain(default_topic.map(|it| it.value)));
     if factories.len() > 1 && !shared.is_empty() {
         let (owner, topics) = (&app.module.name, crate::description::first_few(&shared));
-        clients.made_up.push(format!("that each producer factory of {owner} writes to {topics}"));
+        clients.assume(Gap::Harmless, format!("that each producer factory of {owner} writes to {topics}"));
     }
 
     for factory in factories.iter().map(Some).chain(factories.is_empty().then_some(None)) {
@@ -180,7 +184,8 @@ fn least_safe(
     };
     if factories.len() > 1 {
         let file = &factory.scope.source.file;
-        clients.made_up.push(format!("that {used_at} uses the least safe factory, which is in {file}"));
+        clients
+            .assume(Gap::Harmless, format!("that {used_at} uses the least safe factory, which is in {file}"));
     }
     taken
 }
@@ -208,18 +213,23 @@ fn client(
 
     if let Some(Factory { scope, .. }) = factory.filter(|it| it.is_incomplete) {
         client.stand_in_for_all(&scope.home(kind).unwrap_or(client.home.clone()));
-        clients.not_obeyed.insert(format!("the map of settings that {} copies", scope.source.file));
     }
     if own.is_none() {
-        app.stand_in_for_config_server(&mut client, clients);
+        app.stand_in_for_config_server(&mut client);
         client.apply_as_written(given(app.settings, kind, clients), clients);
+    }
+    if let Some(Factory { scope, count, .. }) = factory {
+        client.doubt_shared_code(*scope, *count, clients);
     }
     for code in factory.into_iter().flat_map(Factory::code) {
         client.apply_code(code, clients);
     }
     if let Some(Factory { scope, .. }) = factory.filter(|it| it.count > 1) {
         client.is_blend = true;
-        clients.made_up.push(format!("that the factories in {} share their settings", scope.source.file));
+        clients.assume(
+            Gap::Harmless,
+            format!("that the factories in {} share their settings", scope.source.file),
+        );
     }
 
     if kind == ClientKind::Producer {

@@ -2,9 +2,10 @@
 
 use trial_client::properties::ClientKind;
 
-use super::client::{Client, Offsets, Spelling};
+use super::client::{Client, Offsets, Origin, Spelling};
 use super::settings::{Setting, Settings};
 use super::{Application, Clients, DeclaredTopic, Given, spring};
+use crate::notes::Gap;
 
 const STREAM: &str = "spring.cloud.stream";
 const WHOSE: &str = "Spring Cloud Stream's";
@@ -116,8 +117,8 @@ impl Binding<'_> {
             Spelling::Prefixed(format!("{binder}.{role}-properties.")),
         );
         let group = self.get("group").filter(|_| kind == ClientKind::Consumer);
-        self.add_defaults(&mut client, group.is_some(), clients);
-        app.stand_in_for_config_server(&mut client, clients);
+        let knows_version = self.add_defaults(&mut client, group.is_some());
+        app.stand_in_for_config_server(&mut client);
 
         let renamed = |setting: Option<Setting>, name: &str| {
             setting.map(|setting| Given { name: name.to_owned(), setting })
@@ -135,6 +136,12 @@ impl Binding<'_> {
         );
         given.extend(renamed(extension("start-offset"), "auto.offset.reset"));
         client.apply_as_written(given, clients);
+        if !knows_version && client.config.get("acks").is_some_and(|it| it.origin == Origin::Default(WHOSE)) {
+            let owner = &app.module.name;
+            clients.assume(Gap::Setting, format!(
+                "Spring Cloud Stream 5.0.2 or later for {owner}; earlier versions default to acks=1 (set {binder}.required-acks)"
+            ));
+        }
 
         match &group {
             Some(group) => client.join(group),
@@ -179,7 +186,8 @@ impl Binding<'_> {
         clients.add(client);
     }
 
-    fn add_defaults(&self, client: &mut Client, has_group: bool, clients: &mut Clients) {
+    /// Returns false if the build does not show the version, on which the default for `acks` depends.
+    fn add_defaults(&self, client: &mut Client, has_group: bool) -> bool {
         let module = self.app.module;
         let boot = module.version(&spring::BOOT);
         client.default_to_kafka(module.kafka_major());
@@ -191,16 +199,11 @@ impl Binding<'_> {
         let has_all_acks = train
             .map(|it| it >= TRAIN_WITH_ALL_ACKS)
             .or((is_old || boot.is_some_and(|it| it[0] < 4)).then_some(false));
-        if has_all_acks.is_none() && client.kind == ClientKind::Producer {
-            let owner = &module.name;
-            clients.made_up.push(format!(
-                "Spring Cloud Stream 5.0.2 or later for {owner}; earlier versions default to acks=1"
-            ));
-        }
 
         let acks = if has_all_acks == Some(false) { "1" } else { "all" };
         let reset = if has_group { "earliest" } else { "latest" };
         let consumer = [("enable.auto.commit", "false"), ("auto.offset.reset", reset)];
         client.default_to(WHOSE, &[("acks", acks), ("linger.ms", "0")], &consumer);
+        has_all_acks.is_some()
     }
 }

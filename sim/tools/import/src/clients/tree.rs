@@ -2,53 +2,29 @@
 
 use std::path::{Path, PathBuf};
 
-use walkdir::{DirEntry, WalkDir};
+use walkdir::WalkDir;
 
 use super::code::Source;
 use super::containers::{self, Services};
+use super::folders::{BUILDS, is_foreign, is_other_source_set, is_test};
 use super::settings::{self, Setting};
-use crate::files::{self, extension};
+use super::unread;
+use crate::files::{self, extension, shown};
+use crate::notes::{Gap, Notes};
 use crate::{ImportError, Place, appsettings, compose};
 
 /// Larger files are generated, or data.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 pub(crate) const SETTINGS: [&str; 8] = ["cfg", "conf", "config", "ini", "json", "properties", "yaml", "yml"];
-pub(crate) const CODE: [&str; 10] = ["cs", "go", "java", "js", "kt", "mjs", "py", "rs", "scala", "ts"];
-const BUILDS: [&str; 8] = [
-    "Cargo.toml",
-    "build.gradle",
-    "build.gradle.kts",
-    "go.mod",
-    "package.json",
-    "pom.xml",
-    "pyproject.toml",
-    "requirements.txt",
-];
-/// The folders with tests, with other people's code, or with copies that a build makes.
-const FOREIGN: [&str; 9] =
-    ["__tests__", "dist", "obj", "site-packages", "target", "test", "tests", "vendor", "venv"];
-
-/// Returns true for a folder whose files are not what the repository deploys.
-pub(crate) fn is_foreign(entry: &DirEntry) -> bool {
-    let name = entry.file_name().to_string_lossy();
-    let is_built = || BUILDS.iter().any(|build| entry.path().with_file_name(build).is_file());
-    // Java's packages may have any name.
-    let is_package = entry.path().components().rev().take(entry.depth()).any(|it| it.as_os_str() == "main");
-    entry.depth() > 0
-        && entry.file_type().is_dir()
-        && !is_package
-        && (FOREIGN.contains(&&*name) || (["bin", "build", "out"].contains(&&*name) && is_built()))
-}
-
-/// Returns true for a folder beside a JVM project's `src/main`, such as `src/integrationTest`.
-fn is_other_source_set(entry: &DirEntry) -> bool {
-    let main = entry.path().with_file_name("main");
-    entry.depth() > 0
-        && entry.file_type().is_dir()
-        && entry.file_name() != "main"
-        && main.ends_with("src/main")
-        && ["java", "kotlin", "resources", "scala"].iter().any(|it| main.join(it).is_dir())
-}
+pub(crate) const CODE: [&str; 14] =
+    ["cjs", "cs", "go", "java", "js", "jsx", "kt", "mjs", "mts", "py", "rs", "scala", "ts", "tsx"];
+/// The endings of the other files that can give an application a variable.
+const OF_DEPLOYMENTS: &str = "bash env hcl nomad ps1 service sh tf tfvars toml tpl xml";
+/// The parts of the words that make a file of code worth reading.
+const OF_KAFKA: [&str; 7] =
+    ["kafka", "topic", "sarama", "franz-go", "reactive.messaging", "cloud.stream", "@springbootapplication"];
+/// The most entries that are searched behind a link.
+const LINKED_MAX: usize = 20_000;
 
 /// Returns true for an application's own settings, if they concern Kafka and are no template.
 fn is_needed_for_kafka(file: &SettingsFile, text: &str) -> bool {
@@ -133,12 +109,20 @@ pub(super) struct Tree {
     pub scripts: Vec<(PathBuf, String)>,
     builds: Vec<(PathBuf, String)>,
     pub services: Services,
+    /// The files and folders that the user named.
+    roots: Vec<PathBuf>,
+    /// The files that were opened.
+    pub seen: Vec<PathBuf>,
+    /// The texts in which a client may get a value.
+    pub texts: Vec<(PathBuf, String)>,
+    /// The notes on what was skipped.
+    pub notes: Notes,
 }
 
 impl Tree {
     /// Reads files and folders. `profiles` are the ones of Compose that are on.
     pub fn read(paths: &[PathBuf], profiles: &[String]) -> Result<Tree, ImportError> {
-        let mut tree = Tree::default();
+        let mut tree = Tree { roots: paths.to_vec(), ..Tree::default() };
         for path in paths {
             if !path.is_dir() {
                 // A pipe can be read only once.
@@ -148,14 +132,7 @@ impl Tree {
                 continue;
             }
 
-            let entries = WalkDir::new(path).sort_by_file_name().into_iter();
-            let is_deployed =
-                |it: &DirEntry| files::is_visible(it) && !is_foreign(it) && !is_other_source_set(it);
-            for entry in entries.filter_entry(is_deployed).flatten() {
-                if entry.path().is_file() {
-                    tree.add(entry.path(), path, false)?;
-                }
-            }
+            tree.add_folder(path)?;
         }
 
         tree.services.rank(profiles);
@@ -165,36 +142,127 @@ impl Tree {
         Ok(tree)
     }
 
+    fn add_folder(&mut self, root: &Path) -> Result<(), ImportError> {
+        let mut entries =
+            WalkDir::new(root).sort_by_file_name().into_iter().filter_entry(|it| !is_foreign(it));
+        while let Some(entry) = entries.next() {
+            let entry = match entry {
+                Ok(entry) => entry,
+                Err(error) => {
+                    self.skip(error.path().unwrap_or(root), "it cannot be read; change its permissions");
+                    continue;
+                }
+            };
+
+            let path = entry.path();
+            let is_linked = entry.path_is_symlink() && path.is_dir();
+            if entry.depth() > 0 && (!files::is_visible(&entry) || is_linked || is_other_source_set(path)) {
+                if entry.file_type().is_dir() {
+                    entries.skip_current_dir();
+                }
+                self.search_aside(path, root);
+            } else if path.is_file() {
+                self.add(path, root, false)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Searches a hidden file or folder, a link or a source set for signs of Kafka. The readers take none of them.
+    fn search_aside(&mut self, top: &Path, root: &Path) {
+        let whole = |path: &Path| path.canonicalize().ok();
+        let is_covered =
+            |path: &PathBuf| whole(top).zip(whole(path)).is_some_and(|(top, path)| top.starts_with(path));
+        let is_named = self.roots.iter().any(|path| whole(path) == whole(top));
+        if is_named || (top.is_symlink() && self.roots.iter().any(is_covered)) {
+            return;
+        }
+
+        let entries = WalkDir::new(top).sort_by_file_name().into_iter().filter_entry(|it| !is_foreign(it));
+        for (index, entry) in entries.flatten().enumerate() {
+            let path = entry.path();
+            if index == LINKED_MAX {
+                return self.skip(top, "it has too many files to search; name the folders that count");
+            }
+            if !path.is_file() || is_test(path) || !is_searched(path) || is_data(path) {
+                continue;
+            }
+
+            let text = peek(path).unwrap_or_default();
+            if entry.depth() > 0 && may_decide(path, root, &text) {
+                let why = format!("{} seems to concern Kafka; name that folder too", shown(path));
+                return self.skip(top, &why);
+            }
+            self.keep_text(path, root, text);
+        }
+    }
+
+    fn skip(&mut self, path: &Path, why: &str) {
+        self.notes.add(Gap::Files, format!("left out {}: {why}", shown(path)));
+    }
+
+    /// Keeps a text for the search for stray values.
+    fn keep_text(&mut self, path: &Path, root: &Path, text: String) {
+        self.seen.push(path.to_owned());
+        let is_idle_code = is_code(path) && !text.to_lowercase().contains("kafka") && !text.contains("auto.");
+        let is_small = text.len() as u64 <= FILE_BYTES_MAX;
+        if is_small
+            && !is_idle_code
+            && unread::may_hold_values(path.strip_prefix(root).unwrap_or(path), &text)
+        {
+            self.texts.push((path.to_owned(), text));
+        }
+    }
+
     fn add(&mut self, path: &Path, root: &Path, is_named: bool) -> Result<(), ImportError> {
         let ending = extension(path);
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_build =
             BUILDS.contains(&&*name) || ["gradle.properties", "libs.versions.toml"].contains(&&*name);
-        let is_test =
-            name.starts_with("test_") || ["_test.", ".test.", ".spec."].iter().any(|it| name.contains(it));
-        let is_wanted =
-            is_build || ending == "sh" || SETTINGS.contains(&&*ending) || CODE.contains(&&*ending);
-        if !is_wanted || (is_test && !is_named) || path.metadata().is_ok_and(|it| it.len() > FILE_BYTES_MAX) {
+        if !(is_build || is_searched(path)) || is_data(path) || (is_test(path) && !is_named) {
             return Ok(());
         }
-        let Ok(text) = files::read(path) else { return Ok(()) };
+
+        let is_input = is_build || ending == "sh" || SETTINGS.contains(&&*ending) || CODE.contains(&&*ending);
+        let Some(text) = (if is_input { files::read(path).ok() } else { peek(path) }) else {
+            if is_input {
+                self.skip(path, "it cannot be read; change its permissions");
+            }
+            return Ok(());
+        };
+        if text.len() as u64 > FILE_BYTES_MAX {
+            if may_decide(path, root, &text) {
+                self.skip(path, "it is larger than 1 MiB, and seems to concern Kafka; split it");
+            }
+            return Ok(());
+        }
 
         let lower = text.to_lowercase();
         let mentions = |words: &[&str]| words.iter().any(|word| lower.contains(word));
         if is_build {
             self.builds.push((path.with_file_name(""), text));
-        } else if ending == "sh" {
-            self.scripts.extend(mentions(&["kafka-topics"]).then(|| (path.to_owned(), text)));
+            return Ok(());
+        }
+
+        if ending == "sh" && mentions(&["kafka-topics"]) {
+            self.scripts.push((path.to_owned(), text.clone()));
         } else if CODE.contains(&&*ending) {
-            if mentions(&["kafka", "topic", "reactive.messaging", "cloud.stream", "@springbootapplication"]) {
+            if mentions(&OF_KAFKA) {
                 self.module_of(path, root).sources.push(Source::new(path, &text));
             }
-        } else if ["application", "appsettings"].iter().any(|it| name.starts_with(it))
-            || name.contains("compose")
-            || mentions(&["kafka", "bootstrap", "messaging", "stream", "acks", "broker", "group"])
+        } else if is_code(path) {
+            if may_decide(path, root, &text) {
+                let why = "Trial does not read this kind of file; test that application with `trial test`";
+                self.notes.add(Gap::Client, format!("left out the clients in {}: {why}", shown(path)));
+            }
+        } else if SETTINGS.contains(&&*ending)
+            && (["application", "appsettings"].iter().any(|it| name.starts_with(it))
+                || name.contains("compose")
+                || mentions(&["kafka", "bootstrap", "messaging", "stream", "acks", "broker", "group"]))
         {
             self.add_settings(path, root, is_named, &text)?;
         }
+        self.keep_text(path, root, text);
         Ok(())
     }
 
@@ -217,7 +285,15 @@ impl Tree {
             Ok(documents) => file.documents = documents,
             // The application would not start, and without its settings Trial would blame the defaults.
             Err(error) if is_needed_for_kafka(&file, text) => return Err(error),
-            Err(_) => return Ok(()),
+            Err(error) => {
+                if unread::may_hold_values(path.strip_prefix(root).unwrap_or(path), text)
+                    && unread::shows_settings(path, text)
+                {
+                    let why = "it has settings of a client, and cannot be parsed; mend it, or render it if it is a template";
+                    self.notes.add(Gap::Files, format!("left out {}: {why}", error.place));
+                }
+                return Ok(());
+            }
         }
         self.module_of(path, root).files.push(file);
         Ok(())
@@ -258,6 +334,61 @@ impl Tree {
             module.environment = containers::settings(module, &self.services);
         }
     }
+}
+
+/// Reads a file that is only searched. Unlike an input, it may be overwritten: it can be the result of an earlier import.
+fn peek(path: &Path) -> Option<String> {
+    Some(trial_text::decode_text(&std::fs::read(path).ok()?))
+}
+
+/// Returns true for a file that is too large to have been written by hand, or of a kind that is large only as data.
+fn is_data(path: &Path) -> bool {
+    let size = path.metadata().map_or(0, |it| it.len());
+    let is_written = is_code(path)
+        || appsettings::is_appsettings(path)
+        || matches!(&*extension(path), "properties" | "yaml" | "yml");
+    size >= files::FILE_MIB_MAX << 20 || (size > FILE_BYTES_MAX && !is_written)
+}
+
+/// Returns the first line of a script whose name has no ending.
+fn interpreter(path: &Path) -> Option<String> {
+    if path.extension().is_some() || path.metadata().ok()?.len() > FILE_BYTES_MAX {
+        return None;
+    }
+    let text = peek(path)?;
+    Some(text.strip_prefix("#!")?.lines().next()?.trim().to_owned())
+}
+
+fn is_code(path: &Path) -> bool {
+    let ending = extension(path);
+    interpreter(path).is_some_and(|it| !it.contains("sh"))
+        || CODE.contains(&&*ending)
+        || unread::OTHER_CODE.split(' ').any(|it| it == ending)
+}
+
+/// Returns true for a kind of file that can have a client, or a setting of one.
+fn is_searched(path: &Path) -> bool {
+    let ending = extension(path);
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let is_sample = [".example", ".sample", "-lock."].iter().any(|it| name.contains(it));
+    !is_sample
+        && (is_code(path)
+            || SETTINGS.contains(&&*ending)
+            || interpreter(path).is_some()
+            || OF_DEPLOYMENTS.split(' ').any(|it| it == ending)
+            || [".env", "Dockerfile", "Procfile"].iter().any(|it| name.starts_with(it)))
+}
+
+/// Returns true if a file that the readers skip could decide the guarantee.
+fn may_decide(path: &Path, root: &Path, text: &str) -> bool {
+    let shows_kafka = || match extension(path) {
+        _ if is_code(path) => unread::shows_client(text),
+        ending if SETTINGS.contains(&&*ending) => {
+            unread::shows_settings(path, text) || unread::shows_cluster(text)
+        }
+        ending => ending == "tf" && unread::shows_cluster(text),
+    };
+    unread::may_hold_values(path.strip_prefix(root).unwrap_or(path), text) && shows_kafka()
 }
 
 /// Reads a file unless it is missing, generated or data.

@@ -10,6 +10,7 @@ use super::project::{Content, Mounts, Project};
 use super::service::Service;
 use crate::description::{Description, Topic};
 use crate::images::{Image, Maker};
+use crate::notes::Gap;
 use crate::origins::{ConfigWay, ServiceStart};
 use crate::shell::{self, Invocation, Trace};
 use crate::tools::TOOLS;
@@ -156,18 +157,21 @@ impl Container {
         if self.skips_variables() {
             let names = Vec::from_iter(std::mem::take(&mut translation.config).into_keys());
             cluster.leave_out_settings(
+                Gap::Harmless,
                 &format!("{name} starts from a properties file and ignores its variables"),
                 &names,
             );
         }
-        cluster.leave_out_settings(maker.prefix_rule(), &translation.ignored);
+        cluster.leave_out_settings(Gap::Harmless, maker.prefix_rule(), &translation.ignored);
         if maker == Maker::Other && self.environment.keys().any(|variable| variable.starts_with("KAFKA_CFG_"))
         {
             cluster
                 .notes
+                .harmless()
                 .push(format!("assumed that the image of {name} reads both KAFKA_ and KAFKA_CFG_ variables"));
         }
         cluster.leave_out(
+            Gap::Files,
             &format!("edits that the command of {name} makes to"),
             &Vec::from_iter(self.trace.edited.clone()),
         );
@@ -194,12 +198,13 @@ impl Container {
         }
         config.extend(translation.config);
         config.extend(self.overrides());
-        cluster.notes.extend(super::startup::note(self, &config));
+        cluster.notes.harmless().extend(super::startup::note(self, &config));
 
         // Other sources have hundreds of these, so later notes do not name them. Some change what is delivered.
         let may_decide = |name: &str| name.contains(".validation") || name.contains(".placement.");
         let foreign = config.extract_if(.., |name, _| name.starts_with("confluent.") && !may_decide(name));
         cluster.leave_out_settings(
+            Gap::Harmless,
             "only Confluent's broker has these",
             &Vec::from_iter(foreign.map(|(name, _)| name)),
         );
@@ -319,6 +324,7 @@ impl Container {
             unused.extend(inside.filter(|path| self.mounts.find(path).is_some()));
         }
         cluster.leave_out(
+            Gap::Harmless,
             &format!("mounted where the image of {} does not read it", self.service.name),
             &unused,
         );
@@ -334,7 +340,7 @@ impl Container {
             Some(Content::File(file)) => file.display().to_string(),
             Some(Content::External) | None => path.to_owned(),
         };
-        cluster.leave_out(&format!("{name} needs these files, which were not found"), &[source]);
+        cluster.leave_out(Gap::Files, &format!("{name} needs these files, which were not found"), &[source]);
         Ok(Configs::new())
     }
 
@@ -357,11 +363,14 @@ impl Container {
             )
         {
             if cluster.wiring.is_some() {
-                return cluster
-                    .leave_out("your image ignores it too, and creates no topics", &[name.to_owned()]);
+                return cluster.leave_out(
+                    Gap::Harmless,
+                    "your image ignores it too, and creates no topics",
+                    &[name.to_owned()],
+                );
             }
             let note = "took the topics in KAFKA_CREATE_TOPICS, but your image ignores that variable and does not create them";
-            cluster.notes.push(note.to_owned());
+            cluster.notes.harmless().push(note.to_owned());
         }
         cluster.topics.extend(list.split(separator).flat_map(str::split_whitespace).map(listed_topic));
     }

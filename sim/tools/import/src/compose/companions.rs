@@ -10,6 +10,7 @@ use super::{ports, uploads};
 use crate::connect::Workers;
 use crate::description::{Companions, Description};
 use crate::images::property_name;
+use crate::notes::Gap;
 use crate::services::Instances;
 use crate::{ImportError, ImportOptions};
 
@@ -126,7 +127,7 @@ impl Kind {
             .keys()
             .filter(|it| it.ends_with(".properties") && !container.is_server());
         let files = Vec::from_iter(mounted.cloned().chain(path.map(str::to_owned)));
-        cluster.leave_out(&format!("files of {name}; only its variables are read"), &files);
+        cluster.leave_out(Gap::Harmless, &format!("files of {name}; only its variables are read"), &files);
 
         Ok(match self {
             Kind::Connect if Kind::Ksql.runs_in(container) => variables(container, EMBEDDED),
@@ -180,13 +181,18 @@ pub(super) fn read(
 
     tagged.dedup();
     cluster.leave_out_settings(
+        Gap::Harmless,
         "Trial has one version each of Connect, the REST proxy and ksqlDB",
         &Vec::from_iter(tagged.iter().map(|name| format!("the image tag of {name}"))),
     );
     if found.workers.is_empty() {
         let homeless = Vec::from_iter(found.connectors.drain(..).map(|it| it.name().to_owned()));
         cluster.not_obeyed.extend(homeless.iter().map(|name| format!("connector {name}")));
-        cluster.leave_out("connectors, since no service was recognized as a worker", &homeless);
+        cluster.leave_out(
+            Gap::Harmless,
+            "connectors, since no service was recognized as a worker",
+            &homeless,
+        );
     }
     Ok((found, names))
 }
@@ -236,6 +242,7 @@ fn add_ports(
     if given.to_ascii_lowercase().contains("https:") {
         cluster
             .notes
+            .harmless()
             .push(format!("the listeners of {} speak plain HTTP here, not HTTPS", container.service.name));
     }
 
@@ -315,6 +322,7 @@ fn worker_properties(container: &Container, cluster: &mut Description) -> Config
         }
     }
     cluster.leave_out_settings(
+        Gap::Harmless,
         "Debezium's image replaces these with its own variables or their defaults",
         &replaced,
     );
@@ -331,5 +339,9 @@ fn add_workers(clusters: &mut Vec<Workers>, new: Workers, cluster: &mut Descript
 
     let differing = new.config.iter().filter(|(name, value)| known.config.get(*name) != Some(*value));
     let differing = Vec::from_iter(differing.map(|(name, _)| name.clone()));
-    cluster.leave_out_settings(&format!("{} gets the settings of {}", new.name, known.name), &differing);
+    cluster.leave_out_settings(
+        Gap::Harmless,
+        &format!("{} gets the settings of {}", new.name, known.name),
+        &differing,
+    );
 }

@@ -41,6 +41,7 @@ use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description, Node, first_few};
 use crate::files::{self, Document};
+use crate::notes::Gap;
 use crate::properties::{self, QUORUM_LISTS};
 use crate::{ImportError, ImportOptions, tools};
 use broker::Container;
@@ -103,7 +104,7 @@ pub(crate) fn read(
     if options.working_folder.is_none() {
         note_unnamed_override(files, cluster);
     }
-    cluster.leave_out("included files that were not found", &project.missing);
+    cluster.leave_out(Gap::Files, "included files that were not found", &project.missing);
 
     let services = std::mem::take(&mut project.services);
     let containers = services.into_iter().map(|service| Container::new(service, &project));
@@ -151,7 +152,7 @@ pub(crate) fn read(
     if cluster.release.is_none() && !servers.is_empty() {
         let kafka = trial_node::KafkaVersion::default();
         let setting = if cluster.wiring.is_some() { "--kafka" } else { "kafka under [cluster]" };
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "assumed Kafka {kafka}, since the brokers' image shows no version; set {setting} to yours"
         ));
     }
@@ -168,7 +169,11 @@ pub(crate) fn read(
     let is_member = |other: &&Container| members.contains(&other.service.name);
     let family = Vec::from_iter(servers.iter().chain(others.iter().filter(is_member)));
     let unused = SortedSet::from_iter(family.iter().flat_map(|container| container.unused_variables()));
-    cluster.leave_out_settings("variables of the JVM, of logging or of the image", &Vec::from_iter(unused));
+    cluster.leave_out_settings(
+        Gap::Harmless,
+        "variables of the JVM, of logging or of the image",
+        &Vec::from_iter(unused),
+    );
     served::note_unused(&family, cluster);
 
     let relevant =
@@ -176,7 +181,10 @@ pub(crate) fn read(
     project.usage.unset.extend(relevant.flat_map(|container| container.service.usage.unset.clone()));
     if !project.usage.unset.is_empty() {
         let names = Vec::from_iter(project.usage.unset).join(", ");
-        cluster.notes.push(format!("not set in the shell or in .env, and therefore empty: {names}"));
+        cluster
+            .notes
+            .harmless()
+            .push(format!("not set in the shell or in .env, and therefore empty: {names}"));
     }
     Ok(())
 }
@@ -188,7 +196,7 @@ fn doubt_variables(server: &Container, cluster: &mut Description) {
         _ => files::without_login(&server.service.image),
     };
     cluster.not_obeyed.insert(format!("{START_SCRIPT_OF}{image}"));
-    cluster.assume(format!("that {image} reads KAFKA_ variables"));
+    cluster.assume(Gap::Harmless, format!("that {image} reads KAFKA_ variables"));
 }
 
 fn is_own_override(file: &Document) -> bool {
@@ -198,8 +206,11 @@ fn is_own_override(file: &Document) -> bool {
 fn note_other_services<'a>(others: impl Iterator<Item = &'a Container>, cluster: &mut Description) {
     let name = |other: &Container| other.service.name.clone();
     if cluster.wiring.is_none() {
-        return cluster
-            .leave_out("services other than brokers and controllers", &Vec::from_iter(others.map(name)));
+        return cluster.leave_out(
+            Gap::Harmless,
+            "services other than brokers and controllers",
+            &Vec::from_iter(others.map(name)),
+        );
     }
 
     let others = others.filter(|other| !other.is_zookeeper());
@@ -210,7 +221,7 @@ fn note_other_services<'a>(others: impl Iterator<Item = &'a Container>, cluster:
         ("not started, and left to you:", rest),
     ] {
         let names = Vec::from_iter(services.into_iter().map(name));
-        cluster.notes.extend((!names.is_empty()).then(|| format!("{start} {}", names.join(", "))));
+        cluster.notes.harmless().extend((!names.is_empty()).then(|| format!("{start} {}", names.join(", "))));
     }
 }
 
@@ -220,7 +231,11 @@ fn note_unnamed_override(files: &[Document], cluster: &mut Description) {
     {
         let found = OVERRIDE_NAMES.iter().map(|name| only.beside(name)).filter(|path| files::exists(path));
         let found: Vec<String> = found.map(|path| files::shown(&path)).collect();
-        cluster.leave_out("`docker compose up` would apply it; name it too, or the folder", &found);
+        cluster.leave_out(
+            Gap::Files,
+            "`docker compose up` would apply it; name it too, or the folder",
+            &found,
+        );
     }
 }
 
@@ -257,6 +272,7 @@ fn keep_active(
         let profile = first.service.profiles[0].clone();
         cluster
             .notes
+            .harmless()
             .push(format!("assumed the profile {profile}, since no broker runs without one; see --profile"));
         active.push(profile);
     }
@@ -264,7 +280,7 @@ fn keep_active(
     let off = containers.extract_if(.., |container| !is_on(container, &active));
     let off: Vec<String> =
         off.map(|off| format!("{} ({})", off.service.name, off.service.profiles.join(" or "))).collect();
-    cluster.leave_out("services whose profile is off; see --profile", &off);
+    cluster.leave_out(Gap::Harmless, "services whose profile is off; see --profile", &off);
     Ok(active)
 }
 
@@ -289,7 +305,7 @@ fn add_nodes(
         match candidates.iter_mut().find(is_peer) {
             Some(known) => {
                 known.nodes.extend(own.nodes);
-                known.notes.extend(own.notes);
+                known.notes.append(own.notes);
             }
             None => candidates.push(own),
         }
@@ -302,7 +318,7 @@ fn add_nodes(
     let Description { nodes, notes, .. } = candidates.swap_remove(cluster.choose(&names, options)?);
     let parts =
         servers.into_iter().partition(|server| nodes.iter().any(|node| node.name == server.service.name));
-    cluster.notes.extend(notes);
+    cluster.notes.append(notes);
     properties::add_nodes(nodes, cluster);
     Ok(parts)
 }
@@ -338,14 +354,23 @@ fn add_script(container: &Container, other_hosts: &[String], cluster: &mut Descr
     tools::apply(&service.name, trace, other_hosts, cluster);
     if service.name.contains("topic") && trace.calls.is_empty() {
         let name = &service.name;
-        cluster.notes.push(format!("{name}: found no kafka-topics command, so its topics may be missing"));
+        let gap = Gap::Files.only_if(["creat", "init", "setup"].iter().any(|it| name.contains(it)));
+        cluster
+            .notes
+            .add(gap, format!("{name}: found no kafka-topics command, so its topics may be missing"));
     }
 
     let is_of_image =
         |script: &&String| container.is_server() && ["entrypoint.sh", "run.sh"].contains(&script.as_str());
     let missing: Vec<String> =
         service.missing.iter().chain(trace.missing.iter().filter(|it| !is_of_image(it))).cloned().collect();
-    cluster.leave_out(&format!("{} needs these files, which were not found", service.name), &missing);
+    // An application's `.env` is seldom in its repository.
+    let is_of_kafka = container.is_server() || container.image().is_kafka() || service.name.contains("topic");
+    cluster.leave_out(
+        Gap::Files.only_if(is_of_kafka),
+        &format!("{} needs these files, which were not found", service.name),
+        &missing,
+    );
 }
 
 /// Returns true unless the nodes list different controllers or ZooKeeper servers, or each only itself.

@@ -125,7 +125,7 @@ impl Replacement {
             let has_check = !job.service.health_check.is_empty();
             plan.add(job, if has_check { ServiceRole::Idle } else { ServiceRole::Finished });
         }
-        plan.add_zookeeper(servers, &all, &mut cluster.notes);
+        plan.add_zookeeper(servers, &all, cluster.notes.harmless());
 
         for container in &all {
             plan.add_usage(&container.service.usage);
@@ -133,6 +133,7 @@ impl Replacement {
         let kept = Vec::from_iter(all.iter().filter(|it| !plan.has(it)).map(|it| it.service.name.as_str()));
         cluster
             .notes
+            .harmless()
             .extend((!kept.is_empty()).then(|| format!("these run as they are: {}", kept.join(", "))));
 
         // Any other job really runs, and would fail if its topics were there already.

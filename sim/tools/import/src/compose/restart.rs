@@ -17,7 +17,7 @@ pub(super) fn add_supervisor(servers: &[Container], cluster: &mut Description) {
     if without.is_empty() {
         cluster.supervisor = Some(first);
     } else {
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "left out the restart policies, because there is none for {}; a `supervisor` in [cluster] restarts all \
              nodes",
             first_few(&without)

@@ -5,6 +5,7 @@ use trial_sorted::SortedSet;
 use super::broker::Container;
 use super::{Replacement, listeners, ports};
 use crate::description::Description;
+use crate::notes::Gap;
 use crate::shell::is_known;
 use crate::wiring::{Security, Wiring};
 use crate::{ImportError, ServeOptions};
@@ -39,14 +40,14 @@ pub(super) fn add_wiring(
     for server in servers {
         let id = CLUSTER_ID_VARIABLES.iter().find_map(|name| server.variable(name));
         if id.is_some_and(|id| !is_known(id)) {
-            cluster.leave_out("only a run could tell its value", &["CLUSTER_ID".to_owned()]);
+            cluster.leave_out(Gap::Harmless, "only a run could tell its value", &["CLUSTER_ID".to_owned()]);
         }
         let id = id.filter(|id| is_known(id)).or(server.image().cluster_id());
         wiring.cluster_id = wiring.cluster_id.or(id.map(|id| id.trim_matches(['"', '\'']).to_owned()));
 
         let mut ports = Vec::new();
         for replica in cluster.nodes.iter_mut().filter(|node| node.name == server.service.name) {
-            ports = listeners::take(server, replica, options, &mut wiring, &mut cluster.notes)?;
+            ports = listeners::take(server, replica, options, &mut wiring, cluster.notes.harmless())?;
         }
         wiring.listeners.extend(ports);
     }
@@ -71,15 +72,15 @@ pub(super) fn note_unused(family: &[&Container], cluster: &mut Description) {
 
     let is_in_container = wiring.replacement.is_some();
     if !is_in_container {
-        cluster.leave_out_settings("only containers have these", &Vec::from_iter(fields));
+        cluster.leave_out_settings(Gap::Harmless, "only containers have these", &Vec::from_iter(fields));
     }
     if has_data && is_in_container {
         // The container's mounts are read-only, so --data-dir could keep nothing.
-        cluster.notes.push(
+        cluster.notes.harmless().push(
             "the brokers' volumes are not used, so the records are gone when the container stops".to_owned(),
         );
     } else if has_data {
-        cluster.notes.push(
+        cluster.notes.harmless().push(
             "the brokers' volumes are not used; to keep data between sessions, use `trial serve --data-dir DIR`".to_owned(),
         );
     }

@@ -29,7 +29,7 @@ pub(super) fn add_connectors(
     for upload in &sender.trace.uploads {
         if !is_connector(upload) {
             if ["/subjects", "/config", "/ksql", "/topics"].iter().any(|path| upload.url.contains(path)) {
-                cluster.notes.push(format!(
+                cluster.notes.harmless().push(format!(
                     "{owner}: left out its HTTP requests other than for connectors; send them yourself"
                 ));
             }
@@ -47,7 +47,10 @@ pub(super) fn add_connectors(
                 found.connectors.push(new);
             }
             Err(why) => {
-                cluster.notes.push(format!("{owner}: left out a connector that it creates: {why}"));
+                cluster
+                    .notes
+                    .harmless()
+                    .push(format!("{owner}: left out a connector that it creates: {why}"));
                 cluster.not_obeyed.insert(format!("a connector of {owner}"));
             }
         }

@@ -15,6 +15,7 @@ use super::window::Window;
 use crate::description::{
     BROKERS_MAX, Description, FEATURES, INTERNAL_TOPICS, Node, Topic, first_few, number,
 };
+use crate::notes::Gap;
 use crate::properties::{self, QUORUM_LISTS};
 
 /// Describes the cluster as it was when the window opened, or else at the end of the evidence.
@@ -29,7 +30,10 @@ pub(super) fn describe(
     for topic in &story.unclean_topics {
         let config = state.configs.entry(Owner::Topic(topic.clone())).or_default();
         config.entry("unclean.leader.election.enable".to_owned()).or_insert_with(|| {
-            cluster.notes.push(format!("assumed that {topic} allows unclean elections, since it had one"));
+            cluster
+                .notes
+                .harmless()
+                .push(format!("assumed that {topic} allows unclean elections, since it had one"));
             "true".to_owned()
         });
     }
@@ -59,10 +63,13 @@ pub(super) fn describe(
     // On a broker, a made-up controller would share the faults, and cause elections that the cluster never had.
     if window.is_some() && !cluster.nodes.iter().any(|node| node.is_controller) {
         cluster.nodes.extend(vec![Node { is_controller: true, ..Node::default() }; 3]);
-        cluster.notes.push("assumed 3 dedicated controllers, since the evidence names none".to_owned());
+        cluster
+            .notes
+            .harmless()
+            .push("assumed 3 dedicated controllers, since the evidence names none".to_owned());
     }
     if !has_configs {
-        cluster.notes.push(
+        cluster.notes.harmless().push(
             "assumed Kafka's defaults for the brokers; add a server.properties, or a broker's log that includes its startup, where it prints its configs"
                 .to_owned(),
         );
@@ -94,11 +101,12 @@ fn opening_state(evidence: &Evidence, window: Option<Window>, cluster: &mut Desc
     let later = Vec::from_iter(later.cloned());
 
     if later.is_empty() || state.topics.keys().any(|name| is_of_user(&name)) {
-        cluster.leave_out("topics that were created after the incident", &later);
+        cluster.leave_out(Gap::Harmless, "topics that were created after the incident", &later);
         return state;
     }
     cluster
         .notes
+        .harmless()
         .push(format!("the run starts with {}, which your cluster got only later", first_few(&later)));
     with_later
 }
@@ -139,7 +147,11 @@ pub(super) fn node(id: i32, facts: &NodeFacts, (from, until): (i64, i64), cluste
             && block.is_some_and(|(_, old)| old.get(*name) != Some(value))
     });
     let changed = Vec::from_iter(SortedSet::from_iter(changed.map(|(name, _)| name.clone())));
-    cluster.leave_out_settings("changed during the incident, unless a step below sets it", &changed);
+    cluster.leave_out_settings(
+        Gap::Harmless,
+        "changed during the incident, unless a step below sets it",
+        &changed,
+    );
 
     // A block has every config, and only those that somebody set are worth a line or a note.
     let is_default =
@@ -206,7 +218,7 @@ fn shared_config(evidence: &Evidence, state: &State, cluster: &mut Description) 
         let (count, replicas) = counts(evidence, name, partitions);
         shared.insert(format!("{prefix}.num.partitions"), count.to_string());
         shared.insert(format!("{prefix}.replication.factor"), replicas.to_string());
-        cluster.notes.push(
+        cluster.notes.harmless().push(
             "the run places internal topics by itself, so groups may have other coordinators".to_owned(),
         );
     }
@@ -264,7 +276,7 @@ fn assume_rest(evidence: &Evidence, shared: &Configs, cluster: &mut Description)
         });
     }
     if needed > known {
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "assumed {}, since {reason} {needed}; the evidence shows {known}",
             counted(needed.into(), "broker")
         ));
@@ -353,19 +365,19 @@ fn add_topics(evidence: &Evidence, mut state: State, keeps_leaders: bool, cluste
     }
 
     if !guessed.is_empty() {
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "guessed the replicas of {}; `kafka-topics --describe` shows them",
             first_few(&guessed)
         ));
     }
     if !reordered.is_empty() {
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "to start with your leaders, the run makes them the preferred ones of {}",
             first_few(&reordered)
         ));
     }
     if !unsettled.is_empty() {
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "the run starts with full ISRs and preferred leaders, unlike your {}",
             first_few(&unsettled)
         ));

@@ -111,7 +111,7 @@ impl Complaints {
                     replicas: count,
                     ..Topic::default()
                 });
-                cluster.notes.push("guessed the partitions and replicas of topics that only an error names; add `kafka-topics --describe`".to_owned());
+                cluster.notes.harmless().push("guessed the partitions and replicas of topics that only an error names; add `kafka-topics --describe`".to_owned());
             }
         }
     }

@@ -7,6 +7,7 @@ use trial_text::format::{count, rate};
 use super::facts::{Evidence, OffsetSample};
 use super::merge::PARTITIONS_MAX;
 use crate::description::{Description, Group, Topic};
+use crate::notes::Gap;
 
 /// The most records per second over all topics, which keeps a run short.
 const RATE_MAX: f64 = 2_000.0;
@@ -23,7 +24,7 @@ pub(super) fn describe(evidence: &Evidence, cluster: &mut Description) {
             let partitions =
                 rows.last_key_value().map(|(index, _)| (*index).min(PARTITIONS_MAX.into()) as u32 + 1);
             let replicas = cluster.nodes.iter().filter(|node| node.is_broker).count().min(3) as u32;
-            cluster.notes.push(format!(
+            cluster.notes.harmless().push(format!(
                 "assumed a replication factor of {replicas} for topics that only a group shows"
             ));
             cluster.topics.push(Topic {
@@ -45,25 +46,28 @@ pub(super) fn describe(evidence: &Evidence, cluster: &mut Description) {
             )),
             _ => (lag > USUAL_LAG_MAX).then(|| format!("is {} records behind on {topic}", count(lag))),
         };
-        cluster.notes.extend(behind.map(|behind| {
+        cluster.notes.harmless().extend(behind.map(|behind| {
             format!("group {id} {behind}; in the run it keeps up, unless you give it a processing_time")
         }));
 
         let Some(written) = written else {
-            cluster.notes.push(
+            cluster.notes.harmless().push(
                 "for your rates, give two samples of `date; kafka-consumer-groups --describe`".to_owned(),
             );
             continue;
         };
         if rows.values().any(|[first, _]| first.is_file_time) {
-            cluster.notes.push("took the times of the files for those of the groups' samples".to_owned());
+            cluster
+                .notes
+                .harmless()
+                .push("took the times of the files for those of the groups' samples".to_owned());
         }
         cluster.rates.insert(topic.clone(), written.round().max(1.0) as u32);
     }
 
     let total: f64 = cluster.rates.values().map(|rate| f64::from(*rate)).sum();
     if total > RATE_MAX {
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "scaled the measured load of {} records/s down to {}",
             rate(total),
             rate(RATE_MAX)
@@ -128,5 +132,9 @@ fn add_logged(evidence: &Evidence, cluster: &mut Description) {
             _ => unplaced.push(id.clone()),
         }
     }
-    cluster.leave_out("groups with unknown topics; add `kafka-consumer-groups --describe`", &unplaced);
+    cluster.leave_out(
+        Gap::Harmless,
+        "groups with unknown topics; add `kafka-consumer-groups --describe`",
+        &unplaced,
+    );
 }

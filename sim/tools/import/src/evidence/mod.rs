@@ -69,7 +69,7 @@ impl Evidence {
         self.declared = cluster.nodes.iter().flat_map(|node| node.config.clone()).collect();
         let zone = self.merge(&cluster.origin)?;
         let story = infer::story(&self);
-        let window = Window::choose(&story, options, zone, &mut cluster.notes)?;
+        let window = Window::choose(&story, options, zone, cluster.notes.harmless())?;
         if let Some(what) = check::contradiction(&self, window) {
             return Err(ImportError::new(
                 &cluster.origin,
@@ -77,8 +77,8 @@ impl Evidence {
             ));
         }
         let mut unplaced = std::mem::take(&mut self.unplaced);
-        cluster.notes.extend(notes(&story, window).into_iter().chain(self.take_notes()));
-        cluster.notes.extend(self.clocks_note().filter(|_| !story.faults.is_empty()));
+        cluster.notes.harmless().extend(notes(&story, window).into_iter().chain(self.take_notes()));
+        cluster.notes.harmless().extend(self.clocks_note().filter(|_| !story.faults.is_empty()));
 
         let known_ids =
             Vec::from_iter(cluster.nodes.iter().filter_map(|node| node.id).chain(self.nodes.keys().copied()));
@@ -90,15 +90,17 @@ impl Evidence {
         }
         self.complaints.describe(&mut cluster);
 
-        cluster.notes.extend(cluster.release_note());
+        cluster.note_release();
         let mut left_out = LeftOut::new(cluster.kafka().unwrap_or_default());
         let mut layout = Layout::new(&mut cluster, options, &mut left_out)?;
         topics::fit(&mut cluster, &layout, options, &mut left_out)?;
-        cluster.notes.extend(script::names_note(&layout, &known_ids));
-        let node_config = node_config::table(&self, &mut layout, left_out.kafka, &mut cluster.notes);
+        cluster.notes.harmless().extend(script::names_note(&layout, &known_ids));
+        let node_config = node_config::table(&self, &mut layout, left_out.kafka, cluster.notes.harmless());
 
         let topics = cluster.topics.clone();
         let mut outline = write::outline(cluster, &layout, options)?;
+        // An incident's verdict is on its symptoms, and the evidence has the cluster as it ran.
+        outline.design.unknown.clear();
         if let Some(table) = node_config {
             outline.sections.insert(1, table);
         }

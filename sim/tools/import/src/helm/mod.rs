@@ -15,6 +15,7 @@ use crate::description::{BROKERS_MAX, Description, Node, release};
 use crate::fields::{self, config_value, scalar};
 use crate::images::Maker;
 use crate::kubernetes::{ZONE_LABELS, pinned_zones, warn_of_unused_racks};
+use crate::notes::Gap;
 use crate::{ImportError, properties};
 use layouts::{Layout, OLD_SETTINGS};
 use values::Values;
@@ -37,13 +38,17 @@ pub(crate) fn read(sources: &[Source], cluster: &mut Description) -> Result<(), 
 
     let version = sources.iter().find_map(|source| source.version);
     let layout = version.map_or_else(|| Layout::guess(&values), Layout::of_version);
-    cluster.notes.push(match version {
+    cluster.notes.harmless().push(match version {
         Some(version) => format!("took the defaults of Bitnami's kafka chart, version {version}"),
         None => format!("assumed Bitnami's kafka chart, version {}, and its defaults", layout.versions()),
     });
-    cluster.leave_out_settings("that version of the chart ignores them", &layout.ignored_keys(&values));
+    cluster.leave_out_settings(
+        Gap::Harmless,
+        "that version of the chart ignores them",
+        &layout.ignored_keys(&values),
+    );
     if sources.iter().any(|source| source.has_values_elsewhere) {
-        cluster.leave_out(KEPT_ELSEWHERE, &["valuesFrom".to_owned()]);
+        cluster.leave_out(Gap::Files, KEPT_ELSEWHERE, &["valuesFrom".to_owned()]);
     }
     cluster.has_zones =
         values.has(&["brokerRackAssignment"]) || values.has(&["brokerRackAwareness", "enabled"]);
@@ -148,11 +153,12 @@ impl Chart<'_> {
         let mut references: Vec<String> =
             references.filter(|path| values.has(path)).map(|path| path.join(".")).collect();
         references.dedup();
-        cluster.leave_out(KEPT_ELSEWHERE, &references);
+        cluster.leave_out(Gap::Files, KEPT_ELSEWHERE, &references);
 
         let commands = ["command", "args"].map(|key| under(pool, &[key]));
         let commands = commands.iter().filter(|path| values.has(path)).map(|path| path.join("."));
         cluster.leave_out(
+            Gap::Files,
             "not followed, so any configs that they override are missing",
             &Vec::from_iter(commands),
         );
@@ -173,15 +179,18 @@ impl Chart<'_> {
                 config = self.flat_settings();
                 config.append(&mut translation.config);
                 cluster.leave_out_settings(
+                    Gap::Harmless,
                     Maker::Bitnami.prefix_rule(),
                     &std::mem::take(&mut translation.ignored),
                 );
             }
-            Layout::Flat => cluster.leave_out_settings("`config` replaces them", &self.given_settings()),
+            Layout::Flat => {
+                cluster.leave_out_settings(Gap::Harmless, "`config` replaces them", &self.given_settings())
+            }
             Layout::ExtraConfig if whole.is_some() => {
                 let extras = [both("extraConfig"), both("extraConfigYaml")].concat();
                 let extras = extras.iter().filter(|path| values.has(path)).map(|path| path.join("."));
-                cluster.leave_out_settings("`config` replaces them", &Vec::from_iter(extras));
+                cluster.leave_out_settings(Gap::Harmless, "`config` replaces them", &Vec::from_iter(extras));
             }
             Layout::ExtraConfig => additions = [both("extraConfig"), both("extraConfigYaml")].concat(),
             Layout::Override => additions = both("overrideConfiguration"),
@@ -194,7 +203,11 @@ impl Chart<'_> {
 
         // The chart mounts a finished properties file, and the image then skips its variables.
         let unused: Vec<String> = translation.config.into_keys().chain(translation.ignored).collect();
-        cluster.leave_out_settings("with this chart, the image ignores configs in extraEnvVars", &unused);
+        cluster.leave_out_settings(
+            Gap::Harmless,
+            "with this chart, the image ignores configs in extraEnvVars",
+            &unused,
+        );
         Ok(config)
     }
 

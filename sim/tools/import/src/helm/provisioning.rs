@@ -4,6 +4,7 @@ use super::environment;
 use super::values::Values;
 use crate::description::{BROKERS_MAX, Description, Topic};
 use crate::fields::{configs, count};
+use crate::notes::Gap;
 use crate::{ImportError, shell, tools};
 
 const PARTITIONS_MAX: u32 = i32::MAX as u32;
@@ -14,7 +15,7 @@ pub(super) fn read(values: &Values, cluster: &mut Description) -> Result<(), Imp
     if values.switch(&["provisioning", "enabled"]) != Some(true) {
         let names: Vec<String> =
             topics.items().iter().filter_map(|topic| topic.at(&["name"]).text()).collect();
-        cluster.leave_out("topics that are not created without provisioning.enabled", &names);
+        cluster.leave_out(Gap::Harmless, "topics that are not created without provisioning.enabled", &names);
         return Ok(());
     }
 
@@ -40,6 +41,7 @@ pub(super) fn read(values: &Values, cluster: &mut Description) -> Result<(), Imp
         let is_read = |key: &&str| ["name", "partitions", "replicationFactor", "config"].contains(key);
         let unread = topic.fields().map(|(key, _)| key).filter(|key| !is_read(key));
         cluster.leave_out(
+            Gap::Harmless,
             "the chart ignores them in provisioning.topics",
             &Vec::from_iter(unread.map(str::to_owned)),
         );

@@ -14,6 +14,7 @@ use super::{ClientFamily, entries};
 use crate::clients::{self, Client, Clients, Library, Origin, Spelling};
 use crate::description::Description;
 use crate::files::{self, Sources};
+use crate::notes::Gap;
 use crate::{ImportError, ImportOptions, Place, dropped};
 
 /// The most files that are searched for settings if no reader takes them.
@@ -47,7 +48,7 @@ impl ConfigFiles {
         if found.cluster.nodes.is_empty() {
             found.add_pasted(&inputs.texts.messages);
         }
-        notes.extend(clients.profiles.iter().chain(&clients.notes).cloned());
+        notes.extend(clients.profiles.iter().chain(clients.notes.harmless_lines()).cloned());
 
         clients::load::add_scripted(&clients, &mut found.cluster);
         found.cluster.topics.extend(clients.topics.iter().map(|declared| declared.topic()));
@@ -121,7 +122,7 @@ fn describe(
 ) -> Result<Description, ImportError> {
     let mut sources = Sources::gather_without(paths, skipped, options, clients)?;
     // With clients, a description would get made-up brokers.
-    sources.drop_clients("");
+    sources.drop_clients(Gap::Harmless, "");
     sources.drop_services();
     sources.describe(options)
 }

@@ -9,6 +9,7 @@ use crate::description::{BROKERS_MAX, Description, Node, Topic};
 use crate::fields::{configs, count};
 use crate::files::Document;
 use crate::images::Image;
+use crate::notes::Gap;
 use crate::{ImportError, properties};
 
 /// The configs that the operator sets to 1 in a cluster of fewer than three brokers.
@@ -66,9 +67,10 @@ pub(super) fn read(
 
     let note = "assumed Kafka's defaults beyond configOverrides.server; Confluent's operator adds settings of its own \
                 that may differ, such as min.insync.replicas, and `trial import --bootstrap` shows them";
-    cluster.notes.push(note.to_owned());
+    cluster.notes.harmless().push(note.to_owned());
     let used = ["configOverrides", "dependencies", "image", "podTemplate", "rackAssignment", "replicas"];
     cluster.leave_out_settings(
+        Gap::Harmless,
         "listeners, security, pods and add-ons are not imported",
         &unused_fields(kafka, &["spec"], &used),
     );
@@ -87,6 +89,7 @@ fn add_quorum(kafka: &Document, quorums: &[&Document], cluster: &mut Description
     let found = quorums.iter().position(|quorum| kind(quorum) == wanted);
     let others = quorums.iter().enumerate().filter(|(index, _)| Some(*index) != found);
     cluster.leave_out(
+        Gap::Harmless,
         "not the quorum of this cluster",
         &Vec::from_iter(others.map(|(_, quorum)| title(quorum))),
     );
@@ -94,7 +97,7 @@ fn add_quorum(kafka: &Document, quorums: &[&Document], cluster: &mut Description
     let mut servers = found.map(|index| nodes(quorums[index], "controller")).transpose()?.unwrap_or_default();
     if servers.is_empty() {
         servers = vec![Node { is_controller: true, ..Node::default() }; QUORUM_ASSUMED];
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "assumed a {wanted} of {QUORUM_ASSUMED} replicas; add the file with that resource"
         ));
     }

@@ -8,6 +8,7 @@ use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description};
 use crate::files::Document;
+use crate::notes::Gap;
 use crate::{ImportError, ImportOptions};
 
 /// The labels that hold a machine's zone, now and formerly.
@@ -70,8 +71,8 @@ pub(crate) fn read(
             foreign.push(title(resource))
         }
     }
-    cluster.leave_out("labelled for another cluster", &foreign);
-    keep_last_definitions(&mut own, cluster);
+    cluster.leave_out(Gap::Harmless, "labelled for another cluster", &foreign);
+    keep_last_definitions(&mut own, options, cluster);
 
     let mut parts = Vec::new();
     let mut others = Vec::new();
@@ -83,7 +84,7 @@ pub(crate) fn read(
             _ => others.push(title(resource)),
         }
     }
-    cluster.leave_out("users, their quotas and other services are not imported", &others);
+    cluster.leave_out(Gap::Harmless, "users, their quotas and other services are not imported", &others);
 
     match (kafka, parts.first()) {
         (Some(kafka), _) if operator(kafka) == Some(Operator::Strimzi) => {
@@ -99,7 +100,7 @@ pub(crate) fn read(
 }
 
 /// A later resource replaces its namesake, as with `kubectl apply`.
-fn keep_last_definitions(resources: &mut Vec<&Document>, cluster: &mut Description) {
+fn keep_last_definitions(resources: &mut Vec<&Document>, options: &ImportOptions, cluster: &mut Description) {
     let mut seen = SortedSet::new();
     resources.reverse();
     let replaced = resources.extract_if(.., |resource| {
@@ -108,7 +109,13 @@ fn keep_last_definitions(resources: &mut Vec<&Document>, cluster: &mut Descripti
     let replaced: SortedSet<String> = replaced.map(title).collect();
 
     resources.reverse();
-    cluster.leave_out("earlier definitions of resources that are given twice", &Vec::from_iter(replaced));
+    // The files of a folder have no order, and may be for different places.
+    let gap = Gap::Files.only_if(options.working_folder.is_some());
+    cluster.leave_out(
+        gap,
+        "earlier definitions of resources that are given twice",
+        &Vec::from_iter(replaced),
+    );
 }
 
 fn operator(resource: &Document) -> Option<Operator> {
@@ -205,7 +212,7 @@ pub(crate) fn pinned_zones(affinity: &Yaml, labels: &[&str]) -> Vec<String> {
 /// Warns if the racks come from the pods' placement, but the brokers are not told them by `setting`.
 pub(crate) fn warn_of_unused_racks(setting: &str, cluster: &mut Description) {
     if !cluster.has_zones && cluster.nodes.iter().any(|node| node.rack.is_some()) {
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "took racks from the pods' affinity; without {setting}, your cluster ignores them when it places \
              replicas, and may fare worse"
         ));

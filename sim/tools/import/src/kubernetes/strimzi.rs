@@ -10,6 +10,7 @@ use crate::ImportError;
 use crate::description::{BROKERS_MAX, Description, Node, Topic, release};
 use crate::fields::{configs, count};
 use crate::files::Document;
+use crate::notes::Gap;
 
 /// The starts of the configs that the operator drops from `spec.kafka.config`.
 const FORBIDDEN: &str = "advertised. authorizer. broker. controller. cordoned.log.dirs host.name \
@@ -47,7 +48,7 @@ pub(super) fn read(
     if pools.is_empty() || (zookeeper.is_set() && spec.at(&["replicas"]).is_set() && !asks_for_pools) {
         add_pool(kafka, &spec, &spec, &config, cluster)?;
         let ignored: Vec<String> = pools.iter().map(|pool| title(pool)).collect();
-        cluster.leave_out("the annotation strimzi.io/node-pools is not enabled", &ignored);
+        cluster.leave_out(Gap::Harmless, "the annotation strimzi.io/node-pools is not enabled", &ignored);
     } else {
         for pool in pools {
             add_pool(pool, &pool.yaml.at(&["spec"]), &spec, &config, cluster)?;
@@ -85,7 +86,11 @@ pub(super) fn read(
         unused_fields(kafka, &["spec", "kafka"], &used),
         unused_fields(kafka, &["spec"], &["kafka", "zookeeper"]),
     ];
-    cluster.leave_out_settings("listeners, security, pods and add-ons are not imported", &unused.concat());
+    cluster.leave_out_settings(
+        Gap::Harmless,
+        "listeners, security, pods and add-ons are not imported",
+        &unused.concat(),
+    );
     Ok(())
 }
 
@@ -97,6 +102,7 @@ fn allowed_config(spec: &Yaml, cluster: &mut Description) -> Configs {
     let (dropped, kept): (Configs, Configs) =
         configs(&spec.at(&["config"])).into_iter().partition(|(name, _)| is_forbidden(name));
     cluster.leave_out_settings(
+        Gap::Harmless,
         "Strimzi ignores them in spec.kafka.config",
         &Vec::from_iter(dropped.into_keys()),
     );

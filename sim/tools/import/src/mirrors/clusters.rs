@@ -26,7 +26,10 @@ pub(super) fn describe(
         let addresses = site.bootstrap.split(',').count().min(BROKERS_MAX as usize) as u32;
         cluster.assume_nodes(alias, options.brokers.unwrap_or(addresses.max(BROKERS_ASSUMED)));
     } else if chosen.is_none() {
-        cluster.notes.push(format!("assumed that {alias} is like the cluster that the other files describe"));
+        cluster
+            .notes
+            .harmless()
+            .push(format!("assumed that {alias} is like the cluster that the other files describe"));
     }
     Ok(cluster)
 }

@@ -13,6 +13,7 @@ use crate::connect::ConnectSetup;
 use crate::description::{Description, Group, Topic, first_few};
 use crate::files::Sources;
 use crate::layout::Layout;
+use crate::notes::Gap;
 use crate::write::{self, Outline};
 use crate::{FailingPart, ImportError, ImportOptions, Imported, examples, sections, topics};
 
@@ -51,10 +52,10 @@ pub(crate) fn scenario(
     for site in sites {
         let is_loaded = site.alias == main.from;
         let mut cluster = clusters::describe(site, sources, options)?;
-        cluster.notes.extend(cluster.release_note());
+        cluster.note_release();
         left_out.kafka = cluster.kafka().unwrap_or_default();
         if is_loaded {
-            cluster.leave_out("import Connect apart from the mirrors", &connect.names());
+            cluster.leave_out(Gap::Harmless, "import Connect apart from the mirrors", &connect.names());
             add_examples(&mut cluster, main, &settings, options)?;
         } else {
             // Producers that move need their topics there, unless the mirror creates them under the same names.
@@ -62,7 +63,7 @@ pub(crate) fn scenario(
             let stand_ins = if takes_over { moved_topics.clone() } else { Vec::new() };
             let own = std::mem::replace(&mut cluster.topics, stand_ins).into_iter().map(|topic| topic.name);
             let why = format!("the topics of {} and their configs, since it has no load", site.alias);
-            cluster.leave_out(&why, &Vec::from_iter(own));
+            cluster.leave_out(Gap::Harmless, &why, &Vec::from_iter(own));
         }
 
         let own_options = ImportOptions { no_load: true, topics: Vec::new(), ..options.clone() };
@@ -80,7 +81,10 @@ pub(crate) fn scenario(
             own.extend(write::workloads(&mut cluster, &layout, &[("auto.offset.reset", "latest")]));
         }
         entries.extend(own.into_iter().map(|entry| entry.in_cluster(&site.alias)));
-        outline.notes.append(&mut cluster.notes);
+        outline.notes.extend_from_slice(cluster.notes.lines());
+        if is_loaded && !options.no_load {
+            outline.design.unknown = cluster.notes.unknown().to_vec();
+        }
     }
 
     add_flows(&mut outline, &mirroring);
@@ -117,6 +121,7 @@ fn add_examples(
     let uncopied = cluster.topics.extract_if(.., |topic| !settings.copies(&topic.name));
     let uncopied = Vec::from_iter(uncopied.map(|topic| topic.name));
     cluster.leave_out(
+        Gap::Harmless,
         &format!("{} does not copy them, so a loss takes all their records", flow.name()),
         &uncopied,
     );
@@ -130,7 +135,10 @@ fn add_examples(
             let what = "found no topic that it copies; name one that fits its `topics` with --topic";
             return Err(ImportError::new(flow.name(), what));
         }
-        cluster.notes.push(format!("assumed these topics, each with 3 partitions: {}", first_few(&names)));
+        cluster
+            .notes
+            .harmless()
+            .push(format!("assumed these topics, each with 3 partitions: {}", first_few(&names)));
         cluster.topics.extend(names.into_iter().map(|name| Topic {
             name,
             partitions: Some(3),
@@ -142,6 +150,7 @@ fn add_examples(
     if names.is_empty() {
         cluster
             .notes
+            .harmless()
             .push(format!("{} translates the offsets of none of the scenario's groups", flow.name()));
     }
     let read = names.into_iter().zip(&cluster.topics);

@@ -19,7 +19,9 @@ use std::rc::Rc;
 
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
+use crate::clients::is_before_production;
 use crate::description::Description;
+use crate::notes::Gap;
 use crate::{ImportError, ImportOptions, files};
 use folder::{Folder, files_in};
 use module::{Evaluation, Module};
@@ -86,14 +88,14 @@ pub(crate) fn read(
         chosen.describe(options, cluster)?;
         taken.insert(0, plan);
         if plan.clusters.len() > 1 && !plan.topics.is_empty() {
-            cluster.notes.push(format!("assumed that all topics are on {}", chosen.address));
+            cluster.notes.harmless().push(format!("assumed that all topics are on {}", chosen.address));
         }
     } else if !foreign.is_empty() {
         return Ok(());
     }
 
     for plan in taken {
-        cluster.notes.extend(plan.notes.clone());
+        cluster.notes.append(plan.notes.clone());
         for topic in &plan.topics {
             msk::add_topic(topic, cluster);
         }
@@ -158,7 +160,9 @@ fn plan(
     {
         plan.clusters.retain(|found| found.address.starts_with("module."));
     }
-    plan.notes.extend(folder.unread.iter().map(|file| format!("left out {file}, which is not valid HCL")));
+    for file in &folder.unread {
+        plan.notes.add(Gap::Files, format!("left out {file}, which is not valid HCL"));
+    }
     Ok(plan)
 }
 
@@ -188,9 +192,11 @@ fn inputs<'a>(
     loaded.stable_sort_by_key(|path| stem(path) != "terraform.tfvars");
     loaded.extend(named.iter().filter(|source| source.is_named).map(|source| source.path.clone()));
     if named.iter().all(|source| !source.is_named) {
-        plan.notes.extend(
-            others.iter().map(|path| format!("left out {}; name it to apply it", files::shown(path))),
-        );
+        for path in &others {
+            let gap =
+                Gap::Files.only_if(!is_before_production(Path::new(path.file_name().unwrap_or_default())));
+            plan.notes.add(gap, format!("left out {}; name it to apply it", files::shown(path)));
+        }
     }
 
     for path in loaded {

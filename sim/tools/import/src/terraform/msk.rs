@@ -9,6 +9,8 @@ use trial_text::format::counted;
 use super::functions::{call, decoded};
 use super::value::Value;
 use crate::description::{BROKERS_MAX, Description, Machine, Node, Topic, release};
+use crate::notes::Gap;
+use crate::topics::decides_durability;
 use crate::{ImportError, ImportOptions, files, properties};
 
 /// MSK runs three controllers or ZooKeeper servers, and does not say where.
@@ -120,7 +122,11 @@ impl MskCluster {
         let mut config = self.defaults(zones, cluster);
         for (name, value) in self.own_config(&place, cluster)? {
             if value.contains("${?}") && config.contains_key(&name) {
-                cluster.leave_out("the value is not known, so MSK's default applies", &[name]);
+                cluster.leave_out(
+                    Gap::Setting.only_if(decides_durability(&name)),
+                    "the value is not known, so MSK's default applies",
+                    &[name],
+                );
             } else {
                 config.insert(name, value);
             }
@@ -138,16 +144,17 @@ impl MskCluster {
         }
         match release {
             Some(release) => cluster.set_release(release),
-            None => {
-                cluster.notes.push(format!("assumed Kafka 4.1, since kafka_version {}", why(&self.version)))
-            }
+            None => cluster
+                .notes
+                .harmless()
+                .push(format!("assumed Kafka 4.1, since kafka_version {}", why(&self.version))),
         }
 
         let controllers = cluster.nodes.iter_mut().filter(|node| node.is_controller);
         for (node, index) in controllers.zip(0..) {
             node.rack = zone(index);
         }
-        cluster.notes.push(format!(
+        cluster.notes.harmless().push(format!(
             "assumed {CONTROLLERS} controllers in {CONTROLLERS} zones, which MSK manages and does not show"
         ));
         self.add_machine(cluster);
@@ -165,7 +172,7 @@ impl MskCluster {
         subnets.or(options.zones).unwrap_or_else(|| {
             let zones = if brokers.is_multiple_of(2) && !brokers.is_multiple_of(3) { 2 } else { 3 };
             let counted = counted(zones.into(), "zone");
-            cluster.notes.push(format!(
+            cluster.notes.harmless().push(format!(
                 "assumed {counted} (--zones), since the number of subnets {}",
                 why(&self.subnets)
             ));
@@ -178,6 +185,7 @@ impl MskCluster {
         let replicas = if self.is_express() { 3 } else { zones.clamp(2, 3) };
         if is_tiered {
             cluster.leave_out(
+                Gap::Harmless,
                 "not imported; set remote.storage.enable on the topics that use it",
                 &["tiered storage".to_owned()],
             );
@@ -192,7 +200,10 @@ impl MskCluster {
         defaults.extend(self.thread_defaults().map(|(name, count)| (name, count.to_string())));
 
         cluster.has_hidden_defaults = true;
-        cluster.notes.push("took MSK's defaults for the configs that the files do not set".to_owned());
+        cluster
+            .notes
+            .harmless()
+            .push("took MSK's defaults for the configs that the files do not set".to_owned());
         defaults.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
 
@@ -210,7 +221,7 @@ impl MskCluster {
 
     fn own_config(&self, place: &str, cluster: &mut Description) -> Result<Configs, ImportError> {
         if let Some(cause) = self.properties.cause() {
-            cluster.notes.push(format!("server_properties depend on {cause}, so your configs may differ; `trial import --bootstrap` shows them"));
+            cluster.notes.add(Gap::Setting, format!("server_properties depend on {cause}, so your configs may differ; `trial import --bootstrap` shows them"));
         }
 
         match &self.properties {
@@ -221,7 +232,7 @@ impl MskCluster {
 
     fn add_machine(&self, cluster: &mut Description) {
         let Some(given) = self.instance_type.text() else {
-            return cluster.notes.push(format!(
+            return cluster.notes.harmless().push(format!(
                 "left out the machines, since the instance type {}",
                 why(&self.instance_type)
             ));
@@ -230,13 +241,13 @@ impl MskCluster {
         let Ok(machine) = catalog.machine(&given) else {
             let volume = self.volume_gib.count().map_or(String::new(), |gib| format!(" with {gib} GiB"));
             let reason = "not among Trial's machine types; add [machine] to model one";
-            return cluster.leave_out(reason, &[format!("{given}{volume}")]);
+            return cluster.leave_out(Gap::Harmless, reason, &[format!("{given}{volume}")]);
         };
 
         let largest = catalog.volume(VOLUME).map_or(0, |volume| volume.max_bytes >> 30);
         let volume_gib = self.volume_gib.count().filter(|gib| (1..=largest).contains(&u64::from(*gib)));
         let size = if volume_gib.is_some() { "" } else { " of the default size" };
-        cluster.notes.push(format!("assumed {VOLUME} volumes{size} for {given}"));
+        cluster.notes.harmless().push(format!("assumed {VOLUME} volumes{size} for {given}"));
         cluster.machine = Some(Machine { kind: machine.name.clone(), volume: VOLUME, volume_gib });
     }
 }
@@ -245,7 +256,7 @@ impl MskCluster {
 pub(super) fn add_topic(arguments: &Value, cluster: &mut Description) {
     let name = arguments.at(&["name"]);
     let Some(name) = name.text() else {
-        return cluster.notes.push(format!("left out a topic whose name {}", why(&name)));
+        return cluster.notes.add(Gap::Setting, format!("left out a topic whose name {}", why(&name)));
     };
 
     let mut known = |keys: [&str; 2], is_usable: fn(&Value) -> bool| {
@@ -256,7 +267,10 @@ pub(super) fn add_topic(arguments: &Value, cluster: &mut Description) {
             value
         };
         if !value.is_null() && !is_usable(&value) {
-            cluster.notes.push(format!("topic {name}: {} {}, so the default applies", keys[0], why(&value)));
+            let gap = Gap::Setting.only_if(keys[0] != "partitions");
+            cluster
+                .notes
+                .add(gap, format!("topic {name}: {} {}, so the default applies", keys[0], why(&value)));
         }
         value
     };

@@ -10,6 +10,7 @@ use super::module::{Instance, Module};
 use super::msk::MskCluster;
 use super::value::{Fields, Value};
 use crate::foreign::LIVE;
+use crate::notes::Notes;
 use crate::{ImportError, files};
 
 /// The deepest nesting of modules that is followed.
@@ -31,7 +32,7 @@ pub(super) struct FoundResources {
     pub clusters: Vec<MskCluster>,
     /// The arguments of `aws_msk_topic` and `kafka_topic`.
     pub topics: Vec<Value>,
-    pub notes: Vec<String>,
+    pub notes: Notes,
     /// The clusters that cannot be read.
     pub foreign: Vec<ImportError>,
     /// The folders of the modules that were called.
@@ -99,7 +100,7 @@ impl FoundResources {
                 self.refuse(block, format!("has {address}, whose for_each depends on {cause}; name a .tfvars file that sets it, or {LIVE}"));
                 return Vec::new();
             }
-            self.notes.push(format!("assumed one {address}, whose count depends on {cause}"));
+            self.notes.harmless().push(format!("assumed one {address}, whose count depends on {cause}"));
             vec![module.counted_instance(block, 0)]
         });
 

@@ -3,6 +3,7 @@
 use trial_scenarios::write::{DraftSection, Entry};
 
 use super::{Arguments, Script, added_configs};
+use crate::notes::Gap;
 use crate::shell::is_known;
 
 /// The options of `kafka-acls` that take a value, and those that take none.
@@ -39,14 +40,14 @@ impl Script<'_> {
             wiring.cluster_id = Some(id.to_owned());
         }
         if arguments.has("feature") || arguments.has("f") {
-            self.problems.push("left out the --feature of kafka-storage".to_owned());
+            self.problems.add(Gap::Harmless, "left out the --feature of kafka-storage".to_owned());
         }
 
         for (mechanism, options) in
             arguments.all("add-scram").chain(arguments.all("S")).filter_map(added_configs).flatten()
         {
             if !option(&options, "name").is_some_and(|user| self.add_credential(&mechanism, user, &options)) {
-                self.problems.push("left out a user of kafka-storage --add-scram".to_owned());
+                self.problems.add(Gap::Harmless, "left out a user of kafka-storage --add-scram".to_owned());
             }
         }
     }
@@ -73,12 +74,13 @@ impl Script<'_> {
             }
             (Some(security), None) => {
                 security.not_obeyed.insert("kafka-acls".to_owned());
-                self.problems.push(
+                self.problems.add(
+                    Gap::Harmless,
                     "left out a kafka-acls command; Trial follows only --add for any host, with known names"
                         .to_owned(),
                 );
             }
-            (None, _) => self.problems.push("left out its ACLs".to_owned()),
+            (None, _) => self.problems.add(Gap::Harmless, "left out its ACLs".to_owned()),
         }
     }
 }

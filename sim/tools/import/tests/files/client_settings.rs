@@ -89,7 +89,7 @@ fn a_factory_keeps_the_settings_that_it_copies() {
     for copy in ["p.putAll(mine.settings());", "p = new HashMap<>(mine);"] {
         assert_has(
             &plain(&[(CODE, LISTENER), (ONE, &factory("Consumer", copy))]),
-            &["auto.offset.reset = earliest", "unsupported = [the map of settings that"],
+            &["auto.offset.reset = earliest", "kind = setting-guessed"],
         );
     }
 }

@@ -20,6 +20,7 @@ mod served;
 mod settings;
 mod symptoms;
 mod terraform;
+mod unknown;
 
 use expect_test::{expect, expect_file};
 use trial_import::{FailingPart, ImportOptions, from_files};

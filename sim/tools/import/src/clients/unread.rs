@@ -1,0 +1,343 @@
+//! Finds the signs of clients and settings that the readers have missed. It gives no client, and never a pass.
+//!
+//! The readers follow a few libraries and layouts. These rules look at words alone, so they work in any format.
+
+use std::path::{Path, PathBuf};
+
+use trial_client::properties::ClientKind;
+use trial_sorted::{SortedMap, SortedSet};
+use trial_text::folded;
+
+use super::client::RISKY;
+use super::code::Source;
+use super::environments::is_before_production;
+use super::plain::LIBRDKAFKA;
+use super::tokens::{Call, Kind, Token};
+use super::tree::Module;
+use super::{Client, Clients};
+use crate::Place;
+use crate::files::{extension, shown};
+use crate::notes::Gap;
+
+/// The libraries whose defaults Trial does not know, by a part of the name under which code imports them.
+const LIBRARIES: [(&str, &str); 17] = [
+    ("kafkajs", "KafkaJS"),
+    ("KafkaJS", "KafkaJS"),
+    ("Transport.KAFKA", "KafkaJS"),
+    ("kafka-node", "kafka-node"),
+    ("/sarama", "Sarama"),
+    ("segmentio/kafka-go", "kafka-go"),
+    ("franz-go", "franz-go"),
+    ("watermill-kafka", "Watermill"),
+    ("aiokafka", "aiokafka"),
+    ("pykafka", "pykafka"),
+    ("faust.App", "Faust"),
+    ("faststream.kafka", "FastStream"),
+    ("quixstreams", "Quix Streams"),
+    ("KafkaFlow", "KafkaFlow"),
+    ("UsingKafka", "MassTransit"),
+    ("org.apache.kafka.streams", "Kafka Streams"),
+    ("springframework.integration.kafka", "Spring Integration"),
+];
+/// The JVM's packages for Kafka that Trial reads, or that start no client.
+const KNOWN_PACKAGES: &str = "org.apache.kafka. org.springframework. reactor.kafka. io.smallrye. io.quarkus. \
+    io.confluent.kafka. io.apicurio. io.cloudevents. io.micrometer. io.opentelemetry. io.strimzi. brave. \
+    org.testcontainers. software.amazon. com.amazonaws. com.github.avrokotlin.";
+const OF_JVM: [&str; 3] = ["java", "kt", "scala"];
+/// The endings of code that Trial does not read.
+pub(super) const OTHER_CODE: &str =
+    "c cc clj cpp cr dart erl ex exs fs groovy hs jl lua ml php pl rb swift vb zig";
+/// The calls that write or read records in most libraries.
+const TRAFFIC: &str = "produce Produce ProduceAsync producer publish Publish send Send SendMessage subscribe Subscribe \
+    consume Consume consumer poll Poll emit";
+/// The values of `acks` that libraries have words for.
+const WEAK_ACKS: [&str; 4] = ["none", "leader", "noresponse", "waitforlocal"];
+/// Stands between a variable's name and a value that Kubernetes takes from elsewhere.
+const FROM_ELSEWHERE: &str = "valueFrom";
+
+/// Returns true for a text that may describe brokers or topics, as far as they keep records.
+pub(crate) fn shows_cluster(text: &str) -> bool {
+    let text = folded(text);
+    let words = "mininsyncreplicas uncleanleaderelection processroles zookeeperconnect aws::msk awsmsk \
+        kind:kafka\n kind:kafkatopic";
+    words.split(' ').any(|it| text.contains(it))
+        || (text.contains("kafka") && text.contains("replicationfactor"))
+}
+
+/// Returns true for code in any language that may have a client.
+pub(super) fn shows_client(code: &str) -> bool {
+    let code = Vec::from_iter(code.lines().filter(|line| !is_comment(line))).join("\n").to_lowercase();
+    let has = |words: &str| words.split(' ').any(|it| code.contains(it));
+    has("kafka karafka sarama franz-go") && has("produce consume publish subscribe deliver listener template")
+}
+
+/// Returns true for a file of settings that may configure a client.
+pub(super) fn shows_settings(path: &Path, text: &str) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let bare = folded(text);
+    let is_applications = ["application", "appsettings"].iter().any(|it| name.starts_with(it));
+    let has_client = bare.contains("bootstrapservers") && bare.contains("groupid");
+    let concerns_kafka = bare.contains("kafka") || bare.contains("bootstrapservers");
+    concerns_kafka
+        && (is_applications || has_client || words(text).iter().any(|it| setting_in(it.text).is_some()))
+}
+
+fn is_comment(line: &str) -> bool {
+    let line = line.trim_start();
+    ["# ", "//", "/*", "* ", ";", "<!--", "-- "].iter().any(|it| line.starts_with(it))
+        || (line.starts_with('#') && !line.starts_with("#include"))
+}
+
+/// Returns the library that a file uses, if Trial does not know its defaults.
+pub(super) fn library(source: &Source) -> Option<(String, Place)> {
+    let listed =
+        LIBRARIES.iter().find_map(|(part, name)| Some(((*name).to_owned(), source.mention(&[part])?)));
+    let after = |keywords: &'static [&str]| {
+        source.tokens.windows(2).filter(move |pair| keywords.contains(&pair[0].name())).map(|pair| &pair[1])
+    };
+    let top = |token: &Token, parts: usize| Vec::from_iter(token.text.split('.').take(parts)).join(".");
+
+    let imported = if source.language == "py" {
+        // In `from x import kafka`, the name is one of the application's own.
+        let starts_line =
+            |it: &&Token| source.tokens.iter().filter(|other| other.line == it.line).nth(1) == Some(it);
+        after(&["from", "import"])
+            .filter(|it| top(it, 1) == "kafka")
+            .find(starts_line)
+            .map(|it| ("kafka-python".to_owned(), it))
+    } else if OF_JVM.contains(&&*source.language) {
+        let own = after(&["package"]).next().map(|it| top(it, 2));
+        let is_unknown = |it: &&Token| {
+            it.text.split('.').any(|part| part == "kafka")
+                && Some(top(it, 2)) != own
+                && !KNOWN_PACKAGES.split_whitespace().any(|known| it.text.starts_with(known))
+        };
+        let package = after(&["import"]).find(is_unknown).map(|it| (top(it, 3), it));
+        let is_route = |it: &&Token| {
+            it.kind == Kind::Text
+                && it.text.starts_with("kafka:")
+                && source.mention(&["apache.camel"]).is_some()
+        };
+        package.or_else(|| source.tokens.iter().find(is_route).map(|it| ("Camel".to_owned(), it)))
+    } else {
+        None
+    };
+    let is_sparks = |it: &Call<'_>| matches!(it.arguments[..], [[only]] if only.text == "kafka");
+    let of_spark = || source.calls("format").find(is_sparks).map(|it| ("Spark".to_owned(), it.word));
+    listed.or(imported.or_else(of_spark).map(|(name, token)| (name, source.place(token))))
+}
+
+impl Clients {
+    /// Notes the code of a module that uses Kafka, and that none of its clients from `first` on stands for.
+    pub(super) fn note_unread_code(&mut self, module: &Module, first: usize) {
+        let own: &[Client] = &self.all[first..];
+        let lacks = |kind| own.iter().all(|it| it.kind != kind);
+        let call = |source: &Source, names| source.calls(names).next().map(|it| source.place(it.word));
+
+        let mut libraries: SortedMap<String, Place> = SortedMap::new();
+        let mut missed = Vec::new();
+        for source in &module.sources {
+            if let Some((name, place)) = library(source) {
+                libraries.entry(name).or_insert(place);
+            } else if source.mention(&LIBRDKAFKA).is_some() {
+                let writes = call(source, "produce Produce ProduceAsync producer");
+                let reads = call(source, "subscribe Subscribe SubscribeTopics consumer");
+                let unseen = [(writes, ClientKind::Producer), (reads, ClientKind::Consumer)]
+                    .into_iter()
+                    .find_map(|(place, kind)| place.filter(|_| lacks(kind)));
+                let named = source.mention(&["Producer", "Consumer"]).filter(|_| own.is_empty());
+                missed.extend(renamed_client(source).or(unseen).or(named));
+            } else if source.mention(&["org.apache.kafka.clients"]).is_some() {
+                missed.extend(renamed_client(source));
+            } else if own.is_empty() && may_use_kafka(module, source) {
+                missed.extend(call(source, TRAFFIC));
+            }
+        }
+
+        let advice = "test that application with `trial test`";
+        let name = &module.name;
+        let has_binder =
+            ["stream-binder-kafka", "starter-stream-kafka"].iter().any(|it| module.build.contains(it));
+        let application =
+            module.mention(&["@SpringBootApplication"]).filter(|_| has_binder && own.is_empty());
+        // A library's clients explain the calls in the other files.
+        for place in missed.into_iter().chain(application).take(usize::from(libraries.is_empty())) {
+            let note = format!(
+                "left out a client of {name}: {place} uses Kafka in a way that Trial cannot read; {advice}"
+            );
+            self.notes.add(Gap::Client, note);
+        }
+        for (library, place) in libraries {
+            let note = format!(
+                "left out {library} in {name} ({place}), whose defaults Trial does not know; {advice}"
+            );
+            self.notes.add(Gap::Client, note);
+        }
+    }
+
+    /// Notes the lines that give a client's setting a value which puts records at risk, and that no client has taken.
+    pub(super) fn note_stray_values(&mut self, texts: &[(PathBuf, String)]) {
+        let texts = Vec::from_iter(texts.iter().map(|(path, text)| (path, words(text))));
+        let variables = SortedMap::from_iter(texts.iter().flat_map(|(_, words)| variables(words)));
+
+        for (path, words) in &texts {
+            let mut seen = SortedSet::new();
+            for (index, word) in words.iter().enumerate() {
+                let Some(name) = setting_in(word.text).or(variables.get(word.text).copied()) else {
+                    continue;
+                };
+                let Some((value, what)) = risky_value(name, &words[index + 1..]) else { continue };
+
+                let places = [word.line, value.line].map(|line| Place::new(&shown(path), line));
+                let is_open = !self.files.contains_key(*path) || self.own_settings.contains(&places[0]);
+                if is_open && places.iter().all(|it| !self.understood.contains(it)) && seen.insert(name) {
+                    let note = format!(
+                        "{} {what}, and Trial cannot tell which client gets it; if one does, give it that value \
+                         in its own settings",
+                        places[0]
+                    );
+                    self.notes.add(Gap::Setting, note);
+                }
+            }
+        }
+    }
+}
+
+/// Returns true for code that speaks of Kafka, in a module that may depend on a library for it.
+fn may_use_kafka(module: &Module, source: &Source) -> bool {
+    let is_name = |it: &Token| !it.text.contains(' ') && it.text.to_lowercase().contains("kafka");
+    !OF_JVM.contains(&&*source.language)
+        && (module.build.is_empty() || module.build.to_lowercase().contains("kafka"))
+        && source.tokens.iter().any(is_name)
+}
+
+/// Finds a client that is imported under another name, or is the base of a class.
+fn renamed_client(source: &Source) -> Option<Place> {
+    let is_client = |it: &Token| ["Producer", "Consumer"].iter().any(|end| it.name().ends_with(end));
+    let token = source.tokens.windows(4).find_map(|window| match window {
+        [_, class, keyword, alias] if keyword.text == "as" && class.name() != alias.name() => {
+            Some(class).filter(|it| is_client(it) && source.calls(&alias.text).next().is_some())
+        }
+        [keyword, _, open, base] if keyword.text == "class" && open.is("(") => {
+            Some(base).filter(|it| ["Producer", "Consumer"].contains(&it.name()))
+        }
+        _ => None,
+    })?;
+    Some(source.place(token))
+}
+
+/// A name or a value in any format.
+struct Word<'a> {
+    text: &'a str,
+    line: usize,
+    /// The marks between it and the word before it on its line.
+    marks: &'a str,
+}
+
+fn words(text: &str) -> Vec<Word<'_>> {
+    let is_letter = |it: char| it.is_alphanumeric() || "._-".contains(it);
+    let is_of_tool = |line: &str| ["-perf-test", "kafka-console-"].iter().any(|it| line.contains(it));
+
+    let mut words = Vec::new();
+    let mut goes_on = false;
+    for (line, mut rest) in (1..).zip(text.lines()) {
+        let is_skipped = goes_on || is_of_tool(rest);
+        goes_on = is_skipped && rest.trim_end().ends_with('\\');
+        if is_skipped || is_comment(rest) {
+            continue;
+        }
+
+        rest = [" #", " //"].iter().fold(rest, |rest, comment| rest.split(comment).next().unwrap_or(rest));
+        while let Some(start) = rest.find(is_letter) {
+            let end = rest[start..].find(|it| !is_letter(it)).map_or(rest.len(), |length| start + length);
+            words.push(Word { text: &rest[start..end], line, marks: &rest[..start] });
+            rest = &rest[end..];
+        }
+    }
+    words
+}
+
+/// Returns the setting whose name ends a word, as `acks` does in `KAFKA_ACKS` and `setAcks`, but not in `racks`.
+fn setting_in(word: &str) -> Option<&'static str> {
+    let word = word.trim_end_matches("_CONFIG");
+    let ends = ["ks", "ce", "el", "it", "re", "et"];
+    if !word
+        .get(word.len().saturating_sub(2)..)
+        .is_some_and(|end| ends.iter().any(|it| end.eq_ignore_ascii_case(it)))
+    {
+        return None;
+    }
+    // Brokers, Connect and ksqlDB have settings with such names too.
+    let whole = folded(word);
+    if ["connect", "ksql"].iter().any(|it| whole.starts_with(it)) || whole.contains("offsetscommit") {
+        return None;
+    }
+
+    let starts_part = |at: usize| {
+        let (before, after) = (word[..at].chars().next_back(), word[at..].chars().next());
+        before.is_none_or(|it| {
+            !it.is_alphanumeric() || (it.is_lowercase() && after.is_some_and(char::is_uppercase))
+        })
+    };
+    let tails = Vec::from_iter(
+        word.char_indices().filter(|(at, _)| starts_part(*at)).map(|(at, _)| folded(&word[at..])),
+    );
+    // Too much else has `retries`.
+    RISKY.iter().map(|(name, _)| *name).find(|name| *name != "retries" && tails.contains(&folded(name)))
+}
+
+/// Lists the variables that a line takes a setting from, as `MODE` in `acks: ${MODE:all}`.
+fn variables<'a>(words: &[Word<'a>]) -> Vec<(&'a str, &'static str)> {
+    let mut variables = Vec::new();
+    for (index, word) in words.iter().enumerate() {
+        let Some(name) = setting_in(word.text) else { continue };
+        let mut value = words[index + 1..].iter().take(2).take_while(|it| it.line == word.line);
+        let is_variable = |it: &&Word<'_>| {
+            it.marks.ends_with("${")
+                || (it.marks.ends_with(['"', '\''])
+                    && it.marks.contains(['(', '['])
+                    && !it.text.contains(char::is_lowercase))
+        };
+        let variable = value.find(is_variable).filter(|it| it.text.starts_with(char::is_alphabetic));
+        variables.extend(variable.map(|it| (it.text, name)));
+    }
+    variables
+}
+
+/// Returns the value with which `words` start if it is a risky one for this setting, and says what its line does.
+fn risky_value<'a>(name: &str, words: &'a [Word<'a>]) -> Option<(&'a Word<'a>, String)> {
+    let value = words.iter().take(2).find(|it| it.text != "value")?;
+    if ["==", "!=", "<", ">"].iter().any(|it| value.marks.replace("=>", "").contains(it)) {
+        return None;
+    }
+    if value.text == FROM_ELSEWHERE {
+        return Some((value, format!("takes {name} from another resource")));
+    }
+
+    let given = folded(value.text.rsplit('.').next()?);
+    let is_risky = RISKY
+        .iter()
+        .any(|(known, risky)| *known == name && folded(risky) == given && !value.text.starts_with('-'))
+        || (name == "acks" && WEAK_ACKS.contains(&&*given));
+    is_risky.then(|| (value, format!("has {name}={given}")))
+}
+
+/// Returns true for a file that may set up production's clients, and that no other reader answers for.
+pub(super) fn may_hold_values(inner_path: &Path, text: &str) -> bool {
+    let of_others = [
+        "connector.class",
+        "key.converter",
+        "kind: KafkaConnect",
+        "kind: KafkaMirrorMaker",
+        "[[workload]]",
+        "\"reservations\"",
+    ];
+    let is_other_xml = extension(inner_path) == "xml" && !text.contains("<beans");
+    let is_mirror = extension(inner_path) == "properties" && text.contains("->");
+    // A package may be called `dev` or `local`.
+    let is_package = OF_JVM.contains(&&*extension(inner_path));
+    (is_package || !is_before_production(inner_path))
+        && !is_mirror
+        && !is_other_xml
+        && !of_others.iter().any(|it| text.contains(it))
+}

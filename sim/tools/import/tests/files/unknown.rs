@@ -1,0 +1,213 @@
+//! Repositories in which an import skips or guesses something, and sound ones in which that decides nothing.
+
+use trial_import::ImportOptions;
+
+use super::assert_has;
+use super::clients::{BOOT, CODE, ONE_BROKER, flat, plain};
+
+const FILES: &str = "kind = files-skipped";
+const CLIENT: &str = "kind = client-skipped";
+const SETTING: &str = "kind = setting-guessed";
+const NOTHING: &str = "![[unknown]]";
+
+const WEAK: &str = "spring.kafka.producer.acks: 0\nspring.kafka.template.default-topic: weak";
+const SOUND: [(&str, &str); 3] = [
+    ("shop/pom.xml", "<spring-boot.version>3.5.6</spring-boot.version> spring-kafka"),
+    (
+        BOOT,
+        "spring.kafka:
+  bootstrap-servers: ${SERVERS:localhost:9092}
+  producer.acks: ${DURABILITY:all}
+  consumer: { group-id: billing, auto-offset-reset: earliest }",
+    ),
+    (
+        CODE,
+        "package com.acme.shop;
+        import com.acme.shop.kafka.Names;
+        import org.springframework.kafka.core.KafkaTemplate;
+        class Shop { @KafkaListener(topics = \"orders\") void on(String it) { kafkaTemplate.send(\"bills\", it); } }",
+    ),
+];
+
+/// Imports a sound Spring application with more files.
+fn beside_sound(more: &[(&str, &str)]) -> String {
+    plain(&[&SOUND, more].concat())
+}
+
+#[test]
+fn tests_builds_packages_and_developers_files_decide_nothing() {
+    let weak_code = "from kafka import KafkaProducer\nKafkaProducer(acks=0)";
+    let scenario = beside_sound(&[
+        ("shop/target/classes/application.yml", WEAK),
+        ("shop/src/test/resources/application.yml", WEAK),
+        ("shop/src/integrationTest/resources/application.yml", WEAK),
+        ("shop/src/main/resources/application-dev.yml", WEAK),
+        ("shop/src/main/resources/application-prod.yml", "spring.kafka.producer.acks: all"),
+        ("node_modules/kafkajs/index.js", "require('kafkajs').producer({ acks: 0 })"),
+        ("tool/vendor/modules.txt", ""),
+        ("tool/vendor/a/a.go", "import \"github.com/IBM/sarama\""),
+        (".env-3/pyvenv.cfg", ""),
+        (".env-3/a.py", weak_code),
+        (".idea/a.py", weak_code),
+        ("k8s/dev/app.yaml", "env: [{ name: KAFKA_ACKS, value: '0' }]"),
+        (
+            "k8s/app.yaml",
+            "# acks: 0\nracks: 1\nenv: [{ name: KAFKA_ACKS, value: '-1' }, { name: SERVERS, value: '0' }]",
+        ),
+        ("chart/templates/app.yaml", "apiVersion: apps/v1\n{{ include a }}\nkafka: {{ .Values.kafka }}"),
+        ("bench.sh", "kafka-producer-perf-test \\\n --producer-props acks=1"),
+    ]);
+
+    assert_has(&scenario, &[NOTHING, "!acks = 0"]);
+}
+
+#[test]
+fn a_service_is_read_whatever_its_folder_is_called() {
+    for name in ["vendor", "target", "dist", "build", "obj", "out", "bin"] {
+        let file = format!("{name}/src/main/resources/application.yml");
+        assert_has(&beside_sound(&[("pom.xml", ""), (&file, WEAK)]), &["acks = 0", NOTHING]);
+    }
+}
+
+#[test]
+fn a_skipped_file_counts_if_it_concerns_kafka() {
+    let large = format!("{WEAK}\n#{}", " ".repeat(1 << 20));
+    let topic =
+        "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nspec:\n  replicas: {{ .Values.replicas }}";
+    for (name, text) in [
+        (".services/mail/application.yml", WEAK),
+        ("shop/src/cloud/resources/application.yml", WEAK),
+        ("mail/application.yml", &large),
+        ("mail/settings.yaml", "kafka:\n  acks: all\n bad: ["),
+        ("chart/templates/topic.yaml", topic),
+        ("shop/src/main/resources/application.properties", "spring.config.import=file:/etc/kafka.yml"),
+    ] {
+        assert_has(&beside_sound(&[(name, text)]), &[FILES]);
+    }
+
+    let with = |other| beside_sound(&[("compose.yaml", ONE_BROKER), (other, ONE_BROKER)]);
+    assert_has(&with("compose.prod.yaml"), &[FILES, "name the one to test"]);
+    assert_has(&with("compose.test.yaml"), &[NOTHING]);
+}
+
+#[cfg(unix)]
+#[test]
+fn a_link_counts_if_it_leads_out_of_the_repository() {
+    trial_parts::install();
+    let folder = tempfile::tempdir().unwrap();
+    for name in ["repository/own", "elsewhere"] {
+        std::fs::create_dir_all(folder.path().join(name)).unwrap();
+        std::fs::write(folder.path().join(name).join("application.yml"), WEAK).unwrap();
+    }
+    let root = folder.path().join("repository");
+    std::os::unix::fs::symlink("own", root.join("in")).unwrap();
+    std::os::unix::fs::symlink("../elsewhere", root.join("away")).unwrap();
+
+    let unknown = trial_import::from_files(&[root], &ImportOptions::default()).unwrap().design.unknown;
+    assert!(matches!(&unknown[..], [only] if only.what.contains("away/application.yml")), "{unknown:?}");
+}
+
+#[test]
+fn a_client_that_trial_cannot_read_is_named() {
+    for (name, code) in [
+        ("a/a.py", "from confluent_kafka import Consumer as Reader\nReader(settings)"),
+        ("a/a.py", "from kafka import KafkaProducer"),
+        ("a/a.js", "require('@confluentinc/kafka-javascript').KafkaJS"),
+        ("a/a.ts", "import { Client } from 'brand-new-kafka'\nnew Client().publish('t')"),
+        ("a/a.go", "import \"github.com/twmb/franz-go/pkg/kgo\""),
+        ("a/run", "#!/usr/bin/env python3\nfrom confluent_kafka import Producer"),
+        ("a/A.kt", "import org.apache.kafka.clients.producer.KafkaProducer as Out\nOut(load())"),
+        ("a/a.rb", "require 'kafka'\nKafka.new.producer"),
+        ("a/A.java", "package com.acme;\nimport io.micronaut.configuration.kafka.annotation.*;"),
+    ] {
+        assert_has(&beside_sound(&[(name, code)]), &[CLIENT, name]);
+        assert_has(&plain(&[("compose.yaml", ONE_BROKER), (name, code)]), &[CLIENT]);
+    }
+}
+
+#[test]
+fn clients_that_give_way_to_a_mirror_are_named() {
+    let mirror = (
+        "mm2.properties",
+        "clusters=a,b\na.bootstrap.servers=a:1\nb.bootstrap.servers=b:1\na->b.enabled=true",
+    );
+    assert_has(&beside_sound(&[mirror]), &[CLIENT, "left out 1 producer, 1 consumer"]);
+}
+
+#[test]
+fn a_risky_value_that_no_client_took_is_named() {
+    for (name, text) in [
+        ("k8s/app.yaml", "env:\n- name: SPRING_KAFKA_PRODUCER_ACKS\n  value: '1'"),
+        ("k8s/app.yaml", "env:\n- name: DURABILITY\n  value: '0'"),
+        ("k8s/app.yaml", "env:\n- name: DURABILITY\n  valueFrom: { secretKeyRef: {} }"),
+        ("chart/values.yaml", "kafka: { autoOffsetReset: latest }"),
+        (".env.production", "DURABILITY=0"),
+        ("shop/src/main/resources/application.properties", "legacy.acks=0"),
+        ("start.sh", "java -jar a.jar --spring.kafka.producer.acks=0"),
+        (
+            "shop/src/main/java/Tuning.java",
+            "class Tuning { Tuning() { kafka.getProducer().setAcks(\"0\"); } }",
+        ),
+    ] {
+        assert_has(&beside_sound(&[(name, text)]), &[SETTING, name]);
+    }
+}
+
+#[test]
+fn a_profile_that_may_be_productions_counts_if_it_is_riskier() {
+    let files = [&SOUND[..], &[("shop/src/main/resources/application-cloud.yml", WEAK)]].concat();
+    let chosen = ImportOptions { app_profiles: vec!["default".to_owned()], ..ImportOptions::default() };
+
+    assert_has(&plain(&files), &[SETTING, "the profile cloud of shop, which has acks=0"]);
+    assert_has(&flat(&files, &chosen), &[NOTHING]);
+}
+
+#[test]
+fn settings_from_out_of_sight_are_guesses() {
+    let python = |code: &str| plain(&[("a.py", &format!("from confluent_kafka import Consumer\n{code}"))]);
+    let own = "'bootstrap.servers': a, 'group.id': 'g'";
+    let safe = "'auto.offset.reset': 'earliest', 'enable.auto.commit': False";
+    for code in [
+        format!("Consumer({{{own}, **settings.READER}})"),
+        format!("c = {{{own}}}\nc[key] = value\nConsumer(c)"),
+        format!("def c(): return {{{own}, **load()}}\nConsumer(c())"),
+        format!("c = {{{own}}}\nc.update(load())\nConsumer(c)"),
+        format!("Consumer({{{own}, 'auto.offset.reset': os.environ['RESET']}})"),
+        format!("Consumer({{{own}, {safe}}})\nConsumer({{{own}}})"),
+    ] {
+        assert_has(&python(&code), &[SETTING, "!auto.offset.reset = latest"]);
+    }
+    assert_has(&python(&format!("SAFE = {{{safe}}}\nConsumer({{{own}, **SAFE}})")), &[NOTHING]);
+}
+
+#[test]
+fn offsets_are_not_taken_to_be_in_a_transaction() {
+    let transaction =
+        ("shop/src/main/resources/application.properties", "spring.kafka.producer.transaction-id-prefix=t");
+    let containers = (
+        "shop/src/main/java/Own.java",
+        "class Own { Object a = new ConcurrentKafkaListenerContainerFactory<>(); }",
+    );
+
+    assert_has(&beside_sound(&[transaction]), &[NOTHING]);
+    assert_has(&beside_sound(&[transaction, containers]), &[SETTING, "Own.java:1"]);
+}
+
+#[test]
+fn every_topic_with_other_clients_gets_a_load() {
+    let with = |count: u32, settings: &dyn Fn(u32) -> String| {
+        let file = |it| {
+            (
+                format!("{it:02}-producer.properties"),
+                format!("bootstrap.servers=a:1\ntopic=t{it}\n{}", settings(it)),
+            )
+        };
+        let files = Vec::from_iter((1..=count).map(file));
+        plain(&Vec::from_iter(files.iter().map(|(name, text)| (name.as_str(), text.as_str()))))
+    };
+    let differing = |it| format!("linger.ms={it}");
+
+    assert_has(&with(9, &differing), &["topic = t9 rate", NOTHING]);
+    assert_has(&with(33, &differing), &[CLIENT, "t33"]);
+    assert_has(&with(33, &|_| "acks=all".to_owned()), &["!topic = t9 rate", NOTHING]);
+}
