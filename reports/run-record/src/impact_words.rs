@@ -360,13 +360,9 @@ impl RunRecord {
             && self.outside.is_none()
     }
 
-    /// Names the loss that a fault may have caused unseen, since the records of external clients are checked only
-    /// once they are committed.
-    pub fn unchecked_loss(&self) -> Option<&'static str> {
-        let has_written = self.outside.as_ref().is_some_and(|outside| outside.sent_records > 0);
-        (has_written && !self.timeline.faults.is_empty()).then_some(
-            "whether the cluster still has what your clients wrote with acks=0 or 1; a leader's failure can lose that",
-        )
+    /// Counts the records that their producers took for written, including those of external clients.
+    pub fn all_acked_records(&self) -> u64 {
+        self.acked_records + self.outside.as_ref().map_or(0, |it| it.acked_records + it.acks_0_records)
     }
 
     /// Describes the failed records by error, each with the errors that the broker had given.

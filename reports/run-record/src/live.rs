@@ -17,11 +17,15 @@ pub struct Live {
     pub partitions: Vec<LivePartition>,
     /// The groups that have a coordinator.
     pub groups: Vec<LiveGroup>,
+    /// True if some groups may be missing, because their coordinator is down.
+    pub lacks_groups: bool,
+    /// The acknowledged records of external clients that are gone.
+    pub lost_records: u64,
     /// The active faults.
     pub faults: Vec<LiveFault>,
     /// The events so far, newest first.
     pub story: Vec<StoryLine>,
-    /// The names of the violated properties.
+    /// The harm of each violated property, in words.
     pub violations: Vec<String>,
     /// The time at which the scenario's producers stop, if it has any.
     pub load_ends_ns: Option<u64>,
@@ -89,8 +93,8 @@ pub struct LivePartition {
     pub isr: Vec<usize>,
     /// The effective `min.insync.replicas`.
     pub min_isr: usize,
-    /// The high watermark, if the leader has a process.
-    pub high_watermark: Option<u64>,
+    /// The committed records from the earliest offset on, if the leader has a process.
+    pub records: Option<u64>,
 }
 
 /// A consumer group.
@@ -104,10 +108,25 @@ pub struct LiveGroup {
     pub members: usize,
     /// True during a rebalance.
     pub rebalancing: bool,
-    /// The records beyond its committed offsets.
-    pub lag_records: u64,
-    /// The age of the oldest of them.
-    pub lag_ns: u64,
+    /// Its lag.
+    pub lag: LiveLag,
+}
+
+/// The records that a group has yet to commit. Worse ones sort later.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LiveLag {
+    /// The group has no offsets, so nothing says what it reads.
+    #[default]
+    NoOffsets,
+    /// All its partitions have a leader.
+    Known {
+        /// The age of the oldest record.
+        age_ns: u64,
+        /// The number of records.
+        records: u64,
+    },
+    /// A partition that it reads has no working leader.
+    Unknown,
 }
 
 /// An active fault.

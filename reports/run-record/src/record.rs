@@ -307,8 +307,11 @@ pub struct LostRecords {
     pub count: u64,
     /// The partition, such as `orders-0`.
     pub partition: String,
-    /// The first record's offset.
+    /// The first record's offset; -1 if it is unknown, as with `acks=0`.
     pub offset: i64,
+    /// True if external clients wrote them. Their records have no numbers, so `producer` and `first` are 0.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub outside: bool,
 }
 
 /// Details of a run against an external cluster.
@@ -370,6 +373,9 @@ pub struct OutsideTraffic {
     pub sent_bytes: u64,
     /// Records acknowledged; excludes those sent with `acks=0`.
     pub acked_records: u64,
+    /// Records sent with `acks=0`. Their producers count them as written.
+    #[serde(default)]
+    pub acks_0_records: u64,
     /// Batch bytes acknowledged.
     pub acked_bytes: u64,
     /// Rejected records, by Kafka error name.
@@ -393,6 +399,9 @@ pub struct OutsideTraffic {
     /// Answered requests to commit offsets.
     #[serde(default)]
     pub offset_commits: OffsetCommits,
+    /// The end of the session, in ns of simulated time. The run goes on without external clients from then on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ended_ns: Option<u64>,
     /// The limits of the verdict, in words.
     #[serde(default)]
     pub not_judged: String,

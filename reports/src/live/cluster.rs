@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use trial_sorted::Sort;
 
 use super::health::health;
-use super::{Live, LiveNode, LivePartition, NodeState};
+use super::{Live, LiveLag, LiveNode, LivePartition, NodeState};
 use crate::clock;
 use crate::layout::{esc, prose};
 use trial_text::format::{count, counted};
@@ -102,7 +102,7 @@ pub(super) fn partitions(live: &Live) -> String {
         shown.stable_sort_by_key(|partition| Reverse(health(live, partition)));
     }
     let rows = shown.into_iter().map(|partition| partition_row(live, partition));
-    let head = r#"<th class="text">partition</th><th class="text">on brokers</th><th class="text">state</th><th class="wide">records</th>"#;
+    let head = r#"<th class="text">partition</th><th class="text">on brokers</th><th class="text">state</th><th class="wide" title="Committed records that have not expired, including aborted and compacted ones">records</th>"#;
     format!(
         r#"<section id="partitions"><h2>Partitions</h2><p class="note">One replica of each partition is its leader, and the others copy from it. Those that keep up form the <b>ISR</b>, the in-sync replicas. A record is committed once the whole ISR has it, so any of them can take over.</p><p class="legend"><span><i class="replica leader"></i>leader</span><span><i class="replica synced"></i>in the ISR</span><span><i class="replica behind"></i>out of the ISR</span><span><i class="replica gone"></i>broker is gone</span></p>{}</section>"#,
         table(head, rows, "No running broker knows of a topic.")
@@ -130,29 +130,38 @@ fn partition_row(live: &Live, partition: &LivePartition) -> String {
         r#"<tr><th class="text">{}</th><td class="text">{}</td><td class="text"><span class="tag {class}">{label}</span></td><td class="wide">{}</td></tr>"#,
         esc(&partition.name),
         replicas.into_iter().map(replica).collect::<String>(),
-        partition.high_watermark.map_or("–".to_owned(), count),
+        partition.records.map_or("–".to_owned(), count),
     )
 }
 
 pub(super) fn groups(live: &Live) -> String {
     let mut shown: Vec<_> = live.groups.iter().collect();
     if shown.len() > ROWS_MAX {
-        shown.stable_sort_by_key(|group| Reverse(group.lag_ns));
+        shown.stable_sort_by_key(|group| Reverse(group.lag));
     }
     let rows = shown.into_iter().map(|group| {
         format!(
-            r#"<tr><th class="text">{}</th><td class="text">{}{}</td><td class="text wide">{}</td><td class="text">{}, {}</td></tr>"#,
+            r#"<tr><th class="text">{}</th><td class="text">{}{}</td><td class="text wide">{}</td><td class="text">{}</td></tr>"#,
             esc(&group.name),
             group.members,
             if group.rebalancing { r#" <span class="tag warn">rebalancing</span>"# } else { "" },
             esc(&live.nodes[group.coordinator].name),
-            counted(group.lag_records, "record"),
-            clock(group.lag_ns),
+            match group.lag {
+                LiveLag::Known { age_ns, records } => format!("{}, {}", counted(records, "record"), clock(age_ns)),
+                LiveLag::NoOffsets => "nothing committed yet".to_owned(),
+                LiveLag::Unknown => "unknown while a leader is down".to_owned(),
+            },
         )
     });
     let head = r#"<th class="text">group</th><th class="text">members</th><th class="text wide">coordinator</th><th class="text">lag</th>"#;
+    let missing = match live.lacks_groups {
+        true => {
+            r#"<p class="notice warn">A coordinator is down. Its groups are missing here until another broker takes them over.</p>"#
+        }
+        false => "",
+    };
     format!(
-        r#"<section id="groups"><h2>Consumer groups</h2><p class="note"><b>Lag</b> counts the records that a group has not yet marked as read, and the age of the oldest.</p>{}</section>"#,
+        r#"<section id="groups"><h2>Consumer groups</h2><p class="note"><b>Lag</b> counts the records that a group has not yet marked as read, and the age of the oldest. A partition in which it has marked none counts in full.</p>{}{missing}</section>"#,
         table(head, rows, "No running broker coordinates a group.")
     )
 }

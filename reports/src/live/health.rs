@@ -71,6 +71,16 @@ pub(super) fn status(live: &Live) -> (&'static str, String, &'static str) {
     }
     let healths = || live.partitions.iter().map(|partition| health(live, partition));
     match healths().max().unwrap_or(Health::Healthy) {
+        Health::Healthy if live.lost_records > 0 => (
+            "bad",
+            format!("The cluster has lost {}.", counted(live.lost_records, "acknowledged record")),
+            "All partitions have their leaders and replicas, but those records are gone.",
+        ),
+        Health::Healthy if !live.violations.is_empty() => (
+            "bad",
+            "The cluster has broken a guarantee.".to_owned(),
+            "All partitions have their leaders and replicas, but that does not undo the damage.",
+        ),
         Health::Healthy if live.faults.is_empty() => {
             ("good", "The cluster is healthy.".to_owned(), Health::Healthy.meaning())
         }

@@ -3,6 +3,9 @@
 const REFRESH_MS = 1000;
 // The width of a chart's labels, in the units of its viewBox.
 const LABELS_WIDTH = 130;
+// The time without an answer after which the figures on the page count as stale.
+const SILENCE_MS = 5000;
+const SILENT = "Trial does not answer, so this page is out of date. Its process may be paused or very busy.";
 const ENDED = "The cluster has stopped; this is its last state. The terminal shows where the report is.";
 
 // In Trial's web page the cluster runs in a worker, and the frame around this page answers in place of a server.
@@ -17,7 +20,17 @@ let chartsWidth = 0;
 function complain(text) {
   if (problem.textContent !== text) problem.textContent = text;
   problem.hidden = text === "";
-  document.body.classList.toggle("ended", text === ENDED);
+  document.body.classList.toggle("ended", text === ENDED || text === SILENT);
+}
+
+function loseContact() {
+  complain(SILENT);
+  const status = live.querySelector("#status");
+  if (!status) return;
+  status.className = "warn";
+  status.firstChild.textContent = "The page has lost contact with the cluster.";
+  status.lastChild.textContent = " It goes on when Trial answers again.";
+  live.querySelectorAll(".tiles b").forEach((figure) => (figure.textContent = "–"));
 }
 
 // Changes only what differs, so that focus, scroll positions and a click in progress survive.
@@ -49,10 +62,24 @@ function pinLabels(chart) {
   frame.append(chart, labels);
 }
 
+// While the user is at the list, a healed fault keeps its row. Otherwise the next Heal would move under the pointer.
+function keepHealedRows(list) {
+  if (!live.querySelector("#faults ul:hover, #faults ul :focus-visible")) return;
+  live.querySelectorAll("#faults li[data-fault]").forEach((old, index) => {
+    if (list.querySelector(`[data-fault="${old.dataset.fault}"]`)) return;
+    const row = old.cloneNode(true);
+    row.querySelector(".note").textContent = "healed";
+    row.querySelector("button").setAttribute("aria-disabled", "true");
+    list.querySelector(".none")?.remove();
+    list.insertBefore(row, list.children[index] ?? null);
+  });
+}
+
 function show(html) {
   const wanted = document.createElement("template");
   wanted.innerHTML = html;
   wanted.content.querySelectorAll("#time .scroll > svg").forEach(pinLabels);
+  keepHealedRows(wanted.content.querySelector("#faults ul"));
   const focused = document.activeElement;
   update(live, wanted.content);
   if (!focused.isConnected) live.querySelector("#faults button").focus({ preventScroll: true });
@@ -62,9 +89,11 @@ function show(html) {
 }
 
 async function refresh() {
+  const silence = setTimeout(loseContact, SILENCE_MS);
   const html = await request("/live").then((response) => response.ok && response.text()).catch(() => false);
+  clearTimeout(silence);
   if (!html) return complain(ENDED);
-  if (problem.textContent === ENDED) complain("");
+  if ([ENDED, SILENT].includes(problem.textContent)) complain("");
   show(html);
 }
 
@@ -83,8 +112,10 @@ async function split({ route }) {
   await order({ route, body: JSON.stringify({ partition: { between } }) });
 }
 
-document.addEventListener("click", ({ target }) => {
+document.addEventListener("click", ({ target, detail: clicks }) => {
   const button = target.closest("button[data-route]");
+  // After the first click of a double click, a broker's Heal may already stand for its next fault.
+  if (clicks > 1) return;
   if (!button || button.getAttribute("aria-disabled") === "true" || isOrdering) return;
   isOrdering = true;
   const send = button.closest("#sides") ? split : order;

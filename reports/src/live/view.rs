@@ -6,9 +6,9 @@ use super::{Live, StoryKind, network};
 use crate::clock;
 use crate::draw::axis::TimeAxis;
 use crate::draw::timeline;
-use crate::layout::{ToHtml, blocks_to_html, esc, prose};
+use crate::layout::{ToHtml, blocks_to_html, esc, prose, sentences};
 use crate::run::latency::{self, Sizes};
-use trial_text::format::{count, span};
+use trial_text::format::{count, counted, span};
 
 impl ToHtml for Live {
     /// Renders the page's content. Every part is always present, so that the script can update it in place.
@@ -58,10 +58,13 @@ fn notices(live: &Live) -> String {
     let mut out = load.map_or(String::new(), |load| {
         format!(r#"<p class="notice">{load} <span class="served">Connect your own, or start a cluster with an hour of load: <code>trial serve demo --control 127.0.0.1:9021</code></span></p>"#)
     });
-    if !live.violations.is_empty() {
+
+    let lost = format!("your clients have lost {}", counted(live.lost_records, "acknowledged record"));
+    let damage = Vec::from_iter((live.lost_records > 0).then_some(&lost).into_iter().chain(&live.violations));
+    if !damage.is_empty() {
         out += &format!(
-            r#"<p class="notice bad">A guarantee was broken: {}. The report will have the evidence.</p>"#,
-            esc(&live.violations.join(", "))
+            r#"<p id="damage" class="notice bad">{} The report will have the evidence.</p>"#,
+            esc(&sentences(damage))
         );
     }
     out
@@ -73,7 +76,8 @@ fn active_faults(live: &Live) -> String {
         let heal = button("Heal", &fault.what, &format!("DELETE /fault/{}", fault.id), "", true);
         let age = clock(live.record.simulated_ns - fault.since_ns);
         items += &format!(
-            r#"<li><span>{} <span class="note">{age} ago</span></span>{heal}</li>"#,
+            r#"<li data-fault="{}"><span>{} <span class="note">{age} ago</span></span>{heal}</li>"#,
+            fault.id,
             prose(&fault.what)
         );
     }

@@ -5,7 +5,7 @@ use trial_text::format::{counted, listed, moment};
 
 use super::happened;
 use crate::layout::sentences;
-use crate::{CauseRecord, Chain, Outage, Reason, RunRecord, Trouble, Verdict};
+use crate::{Anomaly, AnomalyKind, CauseRecord, Chain, Outage, Reason, RunRecord, Trouble, Verdict};
 
 /// The most faults and reasons that are named behind an outage.
 const NAMED_MAX: usize = 3;
@@ -185,12 +185,14 @@ fn recorded_cause<'r>(
         return (Some(cause_of_outage(record, outage)), bugs_during(record, outage));
     }
 
-    let faults = record.anomalies.first().map(|it| &it.faults).or(outage.map(|it| &it.faults));
+    // The headline is about the gravest kind of damage, so the faults and the evidence must be too.
+    let damage = record.anomalies.iter().find(|it| it.kind == AnomalyKind::Lost).or(record.anomalies.first());
+    let faults = damage.map(|it| &it.faults).or(outage.map(|it| &it.faults));
     let mut clauses = Vec::from_iter(faults.and_then(|faults| injected(record, faults)));
     for cause in &known {
         clauses.push(known_cause(cause));
         if cause.violations > 0 {
-            clauses.extend(cause.evidence.first().cloned());
+            clauses.extend(evidence_for(record, cause, damage).cloned());
         }
     }
 
@@ -210,6 +212,21 @@ fn recorded_cause<'r>(
         clauses.push("this run alone does not show the cause".to_owned());
     }
     ((!clauses.is_empty()).then(|| sentences(clauses)), known)
+}
+
+/// Returns the cause's first evidence, unless it struck in another topic before it did this `damage`.
+fn evidence_for<'r>(
+    record: &'r RunRecord,
+    cause: &'r CauseRecord,
+    damage: Option<&Anomaly>,
+) -> Option<&'r String> {
+    let topic = damage.and_then(|it| Some(it.partition.rsplit_once('-')?.0));
+    let violations = record.violations.iter().filter(|it| it.cause.as_ref() == Some(&cause.name));
+
+    match violations.enumerate().find(|(_, it)| topic.is_some() && it.facts.topic.as_deref() == topic) {
+        Some((1.., violation)) => violation.evidence.first(),
+        _ => cause.evidence.first(),
+    }
 }
 
 fn injected(record: &RunRecord, faults: &[usize]) -> Option<String> {

@@ -126,7 +126,7 @@ fn counts(record: &RunRecord) -> Vec<(Subject, String)> {
 
     let mut counts = Vec::new();
     if let lost @ 1.. = record.lost_records {
-        let all = counted(record.acked_records, "acknowledged record");
+        let all = counted(record.all_acked_records(), "acknowledged record");
         let place = place("from", AnomalyKind::Lost);
         counts.push((Subject::Lost, format!("{} of {all} {} lost{place}", count(lost), were(lost))));
     }

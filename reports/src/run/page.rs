@@ -197,8 +197,6 @@ fn outside(record: &RunRecord) -> Section {
             Text::from(scope).and(Text::code("trial test")).and(" judges an application."),
         ));
     }
-    blocks
-        .extend(record.unchecked_loss().map(|loss| Block::paragraph(format!("Not judged either: {loss}."))));
     Section::new("outside", "External clients", blocks)
 }
 

@@ -318,7 +318,6 @@ pub(super) fn clients(out: &mut Summary, record: &RunRecord, is_wanted: fn(&Pipe
     if let Some(traffic) = &record.outside {
         outside(out, traffic);
     }
-    out.each("not checked", record.unchecked_loss());
 }
 
 fn drawn_faults(out: &mut Summary, record: &RunRecord) {

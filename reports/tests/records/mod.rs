@@ -217,8 +217,14 @@ pub fn guest() -> RunRecord {
         skipped: vec!["fault at 20s, cut the power of <leader>: \"only\" & here".into()],
         left_behind: vec![],
     };
-    let lost =
-        LostRecords { producer: 1, first: 17, count: 3, partition: "trial-1-orders-0".into(), offset: 40 };
+    let lost = LostRecords {
+        producer: 1,
+        first: 17,
+        count: 3,
+        partition: "trial-1-orders-0".into(),
+        offset: 40,
+        outside: false,
+    };
     RunRecord {
         engine: "remote".into(),
         trace_hash: String::new(),

@@ -1,25 +1,26 @@
 //! `trial replay`: reruns a recorded session and checks that it matches the recording.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Error, Result, bail};
 use clap::Args;
 use trial_campaign::command::program;
 use trial_commands::flags::{ProofArgs, ReplayFlags};
 use trial_commands::input::{self, Kind, Named};
-use trial_commands::out::{complain, say};
+use trial_commands::out::say;
 use trial_commands::rerun;
 use trial_commands::results::report::{self, HistoryFile};
 use trial_commands::results::summary;
 use trial_commands::version::BUILD;
 use trial_reports::words::shell_word;
-use trial_reports::{RunRecord, Verdict};
-use trial_runner::spec::Build;
+use trial_reports::{Reservation, ReservationKind, RunRecord, Verdict};
+use trial_runner::spec::{Build, Changes};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
 use trial_scenarios::footprint::Footprint;
-use trial_serve::ServedRun;
 use trial_serve::session::{ReplayError, Replayed, SessionEnding, SessionFile};
+use trial_serve::{ServedCluster, ServedRun};
 use trial_user_files::OutputFolder;
 
 /// `trial replay`.
@@ -31,7 +32,7 @@ Examples:
 
 All external input is replayed at its original virtual time. On the build that recorded it, the run is identical,
 event for event. A truncated or corrupt file is replayed up to the damage.
-Exit codes: 0 passed, 1 a check failed or the replay diverged, 2 bad input.")]
+Exit codes: 0 passed, 1 a check failed, 2 inconclusive (as when the replay diverged) or bad input.")]
 pub struct ReplayArgs {
     /// A session file written by `trial serve --record`.
     pub session: PathBuf,
@@ -51,7 +52,7 @@ pub struct ReplayArgs {
     pub history: Option<PathBuf>,
 }
 
-/// Replays a session. Returns true if the run passed and did not diverge.
+/// Replays a session. It passes only if it repeats the whole recording.
 pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
     let session = match SessionFile::open(&args.session) {
         Ok(session) => session,
@@ -62,7 +63,8 @@ pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
     };
     let recorded = RunSpec { strict: args.options.strict, ..session.spec()? };
     let capture = Capture { detail: Detail::Samples, history: args.history.is_some(), ..Capture::default() };
-    let prepared = PreparedRun::new(&recorded, Preloaded::default(), capture)
+    let changes = Changes { allow: args.options.changes.allow.clone(), ..recorded.changes.clone() };
+    let prepared = PreparedRun::new(&RunSpec { changes, ..recorded.clone() }, Preloaded::default(), capture)
         .with_context(|| args.session.display().to_string())?;
     let spec = rerun::of_session(&args.session, &recorded)?;
     let spec = rerun::changed(spec, args.options.changes.clone())?;
@@ -116,7 +118,6 @@ fn replay_as_recorded(
     results: &Results<'_>,
 ) -> Result<Verdict> {
     let began = Instant::now();
-    let name = results.args.session.display();
     let recorded_by = session.header.build();
     Footprint::of(&prepared.scenario, None).admit()?;
     let mut served = ServedRun::new(prepared, session.header.wall_start_ms)?;
@@ -125,42 +126,43 @@ fn replay_as_recorded(
     let replayed = match session.replay(&mut served, &BUILD) {
         Ok(replayed) => replayed,
         Err(ReplayError::Diverged(mismatch)) => {
-            complain!("{name}: DIVERGED: {mismatch}; {}", builds(&recorded_by));
-            return Ok(Verdict::Fail);
+            served.cancel_manual_faults().map_err(Error::msg)?;
+            let mut finished = served.run.finish(&mut |_| ())?;
+            finished.record.reservations.push(divergence(&mismatch, &recorded_by));
+            return Ok(results.publish(finished)?.verdict);
         }
         Err(ReplayError::Cluster(RunError::OutOfMemory(_))) => {
             return Ok(results.publish(served.run.finish(&mut |_| ())?)?.verdict);
         }
         Err(error) => return Err(error.into()),
     };
-    warn_of_damage(&results.args.session, &replayed);
 
     let at_end = served.run.position();
     let mut finished = served.run.finish(&mut |_| ())?;
-    BUILD.stamp(&mut finished.record, began.elapsed());
-    let record = results.publish(finished)?;
+    let record = &mut finished.record;
+    BUILD.stamp(record, began.elapsed());
 
     let difference = match &replayed.ending {
         // The memory budget stopped the session here.
         SessionEnding::Whole(outcome) if (outcome.events, outcome.hash) == at_end => None,
-        _ if record.stopped.is_some() => return Ok(record.verdict),
-        _ => replayed.difference(&record),
+        _ if record.stopped.is_some() => return Ok(results.publish(finished)?.verdict),
+        _ => replayed.difference(record),
     };
-    let Some(difference) = difference else {
-        if !results.args.json {
-            say!("  replayed      {}", agreement(&replayed));
-        }
-        return Ok(record.verdict);
-    };
+    record.reservations.extend(damage(&replayed));
+    record.reservations.extend(difference.as_ref().map(|it| divergence(it, &recorded_by)));
+    let record = results.publish(finished)?;
 
-    let tell = |label: &str, text: String| {
-        if results.args.json { complain!("{text}") } else { say!("  {label:<14}{text}") }
-    };
-    tell("replayed", format!("DIVERGED: {difference}; {}", builds(&recorded_by)));
-    if recorded_by != *BUILD {
-        tell("today", verdict_of_today(&replayed, &record));
+    match difference {
+        _ if results.args.json => {}
+        None => say!("  replayed      {}", agreement(&replayed)),
+        Some(_) if recorded_by != *BUILD => say!("  today         {}", verdict_of_today(&replayed, &record)),
+        Some(_) => {}
     }
-    Ok(Verdict::Fail)
+    Ok(record.verdict)
+}
+
+fn divergence(difference: &dyn Display, recorded_by: &Build) -> Reservation {
+    ReservationKind::ReplayDiverged.because(format!("DIVERGED: {difference}; {}", builds(recorded_by)))
 }
 
 /// The places where a replay's results go.
@@ -173,7 +175,9 @@ struct Results<'a> {
 
 impl Results<'_> {
     /// Writes the files and prints the record, which it returns.
-    fn publish(&self, finished: Finished) -> Result<RunRecord> {
+    fn publish(&self, mut finished: Finished) -> Result<RunRecord> {
+        // The comparison with the recording may have added reservations.
+        finished.record.decide();
         report::attach(Some(self.spec), self.folder)?;
         let named = RunSpec { changes: self.args.options.changes.clone(), ..self.spec.clone() };
         let proving = trial_commands::proof::Proving {
@@ -201,17 +205,15 @@ impl Results<'_> {
     }
 }
 
-fn warn_of_damage(session: &Path, replayed: &Replayed) {
+fn damage(replayed: &Replayed) -> Option<Reservation> {
     let what = match &replayed.ending {
-        SessionEnding::Whole(_) => return,
+        SessionEnding::Whole(_) => return None,
         SessionEnding::Early => "the recording is truncated".to_owned(),
         SessionEnding::Damaged(error) => error.to_string(),
     };
-    complain!(
-        "{}: {what}; replaying the first {} inputs, then continuing without external clients",
-        session.display(),
-        replayed.inputs
-    );
+    let what =
+        format!("{what}, so the run went on without external clients after {} inputs", replayed.inputs);
+    Some(ReservationKind::RecordingIncomplete.because(what))
 }
 
 fn agreement(Replayed { inputs, ending, checkpoints, .. }: &Replayed) -> String {
@@ -234,7 +236,7 @@ fn builds(recorded_by: &Build) -> String {
 
 /// Sets this build's verdict beside the recorded one.
 fn verdict_of_today(replayed: &Replayed, record: &RunRecord) -> String {
-    let now = if record.has_held() { "passes" } else { "fails" };
+    let now = if record.has_held() { "fails no check" } else { "fails" };
     let left_out = match replayed.skipped {
         0 => String::new(),
         skipped => format!(", of which {skipped} could not be applied"),

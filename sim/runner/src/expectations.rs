@@ -253,7 +253,12 @@ fn named(lost: &[LostRecords]) -> String {
         return "none lost".to_owned();
     }
     let name = |lost: &LostRecords| {
-        let LostRecords { producer, first, count, partition, offset } = lost;
+        let LostRecords { producer, first, count, partition, offset, outside } = lost;
+        if *outside {
+            let place =
+                if *offset < 0 { "never written".to_owned() } else { format!("from offset {offset} on") };
+            return format!("{} of external clients ({partition}, {place})", counted(*count, "record"));
+        }
         let records = match count {
             1 => format!("record {first}"),
             _ => format!("records {first} to {}", first + count - 1),

@@ -166,6 +166,12 @@ impl Run {
         self.traffic.connected();
         let cluster = self.world.find(&to.host).map(|peer| self.watch.hosts[peer].cluster);
         self.outside_conns.extend(cluster.filter(|it| *it != ClusterId::FIRST).map(|it| (conn, it)));
+
+        // `trial test` accounts for the records of an application by itself.
+        let server = self.world.find(&to.host).and_then(|peer| self.watch.hosts[peer].server());
+        if let Some(server) = server.filter(|_| self.scenario.app().is_none()) {
+            self.watch_of(conn).checkers.outside_connected(conn, server.node);
+        }
         if let Some(recorder) = self.watch_of(conn).full_recorder() {
             recorder.connect(host, conn, to);
         }
@@ -179,9 +185,12 @@ impl Run {
     pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
         let Some(host) = self.outside_host(OutsideHost::of(conn)) else { return Ok(()) };
         let requested = RequestStats::new(self.world.now(), &request);
-        self.watch_of(conn).outside_request(host, &request.body);
         let now = self.now();
-        if let Some(recorder) = self.watch_of(conn).full_recorder() {
+        let watch = self.watch_of(conn);
+        watch.outside_request(host, &request.body);
+        watch.checkers.outside_requested(now, conn, &request.body);
+        watch.impact.outside_requested(now, conn, &request.body);
+        if let Some(recorder) = watch.full_recorder() {
             recorder.request(now, host, conn, &request);
         }
         self.world.outside_request(host, conn, request)?;
@@ -207,6 +216,7 @@ impl Run {
         self.world.outside_close(host, conn);
         self.traffic.closed(conn);
         let now = self.now();
+        self.watch_of(conn).outside_closed(now, conn);
         if let Some(recorder) = self.watch_of(conn).full_recorder() {
             recorder.close(now, host, conn);
         }
@@ -233,6 +243,12 @@ impl Run {
             }
         }
         arrivals.into_iter().map(|arrival| arrival.input).collect()
+    }
+
+    /// Counts the acknowledged records of external clients that the clusters have lost so far.
+    pub fn lost_so_far(&mut self) -> u64 {
+        let now = self.now();
+        self.watch.clusters.iter_mut().map(|cluster| cluster.checkers.outside_lost_so_far(now)).sum()
     }
 
     /// Returns the offset of the first record from `from` on that `matches`, in the log of a partition's leader in the first cluster.

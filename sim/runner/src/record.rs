@@ -334,8 +334,17 @@ fn lost(watch: &ClusterWatch) -> Vec<LostRecords> {
         count: lost.count,
         partition: lost.tp.to_string(),
         offset: lost.offset.0,
+        outside: false,
     });
-    lost.collect()
+    let outside = watch.checkers.outside_losses().into_iter().map(|lost| LostRecords {
+        producer: 0,
+        first: 0,
+        count: lost.count,
+        partition: lost.tp.to_string(),
+        offset: lost.offset.0,
+        outside: true,
+    });
+    lost.chain(outside).collect()
 }
 
 /// Returns each pipeline's record counts.

@@ -6,6 +6,7 @@ mod audit;
 mod branch;
 mod destruction;
 mod effects;
+mod ending;
 mod faults;
 mod intervention;
 mod loss;

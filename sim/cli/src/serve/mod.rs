@@ -20,10 +20,10 @@ use trial_commands::results::{repeat, report};
 use trial_commands::version::BUILD;
 use trial_monitoring::LIVE_SAMPLING;
 use trial_monitoring::prometheus::Monitoring;
-use trial_reports::Verdict;
-use trial_reports::{GivenError, RunRecord};
+use trial_node::Span;
+use trial_reports::{GivenError, RunRecord, Verdict};
 use trial_runner::spec::{AlertSpec, ScenarioSource};
-use trial_runner::{Capture, Detail, Preloaded, PreparedRun, ReadScenario, RunSpec};
+use trial_runner::{Capture, Detail, Preloaded, PreparedRun, ReadScenario, Run, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{RemovedFaults, Scenario};
@@ -40,6 +40,8 @@ use crate::served::{self, ServedText};
 
 /// Time a panicking process waits for its recording to be written.
 const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
+/// The rest of a scenario from which the user is told that it goes on after the session.
+const LONG_REST: Span = Span::from_secs(15);
 
 /// Serves the cluster until it is interrupted or ends by itself.
 pub fn serve(args: &ServeArgs) -> Result<Verdict> {
@@ -92,7 +94,7 @@ pub fn serve(args: &ServeArgs) -> Result<Verdict> {
 
     served.last_hints().iter().for_each(|hint| print_hint(hint));
     let (old_clients, duplicates) = (served.old_clients(), served.duplicates());
-    say!("\nClients disconnected. Finishing the scenario and running the checks.");
+    announce_end(&served.run);
     let (events, hash) = served.run.position();
     let mut record = served.run.finish(&mut |_| ())?.record;
     BUILD.stamp(&mut record, began.elapsed());
@@ -111,7 +113,7 @@ pub fn serve(args: &ServeArgs) -> Result<Verdict> {
     let html = report::attach(replay.as_ref(), Some(&folder)).and_then(|()| report::write(&record, &folder));
     recorded?;
     if let Some(stored) = replay.as_ref().filter(|_| html.is_ok()) {
-        if !outcome.passed && record.stopped.is_none() && !args.proof.no_reruns {
+        if rerun::needs_explanation(&record) && !args.proof.no_reruns {
             complain!(
                 "The session failed, and its report is in {}. Looking for the cause; --no-reruns skips that.",
                 folder.display()
@@ -131,6 +133,19 @@ pub fn serve(args: &ServeArgs) -> Result<Verdict> {
     duplicates.iter().for_each(|line| say!("  duplicates    {line}"));
     old_clients.iter().for_each(|client| say!("  Kafka 4       would cut off {client}"));
     Ok(record.verdict)
+}
+
+/// Says so if the report will cover much more than the session.
+fn announce_end(run: &Run) {
+    let rest = run.planned().since(run.now());
+    if rest < LONG_REST {
+        say!("\nClients disconnected. Running the checks.");
+    } else {
+        say!(
+            "\nClients disconnected. The scenario has more to do, so Trial simulates its remaining {} and then runs the checks.",
+            rest.in_words()
+        );
+    }
 }
 
 /// Reads the scenario's text, or makes it from a Compose file.
@@ -179,6 +194,7 @@ fn spec(args: &ServeArgs, source: &ServedText) -> Result<(RunSpec, Scenario)> {
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
     let read = |text: &str| Ok(Scenario::to_serve_as(args.options.changes.kafka, &path, text)?);
     let written = served::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
+    let written = with_allowances(written, &args.options.changes.allow)?;
     ensure!(
         args.connect_files.is_some() || file_relay(&written).is_none(),
         "{path}: remove [connect_files], and name the folder with --connect-files DIR"
@@ -225,6 +241,20 @@ fn spec(args: &ServeArgs, source: &ServedText) -> Result<(RunSpec, Scenario)> {
         },
         written,
     ))
+}
+
+/// Writes the names in `--allow` into the scenario, so that a recording has them.
+fn with_allowances(scenario: Scenario, names: &[String]) -> Result<Scenario> {
+    if names.is_empty() {
+        return Ok(scenario);
+    }
+
+    let mut allowed = scenario.expect.allow.clone();
+    for name in names {
+        allowed.add(name).map_err(Error::msg).context("--allow")?;
+    }
+    let setting = format!("expect.allow={}", toml::Value::from(allowed.names()));
+    Ok(scenario.with_settings(&[setting.parse()?])?)
 }
 
 /// Returns the parts of a cluster that decide how real clients log in.
@@ -277,7 +307,7 @@ fn run_server(
 ) -> Result<(ServedRun, ServerStats, Option<Journal>)> {
     let Some(journal) = journal else {
         let stats = server.run(&mut cluster, args.time_scale)?;
-        cluster.cancel_manual_faults().map_err(Error::msg)?;
+        cluster.end_session().map_err(Error::msg)?;
         return Ok((cluster, stats, None));
     };
 
@@ -289,7 +319,7 @@ fn run_server(
         // The session ends here, and closing the journal gives the reason.
         Err(RecordingError::Journal) => ServerStats::default(),
     };
-    recorded.cancel_manual_faults().map_err(Error::msg)?;
+    recorded.end_session().map_err(Error::msg)?;
     let (cluster, journal) = recorded.end();
     Ok((cluster, stats, Some(journal)))
 }

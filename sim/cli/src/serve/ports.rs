@@ -112,9 +112,6 @@ impl Ports {
         }
 
         input::print_notes(&scenario.name, written);
-        if !scenario.expect.alerts.is_empty() || !scenario.expect.alerts_silent.is_empty() {
-            complain!("note: the alerts in [expect] are not checked here; use `trial run --alerts FILE`");
-        }
         for (target, address) in run.scrape_targets().iter().zip(&self.metrics) {
             say!("metrics.{}=http://{address}/metrics", target.name);
         }

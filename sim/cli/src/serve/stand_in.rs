@@ -1,18 +1,21 @@
 //! `trial serve --stand-in`: takes the place of a test's broker, for the adapters in `sim/plugins/swap`.
 //!
 //! The adapter writes a [`TestBroker`] as one line of JSON, and keeps standard input open for as long as it needs the cluster. It
-//! reads the lines `bootstrap.servers=` and `control=`, and shows all others to the user. The session leaves no file, and has no
-//! verdict of its own, so it ends at once.
+//! reads the lines `bootstrap.servers=` and `control=`, and shows all others to the user. The session leaves no file, and ends
+//! at once. If the broker has failed by then, it says so, but only the tests' own assertions decide.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::{Context, Result, anyhow, bail};
 use trial_commands::out::{complain, say};
 use trial_import::{StandIn, TestBroker};
+use trial_reports::Verdict;
 use trial_runner::spec::ScenarioSource;
-use trial_runner::{Capture, OutsideHost, Preloaded, PreparedRun, RunSpec};
+use trial_runner::{Capture, OutsideHost, Preloaded, PreparedRun, Run, RunSpec};
 use trial_scenarios::RemovedFaults;
 use trial_serve::{BrokerListeners, ServedRun, Server, Strictness, TimeScale};
+use trial_sorted::SortedSet;
+use trial_text::format::counted;
 
 const WHAT_IS_SEEN: &str = "Trial looks for duplicates, so clients will log offsets out of range and requests that timed out. \
     It cannot see or undo a second row in a database or a second call; `trial test` checks those.";
@@ -62,7 +65,26 @@ pub(super) fn serve() -> Result<()> {
 
     server.run(&mut served, TimeScale::default())?;
     served.tests_summary().inspect(|summary| complain!("{summary}"));
+    print_failures(&mut served.run);
     Ok(())
+}
+
+fn print_failures(run: &mut Run) {
+    let lost = run.lost_so_far();
+    let mut failures = SortedSet::new();
+    if lost > 0 {
+        failures.insert(format!("the broker lost {}", counted(lost, "acknowledged record")));
+    }
+    let violations = run.watch.clusters.iter().flat_map(|cluster| cluster.checkers.violations());
+    failures.extend(violations.map(|violation| violation.property.harm().to_owned()));
+
+    if !failures.is_empty() {
+        complain!(
+            "{}: {}. That fails no test by itself.",
+            Verdict::Fail.word(),
+            Vec::from_iter(failures).join("; ")
+        );
+    }
 }
 
 fn strictness(setting: &str) -> Result<Option<Strictness>> {

@@ -31,14 +31,18 @@ fn a_session_that_meets_a_correction_gets_todays_verdict() {
     ]));
     journal.close().unwrap();
 
-    let said = trial(&folder, "replay s.trial", 1);
+    let said = trial(&folder, "replay s.trial", 2);
+    assert!(!said.contains("error:"), "{said}");
     for part in [
+        "s: INCONCLUSIVE",
         "DIVERGED: the replay diverged at or before 1.000000s, input 1",
         "recorded by trial 0.2.0 (86d774b60d51)",
-        "today         the run passes with all 2 inputs, of which 1 could not be applied; the recorded run failed",
+        "today         the run fails no check with all 2 inputs, of which 1 could not be applied; the recorded run failed",
     ] {
         assert!(said.contains(part), "{part}\n{said}");
     }
+    assert!(trial(&folder, "replay s.trial --json", 2).contains(r#""verdict":"inconclusive""#));
+    trial(&folder, "replay s.trial --allow replay-diverged", 0);
     assert!(trial(&folder, "inspect s.trial", 0).contains("does not repeat the session exactly"));
 }
 

@@ -10,7 +10,7 @@ use trial_sorted::Sort;
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::message::request_api;
 use trial_wire::messages::{MetadataRequest, ShareGroupHeartbeatRequest};
-use trial_wire::{RequestKind, ResponseKind};
+use trial_wire::{BatchBuilder, Compression, RequestKind, ResponseKind};
 
 use crate::harness::{folder, text, trial_in};
 
@@ -118,6 +118,66 @@ fn a_request_of_a_later_kafka_closes_the_connection_and_earns_a_hint() {
 #[test]
 fn a_session_ends_after_its_time() {
     Served::start(&folder("serve-after"), &["--exit-after", "100ms"]).passed();
+}
+
+#[test]
+fn the_demo_ends_with_its_session() {
+    let folder = folder("serve-demo");
+    Served::start(&folder, &["demo", "--all", "--control", "127.0.0.1:0", "--exit-after", "100ms"]).passed();
+
+    let record: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(folder.join("report/record.json")).unwrap()).unwrap();
+    assert!(record["sent_records"].as_u64().unwrap() < 36_000, "an hour has 71,900");
+}
+
+#[test]
+fn a_recording_keeps_what_the_session_allowed() {
+    let folder = folder("serve-allow");
+    let scenario = format!("fault = [{{ at = '5m', restart = 'broker-1' }}]\n{}", trial_scenarios::BARE);
+    std::fs::write(folder.join("s.toml"), scenario).unwrap();
+
+    for (allow, code) in [(&[][..], 2), (&["--allow", "ended-early"], 0)] {
+        let mut served =
+            Served::start(&folder, &[&["s.toml", "--record", "s", "--exit-with-stdin"][..], allow].concat());
+        brokers(&mut TcpStream::connect(&served.addresses("bootstrap.servers")[0]).unwrap());
+        drop(served.process.stdin.take());
+        assert_eq!(served.process.wait().unwrap().code(), Some(code));
+
+        let replay = trial_in(&folder).args(["replay", "s"]).output().unwrap();
+        assert_eq!(replay.status.code(), Some(code), "{replay:?}");
+    }
+}
+
+/// Sends a request to the control API, and returns the whole response.
+fn control(url: &str, route: &str, body: &str) -> String {
+    let address = url.trim_start_matches("http://");
+    let mut socket = TcpStream::connect(address).unwrap();
+    let head = format!("Host: {address}\r\nConnection: close\r\nContent-Length: {}", body.len());
+    write!(socket, "{route} HTTP/1.1\r\n{head}\r\n\r\n{body}").unwrap();
+    std::io::read_to_string(socket).unwrap()
+}
+
+#[test]
+fn a_stand_in_tells_of_a_loss_and_exits_with_0() {
+    let mut command = trial_in(&folder("serve-stand-in"));
+    let mut served = Served::of(command.args(["serve", "--stand-in"]).stderr(Stdio::piped()));
+    let broker =
+        r#"{"original": "Test", "topics": {"in": 1}, "config": {"broker.session.timeout.ms": "3000"}}"#;
+    writeln!(served.process.stdin.as_mut().unwrap(), "{broker}").unwrap();
+    let mut socket = TcpStream::connect(&served.addresses("bootstrap.servers")[0]).unwrap();
+    let url = served.addresses("control").remove(0);
+
+    let mut batch = BatchBuilder::new(Compression::None);
+    batch.push(1, None, Some(&b"a"[..]), &[]);
+    ask(&mut socket, 9, &RequestKind::Produce(crate::sessions::produce_request("in", &batch).with_acks(1)));
+    control(&url, "POST /fault", r#"{"power_off": "broker-1", "for": "1s"}"#);
+    let has_lost = |_| control(&url, "GET /live", "").contains("lost 1 acknowledged record");
+    assert!((0..100_000).any(has_lost));
+
+    drop(served.process.stdin.take());
+    let said = std::io::read_to_string(served.process.stderr.take().unwrap()).unwrap();
+    assert!(said.contains("FAIL: ") && said.contains("the broker lost 1 acknowledged record"), "{said}");
+    assert_eq!(served.process.wait().unwrap().code(), Some(0));
 }
 
 #[test]

@@ -98,6 +98,21 @@ impl Traffic {
         self.seconds.add_to(series);
     }
 
+    /// Notes the end of the session.
+    pub fn end(&mut self, at: Time) {
+        self.counts.ended_ns.get_or_insert(at.0);
+    }
+
+    /// Returns true once the session has ended.
+    pub fn has_ended(&self) -> bool {
+        self.counts.ended_ns.is_some()
+    }
+
+    /// Returns true if clients have sent records or committed offsets.
+    pub fn has_changed_data(&self) -> bool {
+        self.counts.sent_records > 0 || self.counts.offset_commits != OffsetCommits::default()
+    }
+
     /// Counts a new connection.
     pub fn connected(&mut self) {
         self.counts.connections += 1;
@@ -122,6 +137,8 @@ impl Traffic {
         self.counts.last_produce_ns = Some(at.0);
         if requested.is_answered {
             self.produces.entry(conn).or_default().extend(requested.produced);
+        } else {
+            self.counts.acks_0_records += partitions.iter().map(|sent| sent.records).sum::<u64>();
         }
     }
 
@@ -206,13 +223,15 @@ impl Traffic {
     }
 }
 
-/// Returns the record count, taken from the batch headers, and the total size in bytes.
+/// Returns the record count without transaction markers, taken from the batch headers, and the total size in bytes.
 pub fn batches(records: Option<&Bytes>) -> (u64, u64) {
     let Some(records) = records else { return (0, 0) };
     let mut rest = &records[..];
     let mut count = 0;
     while let Ok(header) = Batch::peek(rest) {
-        count += u64::try_from(header.record_count).unwrap_or(0);
+        if !header.is_control() {
+            count += u64::try_from(header.record_count).unwrap_or(0);
+        }
         match rest.get(header.size..) {
             Some(behind) if header.size > 0 => rest = behind,
             _ => break,

@@ -48,13 +48,16 @@ class Cluster:
         self.folder = Path(folder).absolute()
         self.recording = self.folder / "session.trial"
         self._log = self.folder / "serve.log"
+        self._remark: str | None = None
         self.folder.mkdir(parents=True, exist_ok=True)
         if scenario is None:
             scenario = self.folder / "cluster.toml"
             scenario.write_text(_scenario(topics, 3 if brokers is None else brokers, config or {}), encoding="utf-8")
 
         own = {"control": "127.0.0.1:0", "record": self.recording, "report": self.folder, "exit_with_stdin": True}
-        arguments = [binary.find(), "serve", str(scenario), *binary.flags({"listen": "127.0.0.1:0"} | options | own)]
+        # The search for a cause could outlast a test's patience. `trial replay` makes it.
+        defaults = {"listen": "127.0.0.1:0", "no_reruns": "reruns" not in options}
+        arguments = [binary.find(), "serve", str(scenario), *binary.flags(defaults | options | own)]
         with self._log.open("wb") as log:
             # In a session of its own, Ctrl-C does not take the cluster away from clients that are still closing.
             self._process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=log, stderr=log, start_new_session=True)
@@ -100,7 +103,10 @@ class Cluster:
         self._ask("POST", "/heal")
 
     def stop(self) -> bool:
-        """Ends the session and completes the recording. Returns False if Trial's checkers found a violation."""
+        """Ends the session and completes the recording. Returns False if Trial's checkers found a violation.
+
+        A loss that `acks=0` or `acks=1` permits is no violation, and neither is an inconclusive verdict.
+        """
         try:
             # If the server is gone already, its exit code says why.
             with contextlib.suppress(TrialError):
@@ -111,15 +117,36 @@ class Cluster:
         finally:
             self._kill()
 
-        if code not in (0, 1):
+        if code == 0:
+            return True
+        self._remark = self._harmless_verdict()
+        if self._remark is None and code != 1:
             raise TrialError(f"trial serve ended with exit code {code}:\n{self.output}")
-        return code == 0
+        return self._remark is not None
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.stop()
+
+    def _harmless_verdict(self) -> str | None:
+        """Describes a verdict that is no pass, if it is only for the test's own assertions to weigh."""
+        try:
+            record = json.loads((self.folder / "record.json").read_text(encoding="utf-8"))
+        except (OSError, ValueError):
+            return None
+
+        if record.get("stopped") or any(not violation["expected"] for violation in record["violations"]):
+            return None
+        if record["verdict"] == "inconclusive" and not record.get("tolerance", {}).get("strict"):
+            return "INCONCLUSIVE: " + "; ".join(reservation["what"] for reservation in record["reservations"])
+
+        # One unmet expectation stands for the loss itself.
+        unmet = sum(not expectation["met"] for expectation in record["expectations"])
+        if record["verdict"] == "fail" and record["lost_records"] > 0 and unmet <= 1:
+            return f"FAIL: the cluster lost {record['lost_records']:,} of the records that it had acknowledged"
+        return None
 
     def _await_addresses(self) -> tuple[str, str]:
         deadline = time.monotonic() + PATIENCE_SECONDS

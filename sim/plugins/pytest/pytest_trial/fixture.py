@@ -24,6 +24,7 @@ class Trial:
         self.folder = folder
         self._clusters: list[Cluster] = []
         self._verdicts: list[Verdict] = []
+        self._remarks: list[str] = []
         self._keeps_folder = False
         shutil.rmtree(folder, ignore_errors=True)
 
@@ -91,6 +92,10 @@ class Trial:
         if not cluster.stop():
             self._keeps_folder = True
             warnings.warn(f"Trial's checkers found a violation in this test's cluster: {cluster.replay}", stacklevel=1)
+        elif cluster._remark is not None:
+            # A warning would fail the test under `-W error`.
+            self._keeps_folder = True
+            self._remarks.append(f"{cluster._remark}; see {cluster.replay}")
 
     def _tidy(self) -> None:
         if not self._keeps_folder:

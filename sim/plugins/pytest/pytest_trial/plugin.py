@@ -69,6 +69,17 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     # Only now is it known whether the teardown of another fixture has failed.
     if report.when == "teardown":
         fixture._tidy()
+        # An attribute of the report also reaches the main process of pytest-xdist.
+        report.trial_remarks = fixture._remarks
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    reports = [report for reports in terminalreporter.stats.values() for report in reports]
+    lines = [f"{report.nodeid}: {remark}" for report in reports for remark in getattr(report, "trial_remarks", ())]
+    if lines:
+        terminalreporter.section("Trial's verdicts on clusters, which fail no test")
+        for line in lines:
+            terminalreporter.line(line)
 
 
 def _folder_name(item: pytest.Item) -> str:

@@ -133,6 +133,49 @@ def test_only_failed_tests_keep_their_recording(pytester):
     assert "identical to the recording" in replay.stdout
 
 
+def test_a_loss_or_an_inconclusive_verdict_is_printed_and_fails_no_test(pytester):
+    pytester.makepyfile("""
+        import time
+        import pytest
+        from confluent_kafka import Producer
+
+        def write(cluster, records):
+            producer = Producer({"bootstrap.servers": cluster.bootstrap_servers, "acks": "1", "log_level": 0})
+            for _ in range(records):
+                producer.produce("orders", b"x")
+            assert producer.flush(60) == 0
+
+        @pytest.mark.trial_cluster(topics=["orders"], config={"broker.session.timeout.ms": 4000})
+        def test_loss(trial_cluster):
+            leader = lambda: trial_cluster.state()["partitions"][0]["leader"]
+            first = leader()
+            trial_cluster.fault(partition={"between": [{"leader_of": "orders-0"}, {"followers_of": "orders-0"}]})
+            write(trial_cluster, 20)
+            while leader() == first:
+                time.sleep(0.1)
+            assert trial_cluster.stop()
+
+        def test_late_fault(trial, tmp_path):
+            late = "duration = '6s'\\ntopic = []\\ncluster.nodes = 3\\nfault = [{ at = '5m', restart = 'broker-1' }]"
+            (tmp_path / "late.toml").write_text(late)
+            write(trial.cluster(scenario=tmp_path / "late.toml"), 1)
+    """)
+    result = pytester.runpytest("-p", "pytest_trial.plugin", "-W", "error::UserWarning")
+    result.assert_outcomes(passed=2)
+    result.stdout.fnmatch_lines(["*test_loss: FAIL: the cluster lost 20 *trial replay *", "*test_late_fault: INCONCLUSIVE: *"])
+
+
+def test_a_violation_still_warns(trial):
+    cluster = trial.cluster(topics=["orders"], brokers=1)
+    produce(cluster, b"one")
+    cluster.fault(power_off="broker-1")
+    assert not cluster.stop()
+
+    with pytest.warns(UserWarning, match="found a violation"):
+        trial._stop_clusters()
+    trial._clusters.clear()
+
+
 def test_no_cluster_outlives_a_killed_test_run(tmp_path):
     # The server inherits the pipe, which therefore closes when it ends.
     ended, held = os.pipe()

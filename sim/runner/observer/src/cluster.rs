@@ -9,7 +9,8 @@ use trial_explain::Recorder;
 use trial_impact::coverage::Coverage;
 use trial_impact::{Impact, LoadFigures, OutsideCoordination, Story, TimelineBuilder};
 use trial_node::{
-    ClientEvent, Disk, DiskError, Effect, Input, KafkaFault, Message, NodeId, Pending, Time, TraceEvent,
+    ClientEvent, ConnId, Disk, DiskError, Effect, Input, KafkaFault, Message, NodeId, Pending, Time,
+    TraceEvent,
 };
 use trial_scenarios::Scenario;
 use trial_service_api::{WatchOptions, WatchedStep, Watcher};
@@ -184,6 +185,21 @@ impl ClusterWatch {
         if let RequestKind::Produce(produce) = request {
             self.checkers.outside_produce(produce);
         }
+    }
+
+    /// Sees an input that reaches an external client, perhaps from another cluster.
+    pub(super) fn outside_got(&mut self, at: Time, input: &Input) {
+        match input {
+            Input::Response { conn, response } => self.checkers.outside_answered(at, *conn, &response.body),
+            Input::Closed { conn, .. } => self.outside_closed(at, *conn),
+            _ => {}
+        }
+    }
+
+    /// Sees the end of an external client's connection.
+    pub fn outside_closed(&mut self, at: Time, conn: ConnId) {
+        self.checkers.outside_closed(conn);
+        self.impact.outside_closed(at, conn);
     }
 
     pub(super) fn writes_for_outside_clients(&self, service: usize) -> bool {

@@ -156,6 +156,11 @@ impl Observer<Member> for RunObserver {
         if let (Role::App(instance), Input::Signal(Signal::Terminate)) = (row.role, delivery.input) {
             self.app_orders.push(AppOrder { at: delivery.at, instance, action: ProcessAction::Terminate });
         }
+        if row.role == Role::Outside {
+            for cluster in self.clusters.iter_mut() {
+                cluster.outside_got(delivery.at, delivery.input);
+            }
+        }
         if let Some(pushback) = &mut self.pushback {
             pushback.note(delivery.input);
         }

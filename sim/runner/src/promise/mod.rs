@@ -28,7 +28,9 @@ impl AnyRun {
     /// Adds the parts of the promise to the `records` of the clusters, as expectations. Returns what it has judged.
     pub(crate) fn judge_promise(&self, records: &mut [RunRecord]) -> Promised {
         // Nobody accounts for the records of outside clients here. `trial test` judges an application.
-        let is_judged = self.scenario.has_promise && self.stopped.is_none() && self.outside.is_empty();
+        let is_alone =
+            self.outside.is_empty() || (self.traffic.has_ended() && !self.traffic.has_changed_data());
+        let is_judged = self.scenario.has_promise && self.stopped.is_none() && is_alone;
         let Some(survive) = self.scenario.must_survive().filter(|_| is_judged) else {
             return Promised::Topics(Vec::new());
         };

@@ -3,6 +3,7 @@
 use trial_node::Offset;
 use trial_sorted::{SortedMap, SortedSet};
 
+use crate::OutsideLoss;
 use crate::client::History;
 use crate::forgotten::ForgottenBatches;
 
@@ -16,7 +17,7 @@ pub struct Allowed {
 }
 
 impl Allowed {
-    pub(crate) fn count(history: &History, forgotten: &ForgottenBatches) -> Allowed {
+    pub(crate) fn count(history: &History, forgotten: &ForgottenBatches, outside: &[OutsideLoss]) -> Allowed {
         let mut allowed = Allowed::default();
         history.readers.explain(history, &mut allowed);
         forgotten.explain(&mut allowed);
@@ -27,6 +28,9 @@ impl Allowed {
         for (.., offset) in unpromised {
             // With `acks=0`, a producer never learns the offset.
             by_acks[usize::from(offset != Offset::UNKNOWN)] += 1;
+        }
+        for loss in outside.iter().filter(|loss| loss.acks >= 0) {
+            by_acks[usize::from(loss.acks > 0)] += loss.count as usize;
         }
         for (acks, lost) in by_acks.into_iter().enumerate() {
             allowed.add(lost, format!("got lost, which Kafka permits with acks={acks}"));

@@ -51,10 +51,12 @@ mod load;
 mod log_files;
 mod lookups;
 mod lost;
+mod markers;
 mod misplaced;
 mod model;
 mod offset_set;
 mod outside;
+mod outside_acks;
 mod overdue;
 mod quorum;
 mod real;
@@ -92,6 +94,7 @@ pub use liveness::{ClusterState, GroupSize, Stall, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts};
 pub use lost::LostRange;
 pub use misplaced::Misplaced;
+pub use outside_acks::OutsideLoss;
 pub use real::{Insight, Retention, StoredReplica};
 pub use share::{ShareAcceptance, ShareCounts, ShareStall, is_about_share_groups};
 pub use trial_node::{CauseKind, Pending, Property, PropertyInfo};
@@ -297,6 +300,10 @@ pub struct Checkers {
     stranded: SortedMap<NodeId, KafkaFault>,
     /// Set if external clients may write too.
     outside: Option<Box<outside::OutsideWrites>>,
+    /// Set once an external client has connected.
+    outside_acks: Option<Box<outside_acks::OutsideAcks>>,
+    /// Empty unless a live page asks.
+    markers: SortedMap<model::Slot, markers::Markers>,
     /// Set if the cluster can have share groups.
     share: Option<Box<share::ShareGroups>>,
     /// Set if the scenario has a promise.
@@ -364,6 +371,8 @@ impl Checkers {
             data_loss: data_loss::DataLoss::default(),
             late_end_txn: Default::default(),
             outside: None,
+            outside_acks: None,
+            markers: SortedMap::new(),
             share: None,
             reads: None,
             table_reads: delivered::Reads::default(),
@@ -449,7 +458,7 @@ impl Checkers {
 
     /// Counts the losses and duplicates that settings allow.
     pub fn allowed(&self) -> Allowed {
-        Allowed::count(&self.history, &self.findings.forgotten)
+        Allowed::count(&self.history, &self.findings.forgotten, &self.outside_losses())
     }
 
     /// Counts the records that readers missed after they had begun, by topic.
@@ -662,6 +671,9 @@ impl Checkers {
     #[inline]
     pub fn received(&mut self, at: Time, broker: NodeId, conn: ConnId, request: &Request) {
         self.resignation.received(broker, &request.body);
+        if let Some(acks) = &mut self.outside_acks {
+            acks.received(&self.model, broker, &request.body);
+        }
         if let Some(id) = self.late_end_txn.received(broker, conn, request) {
             let what = format!(
                 "an EndTxn of {id} arrived after its next transaction began; transaction.version=2 prevents that"
@@ -801,10 +813,10 @@ impl Checkers {
 
     /// Counts the acknowledged records missing from fully audited partitions, regardless of `acks`.
     pub fn lost_records(&self) -> u64 {
-        self.history.lost().count() as u64
+        self.history.lost().count() as u64 + self.outside_losses().iter().map(|loss| loss.count).sum::<u64>()
     }
 
-    /// Lists the records counted by [`Checkers::lost_records`].
+    /// Lists the records of Trial's own clients among them. [`Checkers::outside_losses`] has the others.
     pub fn lost(&self) -> Vec<LostRange> {
         lost::lost(&self.history)
     }

@@ -185,6 +185,9 @@ impl Checkers {
         if let Some(outside) = &mut self.outside {
             outside.appended((broker, disk), tp, &change);
         }
+        if let Some(acks) = &mut self.outside_acks {
+            acks.replica_changed(&change);
+        }
 
         if (change.truncated_to.is_some() || !change.before.up)
             && self.findings.wants(log_files::INFO.property)

@@ -31,6 +31,9 @@ pub trait App: DynClone + Send + Sync {
     /// Moves the end of its load and its scheduled calls to a later time.
     fn postpone(&mut self, _by: Span) {}
 
+    /// Ends its load at `end` at the latest.
+    fn end_load_by(&mut self, _end: Time) {}
+
     /// Adds the state of the client's producer and consumer to `view`.
     fn show(&self, view: &mut ClientView);
 

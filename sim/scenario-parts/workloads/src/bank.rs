@@ -208,6 +208,10 @@ impl Bank {
 }
 
 impl App for Bank {
+    fn end_load_by(&mut self, end: Time) {
+        self.turns.end_by(end);
+    }
+
     fn postpone(&mut self, by: Span) {
         self.turns.postpone(by);
     }

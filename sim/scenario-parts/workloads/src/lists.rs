@@ -218,6 +218,10 @@ impl Lists {
 }
 
 impl App for Lists {
+    fn end_load_by(&mut self, end: Time) {
+        self.turns.end_by(end);
+    }
+
     fn postpone(&mut self, by: Span) {
         self.turns.postpone(by);
     }

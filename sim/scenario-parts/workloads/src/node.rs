@@ -110,6 +110,14 @@ impl ClientNode {
         }
     }
 
+    /// Ends the load at `end` at the latest. That takes effect with the process's next step.
+    pub fn end_load_by(&mut self, end: Time) {
+        self.stop_at = self.stop_at.map(|at| at.min(end));
+        for app in &mut self.apps {
+            app.end_load_by(end);
+        }
+    }
+
     /// Returns true once all finite work is finished: topics are created, producers have stopped with no
     /// records outstanding, and no transaction is open.
     ///

@@ -348,6 +348,10 @@ impl ProduceApp {
 }
 
 impl App for ProduceApp {
+    fn end_load_by(&mut self, end: Time) {
+        self.stop_at = self.stop_at.map(|at| at.min(end));
+    }
+
     fn postpone(&mut self, by: Span) {
         self.stop_at = self.stop_at.map(|at| at + by);
     }

@@ -111,6 +111,11 @@ impl TransactionSchedule {
         self.stop_at = self.stop_at.map(|at| at + by);
     }
 
+    /// Brings `stop_at` forward to `end`, if that is earlier.
+    pub fn end_by(&mut self, end: Time) {
+        self.stop_at = self.stop_at.map(|at| at.min(end));
+    }
+
     /// Stops once `stop_at` is reached.
     pub fn check_stop(&mut self, now: Time) {
         self.stopped |= self.stop_at.is_some_and(|stop_at| stop_at <= now);

@@ -80,6 +80,10 @@ enum State {
 }
 
 impl App for TimedApp {
+    fn end_load_by(&mut self, end: Time) {
+        self.app.end_load_by(end);
+    }
+
     fn postpone(&mut self, by: Span) {
         if let State::Waiting(until) = &mut self.state {
             *until += by;

@@ -83,6 +83,15 @@ pub trait ServedCluster {
         self.execute(&ControlCommand::CancelManualFaults).map(drop)
     }
 
+    /// Cancels the manual faults, and ends the scenario's load as early as possible.
+    ///
+    /// # Errors
+    /// As for [`ServedCluster::execute`].
+    fn end_session(&mut self) -> Result<(), String> {
+        self.cancel_manual_faults()?;
+        self.execute(&ControlCommand::EndSession).map(drop)
+    }
+
     /// Takes a call of a test's adapter. The answer to the end of a test comes once its input has been delivered again.
     fn test_call(&mut self, _call: TestCall, reply: Reply) {
         drop(reply.send(Err(crate::duplicates::SWITCHED_OFF.to_owned())));

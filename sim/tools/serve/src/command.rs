@@ -20,4 +20,6 @@ pub enum ControlCommand {
     AppExited(u32),
     /// Start that instance again, unless a fault keeps it down.
     RestartApp(u32),
+    /// Note that the clients have left for good, and end the scenario's load as early as possible.
+    EndSession,
 }

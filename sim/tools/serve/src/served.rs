@@ -247,6 +247,10 @@ impl ServedCluster for ServedRun {
             ControlCommand::Heal(FaultId(id)) => self.run.heal_by_hand(*id),
             ControlCommand::HealAll => self.run.heal_all_by_hand(),
             ControlCommand::CancelManualFaults => self.run.call_off_by_hand(),
+            ControlCommand::EndSession => {
+                self.run.end_session();
+                Ok(().into())
+            }
             ControlCommand::AppExited(instance) => self.run.app_exited(*instance).map(Into::into),
             ControlCommand::RestartApp(instance) => self.run.restart_app(*instance).map(Into::into),
         };

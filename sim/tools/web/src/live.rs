@@ -109,7 +109,7 @@ impl LiveCluster {
         Vec::from_iter(self.printed.try_iter().chain(failure)).join("\n")
     }
 
-    /// Heals the faults injected by hand, runs the rest of the scenario, and returns the report.
+    /// Heals the faults injected by hand, ends the load, and returns the report.
     ///
     /// # Errors
     /// If the run cannot complete.
@@ -117,6 +117,7 @@ impl LiveCluster {
         let backend: Box<dyn Any> = self.session.into_backend();
         let mut run = backend.downcast::<Simulated>().expect("the session is a simulated one").into_run();
         run.call_off_by_hand().map_err(Refusal::new)?;
+        run.end_session();
 
         let planned = run.planned();
         let mut record = run.finish(&mut |now| host::reached(now, planned))?.record;

@@ -1,5 +1,8 @@
 //! Tests what Trial counts, judges and explains in sessions with external clients.
 
+mod ending;
+mod live;
+mod losses;
 mod script;
 
 use std::path::{Path, PathBuf};
@@ -11,6 +14,7 @@ use trial_reports::{LaneState, RunRecord, Verdict};
 use trial_runner::OutsideHost::{App, Shared};
 use trial_serve::ControlCommand;
 
+pub use self::script::produce_request;
 use self::script::{FILE, Script, records};
 use crate::harness::{folder, text, trial_in};
 
@@ -169,34 +173,6 @@ fn a_session_counts_its_clients_work_and_says_what_it_did_not_judge() {
 }
 
 #[test]
-fn a_session_with_a_fault_does_not_claim_that_its_records_are_safe() {
-    let cluster = r#"
-        duration = "8s"
-        cluster = { nodes = 3 }
-        topic = [{ name = "in", partitions = 1, replication_factor = 3, assignments = [["broker-1", "broker-2", "broker-3"]] }]
-    "#;
-    let cut_off = r#"{"partition": {"between": [["broker-1"], ["broker-2", "broker-3"]]}, "for": "20s"}"#;
-
-    for has_fault in [false, true] {
-        let folder = folder("sessions-unchecked-loss");
-        let mut script = Script::start(&folder, cluster);
-        if has_fault {
-            script.order(ControlCommand::Fault(cut_off.to_owned()));
-        }
-        script.write_to_leader_alone(Shared, "in", &records(&["a", "b", "c"]));
-        script.wait(Span::from_secs(25));
-        script.end();
-
-        let summary = printed(&folder, "replay", &["--report", "report"]);
-        let page = std::fs::read_to_string(folder.join("report/report.html")).unwrap();
-        assert_eq!(page.contains("log-truncated in-0"), has_fault);
-        for told in [summary, page, printed(&folder, "why", &["--no-reruns"])] {
-            assert_eq!(told.contains("what your clients wrote with acks=0 or 1"), has_fault, "{told}");
-        }
-    }
-}
-
-#[test]
 fn why_follows_a_record_through_external_clients() {
     let (folder, _) = killed_pipeline("why");
     let why = |record| printed(&folder, "why", &["--record", record]);
@@ -204,7 +180,6 @@ fn why_follows_a_record_through_external_clients() {
     expect![[r#"
         The cluster kept its guarantees: no check failed, but clients got errors.
           - Not judged here: whether your application lost, repeated or invented records; `trial test` judges that.
-          - Not judged either: whether the cluster still has what your clients wrote with acks=0 or 1; a leader's failure can lose that.
           - At 4.147 s, app-0 was killed (fault 1, until 6.147 s).
           - To see who wrote, fetched and committed a record, add --record PARTITION@OFFSET, as in --record out-0@6.
 

@@ -1,11 +1,15 @@
 //! Records a session of scripted external clients in simulated time, without sockets. They talk only to the first broker.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use trial_monitoring::LIVE_SAMPLING;
+use trial_monitoring::prometheus::Monitoring;
 use trial_node::{ConnId, Input, Request, Span};
 use trial_reports::RunRecord;
-use trial_runner::spec::{Build, ScenarioSource};
+use trial_reports::layout::ToHtml;
+use trial_runner::spec::{AlertSpec, Build, ScenarioSource};
 use trial_runner::{Capture, OutsideHost, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::RemovedFaults;
 use trial_serve::session::{Journal, Recorded, SessionEntry, SessionHeader, SessionOutcome};
@@ -13,6 +17,7 @@ use trial_serve::{ControlCommand, ServedCluster, ServedRun};
 use trial_sorted::SortedMap;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use trial_wire::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -89,7 +94,7 @@ fn batch(records: &[Record]) -> BatchBuilder {
     batch
 }
 
-fn produce_request(topic: &'static str, batch: &BatchBuilder) -> ProduceRequest {
+pub fn produce_request(topic: &'static str, batch: &BatchBuilder) -> ProduceRequest {
     let partition = PartitionProduceData::default().with_records(Some(batch.build().bytes().clone()));
     let topic = TopicProduceData::default().with_name(name(topic)).with_partition_data(vec![partition]);
     ProduceRequest::default().with_acks(-1).with_timeout_ms(10_000).with_topic_data(vec![topic])
@@ -107,7 +112,11 @@ impl Script {
         let header = SessionHeader::new(&spec, &Build::new("0.0.0", "script", true), 1_700_000_000_000);
         let journal = Journal::create(&folder.join(FILE), header.to_json()).unwrap();
 
-        let prepared = PreparedRun::new(&spec, Preloaded::default(), Capture::default()).unwrap();
+        let mut prepared = PreparedRun::new(&spec, Preloaded::default(), Capture::default()).unwrap();
+        // The live page needs the metrics for its groups.
+        let monitoring = Monitoring::without_rules(&AlertSpec::default(), &prepared.scenario, None).unwrap();
+        prepared.options.monitoring =
+            Some(Arc::new(Monitoring { interval: Some(LIVE_SAMPLING), ..monitoring }));
         let mut served = ServedRun::new(prepared, header.wall_start_ms).unwrap();
         served.run_until(served.run.warm()).unwrap();
 
@@ -117,12 +126,31 @@ impl Script {
     }
 
     /// Ends the session as `trial serve` does, and returns its record.
+    pub fn stop(mut self) -> RunRecord {
+        self.close_all();
+        self.cluster.end_session().unwrap();
+        self.finish()
+    }
+
+    /// Like `stop`, but lets the whole scenario run, as `trial test` does.
     pub fn end(mut self) -> RunRecord {
-        for conn in self.connections.into_values() {
+        self.close_all();
+        self.cluster.cancel_manual_faults().unwrap();
+        self.finish()
+    }
+
+    /// Renders the changing part of the live page.
+    pub fn page(&mut self) -> String {
+        self.cluster.live().to_html()
+    }
+
+    fn close_all(&mut self) {
+        for conn in std::mem::take(&mut self.connections).into_values() {
             self.cluster.close(conn);
         }
-        self.cluster.cancel_manual_faults().unwrap();
+    }
 
+    fn finish(self) -> RunRecord {
         let (served, journal) = self.cluster.end();
         let record = served.run.finish(&mut |_| ()).unwrap().record;
         assert!(journal.put(vec![SessionEntry::Outcome(SessionOutcome::of(&record))]));
@@ -189,6 +217,26 @@ impl Script {
     pub fn write_to_leader_alone(&mut self, host: OutsideHost, topic: &'static str, records: &[Record]) {
         let request = produce_request(topic, &batch(records)).with_acks(1);
         ask!(self, host, Produce 9, request, it => it.responses[0].partition_responses[0].error_code);
+    }
+
+    /// Like `write`, but with `acks=0`.
+    pub fn write_without_acks(&mut self, host: OutsideHost, topic: &'static str, records: &[Record]) {
+        self.send(host, 9, RequestKind::Produce(produce_request(topic, &batch(records)).with_acks(0)));
+        self.wait(Span::from_millis(100));
+    }
+
+    /// Deletes the records of a topic's first partition.
+    pub fn delete_records(&mut self, host: OutsideHost, topic: &'static str) {
+        let partition = DeleteRecordsPartition::default().with_offset(-1);
+        let topic = DeleteRecordsTopic::default().with_name(name(topic)).with_partitions(vec![partition]);
+        let request = DeleteRecordsRequest::default().with_topics(vec![topic]).with_timeout_ms(5_000);
+        ask!(self, host, DeleteRecords 1, request, it => it.topics[0].partitions[0].error_code);
+    }
+
+    pub fn delete_topic(&mut self, host: OutsideHost, topic: &'static str) {
+        let request =
+            DeleteTopicsRequest::default().with_topic_names(vec![name(topic)]).with_timeout_ms(5_000);
+        ask!(self, host, DeleteTopics 4, request, it => it.responses[0].error_code);
     }
 
     /// Like `write`, but closes the connection before the response comes.

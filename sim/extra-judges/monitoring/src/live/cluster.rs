@@ -4,9 +4,11 @@
 //! asks the nodes that are paused or cut off.
 
 use trial_coordinator::is_of_brokers;
+use trial_metadata::TopicImage;
 use trial_node::view::BrokerView;
-use trial_node::{NodeId, Time};
-use trial_run_record::live::{LiveGroup, LiveNode, LivePartition, NodeState};
+use trial_node::{NodeId, Offset, Time, TopicIdPartition};
+use trial_observer::ClusterWatch;
+use trial_run_record::live::{LiveGroup, LiveLag, LiveNode, LivePartition, NodeState};
 use trial_sorted::SortedMap;
 use trial_world::HostState;
 
@@ -14,6 +16,7 @@ use crate::prometheus::{Monitor, Probe, Survey};
 
 /// A cluster at one moment.
 pub(super) struct ClusterNow<'a> {
+    watch: &'a ClusterWatch,
     probes: &'a [Probe<'a>],
     /// `None` while no node exists.
     survey: Option<Survey<'a>>,
@@ -21,8 +24,8 @@ pub(super) struct ClusterNow<'a> {
 
 impl<'a> ClusterNow<'a> {
     /// Asks the nodes of `probes`, which has all servers.
-    pub fn new(probes: &'a [Probe<'a>]) -> ClusterNow<'a> {
-        ClusterNow { probes, survey: Survey::new(probes.iter().filter_map(|probe| probe.node)) }
+    pub fn new(watch: &'a ClusterWatch, probes: &'a [Probe<'a>]) -> ClusterNow<'a> {
+        ClusterNow { watch, probes, survey: Survey::new(probes.iter().filter_map(|probe| probe.node)) }
     }
 
     /// Describes a server, apart from its host's name, cluster and rack and the reason for which it halted.
@@ -70,7 +73,7 @@ impl<'a> ClusterNow<'a> {
                 replicas: places(&state.replicas),
                 isr: places(&state.isr),
                 min_isr: min_isr.get(&(topic.id, index)).copied().unwrap_or(1),
-                high_watermark: survey.leader(topic, index).map(|leader| leader.high_watermark.0 as u64),
+                records: self.records_from(topic, index, Offset::ZERO).map(|(_, records)| records),
             }));
         }
         partitions
@@ -82,26 +85,57 @@ impl<'a> ClusterNow<'a> {
         let mut groups = Vec::new();
         for (name, group) in survey.groups() {
             let Some(coordinator) = self.place(group.coordinator) else { continue };
-            let topics =
-                group.topics.iter().filter_map(|(topic, offsets)| Some((survey.topic(topic)?, offsets)));
-            let offsets =
-                topics.flat_map(|(topic, offsets)| offsets.iter().map(move |offset| (topic, *offset)));
-            let lags = Vec::from_iter(
-                offsets.filter_map(|(topic, offset)| monitor.history().lag(now, survey, topic, offset)),
-            );
-
+            let lag = self.lag(monitor, now, &group.topics);
             groups.push(LiveGroup {
                 name,
                 coordinator,
                 members: group.members,
                 rebalancing: group.rebalancing,
-                lag_records: lags
-                    .iter()
-                    .fold(0, |sum, (records, _)| sum.saturating_add((*records).max(0) as u64)),
-                lag_ns: lags.iter().map(|(_, age)| age.0).max().unwrap_or(0),
+                lag,
             });
         }
         groups
+    }
+
+    /// Returns true if [`ClusterNow::groups`] may be incomplete.
+    pub fn lacks_groups(&self) -> bool {
+        self.survey.as_ref().is_some_and(Survey::lacks_coordinator)
+    }
+
+    /// Sums a group's lag over all partitions of the topics in which it has `offsets`.
+    fn lag(&self, monitor: &Monitor, now: Time, offsets: &SortedMap<String, Vec<(i32, Offset)>>) -> LiveLag {
+        let Some(survey) = self.survey.as_ref().filter(|_| !offsets.is_empty()) else {
+            return LiveLag::NoOffsets;
+        };
+        let mut records = 0;
+        let mut age_ns = 0;
+
+        for (topic, offsets) in
+            offsets.iter().filter_map(|(name, offsets)| Some((survey.topic(name)?, offsets)))
+        {
+            let offsets = SortedMap::from_iter(offsets.iter().copied());
+            for &partition in topic.partitions.keys() {
+                let committed = offsets.get(&partition).copied().unwrap_or(Offset::ZERO);
+                let Some((next, unread)) = self.records_from(topic, partition, committed) else {
+                    return LiveLag::Unknown;
+                };
+
+                if unread > 0 {
+                    let lag = monitor.history().lag(now, survey, topic, (partition, next));
+                    age_ns = lag.map_or(age_ns, |(_, age)| age.0.max(age_ns));
+                    records += unread;
+                }
+            }
+        }
+        LiveLag::Known { age_ns, records }
+    }
+
+    /// Returns the first offset from `offset` on that can be read, and the number of committed records from there.
+    fn records_from(&self, topic: &TopicImage, partition: i32, offset: Offset) -> Option<(Offset, u64)> {
+        let leader = self.survey.as_ref()?.leader(topic, partition)?;
+        let from = offset.max(leader.earliest_offset());
+        let id = TopicIdPartition { topic_id: topic.id, partition };
+        Some((from, self.watch.checkers.records_between(id, from, leader.high_watermark)))
     }
 
     fn place(&self, node: NodeId) -> Option<usize> {

@@ -25,12 +25,16 @@ pub(crate) fn describe(run: &mut Run) -> Live {
     let produces = run.scenario.each_cluster().any(produces);
     let mut live = Live {
         record: record_so_far(run),
+        lost_records: run.lost_so_far(),
         regions: run.scenario.region_names(),
         faults: run.active.iter().map(live_fault).collect(),
         load_ends_ns: produces.then_some(run.scenario.duration.0),
         ..Live::default()
     };
 
+    for watch in run.watch.clusters.iter_mut() {
+        watch.checkers.read_markers();
+    }
     for watch in run.watch.clusters.iter() {
         add_cluster(run, &mut live, watch);
     }
@@ -42,7 +46,7 @@ pub(crate) fn describe(run: &mut Run) -> Live {
 
 fn add_cluster(run: &Run, live: &mut Live, watch: &ClusterWatch) {
     let probes = probes(&scene(run, watch.id));
-    let now = ClusterNow::new(&probes);
+    let now = ClusterNow::new(watch, &probes);
     let cluster = watch.scenario.cluster.name.clone().filter(|_| run.scenario.has_several_clusters());
     let placed =
         |name: &str| cluster.as_ref().map_or(name.to_owned(), |cluster| format!("{cluster}: {name}"));
@@ -76,6 +80,7 @@ fn add_cluster(run: &Run, live: &mut Live, watch: &ClusterWatch) {
             ..group
         });
     }
+    live.lacks_groups |= now.lacks_groups();
 
     // The first cluster's story tells the faults for all.
     let faults = if first == 0 { &run.spans[..] } else { &[] };
@@ -85,7 +90,7 @@ fn add_cluster(run: &Run, live: &mut Live, watch: &ClusterWatch) {
         }
         live.story.push(line);
     }
-    live.violations.extend(watch.checkers.counts().keys().map(ToString::to_string));
+    live.violations.extend(watch.checkers.violations().iter().map(|it| it.property.harm().to_owned()));
 }
 
 fn state_of_service(run: &Run, host: HostId) -> NodeState {

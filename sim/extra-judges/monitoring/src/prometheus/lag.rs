@@ -45,6 +45,15 @@ impl<'a> Survey<'a> {
         broker.replica(TopicIdPartition { topic_id: topic.id, partition }).filter(|replica| replica.leader)
     }
 
+    /// Returns true if some partition of `__consumer_offsets` has no coordinator that answers.
+    pub fn lacks_coordinator(&self) -> bool {
+        let Some(offsets) = self.topic(CONSUMER_OFFSETS) else { return false };
+        offsets.partitions.iter().any(|(&partition, state)| {
+            let id = TopicIdPartition { topic_id: offsets.id, partition };
+            self.brokers.get(&state.leader).is_none_or(|broker| broker.coordinator(id).is_none())
+        })
+    }
+
     /// Returns the groups whose coordinator answers.
     pub fn groups(&self) -> SortedMap<String, Group> {
         let mut groups: SortedMap<String, Group> = SortedMap::new();

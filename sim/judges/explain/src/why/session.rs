@@ -20,9 +20,6 @@ impl<'a> Facts<'a> {
 
         let scope = format!("not judged here: {}; `trial test` judges that", OutsideTraffic::NOT_JUDGED);
         inquiry.say(Time::ZERO, scope);
-        if let Some(loss) = record.unchecked_loss() {
-            inquiry.say(Time::ZERO, format!("not judged either: {loss}"));
-        }
 
         let faults = &self.roster.faults;
         for fault in faults.iter().take(FAULTS_MAX) {

@@ -92,8 +92,10 @@ impl<'a> Analysis<'a> {
         let mut groups =
             Vec::from_iter(self.notes.groups.all.iter().flat_map(|group| self.group_outages(group)));
         groups.extend(self.share_outages(share_stalls));
-        // The waits of services and external clients are not followed, so those may have noticed anything.
-        let has_other_clients = !record.services.0.is_empty() || record.outside.is_some();
+        // The waits of services and applications are not followed, so those may have noticed anything.
+        let outside = self.notes.outside_use.as_ref();
+        let has_other_clients =
+            !record.services.0.is_empty() || (record.outside.is_some() && outside.is_none());
 
         let stalls_workers = |tp: &TopicPartition, period: Period| {
             let mut stalls =
@@ -101,12 +103,17 @@ impl<'a> Analysis<'a> {
             stalls.any(|it| Period::new(it.from, it.to).overlap(period).is_some())
         };
         let is_noticed = |tp: &_, period| {
-            has_other_clients || stalls_workers(tp, period) || self.is_partition_noticed(tp, period, &groups)
+            has_other_clients
+                || outside.is_some_and(|it| it.needed(tp, period, &self.notes.partitions))
+                || stalls_workers(tp, period)
+                || self.is_partition_noticed(tp, period, &groups)
         };
         record.outages = self.topic_outages(&is_noticed);
         record.outages.extend(groups);
         for outage in &self.quorum {
-            let unnoticed = !has_other_clients && !self.is_quorum_noticed(outage.period, &record.outages);
+            let unnoticed = !has_other_clients
+                && !outside.is_some_and(|it| it.needed_controller(outage.period))
+                && !self.is_quorum_noticed(outage.period, &record.outages);
             let outage = outage.to_outage(OutageKind::Quorum, "metadata quorum", Vec::new(), self.run.to);
             record.outages.push(Outage { unnoticed, ..outage });
         }

@@ -1,6 +1,6 @@
 //! Says where, when and why records were lost, duplicated or reordered.
 
-use trial_checkers::{Checkers, LostRange};
+use trial_checkers::{Checkers, LostRange, OutsideLoss};
 use trial_node::{RecordId, Span, Time, TopicPartition};
 use trial_run_record::{Anomaly, AnomalyKind, RecordPeriod, RunRecord};
 use trial_sorted::{Sort, SortedMap, SortedSet};
@@ -26,6 +26,7 @@ impl Analysis<'_> {
         for (tp, ids) in by_partition {
             record.anomalies.extend(self.incidents(AnomalyKind::Lost, tp, &ids));
         }
+        record.anomalies.extend(checkers.outside_losses().iter().map(|loss| self.outside_incident(loss)));
         for (tp, found) in checkers.misplaced() {
             record.duplicated_records += found.duplicated.len() as u64;
             record.out_of_order_records += found.out_of_order.len() as u64;
@@ -68,6 +69,27 @@ impl Analysis<'_> {
         };
         let periods = writes.iter().map(|(write, _)| *write);
         Periods::joined(periods.collect(), SAME_INCIDENT).iter().map(incident).collect()
+    }
+
+    fn outside_incident(&self, loss: &OutsideLoss) -> Anomaly {
+        let period = Period::new(loss.from, loss.to);
+        let mut faults = Vec::from_iter(self.behind_loss(&loss.tp, period));
+        if faults.is_empty() {
+            faults = self.faults_near(&loss.tp, period.with_lead(HANDOVER));
+        }
+
+        let (from_ns, to_ns, count) = (loss.from.0, loss.to.0, loss.count);
+        let broker = self.notes.servers.host(loss.broker).map(|host| self.host(host).name.clone());
+        let by_broker = broker.map(|name| (name, vec![RecordPeriod { from_ns, to_ns, count }]));
+        Anomaly {
+            kind: AnomalyKind::Lost,
+            partition: loss.tp.to_string(),
+            count,
+            from_ns,
+            to_ns,
+            faults,
+            by_broker: by_broker.into_iter().collect(),
+        }
     }
 
     /// Assigns sorted writes to the brokers that acknowledged them. A write without a response, as with `acks=0`,

@@ -16,6 +16,7 @@ mod group_outages;
 mod groups;
 mod noticed;
 mod observed;
+mod outside_use;
 mod partition_outages;
 mod partitions;
 mod period;
@@ -29,7 +30,7 @@ use trial_client::errors;
 use trial_faults::{FaultPlan, Hosts};
 use trial_node::trace::ShareChange;
 use trial_node::view::{BrokerView, PartitionView};
-use trial_node::{ClientEvent, Effect, Message, NodeId, RecordId, Time, TraceEvent};
+use trial_node::{ClientEvent, ConnId, Effect, Message, NodeId, RecordId, Time, TraceEvent};
 use trial_run_record::{
     BrokerError, ClientPeriod, Fencing, IncidentSymptom, Reproduction, ReservationKind, RunRecord,
 };
@@ -47,6 +48,7 @@ use analysis::Analysis;
 use blame::Faults;
 use connections::{Awaited, Connections};
 use groups::Groups;
+use outside_use::OutsideUse;
 use partitions::{NewMetadata, Partitions};
 use period::{Period, Periods};
 
@@ -86,6 +88,8 @@ pub struct Impact {
     load_begins: Time,
     partitions: Partitions,
     groups: Groups,
+    /// `None` with an application, whose waits `trial test` follows by itself.
+    outside_use: Option<OutsideUse>,
     /// The times at which locks of a share group expired in a partition.
     lock_expiries: SortedMap<(trial_wire::StrBytes, trial_node::TopicPartition), Vec<Time>>,
     /// The times at which a leader finished or gave up writing the dead letters of a share group's partition.
@@ -136,6 +140,7 @@ impl Impact {
             servers: ServerHosts(servers.map(|(host, server)| (server.node, host)).collect()),
             load_begins: Time::ZERO + scenario.warmup,
             groups: Groups::new(scenario),
+            outside_use: scenario.app().is_none().then(OutsideUse::default),
             symptoms: scenario.incident_symptoms(),
             has_rival_producers: scenario.shared_transactional_id().is_some(),
             ..Impact::default()
@@ -207,6 +212,20 @@ impl Impact {
         }
     }
 
+    /// Notes what an external client needs.
+    pub fn outside_requested(&mut self, at: Time, conn: ConnId, request: &RequestKind) {
+        if let Some(outside) = &mut self.outside_use {
+            outside.requested(at, conn, request, &self.partitions);
+        }
+    }
+
+    /// Notes the end of an external client's connection.
+    pub fn outside_closed(&mut self, at: Time, conn: ConnId) {
+        if let Some(outside) = &mut self.outside_use {
+            outside.closed(at, conn);
+        }
+    }
+
     /// Notes that a process started, stopped or was paused.
     pub fn lifecycle(&mut self, at: Time, id: HostId, event: &Lifecycle) {
         let Some(host) = self.hosts.get_mut(id.0 as usize) else { return };
@@ -275,6 +294,9 @@ impl Impact {
             }
         }
         self.groups.finish(end);
+        if let Some(outside) = &mut self.outside_use {
+            outside.close_all(end);
+        }
 
         let mut faults = Faults::new(&record.timeline, injected);
         faults.address_problems.clone_from(&record.address_problems);

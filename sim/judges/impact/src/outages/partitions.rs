@@ -51,6 +51,7 @@ pub(super) struct Partition {
 
 #[derive(Clone, Debug, Default)]
 struct Topic {
+    name: TopicName,
     partitions: Vec<Partition>,
     /// The number of partitions in the newest metadata. Any others were deleted.
     count: usize,
@@ -195,7 +196,9 @@ impl Partitions {
         let index = self.by_id.entry(view.id.topic_id);
         let index =
             *index.or_insert_with(|| *self.by_name.entry(view.topic.clone()).or_insert(self.topics.len()));
-        grown(&mut self.topics, index).min_isr = None;
+        let topic = grown(&mut self.topics, index);
+        topic.name.clone_from(view.topic);
+        topic.min_isr = None;
         index
     }
 
@@ -216,6 +219,14 @@ impl Partitions {
                 }
             }
         }
+    }
+
+    /// Returns the topic that a request means. It has either the name or the id.
+    pub fn name_of(&self, name: &TopicName, id: Uuid) -> Option<TopicName> {
+        if !name.is_empty() {
+            return self.by_name.get_key_value(name).map(|(name, _)| name.clone());
+        }
+        Some(self.topics[*self.by_id.get(&id)?].name.clone())
     }
 
     pub fn get(&self, tp: &TopicPartition) -> Option<&Partition> {

@@ -12,7 +12,7 @@ use trial_node::{
     Disk, DiskError, LeaderEpoch, NodeId, Offset, PartitionMap, TopicIdPartition, TopicPartition,
 };
 use trial_sorted::{SortedMap, SortedSet};
-use trial_wire::TopicName;
+use trial_wire::{TopicName, Uuid};
 
 pub(crate) use batches::{Appended, Batches, first_difference, same_batch, show};
 pub(crate) use quorum::{QuorumChange, QuorumModel};
@@ -523,6 +523,29 @@ impl ClusterModel {
 
     pub(crate) fn slot(&self, tp: TopicIdPartition) -> Option<Slot> {
         self.slots.get(&tp).copied()
+    }
+
+    pub(crate) fn slots(&self) -> impl Iterator<Item = Slot> + use<> {
+        (0..self.partitions.len() as u32).map(Slot)
+    }
+
+    /// Finds the partition that a request means. It has either the topic's name or its id.
+    pub(crate) fn addressed(&self, topic: &TopicName, topic_id: Uuid, partition: i32) -> Option<Slot> {
+        if topic.is_empty() {
+            return self.slot(TopicIdPartition { topic_id, partition });
+        }
+        self.named.get(&TopicPartition { topic: topic.clone(), partition }).copied()
+    }
+
+    /// Returns false once the partition's topic has been deleted.
+    pub(crate) fn exists(&self, slot: Slot) -> bool {
+        self.decided.1.contains_key(&self.partitions[slot.0 as usize].id)
+    }
+
+    /// Returns the running leader, unless some replica knows of a later epoch.
+    pub(crate) fn leader(&self, slot: Slot) -> Option<&Replica> {
+        let replicas = self.replicas(slot).0.iter().map(|(_, replica)| replica);
+        replicas.max_by_key(|it| (it.head.leader_epoch, it.head.leader)).filter(|it| it.head.leader)
     }
 
     pub(crate) fn name_of(&self, id: TopicIdPartition) -> Option<&TopicPartition> {

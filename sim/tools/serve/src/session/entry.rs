@@ -92,6 +92,7 @@ const HEAL_ALL: u8 = 3;
 const CANCEL_MANUAL_FAULTS: u8 = 4;
 const APP_EXITED: u8 = 5;
 const RESTART_APP: u8 = 6;
+const END_SESSION: u8 = 7;
 
 impl SessionEntry {
     /// The time at which the entry applies to the cluster; `None` for bookkeeping entries.
@@ -146,6 +147,7 @@ impl SessionEntry {
                     }
                     ControlCommand::HealAll => out.put_u8(HEAL_ALL),
                     ControlCommand::CancelManualFaults => out.put_u8(CANCEL_MANUAL_FAULTS),
+                    ControlCommand::EndSession => out.put_u8(END_SESSION),
                     ControlCommand::AppExited(instance) => {
                         out.put_u8(APP_EXITED);
                         out.put_u32(instance);
@@ -208,6 +210,7 @@ impl SessionEntry {
                     HEAL => Some(ControlCommand::Heal(FaultId(payload.try_get_u64()?))),
                     HEAL_ALL => Some(ControlCommand::HealAll),
                     CANCEL_MANUAL_FAULTS => Some(ControlCommand::CancelManualFaults),
+                    END_SESSION => Some(ControlCommand::EndSession),
                     APP_EXITED => Some(ControlCommand::AppExited(payload.try_get_u32()?)),
                     RESTART_APP => Some(ControlCommand::RestartApp(payload.try_get_u32()?)),
                     _ => None,

@@ -17,10 +17,10 @@
 //! | 2 | client connected | time, connection, zero-based index among the brokers and then the services (4), port (2) |
 //! | 3 | request | time, connection, frame without its length prefix, or an HTTP request (rest) |
 //! | 4 | client disconnected | time, connection |
-//! | 5 | operator command | time, then 1 + fault JSON, 2 + id to heal (8), 3 (heal all), 4 (cancel manual faults), 5 + instance that exited (4) or 6 + instance to start again (4) |
+//! | 5 | operator command | time, then 1 + fault JSON, 2 + id to heal (8), 3 (heal all), 4 (cancel manual faults), 5 + instance that exited (4), 6 + instance to start again (4) or 7 (end the load) |
 //! | 6 | trace hash checkpoint | event number (8), time, hash (16) |
 //! | 7 | end of input; the run continues without clients | time |
-//! | 8 | outcome | event count (8), trace hash (16), 1 if passed or 0 if failed |
+//! | 8 | outcome | event count (8), trace hash (16), 0 if a check failed, else 1 |
 //!
 //! The versions differ only in the trace hash. In version 1, which releases up to 0.5.0 wrote, it covers every byte of a
 //! batch. In version 2, a batch's header with its checksum stands for the records.

@@ -17,6 +17,7 @@ fn order() -> impl Strategy<Value = ControlCommand> {
         any::<u32>().prop_map(ControlCommand::RestartApp),
         Just(ControlCommand::HealAll),
         Just(ControlCommand::CancelManualFaults),
+        Just(ControlCommand::EndSession),
     ]
 }
 

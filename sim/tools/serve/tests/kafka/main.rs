@@ -141,7 +141,7 @@ impl ServedCluster for TestCluster {
             }
             ControlCommand::Heal(FaultId(id)) => Err(format!("there is no fault {id}")),
             ControlCommand::AppExited(_) | ControlCommand::RestartApp(_) => Err("no application".to_owned()),
-            ControlCommand::HealAll | ControlCommand::CancelManualFaults => {
+            ControlCommand::HealAll | ControlCommand::CancelManualFaults | ControlCommand::EndSession => {
                 (0..3).for_each(|host| self.world.start(HostId(host), &mut Ignore));
                 Ok("{}".to_owned())
             }

@@ -1,11 +1,13 @@
 package trial.junit;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,6 +37,10 @@ final class Server {
         arguments.addAll(options);
         if (options.stream().noneMatch(option -> option.startsWith("--listen="))) {
             arguments.add("--listen=127.0.0.1:0");
+        }
+        // The search for a cause could outlast a test's patience. `trial replay` makes it.
+        if (options.stream().noneMatch(option -> option.startsWith("--reruns=") || option.startsWith("--no-reruns"))) {
+            arguments.add("--no-reruns");
         }
         process = Binary.start(Binary.command(arguments).redirectErrorStream(true).redirectOutput(log.toFile()));
 
@@ -68,8 +74,8 @@ final class Server {
         }
     }
 
-    /** Ends the session and completes the recording. Returns false if Trial's checkers found a violation. */
-    boolean stop() throws InterruptedException {
+    /** Ends the session and completes the recording. Returns the verdict in words, unless it is a pass. */
+    Optional<String> stop() throws InterruptedException {
         try {
             process.getOutputStream().close();
             if (!process.waitFor(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)) {
@@ -82,10 +88,26 @@ final class Server {
         }
 
         int code = process.exitValue();
-        if (code != 0 && code != 1) {
+        if (code == 0) {
+            return Optional.empty();
+        }
+
+        Path file = folder.resolve("record.json");
+        Map<String, Object> record = Files.exists(file) ? Json.parse(Folder.read(file)) : Map.of();
+        if (code == 1) {
+            boolean hasLost = record.get("lost_records") instanceof Number lost && lost.longValue() > 0;
+            return Optional.of(hasLost
+                    ? "FAIL: the cluster lost " + record.get("lost_records") + " of the records that it had acknowledged"
+                    : "FAIL: Trial's checkers found a violation");
+        }
+
+        // Exit code 2 also stands for bad input, for a lack of memory, and for a refusal that the test has asked for.
+        boolean isStrict = record.get("tolerance") instanceof Map<?, ?> tolerance && Boolean.TRUE.equals(tolerance.get("strict"));
+        if (!"inconclusive".equals(record.get("verdict")) || record.get("stopped") != null || isStrict) {
             throw new TrialException("trial serve ended with exit code " + code + ":\n" + Folder.read(log));
         }
-        return code == 0;
+        List<String> gaps = Json.objects(record, "reservations").stream().map(gap -> (String) gap.get("what")).toList();
+        return Optional.of("INCONCLUSIVE: " + String.join("; ", gaps));
     }
 
     private Matcher awaitAddresses() throws InterruptedException {

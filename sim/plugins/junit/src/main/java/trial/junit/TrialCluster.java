@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
@@ -168,8 +169,9 @@ public final class TrialCluster implements BeforeAllCallback, BeforeEachCallback
         server = null;
 
         // A test may destroy data on purpose, so the brokers' verdict is not the test's.
-        if (!stopping.stop()) {
-            System.err.println("warning: Trial's checkers found a violation in a test's cluster: " + replay(stopping));
+        Optional<String> verdict = stopping.stop();
+        if (verdict.isPresent()) {
+            System.err.println("warning: a test's cluster ended with " + verdict.get() + "; see " + replay(stopping));
         } else if (!keepsFolder) {
             Folder.delete(stopping.folder);
         }

@@ -10,7 +10,9 @@ import java.io.File;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import org.apache.kafka.clients.admin.Admin;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -60,6 +62,13 @@ class LifecycleTest {
         assertTrue(message.contains("min.insync.replicas"), message);
     }
 
+    @Test
+    void aVerdictOnTheClusterFailsNoTestAndKeepsTheRecording() {
+        assertEquals(List.of(), run(Unjudged.class));
+
+        assertEquals(1, reports.list().length);
+    }
+
     private List<Throwable> run(Class<?> tests) {
         return EngineTestKit.engine("junit-jupiter").selectors(selectClass(tests))
                 .configurationParameter("trial.report", reports.toString())
@@ -105,6 +114,18 @@ class LifecycleTest {
             @Test
             void inner() {
                 RECORDINGS.add(KAFKA.recording());
+            }
+        }
+    }
+
+    static class Unjudged {
+        @RegisterExtension final TrialCluster kafka = new TrialCluster().scenario("leader-crash");
+
+        /** The session ends before the scenario's fault. */
+        @Test
+        void green() throws Exception {
+            try (Admin admin = Admin.create(Map.of("bootstrap.servers", kafka.bootstrapServers()))) {
+                admin.listTopics().names().get();
             }
         }
     }
