@@ -134,7 +134,7 @@ fn the_demo_ends_with_its_session() {
 fn a_recording_keeps_what_the_session_allowed() {
     let folder = folder("serve-allow");
     let scenario = format!("fault = [{{ at = '5m', restart = 'broker-1' }}]\n{}", trial_scenarios::BARE);
-    std::fs::write(folder.join("s.toml"), scenario).unwrap();
+    std::fs::write(folder.join("s.toml"), scenario.replace("\"6s\"", "\"6m\"")).unwrap();
 
     for (allow, code) in [(&[][..], 2), (&["--allow", "ended-early"], 0)] {
         let mut served =

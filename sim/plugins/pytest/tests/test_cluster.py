@@ -156,7 +156,7 @@ def test_a_loss_or_an_inconclusive_verdict_is_printed_and_fails_no_test(pytester
             assert trial_cluster.stop()
 
         def test_late_fault(trial, tmp_path):
-            late = "duration = '6s'\\ntopic = []\\ncluster.nodes = 3\\nfault = [{ at = '5m', restart = 'broker-1' }]"
+            late = "duration = '6m'\\ntopic = []\\ncluster.nodes = 3\\nfault = [{ at = '5m', restart = 'broker-1' }]"
             (tmp_path / "late.toml").write_text(late)
             write(trial.cluster(scenario=tmp_path / "late.toml"), 1)
     """)

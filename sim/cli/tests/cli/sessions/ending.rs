@@ -12,7 +12,7 @@ use crate::harness::{folder, text, trial_in};
 const HOUR: &str = r#"
 duration = "1h"
 cluster = { nodes = 3 }
-topic = [{ name = "in", partitions = 1, replication_factor = 3, assignments = [["broker-1", "broker-2", "broker-3"]] }]
+topic = [{ name = "in", partitions = 2, replication_factor = 3, assignments = [["broker-1", "broker-2", "broker-3"], ["broker-2", "broker-3", "broker-1"]] }]
 "#;
 const PRODUCER: &str = "{ kind = 'produce', topic = 'in', rate = '2/s' }";
 
@@ -57,13 +57,13 @@ fn a_fault_that_the_clients_never_met_is_inconclusive() {
 
 #[test]
 fn a_guarantee_is_judged_unless_external_clients_took_part() {
-    let scenario = format!(
-        "promise = 'at-least-once'\n{}workload = [{PRODUCER}, {{ kind = 'consume', topic = 'in', group = 'g' }}]",
-        HOUR.replace("1h", "20s")
-    );
+    let reader =
+        "{ kind = 'consume', topic = 'in', group = 'g', config = { 'auto.offset.reset' = 'earliest' } }";
+    let scenario =
+        format!("promise = 'at-least-once'\n{}workload = [{PRODUCER}, {reader}]", HOUR.replace("1h", "20s"));
 
     let alone = Script::start(&folder("sessions-promise"), &scenario).stop();
-    assert!(alone.promise.is_some() && alone.has_held());
+    assert!(alone.promise.is_some() && alone.has_held(), "{:?}", alone.expectations);
 
     let mut script = Script::start(&folder("sessions-promise"), &scenario);
     script.write(Shared, "in", &records(&["a"]));

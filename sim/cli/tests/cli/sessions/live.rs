@@ -63,6 +63,7 @@ fn a_group_does_not_look_well_or_vanish_during_an_outage() {
 #[test]
 fn a_marker_is_no_record() {
     let mut script = Script::start(&folder("sessions-markers"), CLUSTER);
+    script.join(Shared);
     let mut producer = script.producer(Shared, true);
     script.produce(&mut producer, "in", &records(&["x"; 10]));
     script.send_offset(&producer, 4);

@@ -34,7 +34,7 @@ fn a_deposed_leader_loses_what_it_alone_has() {
 
         write(&mut script, Shared, "in", &records(&["kept", "too"]));
         inject(&mut script, CUT_OFF);
-        assert!(!script.page().contains("lost"));
+        assert!(!script.page().contains("acknowledged record"));
         write(&mut script, Shared, "in", &records(&["a", "b", "c"]));
         script.wait(Span::from_secs(40));
 
@@ -72,13 +72,14 @@ fn only_a_committed_transaction_can_lose_records() {
     for commits in [false, true] {
         let mut script = Script::start(&folder("sessions-lost-transaction"), CLUSTER);
         let mut producer = script.producer(Shared, true);
-        script.produce(&mut producer, "out", &records(&["a", "b"]));
+        // A power cut may spare the start of what is unsynced, but hardly all of a large batch.
+        script.produce(&mut producer, "out", &records(&["a"; 500]));
         if commits {
             script.commit_transaction(&producer);
         }
         inject(&mut script, POWER_CUT);
 
-        assert_eq!(script.stop().lost_records, if commits { 2 } else { 0 });
+        assert_eq!(script.stop().lost_records, if commits { 500 } else { 0 });
     }
 }
 
