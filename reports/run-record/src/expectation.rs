@@ -2,7 +2,7 @@
 //!
 //! A [`Subject`] cannot serve as an id: several expectations share one, and it can depend on the result.
 
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::promise::HarmKind;
 use crate::{Chain, Subject};
@@ -20,8 +20,15 @@ pub struct Expectation {
     /// The figure that it is about. The JSON form leaves it out.
     #[serde(skip)]
     pub subject: Subject,
-    /// Its identity in any run. The JSON form leaves it out.
-    #[serde(skip)]
+    /// True for a bound on losses that holds although the scenario does not state it.
+    ///
+    /// The code has its identity in any run here, of which the JSON form shows only that.
+    #[serde(
+        rename = "implied",
+        skip_serializing_if = "ExpectationId::is_stated",
+        serialize_with = "as_true"
+    )]
+    #[cfg_attr(feature = "schemars", schemars(with = "bool"))]
     pub id: ExpectationId,
 }
 
@@ -108,6 +115,10 @@ impl<'de> Deserialize<'de> for Expectation {
     }
 }
 
+fn as_true<S: Serializer>(_: &ExpectationId, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_bool(true)
+}
+
 impl Demand {
     /// The ways out of an unmet [`Demand::NoLoss`].
     pub const TO_ACCEPT_LOSS: &str = "If your design accepts such a loss, set `lost_max` under [expect], promise at-most-once, or add `--allow lost-records`.";
@@ -127,6 +138,10 @@ impl ExpectationId {
     /// Returns the id for a key below `[expect]`.
     pub fn key(key: &str) -> ExpectationId {
         Demand::Key(key.to_owned()).id()
+    }
+
+    fn is_stated(&self) -> bool {
+        self.demand != Demand::NoLoss
     }
 
     /// Returns its kind.

@@ -10,6 +10,7 @@ use trial_commands::flags::brokers::TypedVersions;
 use trial_commands::flags::{self, EffortArgs, Range, UpgradeFlags};
 use trial_commands::input;
 use trial_commands::out::{self, complain, say};
+use trial_commands::results::shrunk::print_paragraph;
 use trial_commands::results::summary::{mention_details, print_summary};
 use trial_commands::results::{repeat, report};
 use trial_node::KafkaVersion;
@@ -89,8 +90,9 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<Verdict> {
             Length::Full => format!("{upgrade:#}"),
         };
         say!("{}", summary.trim_end());
+        upgrade.missing().iter().for_each(|gap| print_paragraph("NOT TESTED", gap));
     }
-    Ok(upgrade.has_passed().into())
+    Ok(upgrade.verdict())
 }
 
 /// Upgrades a real cluster under load. The clients keep the first version, as in most upgrades.

@@ -4,7 +4,8 @@
 //! judge for them, and this module stands in wherever none applies.
 
 use trial_node::Property;
-use trial_run_record::{Demand, Expectation, RunRecord, Subject, ViolationRecord};
+use trial_run_record::{Demand, Expectation, RunRecord, Subject};
+use trial_scenarios::Expect;
 use trial_service_api::Loss;
 use trial_text::format::counted;
 
@@ -29,20 +30,20 @@ impl ClusterView<'_> {
         promised: &Promised,
     ) -> Vec<Expectation> {
         let scenario = &self.watch.scenario;
-        if scenario.accepts_loss() || *promised == Promised::Everything || record.stopped.is_some() {
+        if scenario.accepts_loss() || promised.is_whole || record.stopped.is_some() {
             return Vec::new();
         }
 
         let mut losses = of_services;
         // `lost_max` has an expectation of its own for the logs.
-        if scenario.expect.lost_max.is_none() {
+        if scenario.expect.lost_max.is_none() && !demands_loss(&scenario.expect) {
             let count = unreported_in_logs(record, promised);
             losses.push(Loss { part: None, count, subject: Subject::Lost });
         }
         if !scenario.expect.allow.unread_records && !record.groups.is_empty() {
-            let missed = self.watch.checkers.missed_by_topic();
-            let count =
-                missed.iter().filter(|(topic, _)| !promised.covers(topic)).map(|(_, count)| count).sum();
+            let mut missed = self.watch.checkers.missed_records();
+            missed.retain(|it| !promised.covers_reader(it.group, it.topic));
+            let count = missed.iter().map(|it| it.count).sum();
             losses.push(Loss { part: None, count, subject: Subject::Missed });
         }
 
@@ -51,21 +52,29 @@ impl ClusterView<'_> {
     }
 }
 
-/// Counts the records that are gone from the logs, and that neither a promise nor a violation accounts for.
-fn unreported_in_logs(record: &RunRecord, promised: &Promised) -> u64 {
-    let is_loss_in = |violation: &ViolationRecord, topic: &str| {
-        violation.kafka_property().is_some_and(|property| OF_LOGS.contains(&property))
-            && violation.facts.topic.as_deref().is_none_or(|own| own == topic)
+/// Returns true if the scenario is written to show a loss.
+fn demands_loss(expect: &Expect) -> bool {
+    let is_demanded = |property: &Property| {
+        expect.violations.iter().any(|name| name == property.name())
+            || expect.shows.iter().any(|bug| bug.breaks().contains(property))
     };
+    OF_LOGS.iter().any(is_demanded)
+}
 
-    let mut reported = 0;
+/// Counts the records that are gone from the logs, and that neither a promise nor a checker accounts for. An allowed
+/// cause thus excuses what it takes from writers with `acks=all`, but hides no loss that weaker acks let happen.
+fn unreported_in_logs(record: &RunRecord, promised: &Promised) -> u64 {
+    let violations = record.violation_counts.iter().filter(|it| it.property == Property::LostWrite.name());
+    let reported: u64 = violations.map(|it| it.count).sum();
+
+    let mut covered = 0;
     for lost in &record.lost {
         let topic = lost.partition.rsplit_once('-').map_or(lost.partition.as_str(), |(topic, _)| topic);
-        if promised.covers(topic) || record.violations.iter().any(|violation| is_loss_in(violation, topic)) {
-            reported += lost.count;
+        if promised.covers_log(topic) {
+            covered += lost.count;
         }
     }
-    record.lost_records.saturating_sub(reported)
+    record.lost_records.saturating_sub(reported.max(covered))
 }
 
 fn bound(Loss { part, count, subject }: Loss, max: u64) -> Expectation {

@@ -205,7 +205,7 @@ impl AnyRun {
             read_records: load.read,
             lost_records: checkers.lost_records(),
             lost: lost(watch),
-            missed_records: checkers.missed_by_topic().values().sum(),
+            missed_records: checkers.missed_records().iter().map(|missed| missed.count).sum(),
             transactions: load.transactions,
             pipelines: pipelines(watch),
             restarts: watch.supervision.as_ref().map_or(Vec::new(), |it| it.restarts(&self.watch.hosts)),

@@ -83,6 +83,26 @@ fn the_weak_promise_of_one_part_accepts_only_the_losses_on_its_way() {
 }
 
 #[test]
+fn the_promise_of_one_reader_does_not_speak_for_another() {
+    let reader = "[[workload]]\nkind = 'consume'\ntopic = 'orders'\n";
+    let both = format!("{CUT_OFF}{reader}{reader}promise = 'at-most-once'");
+    trial(&scenario("losses-two-readers", &both), "run s.toml --no-reruns", 1);
+
+    let outage = "[[fault]]\nat = '15s'\npause = 'consume-0'\nfor = '15s'";
+    let both = format!("{SHORT_RETENTION}{reader}group = 'dash'\npromise = 'at-most-once'\n{outage}");
+    trial(&scenario("losses-two-groups", &both), "run s.toml --no-reruns", 1);
+}
+
+#[test]
+fn an_allowed_cause_hides_no_loss_from_weak_acks() {
+    let faults = "fault = [{ at = '28s', power_off = ['broker-1', 'broker-2', 'broker-3'], for = '1s' }, {";
+    let folder = scenario("losses-power", &CUT_OFF.replace("fault = [{", faults));
+    trial(&folder, "run s.toml --no-reruns --allow power-loss", 1);
+    trial(&folder, "run s.toml --no-reruns --allow power-loss,lost-records", 0);
+    trial(&folder, "run s.toml --no-reruns --allow power-loss --set acks=all", 0);
+}
+
+#[test]
 fn a_reader_misses_only_what_expires_after_it_has_begun() {
     let outage = "[[fault]]\nat = '15s'\nkill = 'consume-0'\nfor = '15s'";
     let folder = scenario("losses-expired", &format!("{SHORT_RETENTION}{outage}"));

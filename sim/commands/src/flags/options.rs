@@ -65,7 +65,7 @@ groups! {
     /// For `why`, `inspect` and `debug`.
     PastRunFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, MEND, NEMESIS, PROMISE, SURVIVE, FAIL_ON_KAFKA_BUGS, SET, WITHOUT_FAULT];
     /// For `upgrade`.
-    UpgradeFlags = &[NEMESIS, GROUP_PROTOCOL, SET];
+    UpgradeFlags = &[NEMESIS, GROUP_PROTOCOL, ALLOW, SET];
 }
 
 impl SessionFlags {

@@ -142,10 +142,11 @@ class Cluster:
         if record["verdict"] == "inconclusive" and not record.get("tolerance", {}).get("strict"):
             return "INCONCLUSIVE: " + "; ".join(reservation["what"] for reservation in record["reservations"])
 
-        # One unmet expectation stands for the loss itself.
-        unmet = sum(not expectation["met"] for expectation in record["expectations"])
-        if record["verdict"] == "fail" and record["lost_records"] > 0 and unmet <= 1:
-            return f"FAIL: the cluster lost {record['lost_records']:,} of the records that it had acknowledged"
+        unmet = [expectation for expectation in record["expectations"] if not expectation["met"]]
+        if unmet and all(expectation.get("implied") for expectation in unmet):
+            if record["lost_records"] > 0:
+                return f"FAIL: the cluster lost {record['lost_records']:,} of the records that it had acknowledged"
+            return "FAIL: " + "; ".join(f"expected: {it['what']}, found: {it['found']}" for it in unmet)
         return None
 
     def _await_addresses(self) -> tuple[str, str]:

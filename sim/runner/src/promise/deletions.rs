@@ -48,10 +48,10 @@ impl<'a> ClusterView<'a> {
 
             let is_accepted = scenario.accepts_loss()
                 || missed.may_lose
-                || terms.is_some_and(|it| !it.forbid(HarmKind::Lost))
+                || own.is_some_and(|it| !it.forbid(HarmKind::Lost))
                 || scenario.expect.allow.unread_records;
             let max = scenario.expect.lost_max.or((!is_accepted).then_some(0));
-            let is_allowed = count == 0 || max.is_none_or(|max| count + record.lost_records <= max);
+            let is_allowed = count == 0 || max.is_none_or(|max| count <= max);
             if is_allowed && let (1.., Some(weakness)) = (count, &weakness) {
                 record.notes.push(Note {
                     count,

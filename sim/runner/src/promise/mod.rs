@@ -2,15 +2,17 @@
 
 mod deletions;
 mod kafka_bugs;
+mod promised;
 mod stages;
 mod survive;
 
 use trial_node::{CauseKind, Property};
-use trial_promises::{Flow, Judgement, PlacedStage};
+use trial_promises::{Flow, Judgement};
 use trial_run_record::promise::{HarmKind, PromiseRecord, Survive};
 use trial_run_record::{Reservation, ReservationKind, RunRecord, ViolationRecord};
 use trial_scenarios::Scenario;
 
+pub(crate) use self::promised::Promised;
 pub(crate) use self::survive::Limits;
 use crate::run::AnyRun;
 
@@ -32,7 +34,7 @@ impl AnyRun {
             self.outside.is_empty() || (self.traffic.has_ended() && !self.traffic.has_changed_data());
         let is_judged = self.scenario.has_promise && self.stopped.is_none() && is_alone;
         let Some(survive) = self.scenario.must_survive().filter(|_| is_judged) else {
-            return Promised::Topics(Vec::new());
+            return Promised::default();
         };
 
         let stages =
@@ -79,46 +81,12 @@ impl AnyRun {
             return None;
         }
 
-        // An operator's steps put a guarantee to the test too.
-        let has_steps = scenario.each_cluster().any(|cluster| cluster.admin_steps().next().is_some());
-        let is_asked = survive != Survive::Brokers(0) && !has_steps;
-        let kind = if is_asked { ReservationKind::NoFault } else { ReservationKind::Observation };
+        let kind = if survive != Survive::Brokers(0) {
+            ReservationKind::NoFault
+        } else {
+            ReservationKind::Observation
+        };
         Some(kind.because("no fault has tested the guarantee".to_owned()))
-    }
-}
-
-/// The records on whose loss a promise has the last word, whether it forbids or accepts that.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Promised {
-    /// The file has a promise.
-    Everything,
-    /// The topics on the way to the parts that have their own.
-    Topics(Vec<String>),
-}
-
-impl Promised {
-    fn of(scenario: &Scenario, stages: &[PlacedStage]) -> Promised {
-        if scenario.promise.is_some_and(|terms| terms.delivery.is_some()) {
-            return Promised::Everything;
-        }
-
-        let mut topics: Vec<String> = Vec::new();
-        let mut left = Vec::from_iter(stages.iter().map(|placed| &placed.stage));
-        while let Some(index) = left
-            .iter()
-            .position(|stage| stage.promise.is_some() || stage.writes.iter().any(|it| topics.contains(it)))
-        {
-            let stage = left.swap_remove(index);
-            topics.extend(stage.reads.iter().chain(&stage.writes).cloned());
-        }
-        Promised::Topics(topics)
-    }
-
-    pub(crate) fn covers(&self, topic: &str) -> bool {
-        match self {
-            Promised::Everything => true,
-            Promised::Topics(topics) => topics.iter().any(|it| it == topic),
-        }
     }
 }
 

@@ -94,7 +94,7 @@ fn last_step(scenario: &Scenario) -> Time {
     Time::ZERO + last
 }
 
-/// Returns true if a shorter load could fail the scenario, or if part of its load cannot be stopped.
+/// Returns true if a shorter load could change the verdict, or if part of its load cannot be stopped.
 fn needs_whole_load(scenario: &Scenario) -> bool {
     let expect = &scenario.expect;
     let must_show = scenario.has_promise
@@ -102,6 +102,11 @@ fn needs_whole_load(scenario: &Scenario) -> bool {
         || !(expect.violations.is_empty() && expect.shows.is_empty() && expect.reached.is_empty())
         || !(expect.pipelines.is_empty() && expect.share_groups.is_empty())
         || !(expect.failed_min.is_empty() && expect.falls_behind.is_empty());
+
+    // A part of the load could keep a bound that all of it breaks.
+    let counts = [expect.lost_max, expect.failed_max, expect.duplicated_max, expect.out_of_order_max];
+    let has_bound =
+        counts.iter().any(Option::is_some) || expect.read_again_max.is_some() || expect.p99_ms_max.is_some();
 
     let has_own_plan = |workload: &Workload| {
         workload.poison().is_some()
@@ -117,5 +122,9 @@ fn needs_whole_load(scenario: &Scenario) -> bool {
         service.makes_load || !service.workloads.is_empty() || !(only_answers || service.serves_brokers)
     });
 
-    must_show || has_busy_service || scenario.has_probe() || scenario.enabled_workloads().any(has_own_plan)
+    must_show
+        || has_bound
+        || has_busy_service
+        || scenario.has_probe()
+        || scenario.enabled_workloads().any(has_own_plan)
 }

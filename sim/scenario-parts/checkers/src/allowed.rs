@@ -16,6 +16,17 @@ pub struct Allowed {
     pub unread: SortedSet<String>,
 }
 
+/// Records that a reader passed without reading them.
+#[derive(Clone, Copy, Debug)]
+pub struct MissedRecords<'a> {
+    /// The reader's group, if it has one.
+    pub group: Option<&'a str>,
+    /// Their topic.
+    pub topic: &'a str,
+    /// Their number.
+    pub count: u64,
+}
+
 impl Allowed {
     pub(crate) fn count(history: &History, forgotten: &ForgottenBatches, outside: &[OutsideLoss]) -> Allowed {
         let mut allowed = Allowed::default();

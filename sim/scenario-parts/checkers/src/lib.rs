@@ -83,7 +83,7 @@ use trial_node::{
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ResponseKind, TopicName, Uuid};
 
-pub use allowed::Allowed;
+pub use allowed::{Allowed, MissedRecords};
 pub use cause::Cause;
 pub use contracts::needs_probe;
 pub use delivered::{Received, Written};
@@ -461,9 +461,9 @@ impl Checkers {
         Allowed::count(&self.history, &self.findings.forgotten, &self.outside_losses())
     }
 
-    /// Counts the records that readers missed after they had begun, by topic.
-    pub fn missed_by_topic(&self) -> SortedMap<String, u64> {
-        self.history.readers.missed_by_topic(&self.history)
+    /// Lists the records that readers missed after they had begun.
+    pub fn missed_records(&self) -> Vec<MissedRecords<'_>> {
+        self.history.readers.missed(&self.history)
     }
 
     /// Returns true if records expired, or were deleted on request, before a group was done with them.

@@ -14,6 +14,7 @@ use std::ops::RangeInclusive;
 use serde::Serialize;
 use trial_campaign::{Breakdown, CampaignError, Pool};
 use trial_node::KafkaVersion;
+use trial_reports::{Reservation, Verdict};
 use trial_runner::RunSpec;
 use trial_runner::spec::SpecError;
 use trial_scenarios::secret::Mask;
@@ -98,9 +99,15 @@ pub enum UpgradeError {
 }
 
 impl Upgrade {
-    /// Returns true if every run under the second version passed.
-    pub fn has_passed(&self) -> bool {
-        self.to.failed_runs == 0
+    /// Returns the verdict on the runs under the second version.
+    pub fn verdict(&self) -> Verdict {
+        let of_gaps = if self.to.reservations.is_empty() { Verdict::Pass } else { Verdict::Inconclusive };
+        of_gaps.and((self.to.failed_runs == 0).into())
+    }
+
+    /// Says in whole sentences what those runs did not test, and what to do about it.
+    pub fn missing(&self) -> Vec<String> {
+        Reservation::explain_all(self.to.reservations.iter())
     }
 }
 

@@ -10,7 +10,7 @@
 
 use serde::{Serialize, Serializer};
 use trial_node::KafkaVersion;
-use trial_reports::{RunRecord, TaskFigures, Verdict};
+use trial_reports::{Reservation, RunRecord, TaskFigures, Verdict};
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, span};
 
@@ -30,6 +30,9 @@ pub(super) struct Outcome {
     pub runs: u64,
     /// The number of runs that failed.
     pub failed_runs: u64,
+    /// The gaps of the first run that was inconclusive.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reservations: Vec<Reservation>,
     /// The command that repeats the first run that failed.
     pub first_failure: Option<String>,
     /// The records acknowledged in all runs.
@@ -76,6 +79,9 @@ impl Outcome {
         if record.verdict == Verdict::Fail {
             self.failed_runs += 1;
             self.failed.insert(record.seed, 1);
+        }
+        if self.reservations.is_empty() {
+            self.reservations.extend(record.obstacles().cloned());
         }
 
         let harmed = record.record_counts().into_iter().filter(|figure| figure.is_harm);

@@ -31,6 +31,9 @@ pub struct Scope {
     /// The number of brokers that were taken for a zone because `broker.rack` is not set, if that is more than one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unknown_zone_size: Option<u32>,
+    /// True if other shards have some of the targeted runs.
+    #[serde(skip)]
+    pub(super) is_shard: bool,
     /// The way to the runs in `aimed_left`, unless a reservation gives it.
     #[serde(skip)]
     advice: Option<String>,
@@ -75,6 +78,8 @@ impl Campaign {
         if self.setup.shard.is_none_or(|shard| shard == Shard::WHOLE) {
             let has_all = self.note_aims_left(&all);
             self.note_features(has_all);
+        } else {
+            self.summary.scope.is_shard = true;
         }
     }
 

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use trial_impact::coverage;
-use trial_reports::{Reservation, Tolerance, Verdict};
+use trial_reports::{Reservation, ReservationKind, Tolerance, Verdict};
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 
@@ -259,8 +259,19 @@ impl CampaignSummary {
             self.passed_with_loss += u64::from(entry.facts.lost_records > 0);
             self.passed_with_short_wait += u64::from(entry.plan.settle.is_some());
             self.passed_with_reservations += u64::from(!entry.facts.reservations.is_empty());
-            let is_new = |it: &&Reservation| self.reservations.iter().all(|known| known.kind != it.kind);
-            let new = Vec::from_iter(entry.facts.reservations.iter().filter(is_new).cloned());
+
+            let mut reservations = entry.facts.reservations.clone();
+            if made_by.version != current.version
+                && entry.facts.lost_records > 0
+                && entry.facts.tolerated.is_empty()
+            {
+                reservations.push(ReservationKind::NotJudged.because(format!(
+                    "runs of trial {} lost records, which that version did not judge as this one does; start over with --fresh",
+                    made_by.version
+                )));
+            }
+            let is_new = |it: &Reservation| self.reservations.iter().all(|known| known.kind != it.kind);
+            let new = Vec::from_iter(reservations.into_iter().filter(is_new));
             self.reservations.extend(new);
 
             if let Some(example) = &entry.facts.allowed {

@@ -65,6 +65,10 @@ impl CampaignSummary {
         let failed = if sentences.is_empty() { "No check failed" } else { "Nothing else failed" };
         sentences.push(if self.verdict == Verdict::Inconclusive {
             format!("{failed} under {faults}, but Trial could not test all that was asked.")
+        } else if self.scope.is_shard {
+            format!(
+                "{failed} under {faults} of this shard. Only `trial campaign merge` judges the guarantee."
+            )
         } else if self.evidence.promise.is_some() && sentences.is_empty() {
             format!("The guarantee held under {faults}.")
         } else {

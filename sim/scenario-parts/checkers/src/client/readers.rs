@@ -6,7 +6,7 @@ use std::ops::Range;
 use trial_node::{GroupEvent, Offset, Span, Time, TopicPartition};
 use trial_sorted::SortedMap;
 
-use crate::allowed::Allowed;
+use crate::allowed::{Allowed, MissedRecords};
 use crate::client::History;
 use crate::client::transactions::State;
 use crate::deletion::RemovableRecords;
@@ -339,16 +339,17 @@ impl Readers {
         }
     }
 
-    /// Counts the records that readers missed after they had begun, by topic. One that starts late owes nothing older.
-    pub(crate) fn missed_by_topic(&self, history: &History) -> SortedMap<String, u64> {
-        let mut missed = SortedMap::new();
-        for ((_, slot), progress) in &self.progress {
-            for range in &progress.missed {
-                let topic = history.partition(*slot).0.topic.to_string();
-                *missed.entry(topic).or_default() += history.visible_records(*slot, range.clone()) as u64;
-            }
+    /// Lists the records that readers missed after they had begun. One that starts late owes nothing older.
+    pub(crate) fn missed<'a>(&'a self, history: &'a History) -> Vec<MissedRecords<'a>> {
+        let mut all = Vec::new();
+        for ((index, slot), progress) in &self.progress {
+            all.extend(progress.missed.iter().map(|range| MissedRecords {
+                group: self.readers[*index].group.as_deref(),
+                topic: history.partition(*slot).0.topic.as_str(),
+                count: history.visible_records(*slot, range.clone()) as u64,
+            }));
         }
-        missed
+        all
     }
 
     /// Returns true if records expired before a group read them.
