@@ -6,6 +6,7 @@ use std::path::Path;
 
 use walkdir::DirEntry;
 
+use super::tree::{is_code, peek};
 use crate::files::extension;
 
 pub(super) const BUILDS: [&str; 8] = [
@@ -19,9 +20,13 @@ pub(super) const BUILDS: [&str; 8] = [
     "requirements.txt",
 ];
 const TESTS: &str = "__tests__ e2e test testdata tests";
+/// The parts of code that show a test, with commas between them.
+const TEST_SIGNS: &str =
+    "pytest,unittest,def test_,minitest,gtest,describe(,node:test,#[test],testing.T,[Fact],[Test]";
+const GRADLE: &str = "build.gradle build.gradle.kts settings.gradle settings.gradle.kts";
 const PACKAGES: &str = "node_modules site-packages venv";
 /// The hidden folders of tools.
-const OF_TOOLS: &str = ".angular .bloop .bundle .cache .cargo .devcontainer .git .github .gradle .hg .history .idea .m2 \
+const OF_TOOLS: &str = ".angular .bloop .bundle .cache .cargo .devcontainer .git .gradle .hg .history .idea .m2 \
     .metals .mvn .mypy_cache .next .nox .npm .nuxt .pnpm-store .settings .svn .terraform .tox .venv .vs .vscode .yarn";
 /// The files that mark a virtual environment, a cache, or Trial's own results.
 const MARKS: &str = "pyvenv.cfg conda-meta CACHEDIR.TAG campaign.json";
@@ -42,16 +47,17 @@ pub(crate) fn is_foreign(entry: &DirEntry) -> bool {
     let name = entry.file_name().to_string_lossy();
     let has = |names: &str| names.split(' ').any(|it| folder.join(it).exists());
     let is_beside = |names: &str| names.split(' ').any(|it| folder.with_file_name(it).is_file());
-    let is_built = || is_beside(&BUILDS.join(" ")) || is_beside("build.sbt setup.py");
+    let is_output_of = |builds: &str| is_beside(builds) && !has("src/main");
     let by_name = match &*name {
         "vendor" => {
             has("modules.txt autoload.php bundle") || (is_beside("Cargo.toml Gemfile") && !has("src"))
         }
-        "target" | "build" | "dist" | "out" => is_built() && !has("src/main"),
+        "target" => is_output_of("Cargo.toml build.sbt pom.xml"),
+        "build" => is_output_of(GRADLE) || is_output_of("package.json pyproject.toml setup.py"),
+        "dist" => is_output_of("package.json pyproject.toml setup.py"),
+        "out" => is_output_of(GRADLE) || is_output_of("package.json"),
         // Elsewhere it holds the scripts that start an application.
-        "bin" => {
-            has("Debug Release") || (is_beside("pom.xml build.gradle build.gradle.kts") && !has("src/main"))
-        }
+        "bin" => has("Debug Release") || (is_output_of(GRADLE) && has("main default")),
         "obj" => has("Debug Release project.assets.json"),
         name => {
             [TESTS, PACKAGES, OF_TOOLS].iter().any(|names| is_among(names, name))
@@ -76,10 +82,26 @@ fn is_for_tests(source_set: &str) -> bool {
     source_set.to_lowercase().contains("test") || is_among("gatling integration it jmh", source_set)
 }
 
+/// Returns true for a file of tests.
 pub(super) fn is_test(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
+    if name == "conftest.py" || name.contains("_test.") || name.contains(".test.") {
+        return true;
+    }
+    // A manifest may be called `pod-spec.yaml`.
+    if [".spec.", "_spec.", "-spec."].iter().any(|it| name.contains(it)) {
+        return is_code(path);
+    }
+
+    // A program may be called `test_results_publisher.py`.
     let is_of_jvm = matches!(&*extension(path), "groovy" | "java" | "kt" | "scala");
-    (name.starts_with("test_") && !is_of_jvm)
-        || name == "conftest.py"
-        || ["_test.", ".test.", ".spec.", "_spec.", "-spec."].iter().any(|it| name.contains(it))
+    name.starts_with("test_") && !is_of_jvm && (!is_code(path) || shows_test(path))
+}
+
+/// Returns true for code that has a sign of a test, or lies in a folder such as `integration_tests`.
+fn shows_test(path: &Path) -> bool {
+    let folder = path.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
+    let last_word = folder.rsplit(['_', '-']).next().unwrap_or_default();
+    let text = peek(path).unwrap_or_default();
+    is_among(TESTS, last_word) || TEST_SIGNS.split(',').any(|it| text.contains(it))
 }

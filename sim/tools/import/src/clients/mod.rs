@@ -296,7 +296,7 @@ impl Clients {
         }
 
         plain::read(app, has_framework, self);
-        self.note_unread_code(app.module, before);
+        self.note_unread_code(app.module, app.sources, before);
         self.note_offsets_outside_transactions(app.module, before);
         self.topics.extend(app.scopes().flat_map(Scope::declared));
         self.has_application |= has_framework || (self.all.len() > before && !app.module.sources.is_empty());

@@ -311,7 +311,7 @@ pub(super) fn is_loaded_by(file: &SettingsFile, source: &Source) -> bool {
 /// Adds a module's clients. With `has_framework`, only its code counts.
 pub(super) fn read(app: &Application<'_>, has_framework: bool, clients: &mut Clients) {
     let module = app.module;
-    let has_unread = module.sources.iter().any(|it| unread::library(it).is_some());
+    let has_unread = module.sources.iter().any(|it| unread::library(it, app.sources).is_some());
 
     let files = module.files.iter().filter(|file| !(has_framework && profiles::is_of_framework(file)));
     let alternatives = environments::sort(app, &Vec::from_iter(files));

@@ -178,22 +178,24 @@ impl Tree {
             return;
         }
 
+        // A workflow may give production a value, but its brokers and clients are those of tests.
+        let is_of_workflows = top.ends_with(".github");
         let entries = WalkDir::new(top).sort_by_file_name().into_iter().filter_entry(|it| !is_foreign(it));
         for (index, entry) in entries.flatten().enumerate() {
             let path = entry.path();
             if index == LINKED_MAX {
                 return self.skip(top, "it has too many files to search; name the folders that count");
             }
-            if !path.is_file() || is_test(path) || !is_searched(path) || is_data(path) {
+            if !path.is_file() || !is_searched(path) || is_data(path) || is_test(path) {
                 continue;
             }
 
             let text = peek(path).unwrap_or_default();
-            if entry.depth() > 0 && may_decide(path, root, &text) {
+            if entry.depth() > 0 && !is_of_workflows && may_decide(path, root, &text) {
                 let why = format!("{} seems to concern Kafka; name that folder too", shown(path));
                 return self.skip(top, &why);
             }
-            self.keep_text(path, root, text);
+            self.keep_text(path, root, &text);
         }
     }
 
@@ -202,15 +204,12 @@ impl Tree {
     }
 
     /// Keeps a text for the search for stray values.
-    fn keep_text(&mut self, path: &Path, root: &Path, text: String) {
+    fn keep_text(&mut self, path: &Path, root: &Path, text: &str) {
         self.seen.push(path.to_owned());
         let is_idle_code = is_code(path) && !text.to_lowercase().contains("kafka") && !text.contains("auto.");
         let is_small = text.len() as u64 <= FILE_BYTES_MAX;
-        if is_small
-            && !is_idle_code
-            && unread::may_hold_values(path.strip_prefix(root).unwrap_or(path), &text)
-        {
-            self.texts.push((path.to_owned(), text));
+        if is_small && !is_idle_code {
+            self.texts.push((path.to_owned(), clients_part(path, root, text)));
         }
     }
 
@@ -219,7 +218,7 @@ impl Tree {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_build =
             BUILDS.contains(&&*name) || ["gradle.properties", "libs.versions.toml"].contains(&&*name);
-        if !(is_build || is_searched(path)) || is_data(path) || (is_test(path) && !is_named) {
+        if !(is_build || is_searched(path)) || is_data(path) || (!is_named && is_test(path)) {
             return Ok(());
         }
 
@@ -262,7 +261,7 @@ impl Tree {
         {
             self.add_settings(path, root, is_named, &text)?;
         }
-        self.keep_text(path, root, text);
+        self.keep_text(path, root, &text);
         Ok(())
     }
 
@@ -286,9 +285,7 @@ impl Tree {
             // The application would not start, and without its settings Trial would blame the defaults.
             Err(error) if is_needed_for_kafka(&file, text) => return Err(error),
             Err(error) => {
-                if unread::may_hold_values(path.strip_prefix(root).unwrap_or(path), text)
-                    && unread::shows_settings(path, text)
-                {
+                if unread::shows_settings(path, &clients_part(path, root, text)) {
                     let why = "it has settings of a client, and cannot be parsed; mend it, or render it if it is a template";
                     self.notes.add(Gap::Files, format!("left out {}: {why}", error.place));
                 }
@@ -337,7 +334,7 @@ impl Tree {
 }
 
 /// Reads a file that is only searched. Unlike an input, it may be overwritten: it can be the result of an earlier import.
-fn peek(path: &Path) -> Option<String> {
+pub(super) fn peek(path: &Path) -> Option<String> {
     Some(trial_text::decode_text(&std::fs::read(path).ok()?))
 }
 
@@ -359,7 +356,7 @@ fn interpreter(path: &Path) -> Option<String> {
     Some(text.strip_prefix("#!")?.lines().next()?.trim().to_owned())
 }
 
-fn is_code(path: &Path) -> bool {
+pub(super) fn is_code(path: &Path) -> bool {
     let ending = extension(path);
     interpreter(path).is_some_and(|it| !it.contains("sh"))
         || CODE.contains(&&*ending)
@@ -381,14 +378,18 @@ fn is_searched(path: &Path) -> bool {
 
 /// Returns true if a file that the readers skip could decide the guarantee.
 fn may_decide(path: &Path, root: &Path, text: &str) -> bool {
-    let shows_kafka = || match extension(path) {
-        _ if is_code(path) => unread::shows_client(text),
+    let text = clients_part(path, root, text);
+    match extension(path) {
+        _ if is_code(path) => unread::shows_client(&text),
         ending if SETTINGS.contains(&&*ending) => {
-            unread::shows_settings(path, text) || unread::shows_cluster(text)
+            unread::shows_settings(path, &text) || unread::shows_cluster(&text)
         }
-        ending => ending == "tf" && unread::shows_cluster(text),
-    };
-    unread::may_hold_values(path.strip_prefix(root).unwrap_or(path), text) && shows_kafka()
+        ending => ending == "tf" && unread::shows_cluster(&text),
+    }
+}
+
+fn clients_part(path: &Path, root: &Path, text: &str) -> String {
+    unread::clients_part(path.strip_prefix(root).unwrap_or(path), text)
 }
 
 /// Reads a file unless it is missing, generated or data.

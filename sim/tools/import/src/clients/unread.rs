@@ -2,6 +2,7 @@
 //!
 //! The readers follow a few libraries and layouts. These rules look at words alone, so they work in any format.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use trial_client::properties::ClientKind;
@@ -43,6 +44,18 @@ const LIBRARIES: [(&str, &str); 17] = [
 const KNOWN_PACKAGES: &str = "org.apache.kafka. org.springframework. reactor.kafka. io.smallrye. io.quarkus. \
     io.confluent.kafka. io.apicurio. io.cloudevents. io.micrometer. io.opentelemetry. io.strimzi. brave. \
     org.testcontainers. software.amazon. com.amazonaws. com.github.avrokotlin.";
+/// The parts of the names of classes that write or read records, in lower case.
+const CLIENT_PARTS: &str = "produce consume publish subscribe listener sender receiver";
+/// The words that show such a class only at the end of its name.
+const CLIENT_ENDS: &str = "binder bolt bridge builder bus client connector emitter factory gateway kafka kafkaio reader \
+    service sink source spout stream streams template utils writer";
+/// The ends of the names of classes that only hold constants or data.
+const DATA_ENDS: &str = "constants event exception groups headers names record topics";
+/// The words that sentences have, and commands lack.
+const OF_SENTENCES: &str = "are avoid because can cannot don't here is may means must never not please should the \
+    use uses using was when will with without would";
+/// The ends of the calls that take a message for people, in lower case.
+const OF_MESSAGES: &str = "debug( error( exception( info( warn( warning(";
 const OF_JVM: [&str; 3] = ["java", "kt", "scala"];
 /// The endings of code that Trial does not read.
 pub(super) const OTHER_CODE: &str =
@@ -88,8 +101,8 @@ fn is_comment(line: &str) -> bool {
         || (line.starts_with('#') && !line.starts_with("#include"))
 }
 
-/// Returns the library that a file uses, if Trial does not know its defaults.
-pub(super) fn library(source: &Source) -> Option<(String, Place)> {
+/// Returns the library that a file uses, if Trial does not know its defaults. `all` is the repository's code.
+pub(super) fn library(source: &Source, all: &[&Source]) -> Option<(String, Place)> {
     let listed =
         LIBRARIES.iter().find_map(|(part, name)| Some(((*name).to_owned(), source.mention(&[part])?)));
     let after = |keywords: &'static [&str]| {
@@ -111,6 +124,7 @@ pub(super) fn library(source: &Source) -> Option<(String, Place)> {
             it.text.split('.').any(|part| part == "kafka")
                 && Some(top(it, 2)) != own
                 && !KNOWN_PACKAGES.split_whitespace().any(|known| it.text.starts_with(known))
+                && may_import_client(&it.text, all)
         };
         let package = after(&["import"]).find(is_unknown).map(|it| (top(it, 3), it));
         let is_route = |it: &&Token| {
@@ -127,9 +141,27 @@ pub(super) fn library(source: &Source) -> Option<(String, Place)> {
     listed.or(imported.or_else(of_spark).map(|(name, token)| (name, source.place(token))))
 }
 
+/// Returns true if a JVM's import may bring in a client, from a package that none of the `sources` declares.
+fn may_import_client(import: &str, sources: &[&Source]) -> bool {
+    let parts: Vec<&str> = import.split('.').collect();
+    let at = parts.iter().position(|it| it.starts_with(char::is_uppercase)).unwrap_or(parts.len() - 1);
+    let package = parts[..at].join(".");
+    let class = parts[at].to_lowercase();
+
+    // A wildcard, or Scala's list in braces, may stand for any class.
+    let is_open = class.is_empty() || class == "_";
+    let ends_in = |ends: &str| ends.split_whitespace().any(|it| class.ends_with(it));
+    let is_client = ends_in(CLIENT_ENDS) || CLIENT_PARTS.split_whitespace().any(|it| class.contains(it));
+    (is_open || (is_client && !ends_in(DATA_ENDS))) && !sources.iter().any(|it| declares(it, &package))
+}
+
+fn declares(source: &Source, package: &str) -> bool {
+    source.tokens.windows(2).any(|pair| pair[0].text == "package" && pair[1].text == package)
+}
+
 impl Clients {
     /// Notes the code of a module that uses Kafka, and that none of its clients from `first` on stands for.
-    pub(super) fn note_unread_code(&mut self, module: &Module, first: usize) {
+    pub(super) fn note_unread_code(&mut self, module: &Module, all: &[&Source], first: usize) {
         let own: &[Client] = &self.all[first..];
         let lacks = |kind| own.iter().all(|it| it.kind != kind);
         let call = |source: &Source, names| source.calls(names).next().map(|it| source.place(it.word));
@@ -137,7 +169,7 @@ impl Clients {
         let mut libraries: SortedMap<String, Place> = SortedMap::new();
         let mut missed = Vec::new();
         for source in &module.sources {
-            if let Some((name, place)) = library(source) {
+            if let Some((name, place)) = library(source, all) {
                 libraries.entry(name).or_insert(place);
             } else if source.mention(&LIBRDKAFKA).is_some() {
                 let writes = call(source, "produce Produce ProduceAsync producer");
@@ -248,13 +280,49 @@ fn words(text: &str) -> Vec<Word<'_>> {
         }
 
         rest = [" #", " //"].iter().fold(rest, |rest, comment| rest.split(comment).next().unwrap_or(rest));
+        let sentences = prose(rest);
+        let whole = rest.len();
         while let Some(start) = rest.find(is_letter) {
             let end = rest[start..].find(|it| !is_letter(it)).map_or(rest.len(), |length| start + length);
-            words.push(Word { text: &rest[start..end], line, marks: &rest[..start] });
+            let at = whole - rest.len() + start;
+            if !sentences.iter().any(|it| it.contains(&at)) {
+                words.push(Word { text: &rest[start..end], line, marks: &rest[..start] });
+            }
             rest = &rest[end..];
         }
     }
     words
+}
+
+/// Finds the strings of a line that speak to people, and so set nothing.
+fn prose(line: &str) -> Vec<Range<usize>> {
+    let mut spans = Vec::new();
+    let mut at = 0;
+    while let Some(offset) = line[at..].find(['"', '\'']) {
+        let open = at + offset;
+        let quote = &line[open..=open];
+        let inner = &line[open + 1..];
+        let close = inner.match_indices(quote).find(|(end, _)| !inner[..*end].ends_with('\\'));
+        let Some((length, _)) = close else { break };
+
+        at = open + length + 2;
+        if is_prose(&line[..open], &inner[..length]) {
+            spans.push(open..at);
+        }
+    }
+    spans
+}
+
+/// Returns true for a string that is a message or a sentence. A command, JSON and SQL are neither.
+fn is_prose(before: &str, text: &str) -> bool {
+    let before = before.trim_end().to_lowercase();
+    let text = text.to_lowercase();
+    let words: Vec<&str> = text.split_whitespace().collect();
+
+    let is_message = OF_MESSAGES.split_whitespace().any(|it| before.ends_with(it));
+    let is_sentence = words.len() > 2 && OF_SENTENCES.split_whitespace().any(|it| words.contains(&it));
+    let has_syntax = [" --", " -d", "\"", "'=", "' =", "&&"].iter().any(|it| text.contains(it));
+    is_message || (is_sentence && !has_syntax)
 }
 
 /// Returns the setting whose name ends a word, as `acks` does in `KAFKA_ACKS` and `setAcks`, but not in `racks`.
@@ -322,9 +390,43 @@ fn risky_value<'a>(name: &str, words: &'a [Word<'a>]) -> Option<(&'a Word<'a>, S
     is_risky.then(|| (value, format!("has {name}={given}")))
 }
 
-/// Returns true for a file that may set up production's clients, and that no other reader answers for.
-pub(super) fn may_hold_values(inner_path: &Path, text: &str) -> bool {
-    let of_others = [
+/// Returns the part of a file that may set up production's clients, and that no other reader answers for.
+///
+/// Its lines keep their numbers.
+pub(super) fn clients_part(inner_path: &Path, text: &str) -> String {
+    let ending = extension(inner_path);
+    let is_other_xml = ending == "xml" && !text.contains("<beans");
+    let is_mirror = ending == "properties" && text.lines().any(is_flow);
+    // A package may be called `dev` or `local`.
+    let is_package = OF_JVM.contains(&ending.as_str());
+    if is_mirror || is_other_xml || (!is_package && is_before_production(inner_path)) {
+        return String::new();
+    }
+
+    // One file may deploy both a connector and an application, in two documents, blocks or paragraphs.
+    let is_border = |line: &str| match ending.as_str() {
+        "yaml" | "yml" | "tpl" => line.starts_with("---"),
+        "hcl" | "tf" | "tfvars" => line.starts_with('}'),
+        "cfg" | "conf" | "config" | "ini" | "json" | "properties" | "toml" => false,
+        _ => line.trim().is_empty(),
+    };
+    let lines: Vec<&str> = text.lines().collect();
+    let mut kept = String::new();
+    for part in lines.split_inclusive(|line| is_border(line)) {
+        let is_own = !part.iter().any(|line| is_of_other_reader(line));
+        for line in part {
+            if is_own {
+                kept.push_str(line);
+            }
+            kept.push('\n');
+        }
+    }
+    kept
+}
+
+/// Returns true for a line that shows a connector, a mirror, or one of Trial's own files.
+fn is_of_other_reader(line: &str) -> bool {
+    let signs = [
         "connector.class",
         "key.converter",
         "kind: KafkaConnect",
@@ -332,12 +434,11 @@ pub(super) fn may_hold_values(inner_path: &Path, text: &str) -> bool {
         "[[workload]]",
         "\"reservations\"",
     ];
-    let is_other_xml = extension(inner_path) == "xml" && !text.contains("<beans");
-    let is_mirror = extension(inner_path) == "properties" && text.contains("->");
-    // A package may be called `dev` or `local`.
-    let is_package = OF_JVM.contains(&&*extension(inner_path));
-    (is_package || !is_before_production(inner_path))
-        && !is_mirror
-        && !is_other_xml
-        && !of_others.iter().any(|it| text.contains(it))
+    !is_comment(line) && signs.iter().any(|it| line.contains(it))
+}
+
+/// Returns true for a property of a mirror's flow, such as `a->b.enabled`.
+fn is_flow(line: &str) -> bool {
+    let key = line.trim_start().split(['=', ':', ' ', '\t']).next().unwrap_or_default();
+    !is_comment(line) && key.split_once("->").is_some_and(|(from, to)| !from.is_empty() && !to.is_empty())
 }

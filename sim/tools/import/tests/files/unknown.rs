@@ -153,6 +153,82 @@ fn a_risky_value_that_no_client_took_is_named() {
     }
 }
 
+const DEPLOYMENT: &str = "env:\n- name: SPRING_KAFKA_PRODUCER_ACKS\n  value: '0'";
+
+#[test]
+fn a_connector_or_an_arrow_hides_no_value_beside_it() {
+    let connector = "kind: KafkaConnector\nname: {{ .Release.Name }}\nproducer.override.acks: 1";
+    let both = format!("{connector}\n---\n{DEPLOYMENT}");
+    assert_has(
+        &beside_sound(&[("deploy/all.yaml", &both)]),
+        &[SETTING, "all.yaml:6 has acks=0", "!has acks=1"],
+    );
+
+    for (name, text) in [
+        ("override.properties", "spring.kafka.producer.acks=0\nlogging.pattern.console=%d -> %m"),
+        ("start.sh", "curl -d connector.class=A\n\njava -jar a.jar --spring.kafka.producer.acks=0"),
+        ("start.sh", "# Needs no key.converter\njava -jar a.jar --spring.kafka.producer.acks=0"),
+    ] {
+        assert_has(&beside_sound(&[(name, text)]), &[SETTING, name]);
+    }
+}
+
+#[test]
+fn a_name_alone_hides_no_deployment() {
+    for name in [
+        "shop/build/k8s/app.yaml",
+        "shop/dist/app.yaml",
+        "shop/bin/app.yaml",
+        "k8s/pod-spec.yaml",
+        ".github/workflows/deploy.yml",
+    ] {
+        assert_has(&beside_sound(&[(name, DEPLOYMENT)]), &[SETTING, name]);
+    }
+
+    let others = [
+        ("mail/build.gradle", ""),
+        ("mail/build/resources/main/application.yml", WEAK),
+        ("mail/bin/main/application.yml", WEAK),
+        (".github/workflows/ci.yml", "services: { kafka: { env: { KAFKA_PROCESS_ROLES: broker } } }"),
+    ];
+    assert_has(&beside_sound(&others), &[NOTHING, "!acks = 0"]);
+}
+
+#[test]
+fn a_program_is_no_test_by_its_prefix_alone() {
+    let code = "from confluent_kafka import Producer\np = Producer({'bootstrap.servers': 'k', 'acks': '0'})\np.produce('a', b)";
+    let test = format!("import pytest\n{code}");
+
+    assert_has(&beside_sound(&[("loader/test_results.py", code)]), &["acks = 0"]);
+    assert_has(&beside_sound(&[("loader/test_results.py", &test)]), &[NOTHING, "!acks = 0"]);
+    assert_has(&beside_sound(&[("smoke_tests/test_results.py", code)]), &[NOTHING, "!acks = 0"]);
+}
+
+#[test]
+fn an_import_counts_if_it_may_be_a_client_from_elsewhere() {
+    let user = "shop/src/main/java/User.java";
+    let sender = "package orders;\nimport com.corp.shared.kafka.EventSender;";
+    let topics = "package orders;\nimport com.corp.shared.kafka.Topics;";
+    let declared = ("shared/src/main/java/EventSender.java", "package com.corp.shared.kafka;");
+
+    assert_has(&beside_sound(&[(user, sender)]), &[CLIENT, "com.corp.shared"]);
+    assert_has(&beside_sound(&[(user, sender), declared]), &[NOTHING]);
+    assert_has(&beside_sound(&[(user, topics)]), &[NOTHING]);
+}
+
+#[test]
+fn a_sentence_sets_nothing_but_a_command_does() {
+    let with = |line: &str| {
+        let code = format!("class KafkaHelp {{ void a() {{ {line}; }} }}");
+        beside_sound(&[("shop/src/main/java/KafkaHelp.java", &code)])
+    };
+
+    assert_has(&with("log.warn(\"acks=0 loses records\")"), &[NOTHING]);
+    assert_has(&with("show(\"never use acks=0 here\")"), &[NOTHING]);
+    assert_has(&with("start(\"make deploy ACKS=0\")"), &[SETTING]);
+    assert_has(&with("log.info(\"this is fast\"); tuning.setAcks(\"0\")"), &[SETTING]);
+}
+
 #[test]
 fn a_profile_that_may_be_productions_counts_if_it_is_riskier() {
     let files = [&SOUND[..], &[("shop/src/main/resources/application-cloud.yml", WEAK)]].concat();
