@@ -74,7 +74,10 @@ pub(super) fn all_is_kept(record: &RunRecord) -> Option<String> {
         && record.verdict != Verdict::Inconclusive
         && record.stopped.is_none()
         && record.violations.is_empty()
-        && record.reservations.iter().all(|it| it.kind != ReservationKind::NotJudged);
+        && record
+            .reservations
+            .iter()
+            .all(|it| !matches!(it.kind, ReservationKind::NotJudged | ReservationKind::Unrecovered));
     // The audit covers neither what services and outside clients do with records, nor a cluster that is lost.
     let is_whole_story = record.outside.is_none()
         && record.clusters.is_empty()

@@ -1,7 +1,7 @@
 //! Finds the parts of a scenario that a run did not try or could not judge.
 
 use trial_node::{CauseKind, Property, Time};
-use trial_run_record::ReservationKind::{FaultMissed, LossAllowed, NotJudged};
+use trial_run_record::ReservationKind::{FaultMissed, LossAllowed, NotJudged, Unrecovered};
 use trial_run_record::{Reservation, TimelineEvent};
 use trial_text::format::listed;
 
@@ -19,7 +19,20 @@ impl ClusterView<'_> {
 
         let unjudged = self.unjudged_for_loss().unwrap_or_else(|| self.unjudged());
         reservations.extend(unjudged.into_iter().map(|what| NotJudged.because(what)));
+        reservations.extend(self.lack_of_recovery());
         reservations
+    }
+
+    /// Most checks at the end need a run that has recovered. A replay of symptoms asks only whether they come.
+    fn lack_of_recovery(&self) -> Option<Reservation> {
+        let scenario = &self.watch.scenario;
+        let pending = self.watch.unrecovered.as_ref()?;
+        if scenario.checked_properties().contains(&Property::Liveness) || self.lost_at().is_some() {
+            return None;
+        }
+
+        let kind = if scenario.symptoms.is_empty() || scenario.has_promise { NotJudged } else { Unrecovered };
+        Some(kind.because(format!("the checks at the end are incomplete, because {pending}")))
     }
 
     /// Users allow `power-loss` for the failure of several replicas at once. One should lose nothing.
@@ -83,12 +96,6 @@ impl ClusterView<'_> {
             unjudged.push(format!("records that are missing from {} were put down to its retention or compaction, without a check", topic.as_str()));
         }
 
-        // Most checks at the end need a run that has recovered.
-        if let Some(pending) = &self.watch.unrecovered
-            && !scenario.checked_properties().contains(&Property::Liveness)
-        {
-            unjudged.push(format!("the checks at the end are incomplete, because {pending}"));
-        }
         if scenario.expect.p99_ms_max.is_some()
             && !self.run.abilities.models_costs
             && self.run.guest.is_none()

@@ -162,13 +162,13 @@ fn a_branch_keeps_the_earlier_faults_and_changes_the_later_ones() {
 }
 
 #[test]
-fn merged_shards_equal_the_whole_and_a_gap_is_red() {
+fn merged_shards_equal_the_whole_and_a_gap_is_inconclusive() {
     let folder = prepare("campaign-shards", NEMESIS);
     let line = "campaign lone.toml --seeds 5 --allow power-loss";
     trial(&folder, &format!("{line} --shard 1/2 --report a"), 0);
     trial(&folder, &format!("{line} --shard 2/2 --report b"), 0);
     assert_eq!(json(&folder, "campaign merge b a b", 0), json(&folder, line, 0));
-    assert!(trial(&folder, "campaign merge a", 1).contains("shard 2-of-2 is missing"));
+    assert!(trial(&folder, "campaign merge a", 2).contains("shard 2-of-2 is missing"));
     assert_eq!(junit(&folder.join("trial-report/merged/junit.xml")).1, 3);
 
     trial(&folder, &format!("{line} --shard 5/5 --mend all --report c"), 0);
@@ -331,7 +331,9 @@ fn a_campaign_keeps_limits_on_reading_again_and_shows_what_expired() {
 
     let paused = "fault = [{ at = '7s', pause = 'consume-0', for = '4s' }]\nnemesis = { kinds = ['pause'], lasts_max = '100ms', vary = [] }";
     fs::write(folder.join("short.toml"), scenario + paused).unwrap();
-    let allowed = &json(&folder, "campaign short.toml --seeds 1 --no-shrink", 0)["allowed"];
+    trial(&folder, "campaign short.toml --seeds 1 --no-shrink --no-reruns --report red", 1);
+    let allowed =
+        &json(&folder, "campaign short.toml --seeds 1 --no-shrink --allow unread-records", 0)["allowed"];
     let example = allowed["example"].as_str().unwrap();
     assert!(
         example.contains("retention.ms=500")

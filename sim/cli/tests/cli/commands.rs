@@ -186,8 +186,8 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
         assert_eq!(again.status.code(), Some(1), "{said}");
         assert_eq!(line(&said, "trace hash"), line(&rest, "trace hash"));
         assert_eq!(line(&said, "VIOLATION"), line(&rest, "VIOLATION"));
-        // The two inputs are the fault and the final cancellation of manual faults.
-        assert_eq!(line(&said, "replayed"), "  replayed      2 inputs; identical to the recording");
+        // The inputs are the fault, the final cancellation of manual faults, and the end of the session.
+        assert_eq!(line(&said, "replayed"), "  replayed      3 inputs; identical to the recording");
     }
     let bytes = std::fs::read(session).expect("should exist");
     std::fs::write(session, &bytes[..bytes.len() - 30]).expect("the write succeeds");

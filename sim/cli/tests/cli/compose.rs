@@ -24,8 +24,11 @@ fn free_port() -> u16 {
 }
 
 fn serve(folder: &Path, arguments: &[&str]) -> (Served, String) {
+    // These projects lack the brokers for Kafka's default replicas of the offsets, which Trial lowers.
     let mut served = Served::of(
-        trial_in(folder).args(["serve", "--report", "report", "--exit-with-stdin"]).args(arguments),
+        trial_in(folder)
+            .args(["serve", "--report", "report", "--exit-with-stdin", "--allow", "setting-ignored"])
+            .args(arguments),
     );
     let first = served.addresses("bootstrap.servers").remove(0);
     (served, first)

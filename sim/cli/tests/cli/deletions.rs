@@ -57,7 +57,11 @@ fn a_group_that_keeps_a_deleted_key_fails_unless_the_loss_is_accepted() {
 #[test]
 fn a_reader_without_the_old_value_or_with_a_newer_one_has_lost_nothing() {
     let promised = format!("{RUN} --promise at-least-once");
-    Design::new("deletions-late", &[TABLE, READER, GROUP, "start = '35s'\n"]).expect(&promised, 0, &[]);
+    Design::new("deletions-late", &[TABLE, READER, GROUP, "start = '35s'\n"]).expect(
+        &format!("{promised} --survive none"),
+        0,
+        &[],
+    );
     Design::new("deletions-anew", &[TABLE, READER, &away("kill", "consume-0")]).expect(&promised, 0, &[]);
 
     let rewriter = "[[workload]]\nkind = 'produce'\ntopic = 'users'\nrate = '200/s'\nstart = '37s'\n\

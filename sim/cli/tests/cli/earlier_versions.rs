@@ -127,7 +127,7 @@ name = "copy"
     let rules = r"rules: [{ pattern: 'name=(?P<bean>\w+)><>Value', name: 'our_${bean}' }]";
     fs::write(folder.join("jmx.yml"), rules).unwrap();
 
-    let said = trial(&folder, "run sink.toml --exporter jmx.yml --metrics metrics.txt", 0);
+    let said = trial(&folder, "run sink.toml --exporter jmx.yml --metrics metrics.txt --allow not-judged", 0);
     for place in ["topics.regex", "jmx.yml: rule 1"] {
         assert_eq!(said.matches(&format!("{place}: Trial accepts this pattern")).count(), 1, "{said}");
     }

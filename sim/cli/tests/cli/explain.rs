@@ -113,7 +113,7 @@ fn runs_part_at_the_missing_fault() {
     case.says(
         "compare s.toml --without-fault 2",
         0,
-        &["The result of A is \"FAIL", "part at 12 s", "FAIL", "pass"],
+        &["records lost and B has none", "part at 12 s", "FAIL", "pass"],
     );
     case.says("compare s.toml s.toml", 0, &["identical"]);
     case.says("run s.toml --without-fault 4", 2, &["from 1 to 3"]);

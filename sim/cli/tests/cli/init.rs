@@ -43,7 +43,8 @@ fn each_scenario_passes_and_fails_with_the_mistake_in_its_comment() {
         assert_eq!(trial(&folder, 0, &["check", &file]), format!("{file}: ok\n"));
 
         let campaign = ["campaign", &file, "--seeds", seeds, "--fresh", "--no-shrink", "--no-reruns"];
-        trial(&folder, 0, &campaign);
+        // The scripts of the soak have the whole campaigns.
+        trial(&folder, 0, &[&campaign[..], &["--allow", "fault-skipped"]].concat());
         let path = folder.join(&file);
         fs::write(&path, with_mistake(&fs::read_to_string(&path).unwrap())).unwrap();
         trial(&folder, 1, &campaign);

@@ -49,6 +49,12 @@ fn run(test: &str, workloads: &[&str], more: &str) -> Run {
 
 impl Run {
     #[track_caller]
+    fn is_inconclusive_with(&self, words: &str) {
+        let is_inconclusive = !self.passed && self.output.contains(": INCONCLUSIVE");
+        assert!(is_inconclusive && self.output.contains(words), "no gap with {words:?}:\n{}", self.output);
+    }
+
+    #[track_caller]
     fn passes_with(&self, words: &str) {
         assert!(self.passed && self.output.contains(words), "no pass with {words:?}:\n{}", self.output);
     }
@@ -120,7 +126,7 @@ fn an_operator_resets_the_offsets_of_a_stopped_group() {
         }
     }
     run("reset", &[PRODUCE, CONSUME], "admin = { at = '8s', reset_offsets.g = 0 }")
-        .passes_with("still has members");
+        .is_inconclusive_with("still has members");
 }
 
 #[test]
@@ -170,11 +176,11 @@ fn a_reset_by_duration_passes_over_older_records() {
 }
 
 #[test]
-fn an_unfinished_admin_step_gets_a_note() {
+fn an_unfinished_admin_step_is_inconclusive() {
     let reset = "{ at = '8s', reset_offsets = { group = 'g', topic = 'b', to = 'earliest' } }";
     let steps = format!("admin = [{{ at = '6s', delete_topics = 'b' }}, {reset}]");
     let run = run("unfinished", &[PRODUCE, CONSUME], &steps);
-    run.passes_with("[[admin]] step at 8");
+    run.is_inconclusive_with("[[admin]] step at 8");
     assert_eq!(run.output.matches("had not finished").count(), 1);
 }
 

@@ -31,7 +31,7 @@ fn trial(test: &str, command: &[&str], rest: &str, settings: &[&str]) -> String 
     std::fs::write(folder.join("s.toml"), format!("{BASE}{rest}")).unwrap();
     let settings = settings.iter().flat_map(|setting| ["--set", setting]);
     let output = trial_in(&folder).args(command).args(["s.toml", "--json"]).args(settings).output().unwrap();
-    text(if output.status.code() < Some(2) { &output.stdout } else { &output.stderr })
+    text(if output.stdout.is_empty() { &output.stderr } else { &output.stdout })
 }
 
 fn run(test: &str, rest: &str, settings: &[&str]) -> RunRecord {

@@ -19,7 +19,7 @@ config = { acks = "1" }
 
 const SHORT_RETENTION: &str = r#"
 duration = "40s"
-cluster = { nodes = 3, config = { "log.retention.check.interval.ms" = 1000, "log.initial.task.delay.ms" = 0 } }
+cluster = { nodes = 3, config = { "log.retention.check.interval.ms" = 1000 } }
 topic = [{ name = "orders", partitions = 1, replication_factor = 3, config = { "retention.ms" = 3000, "segment.ms" = 1000 } }]
 [[workload]]
 kind = "produce"

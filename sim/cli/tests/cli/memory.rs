@@ -56,10 +56,20 @@ fn assert_error(output: &Output, parts: &[&str]) {
 }
 
 #[track_caller]
+fn assert_inconclusive(output: &Output, parts: &[&str]) {
+    let said = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{said}");
+    assert!(said.contains(": INCONCLUSIVE") && parts.iter().all(|part| said.contains(part)), "{said}");
+}
+
+#[track_caller]
 fn assert_stopped(report: &Path) -> RunRecord {
     let record: RunRecord =
         serde_json::from_slice(&std::fs::read(report.join("record.json")).unwrap()).unwrap();
-    assert_eq!((record.verdict, &record.violations[..], record.lost_records), (Verdict::Fail, &[][..], 0));
+    assert_eq!(
+        (record.verdict, &record.violations[..], record.lost_records),
+        (Verdict::Inconclusive, &[][..], 0)
+    );
     assert!(record.inconclusive().is_some() && record.acked_records > 0, "{:?}", record.expectations);
     record
 }
@@ -88,8 +98,7 @@ fn a_run_stops_with_a_report_before_its_address_space_ends() {
     let folder = with_scenario("memory-stopped", GROWING);
     let output = limited(&folder, "-d 200000", &["run", "s.toml", "--report", "r", "--junit", "j.xml"]);
 
-    assert_error(&output, &["no verdict", "(ulimit -d)"]);
-    assert!(text(&output.stdout).starts_with("s: STOPPED"));
+    assert_inconclusive(&output, &["(ulimit -d)"]);
     assert_stopped(&folder.join("r"));
     assert!(std::fs::read_to_string(folder.join("j.xml")).unwrap().contains(r#"failures="0" errors="1""#));
 }
@@ -100,8 +109,8 @@ fn a_campaign_tells_its_budget_from_a_failure() {
     let arguments = ["campaign", "s.toml", "--seeds", "2", "--junit", "j.xml", "--max-memory", "190MB"];
     let output = limited(&folder, "-d 2000000", &arguments);
 
-    assert_error(&output, &["seed 1 has no verdict", "190 MB (--max-memory)"]);
-    assert!(text(&output.stdout).starts_with("s: STOPPED (0 runs, 0 failed)"));
+    assert_inconclusive(&output, &["seed 1 has no verdict", "190 MB (--max-memory)"]);
+    assert!(text(&output.stdout).starts_with("s: INCONCLUSIVE (0 runs, 0 failed)"));
     assert!(std::fs::read_to_string(folder.join("j.xml")).unwrap().contains("<error"));
 }
 
@@ -112,12 +121,12 @@ fn a_served_cluster_stops_with_its_report_and_a_whole_recording() {
         "serve s.toml --listen 127.0.0.1:0 --time-scale 100 --report r --record s.trial --max-memory 130MB";
     let served = limited(&folder, "-d 2000000", &Vec::from_iter(arguments.split(' ')));
 
-    assert_error(&served, &["all data stays in memory", "no verdict", "130 MB (--max-memory)"]);
+    assert_inconclusive(&served, &["all data stays in memory", "130 MB (--max-memory)"]);
     assert_stopped(&folder.join("r"));
 
     // With a little more memory the replay passes the end of the session, and stops in the rest of the load.
     let replayed = limited(&folder, "-d 2000000", &["replay", "s.trial", "--max-memory", "170MB"]);
-    assert_error(&replayed, &["no verdict"]);
+    assert_inconclusive(&replayed, &["170 MB (--max-memory)"]);
     assert!(text(&replayed.stdout).contains("identical to the recording"));
 }
 

@@ -42,26 +42,36 @@ fn a_faithful_run_says_so_and_keeps_its_trace() {
 }
 
 #[test]
-fn a_difference_is_a_reservation_and_a_mistake_is_refused() {
+fn a_difference_is_inconclusive_and_a_mistake_is_refused() {
     let folder = folder("observed-unlike");
-    for (from, to, code, words) in [
+    for (from, to, is_unlike, words) in [
         (
             "leader = \"broker-3",
             "leader = \"none",
-            0,
+            true,
             "without a leader at 19 s, but this run elected broker-3",
         ),
-        ("\"19s\", fenced", "\"11s\", fenced", 0, "fenced broker-2 at 11 s, but this run did so at 1"),
-        ("unfenced = \"broker-2", "fenced = \"broker-1", 0, "fenced broker-1 at 31 s, but this run did not"),
-        ("kill = \"broker-2\"", "kill = ['broker-1', 'broker-2']", 0, "only this run fenced broker-1 at 1"),
-        ("unfenced = \"broker-2", "unfenced = \"broker-9", 2, "s.toml:10: observed: there is no broker"),
-        ("unfenced", "controller", 2, "the quorum has controller-1"),
-        ("unfenced", "leader", 2, "need a partition"),
-        ("orders-0", "orders-1", 2, "there is no partition orders-1"),
+        ("\"19s\", fenced", "\"11s\", fenced", true, "fenced broker-2 at 11 s, but this run did so at 1"),
+        (
+            "unfenced = \"broker-2",
+            "fenced = \"broker-1",
+            true,
+            "fenced broker-1 at 31 s, but this run did not",
+        ),
+        (
+            "kill = \"broker-2\"",
+            "kill = ['broker-1', 'broker-2']",
+            true,
+            "only this run fenced broker-1 at 1",
+        ),
+        ("unfenced = \"broker-2", "unfenced = \"broker-9", false, "s.toml:10: observed: there is no broker"),
+        ("unfenced", "controller", false, "the quorum has controller-1"),
+        ("unfenced", "leader", false, "need a partition"),
+        ("orders-0", "orders-1", false, "there is no partition orders-1"),
     ] {
-        let said = run(&folder, &INCIDENT.replace(from, to), "--seed 1", code);
+        let said = run(&folder, &INCIDENT.replace(from, to), "--seed 1", 2);
         assert!(said.contains(words), "{said}");
-        assert_eq!(said.contains("with warnings: unlike the observed cluster"), code == 0, "{said}");
+        assert_eq!(said.contains("--allow unlike-observed"), is_unlike, "{said}");
     }
 }
 

@@ -79,7 +79,9 @@ fn warnings_and_unmet_expectations_are_never_details() {
     let (start, _) = ISOLATED.split_once("fault =").unwrap();
     std::fs::write(folder.join("s.toml"), format!("{start}{missing}")).unwrap();
 
-    assert_screen(&printed(&folder, "run s.toml", 0), &["pass", "WARNING Not tested", "broker-3"]);
+    assert_screen(&printed(&folder, "run s.toml", 2), &["INCONCLUSIVE", "NOT TESTED", "broker-3"]);
+    let allowed = printed(&folder, "run s.toml --allow fault-missed", 0);
+    assert_screen(&allowed, &["pass", "WARNING Not tested", "broker-3"]);
     let red = printed(&folder, "run s.toml --no-reruns --set expect.outage_max=1ms", 1);
     assert_screen(&red, &["FAIL", "allows at most 1", "WARNING"]);
 }

@@ -83,6 +83,8 @@ fn run(folder: &Path, address: &str, flags: &[&str]) -> Output {
     std::fs::write(folder.join("pipeline.toml"), PIPELINE).unwrap();
     trial_in(folder)
         .args(["run", "pipeline.toml", "--json", "--bootstrap", address])
+        // The scenario has a power cut, which no remote cluster can have.
+        .args(["--allow", "fault-skipped,not-judged,setting-ignored"])
         .args(flags)
         .output()
         .unwrap()

@@ -70,13 +70,13 @@ fn the_logs_of_a_campaign_give_its_result_unless_runs_are_missing() {
         whole,
         "part 2 started three times"
     );
-    assert!(merge(&[&first, beginning].concat(), 1).contains("2-of-2 did not finish"));
-    assert!(merge(&[&first, rest].concat(), 1).contains("2-of-2 did not finish"));
+    assert!(merge(&[&first, beginning].concat(), 2).contains("2-of-2 did not finish"));
+    assert!(merge(&[&first, rest].concat(), 2).contains("2-of-2 did not finish"));
     std::fs::write(folder.join("parts.log"), [&first, beginning].concat()).unwrap();
     let with_shard = "campaign merge trial-report/merged/received-shards/2-of-2 parts.log --json";
     assert_eq!(trial(&folder, with_shard, 0), whole, "a log adds to a shard that is named");
     assert_eq!(merge(&[&first, rest, beginning].concat(), 0), whole, "another pod filled the gap");
-    assert!(merge(&first, 1).contains("2-of-2 is missing"));
+    assert!(merge(&first, 2).contains("2-of-2 is missing"));
 
     assert!(trial(&folder, "bench merge parts.log", 2).contains("use `trial campaign merge`"));
     assert!(merge(&(first + &second.replace("trial-campaign", "other")), 2).contains("two Jobs"));

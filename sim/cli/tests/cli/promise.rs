@@ -75,7 +75,7 @@ fn a_sound_design_passes_and_shows_why_that_counts() {
         page.contains("a kill before EndTxn") && page.contains("at worst") && page.contains("<h1>&lt;b&gt;")
     );
 
-    design.expect(&format!("{CAMPAIGN} 2 --strict"), 2, &["the targeted faults alone take"]);
+    design.expect(&format!("{CAMPAIGN} 2"), 2, &["the settings of this design call for"]);
 }
 
 #[test]
@@ -135,10 +135,10 @@ fn a_pass_lists_what_it_left_out_and_warns_only_of_what_the_design_calls_for() {
     design.expect(&format!("{CAMPAIGN} 12 --strict"), 0, &left_out);
     let too_few = design.expect(
         &format!("{CAMPAIGN} 2"),
-        0,
+        2,
         &["the campaign ended after 2 runs", "more targeted faults"],
     );
-    assert_eq!(too_few.matches("use more than").count(), 1, "{too_few}");
+    assert_eq!(too_few.matches("seeds").count(), 1, "{too_few}");
 
     let short = "--set delivery.timeout.ms=4000 --set request.timeout.ms=2000";
     design.expect(&format!("{CAMPAIGN} 8 {short}"), 0, &["failed sends"]);
@@ -186,7 +186,7 @@ fn a_group_that_jumps_past_a_poison_record_is_not_stuck_there() {
     let design = Design::new("jump", &[CLUSTER, POISONED, fault]);
     let settings = "--set auto.offset.reset=latest --set auto.commit.interval.ms=900000 --set workload.2.poison.retries=99";
 
-    design.expect(&format!("run s.toml --no-reruns {settings}"), 0, &[]);
+    design.expect(&format!("run s.toml --no-reruns --allow unread-records {settings}"), 0, &[]);
 }
 
 #[test]
@@ -206,7 +206,11 @@ fn the_fix_is_what_kafka_recommends_and_makes_the_small_case_green() {
 #[test]
 fn services_account_for_their_records() {
     let sql = Design::new("sql", &[include_str!("../../../../scenarios/designs/sql.toml")]);
-    sql.expect(&format!("{CAMPAIGN} 2"), 0, &["with no transaction instead, it fails as it should"]);
+    sql.expect(
+        &format!("{CAMPAIGN} 2 --allow fault-skipped"),
+        0,
+        &["with no transaction instead, it fails as it should"],
+    );
     sql.expect(
         &format!("{CAMPAIGN} 2 --set processing.guarantee=at_least_once"),
         1,
@@ -214,7 +218,7 @@ fn services_account_for_their_records() {
     );
 
     let cdc = Design::new("cdc", &[include_str!("../../../../scenarios/designs/cdc.toml")]);
-    cdc.expect("run s.toml --strict", 0, &["exactly-once for connector sink"]);
+    cdc.expect("run s.toml --strict --survive none", 0, &["exactly-once for connector sink"]);
     cdc.expect(
         "run s.toml --no-reruns --set connector.sink.config.delete.enabled=false",
         1,
@@ -233,7 +237,7 @@ fn a_promise_brings_kafkas_defaults_and_a_reader_can_have_its_own() {
         &["above the first table"],
     );
 
-    let promised = "run s.toml --no-reruns --promise at-least-once";
+    let promised = "run s.toml --no-reruns --promise at-least-once --survive none";
     design.expect(promised, 1, &["group late never got", "auto.offset.reset=latest"]);
     design.expect(&format!("{promised} --set auto.offset.reset=earliest"), 0, &[]);
     design.expect(
@@ -291,7 +295,7 @@ fn a_time_limit_ends_an_endless_campaign_without_a_plain_pass() {
 fn a_pass_says_that_a_plain_reader_may_repeat_its_work() {
     let design =
         Design::new("plain-reader", &[include_str!("../../../commands/src/init/templates/pipeline.toml")]);
-    for line in ["run s.toml", &format!("{CAMPAIGN} 1")] {
+    for line in ["run s.toml", &format!("{CAMPAIGN} 1 --allow fault-skipped")] {
         design.expect(line, 0, &["not checked   the code of group mailer, which reads some"]);
     }
 }
@@ -335,7 +339,11 @@ fn a_second_stage_that_forgets_its_isolation_level_is_red() {
     "#;
     let design = Design::new("two-stages", &[first, second]);
     design.expect(&format!("{CAMPAIGN} 5"), 1, &["has output in ledger"]);
-    design.expect(&format!("{CAMPAIGN} 5 --set isolation.level=read_committed"), 0, &[]);
+    design.expect(
+        &format!("{CAMPAIGN} 5 --allow fault-skipped --set isolation.level=read_committed"),
+        0,
+        &[],
+    );
 }
 
 #[test]

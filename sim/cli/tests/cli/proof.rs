@@ -183,7 +183,9 @@ expect = { checkers = ["lost-write"], write_outage_max = "10s", failed_max = 0 }
     let folder = with_scenario("unanswered", scenario);
     let run = |timeout| says(&folder, &["run", "my case.toml", "--no-reruns", "--set", timeout]);
 
-    let waiting = run("max.block.ms=900000");
+    // A run waits an hour for the outcome of a send.
+    let patient = ["--set", "max.block.ms=9000000", "--set", "delivery.timeout.ms=9000000"];
+    let waiting = says(&folder, &[&["run", "my case.toml", "--no-reruns"], &patient[..]].concat());
     assert!(waiting.contains("one never ended") && !waiting.contains("fails to send"), "{waiting}");
     // Without any broker, the producer has no metadata, and its records never get a partition.
     let blocked = run("max.block.ms=5000");

@@ -36,7 +36,7 @@ fn a_roll_keeps_its_order_and_waits_only_if_told_to() {
     let more = "cluster.controllers = 1\ncluster.recovery.clean = '20s'\nadmin = [{ at = '6s', roll.nodes = ['broker-3', 'broker-1', 'controller-1'] }]";
     let patient = run("order", more, "");
     assert_eq!(hosts_with(&patient, "roll-stop"), ["broker-3", "broker-1", "controller-1"]);
-    assert_eq!(patient.verdict, Verdict::Pass);
+    assert_eq!(patient.verdict, Verdict::Inconclusive);
     assert!(patient.reservations[0].what.starts_with("the load had ended when the roll reached broker-1"));
 
     let hasty = run("order", more, "--set admin.1.roll.wait=started");

@@ -41,8 +41,8 @@ fn a_slower_batch_still_loses_its_partitions() {
     }
     design.expect(
         &format!("{RUN} --set workload.2.processing_time=5h"),
-        2,
-        &["INCONCLUSIVE", "inside a poll"],
+        1,
+        &["never has an expelled consumer", "inside a poll"],
     );
 }
 

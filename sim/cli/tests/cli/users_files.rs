@@ -32,7 +32,7 @@ const COMMANDS: [&str; 18] = [
     "campaign ../small.toml --promise exactly-once --seeds 3 --shrink-runs 1 --fresh --report .",
     "campaign merge ../shard --no-shrink --no-reruns --junit named.xml --report .",
     "test --in a --out b --report . --junit named.xml -- false",
-    "bench --rate 100/s --duration 200ms --warmup 200ms --report .",
+    "bench --rate 100/s --duration 200ms --warmup 200ms --allow too-short --report .",
     "bench --queue --duration 1s --report .",
     "size --rate 10kB/s --brokers 3 --machine m6i.large --managed none --kubernetes --report .",
     "compare ../report ../report --html named.html",
@@ -161,7 +161,7 @@ fn json_may_be_redirected_to_the_record_in_the_report() {
         ("shrink ../small.toml --shrink-runs 1", "record.json"),
         ("campaign ../green.toml --seeds 1 --no-shrink --no-reruns", "campaign.json"),
         ("campaign merge ../shard --no-shrink --no-reruns", "campaign.json"),
-        ("bench --rate 100/s --duration 200ms --warmup 200ms", "bench.json"),
+        ("bench --rate 100/s --duration 200ms --warmup 200ms --allow too-short", "bench.json"),
         ("bench --queue --duration 1s", "queue.json"),
         ("size --rate 10kB/s --brokers 3 --machine m6i.large --managed none --simulate none", "size.json"),
     ];
@@ -224,7 +224,7 @@ fn a_refused_command_touches_nothing() {
     std::os::unix::fs::symlink("green.toml", folder.join("link")).unwrap();
     trial(&folder, "run green.toml --report run --history kept.edn");
     trial(&folder, "campaign green.toml --seeds 1 --no-shrink --no-reruns --report shard");
-    trial(&folder, "bench --rate 100/s --duration 200ms --warmup 200ms --report bench");
+    trial(&folder, "bench --rate 100/s --duration 200ms --warmup 200ms --allow too-short --report bench");
     trial(&folder, "test --in a --out b --report test -- false");
 
     let before = files(&folder);
@@ -288,9 +288,12 @@ fn trials_own_earlier_results_go() {
     let folder = inputs("users-earlier");
     let count = |start: &str| files(&folder).keys().filter(|name| name.starts_with(start)).count();
 
-    trial(&folder, "bench --rate 100/s --duration 200ms --warmup 200ms --sweep linger.ms=1,2 --report .");
+    trial(
+        &folder,
+        "bench --rate 100/s --duration 200ms --warmup 200ms --allow too-short --sweep linger.ms=1,2 --report .",
+    );
     assert_eq!(count("hlog/run-2"), 2);
-    trial(&folder, "bench --rate 100/s --duration 200ms --warmup 200ms --report .");
+    trial(&folder, "bench --rate 100/s --duration 200ms --warmup 200ms --allow too-short --report .");
     assert_eq!(count("hlog/run-2"), 0);
 
     trial(&folder, "campaign small.toml --promise exactly-once --seeds 3 --shrink-runs 1 --report .");
@@ -318,7 +321,7 @@ fn the_folders_of_release_0_3_are_reused_even_over_a_later_ledger() {
         for line in [
             "run green.toml --nemesis --seed 2 --no-reruns --report run",
             "shrink small.toml --shrink-runs 1 --report shrunk",
-            "bench --rate 50/s --duration 200ms --warmup 200ms --report bench",
+            "bench --rate 50/s --duration 200ms --warmup 200ms --allow too-short --report bench",
             "campaign green.toml --seeds 1 --no-shrink --no-reruns --fresh --report campaign",
         ] {
             let (code, said) = trial(&folder, line);

@@ -151,8 +151,9 @@ fn a_red_run_counts_equal_violations_and_prints_one_trace() {
 }
 
 #[test]
-fn a_loss_that_settings_allow_is_not_plainly_green() {
-    let report = Report::of("acks-one", Some(ACKS_ONE));
+fn a_loss_that_the_user_accepts_is_not_plainly_green() {
+    let accepted = format!("{ACKS_ONE}expect.allow = 'lost-records'\n");
+    let report = Report::of("acks-one", Some(&accepted));
     let caveat = format!("but with {} records lost", report.record.lost_records);
     assert_eq!(report.verdict(), format!("s: pass (seed 1), {caveat}"));
     assert!(report.page.contains("badge caveat\">⚠ pass, but with damage") && report.junit.contains(&caveat));

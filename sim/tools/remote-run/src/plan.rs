@@ -5,7 +5,7 @@ use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_node::Span;
 use trial_node::config::{Value, properties};
 use trial_remote_cluster::{ClusterInfo, TopicInfo, TopicSpec};
-use trial_reports::ReservationKind::{FaultSkipped, NotJudged, SettingIgnored};
+use trial_reports::ReservationKind::{ClusterSettings, FaultSkipped, NotJudged, SettingIgnored};
 use trial_reports::{Reservation, ReservationKind};
 use trial_runner::built_in;
 use trial_scenarios::{CheckerSelection, Expect, Network, Scenario, Topic, plan};
@@ -270,7 +270,7 @@ fn skipped_settings(scenario: &Scenario) -> Skipped {
     let config: Vec<&str> = config.map(String::as_str).collect();
     if !config.is_empty() {
         skipped.add(
-            Some(SettingIgnored),
+            Some(ClusterSettings),
             format!("cluster.config {}: the real brokers' settings apply", config.join(", ")),
         );
     }
@@ -291,7 +291,7 @@ fn skipped_settings(scenario: &Scenario) -> Skipped {
         ),
         (
             !scenario.cluster.node_config.is_empty(),
-            Some(SettingIgnored),
+            Some(ClusterSettings),
             "cluster.node_config: the real brokers' settings apply",
         ),
         (scenario.cluster.recovery.is_some(), None, "cluster.recovery: only applies to a simulated cluster"),

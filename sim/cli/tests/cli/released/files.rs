@@ -96,7 +96,8 @@ fn a_compose_file_is_served_with_its_data_and_without() {
 
     for data in ["data", "fresh"] {
         let arguments = ["serve", "compose.yml", "--data-dir", data, "--exit-with-stdin"];
-        let mut served = Served::of(trial_in(&folder).args(arguments));
+        // Its generator of records was not compared with the original.
+        let mut served = Served::of(trial_in(&folder).args(arguments).args(["--allow", "not-judged"]));
         assert_eq!(served.addresses("bootstrap.servers"), [format!("localhost:{tens}0")]);
 
         wait_until("the connector's schema", || {

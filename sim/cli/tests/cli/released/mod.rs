@@ -111,6 +111,15 @@ fn scenario_files_load_and_run_as_they_expect() {
                 if damaging.iter().any(|name| path.ends_with(&format!("/{name}.toml"))) {
                     arguments.extend(["--allow", "damaged-file,fault-missed", "--set", "expect.reached=[]"]);
                 }
+                // And these, which today's catalog says: not all of their faults or checks come about.
+                if let Some(today) =
+                    catalog::FILES.iter().find(|(name, _)| path.ends_with(&format!("/{name}.toml")))
+                {
+                    let allowed = Scenario::from_toml(today.0, today.1).unwrap().expect.allow;
+                    for name in allowed.names().into_iter().skip(allowed.causes.len()) {
+                        arguments.extend(["--allow", name]);
+                    }
+                }
                 printed(&folder, &arguments);
             }
         }

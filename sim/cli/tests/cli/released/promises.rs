@@ -14,7 +14,7 @@ fn the_files_of_init_pass_their_first_aimed_faults() {
         printed(&folder, &["check", &file]);
         printed(
             &folder,
-            &["campaign", &file, "--seeds", "4", "--jobs", "1", "--time-limit", "5m", "--report", kind],
+            &["campaign", &file, "--seeds", "4", "--jobs", "1", "--allow", "fault-skipped", "--report", kind],
         );
         assert!(folder.join(kind).join("campaign.html").is_file(), "{kind}");
     }

@@ -53,7 +53,7 @@ fn an_interrupted_campaign_is_merged() {
             trial_in(&folder).args(["campaign", "merge", "stored/campaign", "--json"]).output().unwrap();
         let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
 
-        assert_eq!(output.status.code(), Some(1), "a merge with an unfinished part is red");
+        assert_eq!(output.status.code(), Some(2), "a merge with an unfinished part is inconclusive");
         assert_eq!(summary["versions"][0]["version"], version);
         assert_eq!(summary["versions"][0]["runs"], 5);
     }
@@ -84,7 +84,9 @@ fn machine_tables_and_workloads_are_read() {
     for (release, _) in RELEASES {
         let folder = release.unpack("machines");
         for (table, machine) in [("stored/calibrated.csv", "calibrated"), ("machines.csv", "rack-server")] {
-            let line = format!("bench workload.yaml --duration 1s --machines {table} --machine {machine}");
+            let line = format!(
+                "bench workload.yaml --duration 1s --allow machine-unfit,too-short --machines {table} --machine {machine}"
+            );
             let record = answer(&folder, &line);
             assert!(record["target"].to_string().contains(machine), "{}", record["target"]);
             assert_eq!(record["runs"][0]["loads"][0]["name"], "Orders");
