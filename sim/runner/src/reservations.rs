@@ -83,6 +83,29 @@ impl ClusterView<'_> {
         )
     }
 
+    /// Names the bounds that hold only because no workload made what they count. They do not count real clients.
+    fn bounds_on_nothing(&self) -> Option<String> {
+        let expect = &self.watch.scenario.expect;
+        let loads = || self.run.watch.clusters.iter().map(|cluster| &cluster.load);
+        let (has_sent, has_read) = (loads().any(|load| load.sent > 0), loads().any(|load| load.read > 0));
+
+        let bounds = [
+            ("p99_ms_max", expect.p99_ms_max.is_some() && !has_sent),
+            ("failed_max", expect.failed_max.is_some() && !has_sent),
+            ("duplicated_max", expect.duplicated_max.is_some() && !has_sent),
+            ("out_of_order_max", expect.out_of_order_max.is_some() && !has_sent),
+            ("read_again_max", expect.read_again_max.is_some() && !has_read),
+        ];
+        let idle =
+            Vec::from_iter(bounds.into_iter().filter(|(_, is_idle)| *is_idle).map(|(key, _)| key.to_owned()));
+        (!idle.is_empty()).then(|| {
+            format!(
+                "{} counted nothing, because no workload sent or read such records",
+                listed(&idle, usize::MAX)
+            )
+        })
+    }
+
     fn unjudged(&self) -> Vec<String> {
         let scenario = &self.watch.scenario;
         let mut unjudged = self.absent_clients();
@@ -96,6 +119,7 @@ impl ClusterView<'_> {
             unjudged.push(format!("records that are missing from {} were put down to its retention or compaction, without a check", topic.as_str()));
         }
 
+        unjudged.extend(self.bounds_on_nothing());
         if scenario.expect.p99_ms_max.is_some()
             && !self.run.abilities.models_costs
             && self.run.guest.is_none()

@@ -40,7 +40,7 @@ pub fn trial(folder: &Path, line: &str, code: i32) -> String {
         .output()
         .unwrap();
     assert_eq!(output.status.code(), Some(code), "{line}\n{}{}", text(&output.stdout), text(&output.stderr));
-    text(if code == 2 { &output.stderr } else { &output.stdout })
+    text(if code == 2 && output.stdout.is_empty() { &output.stderr } else { &output.stdout })
 }
 
 #[track_caller]

@@ -192,7 +192,7 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
     let bytes = std::fs::read(session).expect("should exist");
     std::fs::write(session, &bytes[..bytes.len() - 30]).expect("the write succeeds");
     let cut = trial(&["replay", session, "--report", report]);
-    assert!(text(&cut.stderr).contains(": damaged at byte "), "{}", text(&cut.stderr));
+    assert!(text(&cut.stdout).contains("damaged at byte "), "{}", text(&cut.stdout));
     assert!(text(&cut.stdout).contains("the recording has no final hash"), "{}", text(&cut.stdout));
 }
 

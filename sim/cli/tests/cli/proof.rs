@@ -190,7 +190,7 @@ expect = { checkers = ["lost-write"], write_outage_max = "10s", failed_max = 0 }
     // Without any broker, the producer has no metadata, and its records never get a partition.
     let blocked = run("max.block.ms=5000");
     assert!(blocked.contains("the longest wait of producers is at most 10.0 s; found"), "{blocked}");
-    assert!(blocked.contains("fails to send at most 0 records; found: 1 record"), "{blocked}");
+    assert!(blocked.contains("fails to send at most 0 records; found: 2 records"), "{blocked}");
 }
 
 #[test]

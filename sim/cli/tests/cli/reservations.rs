@@ -50,7 +50,7 @@ fn a_fault_that_never_struck_is_in_every_output() {
         assert!(read("j.xml").contains("warning: ") && !read("j.xml").contains("<error"));
     }
     trial("run s.toml --allow not-judged,all", 2);
-    assert!(trial("upgrade s.toml --from 4.0 --to 4.1 --seeds 1", 2).contains("--allow fault-missed"));
+    assert!(trial("upgrade s.toml --from 4.0 --to 4.1 --seeds 1", 2).contains("NOT TESTED"));
     trial("run plain.toml --strict", 0);
     trial("run s.toml --no-reruns --set expect.acked_min=1000", 1);
 }

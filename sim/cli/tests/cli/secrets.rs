@@ -165,7 +165,11 @@ fn serve_all(folder: &Path) -> (Cluster, [Option<String>; 4]) {
         ["--control", "--registry", "--rest", "--ksql", "--connect"].map(|flag| [flag, "127.0.0.1:0"]);
     let cluster = Cluster::serve(
         folder,
-        &[&["../s.toml", "--all", "--record", "s.trial"], ports.as_flattened()].concat(),
+        &[
+            &["../s.toml", "--all", "--record", "s.trial", "--allow", "not-judged,setting-ignored"],
+            ports.as_flattened(),
+        ]
+        .concat(),
     );
     let urls = [&cluster.registry, &cluster.rest, &cluster.ksql, &cluster.connect];
     let addresses = urls.map(|url| url.as_ref().map(|url| url.replace("http://", "")));

@@ -78,6 +78,22 @@ fn a_campaign_is_inconclusive_until_it_has_had_the_runs_that_the_design_calls_fo
 }
 
 #[test]
+fn a_campaign_whose_writer_stops_before_the_faults_is_untested() {
+    let folder = design("untested-early-writer");
+    let line =
+        "campaign s.toml --seeds 3 --allow fault-skipped --fresh --set acks=1 --set workload.1.stop=6s";
+    assert!(trial(&folder, line, 2).contains("stops before the faults begin"));
+}
+
+#[test]
+fn a_bound_that_counts_nothing_is_untested() {
+    let folder = design("untested-bound");
+    let line = "run s.toml --survive none --set expect.read_again_max=0";
+    assert!(trial(&folder, line, 2).contains("read_again_max counted nothing"));
+    trial(&folder, "run s.toml --survive none --set expect.failed_max=0", 0);
+}
+
+#[test]
 fn the_manual_lists_every_kind_that_can_be_allowed() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/verdicts.md");
     let page = fs::read_to_string(page).unwrap();

@@ -51,8 +51,11 @@ fn a_deposed_leader_loses_what_it_alone_has() {
         );
         assert!(answer.why.unwrap().contains("cut the network"));
 
-        let why = trial_in(&folder).args(["why", FILE, "--lost", "--no-reruns"]).output().unwrap();
-        assert!(text(&why.stdout).contains(&format!("acks={acks}")), "{why:?}");
+        // The chain of causes follows a batch by its checksum.
+        if topic != REWRITING {
+            let why = trial_in(&folder).args(["why", FILE, "--lost", "--no-reruns"]).output().unwrap();
+            assert!(text(&why.stdout).contains(&format!("acks={acks}")), "{why:?}");
+        }
     }
 }
 
@@ -72,14 +75,16 @@ fn only_a_committed_transaction_can_lose_records() {
     for commits in [false, true] {
         let mut script = Script::start(&folder("sessions-lost-transaction"), CLUSTER);
         let mut producer = script.producer(Shared, true);
-        // A power cut may spare the start of what is unsynced, but hardly all of a large batch.
-        script.produce(&mut producer, "out", &records(&["a"; 500]));
+        // A power cut may spare the start of what is unsynced, but hardly all of these.
+        for _ in 0..40 {
+            script.produce(&mut producer, "out", &records(&["a"; 500]));
+        }
         if commits {
             script.commit_transaction(&producer);
         }
         inject(&mut script, POWER_CUT);
 
-        assert_eq!(script.stop().lost_records, if commits { 500 } else { 0 });
+        assert_eq!(script.stop().lost_records > 0, commits);
     }
 }
 

@@ -410,6 +410,16 @@ impl<'a> Scope<'a> {
         let (partitions, replicas) = ("the partitions", "the replication factor");
         topic.partitions = count(call.argument("num_partitions", 1), partitions);
         topic.replicas = count(call.argument("replication_factor", 2), replicas);
+
+        // An assignment decides the number of replicas too. Java's constructor takes it in place of both counts.
+        let has_no_count = topic.partitions.as_ref().is_some_and(|it| it.value == UNKNOWN);
+        let in_java = if call.arguments.len() == 2 && has_no_count { Some(call.arguments[1]) } else { None };
+        let assignment = call.named("replica_assignment").or(call.named("replica_assignments")).or(in_java);
+        if let Some([first, ..]) = assignment {
+            let place = self.source.place(first);
+            topic.replicas = Some(Setting { key: replicas.to_owned(), value: UNKNOWN.to_owned(), place });
+        }
+
         topic.config.extend(call.named("config").into_iter().flat_map(|map| self.topic_configs(map)));
 
         let mut rest = call.after;

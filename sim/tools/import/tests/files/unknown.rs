@@ -287,3 +287,9 @@ fn every_topic_with_other_clients_gets_a_load() {
     assert_has(&with(33, &differing), &[CLIENT, "t33"]);
     assert_has(&with(33, &|_| "acks=all".to_owned()), &["!topic = t9 rate", NOTHING]);
 }
+
+#[test]
+fn an_assignment_of_replicas_leaves_their_number_unknown() {
+    let code = "from confluent_kafka.admin import NewTopic\nNewTopic('orders', num_partitions=2, replica_assignment=[[1], [2]])";
+    assert_has(&beside_sound(&[("tool/topics.py", code)]), &[SETTING]);
+}
