@@ -107,7 +107,7 @@ fn a_real_run_blames_the_load_generator_or_nobody() {
     let mut busy = with_cpu(990);
     busy.notes = vec![format!("{}: it was busy. Use more cores.", NoteKind::BusyClient.opening())];
     assert_says(&busy, &["it was busy. | Use more cores."]);
-    assert!(verdict(&busy, None).0.notes.is_empty(), "the note stands once");
+    assert!(verdict(&busy, None, &Tolerance::default()).0.notes.is_empty(), "the note stands once");
 }
 
 #[test]

@@ -282,8 +282,10 @@ impl Clients {
             let mut keys = SortedSet::new();
             let winners = app.settings.entries.iter().rev().filter(|it| keys.insert(folded(&it.key)));
             let is_own = |it: &&Setting| {
-                !["spring.", "mp.", "quarkus."].iter().any(|start| it.key.starts_with(start))
-                    && !(app.profiled.is_quarkus && it.key.starts_with("kafka."))
+                let is_of_framework =
+                    ["spring.", "mp.", "quarkus."].iter().any(|start| it.key.starts_with(start))
+                        || (app.profiled.is_quarkus && it.key.starts_with("kafka."));
+                !is_of_framework
             };
             self.own_settings.extend(winners.filter(is_own).map(|it| it.place.clone()));
             for missing in &app.profiled.missing {

@@ -189,10 +189,8 @@ fn a_bug_of_real_kafka_excuses_only_its_own_damage() {
         verdict(&[], real)
     };
     let own = || violation(property, Some("a"));
-    let allowing = Expect {
-        allow: KafkaFault::ALL.iter().copied().map(CauseKind::Kafka).collect(),
-        ..Expect::default()
-    };
+    let mut allowing = Expect::default();
+    allowing.allow.causes.extend(KafkaFault::ALL.iter().copied().map(CauseKind::Kafka));
 
     for (case, real, wanted) in [
         ("its own", vec![own()], Pass),
