@@ -208,9 +208,15 @@ fn unmet_in_words(record: &RunRecord, unmet: &Expectation) -> String {
             format!("{found}, although the scenario says that it must survive that")
         }
         (Demand::Delivers, _) => found.clone(),
-        (Demand::NoLoss, Subject::Missed) => format!("readers missed {found}{}", consequence(record, unmet)),
+        (Demand::NoLoss, Subject::Missed) => {
+            format!("readers missed acknowledged records ({found}){}", consequence(record, unmet))
+        }
         (Demand::NoLoss, Subject::Service { parts, .. }) => {
-            format!("{} lost {found}{}", parts.join(" and "), consequence(record, unmet))
+            format!(
+                "{} lost acknowledged records ({found}){}",
+                parts.join(" and "),
+                consequence(record, unmet)
+            )
         }
         (
             _,

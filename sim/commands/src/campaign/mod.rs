@@ -231,7 +231,9 @@ pub fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
         .into()
     });
 
-    let (scenario, dropped) = match Rehearsal::of(&scenario).filter(|_| !args.nemesis) {
+    // Under a guarantee, choosing the faults is what the user has come for.
+    let expects_new_faults = scenario.has_promise;
+    let (scenario, mut dropped) = match Rehearsal::of(&scenario).filter(|_| !args.nemesis) {
         Some(Rehearsal { spread, .. }) => {
             let spread = spread.in_words();
             complain!(
@@ -241,6 +243,7 @@ pub fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
         }
         None => with_random_faults(scenario, spec.variant),
     };
+    dropped.retain(|key| !(expects_new_faults && key == "`fault`"));
     if !dropped.is_empty() {
         complain!(
             "note: {named}: random faults replace {}; add a [nemesis] table to keep that",
