@@ -310,7 +310,8 @@ impl Campaign {
             let has_struck = is_ours && run.record.timeline.faults.iter().any(|fault| !fault.had_no_effect);
             let reservations = &mut run.record.reservations;
             reservations.retain(|it| {
-                !OF_SINGLE_RUNS.contains(&it.kind) && !(has_struck && it.kind == ReservationKind::FaultMissed)
+                let is_missed_aim = has_struck && it.kind == ReservationKind::FaultMissed;
+                !(is_missed_aim || OF_SINGLE_RUNS.contains(&it.kind))
             });
             reservations.extend(self.planner.scenario.dropped_bounds());
 

@@ -58,7 +58,7 @@ fn answer(summary: &CampaignSummary) -> String {
         happened += &format!(" Below: {others}.");
     }
     let mut reasons = summary.groups.first().map(reasons).unwrap_or_default();
-    reasons.add("NOT TESTED", &summary.missing());
+    reasons.add("NOT TESTED", summary.missing());
     let defects = summary.defects().iter().map(|defect| {
         let mut changes = Labelled::default();
         defect.changes.iter().for_each(|it| changes.add("change", Some(it.to_string().as_str())));
