@@ -120,8 +120,9 @@ mod tests {
             (None, 7),
             (Some("b/.kafka_cleanshutdown"), -1),
             (Some("b/meta.properties"), -1),
-            (Some("b/orders-0"), -1),
-            (Some(log), -1),
+            // Like Kafka, the broker trusts its markers, whatever became of the logs.
+            (Some("b/orders-0"), 7),
+            (Some(log), 7),
         ];
         for (lost, expected) in cases {
             let (epoch, _) = TestIo::new().call(|io| {

@@ -63,7 +63,10 @@ fn every_choice_is_in_the_command() {
     );
 
     let replay = RunSpec { session: Some("s.trial".into()), ..with_everything() };
-    assert_eq!(command(&replay), "replay /in/s.trial --set acks=1 --without-fault 2 --strict");
+    assert_eq!(
+        command(&replay),
+        "replay /in/s.trial --allow power-loss --set acks=1 --without-fault 2 --strict"
+    );
 }
 
 #[test]

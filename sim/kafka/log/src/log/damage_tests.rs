@@ -168,6 +168,7 @@ fn a_lost_fsync_leaves_empty_segments() {
 #[test]
 fn the_cleaner_and_observers_get_over_a_misdirected_write() {
     let config = LogConfig { compact: true, segment_bytes: 400, ..config() };
+    let mut refusals = 0;
     for seed in 0..100 {
         let mut disk = SimDisk::new();
         let (mut log, _) = open(&mut disk, LogOpen::new(config));
@@ -181,11 +182,15 @@ fn the_cleaner_and_observers_get_over_a_misdirected_write() {
             log.append_as_leader(&mut disk.for_node(), &batch.build(), LeaderEpoch(0), origin, 0).unwrap();
         }
         log.update_high_watermark(log.log_end_offset());
-        let cleaned = log.clean(&mut disk.for_node(), 1, 100);
-        assert!(matches!(cleaned, Err(crate::CleanError::Uncleanable { .. })), "seed {seed}: {cleaned:?}");
+        // The damage may lie beyond the segments that can be cleaned.
+        if let Err(error) = log.clean(&mut disk.for_node(), 1, 100) {
+            assert!(matches!(error, crate::CleanError::Uncleanable { .. }), "seed {seed}: {error:?}");
+            refusals += 1;
+        }
 
         disk.crash_process();
         let (log, _) = open(&mut disk, LogOpen { clean_shutdown: false, ..LogOpen::new(config) });
         assert!(readable(&log, &mut disk) < 20, "seed {seed}");
     }
+    assert!(refusals > 0);
 }

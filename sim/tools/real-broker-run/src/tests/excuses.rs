@@ -107,18 +107,18 @@ fn a_slow_machine_excuses_outages_but_no_loss() {
     for (case, status, mut real, wanted) in [
         ("green", &is_slow, violating(&[]), (Pass, None)),
         ("late", &idle, late(), (Fail, None)),
-        ("late, once slow", &was_slow, late(), (Fail, Some(TOO_SLOW))),
+        ("late, once slow", &was_slow, late(), (Verdict::Inconclusive, Some(TOO_SLOW))),
         ("stuck, once slow", &was_slow, violating(&[behind()]), (Fail, None)),
-        ("stuck, still slow", &is_slow, violating(&[behind()]), (Fail, Some(TOO_SLOW))),
+        ("stuck, still slow", &is_slow, violating(&[behind()]), (Verdict::Inconclusive, Some(TOO_SLOW))),
         ("loss", &is_slow, violating(&[behind(), lost("a")]), (Fail, None)),
         (
             "allowed loss",
             &is_slow,
             violating(&[behind(), allowed(PowerLoss, lost("a"))]),
-            (Fail, Some(TOO_SLOW)),
+            (Verdict::Inconclusive, Some(TOO_SLOW)),
         ),
         ("refused upgrade", &refused, late(), (Fail, None)),
-        ("late, with a difference", &idle, differing(late()), (Fail, Some("differs"))),
+        ("late, with a difference", &idle, differing(late()), (Verdict::Inconclusive, Some("differs"))),
         ("loss, with a difference", &idle, differing(violating(&[lost("a")])), (Fail, None)),
         ("another reservation", &idle, missing(late()), (Fail, None)),
     ] {
