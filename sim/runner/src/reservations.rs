@@ -19,8 +19,21 @@ impl ClusterView<'_> {
 
         let unjudged = self.unjudged_for_loss().unwrap_or_else(|| self.unjudged());
         reservations.extend(unjudged.into_iter().map(|what| NotJudged.because(what)));
+        reservations.extend(self.unread_topics());
         reservations.extend(self.lack_of_recovery());
         reservations
+    }
+
+    /// Lists the checks that the final audit left without their records. If the cluster did not recover, `liveness`
+    /// has failed the run, or the user has accepted that cause.
+    fn unread_topics(&self) -> Vec<Reservation> {
+        if self.lost_at().is_some() {
+            return Vec::new();
+        }
+
+        let is_reported = self.watch.checkers.counts().contains_key(Property::Liveness.name());
+        let kind = if is_reported { Unrecovered } else { NotJudged };
+        self.watch.checkers.unjudged().iter().map(|what| kind.because(what.clone())).collect()
     }
 
     /// Most checks at the end need a run that has recovered. A replay of symptoms asks only whether they come.
@@ -114,7 +127,6 @@ impl ClusterView<'_> {
             .iter_mut()
             .for_each(|absence| absence.push_str(", so the run shows nothing about a recovery"));
 
-        unjudged.extend_from_slice(self.watch.checkers.unjudged());
         for topic in self.watch.real.iter().flat_map(|real| &real.trusted) {
             unjudged.push(format!("records that are missing from {} were put down to its retention or compaction, without a check", topic.as_str()));
         }

@@ -78,7 +78,7 @@ kinds! {
     LossAllowed "loss-allowed" Warning "Use three replicas and min.insync.replicas=2, or flush every record.",
     /// A campaign had all the runs that its settings call for, but left out later ones.
     RunsLeft "runs-left" Warning,
-    /// A replay of symptoms, in which the user has turned off `liveness`, ended before it had recovered.
+    /// A run did not recover, for an allowed cause or in a replay of symptoms, so some checks at its end were not made.
     Unrecovered "unrecovered" Warning,
     /// A run on the user's own cluster has that cluster's settings, and not those of the scenario.
     ClusterSettings "cluster-settings" Warning,

@@ -46,7 +46,7 @@ fn the_first_commands_need_only_the_core() {
             ("init topic", HOLDS, "wrote  topic.toml"),
             ("init cdc", HOLDS, "wrote  cdc.toml"),
             ("check topic.toml", HOLDS, "topic.toml: ok"),
-            ("campaign topic.toml --seeds 1", HOLDS, "pass"),
+            ("campaign topic.toml --seeds 1 --allow fault-skipped", HOLDS, "pass"),
             ("run loss.toml --reruns 4", FAILS, " confirm trial-report/loss-1"),
             ("why --no-reruns", HOLDS, "acks=1"),
             ("bench --rate 100/s --duration 1s", HOLDS, "trial-report/bench"),
@@ -107,8 +107,9 @@ fn a_bug_of_kafka_excuses_only_what_it_explains() {
     expect(
         folder.path(),
         &[
-            ("run s.toml --no-reruns", HOLDS, "a known bug of Kafka broke the guarantee"),
-            ("run s.toml --no-reruns --fail-on-kafka-bugs", FAILS, "FAIL"),
+            ("run s.toml --no-reruns", FAILS, "--allow sixth-batch"),
+            ("run s.toml --no-reruns --allow sixth-batch", HOLDS, "a known bug of Kafka broke the guarantee"),
+            ("run s.toml --no-reruns --allow sixth-batch --fail-on-kafka-bugs", FAILS, "FAIL"),
             // The rerun keeps this bound, but the bug only writes duplicates.
             (
                 "run s.toml --no-reruns --details --set expect.write_outage_max=8s",

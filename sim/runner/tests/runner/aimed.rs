@@ -335,7 +335,7 @@ fault = [
     { at = "7s", when = { after = "Fetch", topic = "orders" }, pause = { leader_of = "orders-0" }, for = "3s" },
 ]"#;
     let record = simulated(&format!("{LOAD}{faults}"));
-    assert_eq!((record.verdict, record.duplicated_records), (Verdict::Pass, 1));
+    assert_eq!((record.verdict, record.duplicated_records), (Verdict::Inconclusive, 1));
     assert_eq!(Vec::from_iter(record.aimed.iter().map(|aimed| aimed.fired)), [1, 0, 1]);
 
     let pause = &record.timeline.faults[1];

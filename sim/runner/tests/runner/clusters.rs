@@ -161,7 +161,7 @@ fn a_stretched_cluster_outlives_one_site() {
 fn a_stretched_cluster_does_not_wait_for_the_clients_of_a_lost_site() {
     for fault in ["power_off = { region = 'z' }", "partition = { around = { region = 'z' } }"] {
         let record = run(&format!("{STRETCHED}[[fault]]\nat = '10s'\n{fault}"), &["settle=60s"]);
-        assert_eq!((record.verdict, &record.violations[..]), (Verdict::Pass, &[][..]), "{fault}");
+        assert!(record.has_held() && record.violations.is_empty(), "{fault}");
     }
 }
 

@@ -58,8 +58,8 @@ fn a_refused_admin_step_is_a_reservation() {
 #[test]
 fn a_dead_group_is_red_only_for_records_that_it_has_not_read() {
     let killed_at = |at| run(ONE, &format!("{GROUPS}[[fault]]\nat = '{at}'\nkill = 'consume-1'")).verdict;
-    // The last record is sent at 11.8 s.
-    assert_eq!((killed_at("11700ms"), killed_at("11950ms")), (Verdict::Fail, Verdict::Pass));
+    // The last record is sent at 11.8 s. A group that stays down shows nothing about a recovery.
+    assert_eq!((killed_at("11700ms"), killed_at("11950ms")), (Verdict::Fail, Verdict::Inconclusive));
 }
 
 #[test]

@@ -173,7 +173,9 @@ fn a_group_reads_less_again_with_more_syncs() {
 #[test]
 fn a_ring_of_mirrors_stops_before_a_topic_returns() {
     let ring = [mirror('A', 'B', ""), mirror('B', 'C', ""), mirror('C', 'A', "")].join("");
-    assert_eq!(copies(&green(&file("ABC", &[&ring]), &[])), ["B A.orders 200", "C B.A.orders 200"]);
+    // The last mirror has nothing to copy.
+    let flows = green(&file("ABC", &[&ring]), &["expect.allow=not-judged"]);
+    assert_eq!(copies(&flows), ["B A.orders 200", "C B.A.orders 200"]);
 }
 
 #[test]

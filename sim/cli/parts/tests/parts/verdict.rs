@@ -173,7 +173,7 @@ fn a_bound_allows_unfinished_work() {
         "{MIRROR}[[fault]]\nat = '10s'\nkill = 'b-mirror-a-0'\n[[expect.mirrors]]\nlag_records_max = 100"
     );
     let record = run(TWO, &rest);
-    assert_eq!(record.verdict, Verdict::Pass);
+    assert_eq!(record.verdict, Verdict::Inconclusive);
     assert_eq!(reserved(&record), [ReservationKind::NotJudged, ReservationKind::KnownDifference]);
 }
 

@@ -200,7 +200,7 @@ fn three_workers_keep_their_promise_under_random_faults() {
             let figures = figures(&record);
             let [source, sink] = &figures.connectors[..] else { panic!("seed {seed}: {figures:?}") };
 
-            assert_eq!(record.verdict, Verdict::Pass, "seed {seed}: {:?}", record.violations);
+            assert!(record.has_held(), "seed {seed}: {:?}", record.violations);
             assert!(source.records > 0 && sink.records > 0 && sink.failures == 0, "seed {seed}: {figures:?}");
         }
     }
