@@ -75,16 +75,15 @@ fn only_a_committed_transaction_can_lose_records() {
     for commits in [false, true] {
         let mut script = Script::start(&folder("sessions-lost-transaction"), CLUSTER);
         let mut producer = script.producer(Shared, true);
-        // A power cut may spare the start of what is unsynced, but hardly all of these.
-        for _ in 0..40 {
-            script.produce(&mut producer, "out", &records(&["a"; 500]));
-        }
+        // A power cut alone may spare what is unsynced.
+        inject(&mut script, r#"{"lost_fsync": {"on": "broker-1"}, "for": "10s"}"#);
+        script.produce(&mut producer, "out", &records(&["a"; 500]));
         if commits {
             script.commit_transaction(&producer);
         }
         inject(&mut script, POWER_CUT);
 
-        assert_eq!(script.stop().lost_records > 0, commits);
+        assert_eq!(script.stop().lost_records, if commits { 500 } else { 0 });
     }
 }
 
