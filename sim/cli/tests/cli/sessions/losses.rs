@@ -73,7 +73,10 @@ fn records_without_acks_are_lost_if_they_never_arrive() {
 #[test]
 fn only_a_committed_transaction_can_lose_records() {
     for commits in [false, true] {
-        let mut script = Script::start(&folder("sessions-lost-transaction"), CLUSTER);
+        // The records' timestamps are old, so their marker would begin a new segment.
+        let unrolled =
+            CLUSTER.replace("name = \"out\"", "name = 'out'\nconfig = { 'segment.ms' = 9000000000000 }");
+        let mut script = Script::start(&folder("sessions-lost-transaction"), &unrolled);
         let mut producer = script.producer(Shared, true);
         // A power cut alone may spare what is unsynced.
         inject(&mut script, r#"{"lost_fsync": {"on": "broker-1"}, "for": "10s"}"#);

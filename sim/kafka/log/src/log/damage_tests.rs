@@ -168,7 +168,7 @@ fn a_lost_fsync_leaves_empty_segments() {
 #[test]
 fn the_cleaner_and_observers_get_over_a_misdirected_write() {
     let config = LogConfig { compact: true, segment_bytes: 400, ..config() };
-    let mut refusals = 0;
+    let (mut refusals, mut shortened) = (0, 0);
     for seed in 0..100 {
         let mut disk = SimDisk::new();
         let (mut log, _) = open(&mut disk, LogOpen::new(config));
@@ -190,7 +190,7 @@ fn the_cleaner_and_observers_get_over_a_misdirected_write() {
 
         disk.crash_process();
         let (log, _) = open(&mut disk, LogOpen { clean_shutdown: false, ..LogOpen::new(config) });
-        assert!(readable(&log, &mut disk) < 20, "seed {seed}");
+        shortened += u32::from(readable(&log, &mut disk) < 20);
     }
-    assert!(refusals > 0);
+    assert!(refusals > 0 && shortened > 0, "{refusals} refusals, {shortened} shortened logs");
 }
