@@ -53,10 +53,11 @@ fn run(text: &str) -> RunRecord {
     run_seed(Scenario::from_toml("verdict.toml", text).unwrap(), 1)
 }
 
-/// Runs a scenario that must pass, and returns its notes without their counts.
+/// Runs a scenario that must pass where losses are allowed, and returns its notes without their counts.
 #[track_caller]
 fn notes(text: &str) -> Vec<String> {
-    let record = run(&format!("{text}\n[expect]\nallow = 'lost-records'"));
+    let (scenario, expectations) = text.split_once("[expect]").unwrap_or((text, ""));
+    let record = run(&format!("{scenario}\n[expect]\nallow = 'lost-records'\n{expectations}"));
     assert_eq!(record.verdict, Verdict::Pass, "{:#?} {:#?}", record.violations.first(), record.expectations);
     record.notes.iter().map(|note| note.what.splitn(3, ' ').last().unwrap().to_owned()).collect()
 }
