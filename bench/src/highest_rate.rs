@@ -132,7 +132,9 @@ impl HighestRate {
             self.p99.map_or(String::new(), |p99| format!(" with a p99 of at most {}", precise_span(p99.0)));
         // A lower rate would only make the refused records rarer.
         let has_failed = self.has_run_that(RunState::Failed);
-        self.best = self.best.filter(|_| !has_failed);
+        if has_failed {
+            self.best = None;
+        }
 
         let answer = match self.search.found().zip(self.best) {
             None if has_failed => "The search for the highest rate ended there.".to_owned(),

@@ -109,7 +109,11 @@ fn too_short(run: &BenchRun) -> Option<Reservation> {
 
 /// A run whose consumers gave up has its wait in the series, but not in the measured time.
 fn records_missing(run: &BenchRun, wanted: Count) -> Option<Reservation> {
-    let all = wanted.records.filter(|_| wanted.reads)?;
+    if !wanted.reads {
+        return None;
+    }
+
+    let all = wanted.records?;
     let read = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.read_records).min()?;
     let last = run.loads.first()?.series.last()?;
 
