@@ -12,7 +12,7 @@ const CORE: &[&[&str]] = &[
     &["sim/kafka"],
     &["reports/run-record", "reports/histogram"],
     &["sim/engines"],
-    &["sim/scenario-parts"],
+    &["sim/load", "sim/judges/checkers"],
     &["scenarios"],
     &["sim/judges"],
     &["sim/runner"],
@@ -27,11 +27,12 @@ const BESIDE: &[&[&str]] = &[
     &["sim/services/kit"],
     &["sim/services"],
     &["sim/real"],
-    &["sim/extra-judges"],
+    &["sim/contracts", "sim/operations", "sim/unit-test-rig"],
     &["reports/size"],
-    &["sim/tools", "bench/real", "bench/rabbitmq", "bench/sizing"],
+    &["sim/apps", "sim/sql-shell", "bench/real", "bench/rabbitmq", "bench/sizing"],
+    &["sim/import"],
     &["sim/cli/parts"],
-    &["sim/cli", "sim/tools/web", "sim/tools/json-schemas"],
+    &["sim/cli"],
 ];
 
 /// The folders of the crates that get no new features.
@@ -39,14 +40,13 @@ const FROZEN: &[&str] = &[
     "sim/services/sql",
     "sim/services/schemas",
     "sim/services/connect/database-connectors",
-    "sim/tools/sql-repl",
-    "sim/tools/sql-test",
-    "sim/extra-judges/contracts",
+    "sim/sql-shell",
+    "sim/contracts",
     "bench/rabbitmq",
 ];
 
 /// The folders of the crates that put a whole program together.
-const TOPS: &[&str] = &["sim/cli", "sim/tools/web", "sim/tools/json-schemas"];
+const TOPS: &[&str] = &["sim/cli"];
 
 /// A service sees its surroundings only through `ScenarioView` and `RunView`, so it imports only from these.
 const OPEN_TO_SERVICES: &[&str] = &[
@@ -54,8 +54,7 @@ const OPEN_TO_SERVICES: &[&str] = &[
     "sim/kafka",
     "reports/run-record",
     "reports/histogram",
-    "sim/scenario-parts/service-api",
-    "sim/scenario-parts/workloads",
+    "sim/load",
     "sim/services",
 ];
 
@@ -81,8 +80,7 @@ fn only_the_tops_name_a_frozen_crate() {
 
 #[test]
 fn a_service_knows_no_engine_scenario_or_judge() {
-    let is_service =
-        |path: &str| is_in(path, &["sim/services", "sim/scenario-parts"]) && is_in(path, OPEN_TO_SERVICES);
+    let is_service = |path: &str| is_in(path, &["sim/services", "sim/load"]);
     assert_no_import(BUILT_WITH, |from, to| is_service(from) && !is_in(to, OPEN_TO_SERVICES));
 }
 
