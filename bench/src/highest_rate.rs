@@ -251,6 +251,17 @@ mod tests {
     }
 
     #[test]
+    fn refused_records_leave_no_best_rate() {
+        let mut search = HighestRate::new(BenchStage::default(), None, run(900));
+        search.record(run(800));
+        assert!(search.best.is_some());
+        search.record(BenchRun { state: RunState::Failed, ..run(850) });
+
+        assert!(search.next_stage().is_none());
+        assert_eq!(search.answer(Terms::KAFKA, false).best, None);
+    }
+
+    #[test]
     fn a_latency_bound_limits_the_rate_even_with_few_samples() {
         let mut search = HighestRate::new(BenchStage::default(), Some(Span::from_millis(300)), run(900));
         while let Some(stage) = search.next_stage() {

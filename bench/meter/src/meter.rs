@@ -3,6 +3,7 @@
 mod parts;
 #[cfg(test)]
 mod tests;
+mod unanswered;
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -71,6 +72,7 @@ pub struct Meter {
     unstored_members: SortedSet<HostId>,
     /// True once that has happened to one of them twice. A single such error may have another cause, and pass.
     pub has_unstored_group: bool,
+    unanswered: unanswered::LatestRequests,
     /// The refusals and throttles of this stage. Set only for a real cluster, since a simulated one has neither.
     pub pushback: Option<Pushback>,
 }
@@ -168,6 +170,7 @@ impl Meter {
             halted: None,
             unstored_members: SortedSet::new(),
             has_unstored_group: false,
+            unanswered: unanswered::LatestRequests::default(),
             pushback: None,
         }
     }
@@ -388,6 +391,16 @@ impl Meter {
         self.loads.iter_mut().for_each(|load| load.times_intervals = false);
     }
 
+    fn fail(&mut self, producer: u32, error: &str, records: u64) {
+        let load = self.producers.get(producer as usize).copied();
+        let Some(load) = load.and_then(|load| self.loads.get_mut(load)) else { return };
+
+        *load.failed_in_stage.entry(error.to_owned()).or_default() += records;
+        if self.measuring {
+            *load.total.failed.entry(error.to_owned()).or_default() += records;
+        }
+    }
+
     fn measure(&mut self, at: Time, measure: &Measure) {
         let measuring = self.measuring;
         match measure {
@@ -435,14 +448,7 @@ impl Meter {
                     load.read(group, read_at, intended, measuring);
                 }
             }
-            Measure::Failed { producer, intended, error, .. } => {
-                let load = self.producers.get(*producer as usize).copied();
-                let Some(load) = load.and_then(|load| self.loads.get_mut(load)) else { return };
-                *load.failed_in_stage.entry((*error).to_owned()).or_default() += count(intended);
-                if measuring {
-                    *load.total.failed.entry((*error).to_owned()).or_default() += count(intended);
-                }
-            }
+            Measure::Failed { producer, intended, error, .. } => self.fail(*producer, error, count(intended)),
             Measure::Read { consumer, tp, base_offset, records, size } => {
                 let Some((_, group)) = self.consumers.get(*consumer as usize).copied().flatten() else {
                     return;
@@ -576,6 +582,7 @@ fn is_unstored_group(input: &Input) -> bool {
 
 impl Observer<Member> for Meter {
     fn step(&mut self, step: Step<'_, Member>) -> ControlFlow<()> {
+        self.unanswered.step(step.host, step.effects);
         for effect in step.effects {
             match effect {
                 Effect::Measure(measure) => self.measure(step.done, measure),
@@ -595,6 +602,9 @@ impl Observer<Member> for Meter {
     fn deliver(&mut self, delivery: Delivery<'_, Member>) {
         if is_unstored_group(delivery.input) && !self.unstored_members.insert(delivery.host) {
             self.has_unstored_group = true;
+        }
+        if let Some(lost) = self.unanswered.lost_with(delivery.host, delivery.input) {
+            self.fail(lost.producer, LoadResult::CLOSED_WITHOUT_ACKS, lost.records);
         }
         if let Some(pushback) = &mut self.pushback {
             pushback.note(delivery.input);

@@ -75,6 +75,11 @@ pub(super) fn refusal(run: &BenchRun) -> Cause {
             "Send smaller ones, or raise the topic's max.message.bytes and the producer's max.request.size.";
         return Cause::new(why.to_owned(), Some(fix));
     }
+    if run.loads.iter().any(|load| load.failed.contains_key(trial_reports::LoadResult::CLOSED_WITHOUT_ACKS)) {
+        let why = "With acks=0, a broker refuses records by closing the connection. Trial counts only the last \
+                   request on each, so more records may be lost.";
+        return Cause::new(why.to_owned(), Some("Run with --acks 1 to see the broker's error."));
+    }
     let why = "An overload does not explain that error. The latencies leave the failed records out.";
     Cause::new(
         why.to_owned(),

@@ -29,6 +29,9 @@ pub struct Damage {
 }
 
 impl LoadResult {
+    /// Stands in `failed` for the error of records that were sent with `acks=0` on a connection that the broker closed.
+    pub const CLOSED_WITHOUT_ACKS: &str = "CONNECTION_CLOSED";
+
     /// Returns true if records failed for a reason that a lower rate would not remove.
     pub fn has_refused_records(&self) -> bool {
         self.failed.keys().any(|error| !OVERLOAD_ERRORS.contains(&error.as_str()))

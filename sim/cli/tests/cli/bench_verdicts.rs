@@ -63,6 +63,23 @@ fn failed_records_fail_every_kind_of_benchmark() {
 }
 
 #[test]
+fn records_that_are_refused_without_an_answer_fail_a_benchmark() {
+    let folder = with_payload("bench-refused-without-acks");
+    let load = "--acks 0 --consumers 0 --rate 400/s --duration 1s --warmup 1s";
+    let (_, said) = judged(&folder, &format!("{SMALL} {REFUSED} {load}"), Verdict::Fail);
+    assert!(said.contains("--acks 1"), "{said}");
+    judged(&folder, &format!("{SMALL} {load}"), Verdict::Pass);
+
+    let served = Cluster::single(&folder);
+    let load = format!("{load} --bootstrap {} --partitions 1 --producers 1", served.bootstrap);
+    let (record, _) = judged(&folder, &format!("{REFUSED} {load}"), Verdict::Fail);
+    assert_eq!(
+        Vec::from_iter(record.failed_records().into_iter().map(|(error, _)| error)),
+        ["CONNECTION_CLOSED"]
+    );
+}
+
+#[test]
 fn failed_records_fail_a_load_in_parts() {
     let folder = with_payload("bench-refused-parts");
     let served = Cluster::single(&folder);
