@@ -169,7 +169,9 @@ impl Run {
 
         // `trial test` accounts for the records of an application by itself.
         let server = self.world.find(&to.host).and_then(|peer| self.watch.hosts[peer].server());
-        if let Some(server) = server.filter(|_| self.scenario.app().is_none()) {
+        if let Some(server) = server
+            && self.scenario.app().is_none()
+        {
             self.watch_of(conn).checkers.outside_connected(conn, server.node);
         }
         if let Some(recorder) = self.watch_of(conn).full_recorder() {

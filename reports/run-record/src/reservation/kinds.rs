@@ -70,7 +70,7 @@ kinds! {
     UnlikeObserved "unlike-observed" Inconclusive "Correct the faults that were guessed, or try other seeds.",
     /// Random faults took the place of those that a bound was written for.
     BoundDropped "bound-dropped" Inconclusive "Add a [nemesis] table to keep the bound, or remove the bound.",
-    /// The scenario has a guarantee, but no fault put it to the test.
+    /// The scenario has a guarantee, but no fault put it to the test, or none took as much as `survive` says.
     NoFault "no-fault" Inconclusive "Add a [[fault]], or run `trial campaign`, which chooses the faults.",
     /// Random faults kept every transaction from committing.
     NoCommit "no-commit" Inconclusive "Try another seed, or a longer duration.",

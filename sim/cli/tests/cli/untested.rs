@@ -42,6 +42,43 @@ fn a_guarantee_without_a_fault_is_untested() {
 }
 
 #[test]
+fn faults_must_take_as_much_as_the_user_wants_to_survive() {
+    let folder = design("untested-survive");
+    let table = [
+        ("kill = 'produce-1'", "", 0),
+        ("kill = 'produce-1'", " --survive broker", 2),
+        ("kill = 'broker-1'", " --survive broker", 0),
+        ("kill = 'broker-1'", " --survive 2 --set cluster.nodes=5", 2),
+        ("kill = ['broker-4', 'broker-5']", " --survive 2 --set cluster.nodes=5", 0),
+    ];
+    for (fault, flags, code) in table {
+        fs::write(folder.join("s.toml"), format!("{DESIGN}fault = [{{ at = '8s', for = '2s', {fault} }}]"))
+            .unwrap();
+        let answer = trial(&folder, &format!("run s.toml{flags}"), code);
+        assert_eq!(answer.contains("no fault took that much"), code == 2, "{fault}{flags}: {answer}");
+    }
+}
+
+#[test]
+fn a_recovery_that_no_record_waited_for_is_untested() {
+    let folder = design("untested-recovery");
+    let design = DESIGN.replace("at-least-once", "at-least-once, recover in 1s");
+    for (at, code) in [("14900ms", 2), ("10s", 1)] {
+        let fault =
+            format!("fault = [{{ at = '{at}', for = '30s', power_off = {{ leader_of = 'orders-0' }} }}]");
+        fs::write(folder.join("s.toml"), format!("{design}{fault}")).unwrap();
+        trial(&folder, "run s.toml --no-reruns", code);
+    }
+}
+
+#[test]
+fn a_guarantee_that_applies_to_nothing_is_untested() {
+    let folder = design("untested-exempt");
+    let answer = trial(&folder, "run s.toml --survive none --set workload.1.promise=none", 2);
+    assert!(answer.contains("othing that has a guarantee"), "{answer}");
+}
+
+#[test]
 fn every_scenario_of_init_is_tested_by_a_run() {
     let folder = folder("untested-init");
     for kind in ["topic", "pipeline", "sql", "cdc", "mirror", "queue"] {

@@ -146,8 +146,8 @@ impl Verified<'_> {
     /// Waits for a child process and returns its stdout.
     fn finish(&self, child: Child) -> Result<String> {
         let output = child.wait_with_output().context("waiting for a child process")?;
-        // Exit code 1 is a failing verdict, which still has a hash to compare.
-        if !matches!(output.status.code(), Some(0 | 1)) {
+        // Any verdict has a hash to compare. Bad input shares its exit code with one, but prints no result.
+        if !matches!(output.status.code(), Some(0..=2)) || output.stdout.is_empty() {
             bail!("the child process for {} ended with {}", self.name, output.status);
         }
         String::from_utf8(output.stdout).context("reading a child process")

@@ -86,6 +86,8 @@ pub struct LoadFigures {
     pub(crate) failed_periods: Vec<RecordPeriod>,
     /// Records that consumers read.
     pub read: u64,
+    /// The last time at which a record was sent, acknowledged or read.
+    pub last_moved: Option<Time>,
 }
 
 #[derive(Clone, Default)]
@@ -141,6 +143,7 @@ impl Default for LoadFigures {
             failed_by_topic: SortedMap::new(),
             failed_periods: Vec::new(),
             read: 0,
+            last_moved: None,
         }
     }
 }
@@ -158,6 +161,7 @@ impl LoadFigures {
         match event {
             ClientEvent::SendInvoked { id, topic, intended, bytes, .. } => {
                 self.sent += 1;
+                self.last_moved = Some(at);
                 self.interval.sent += 1;
 
                 let producer = id.producer as usize;
@@ -176,6 +180,7 @@ impl LoadFigures {
                     Sent { intended: *intended, updated: at, bytes: *bytes, acked_by: 0, is_waiting: true };
             }
             ClientEvent::SendAcked { producer, sequences, tp, .. } => {
+                self.last_moved = Some(at);
                 let mut earliest = Time::MAX;
                 let mut slowest = 0;
                 for &sequence in sequences {
@@ -218,6 +223,9 @@ impl LoadFigures {
             ClientEvent::Polled { records, .. } => {
                 self.interval.read += records.len() as u64;
                 self.read += records.len() as u64;
+                if !records.is_empty() {
+                    self.last_moved = Some(at);
+                }
             }
             ClientEvent::PositionReset { .. } | ClientEvent::ClientStarted { .. } | ClientEvent::Group(_) => {
             }

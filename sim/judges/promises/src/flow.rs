@@ -133,10 +133,8 @@ impl Flow {
         judgement.ends.dedup();
 
         if judgement.ends.is_empty() {
-            let (what, found) =
-                ("records get through".to_owned(), "nothing with a guarantee writes or reads".to_owned());
-            let id = Demand::Delivers.id();
-            judgement.claims.push((0, Expectation { id, what, met: false, found, subject: Subject::Other }));
+            let what = "nothing that has a guarantee writes or reads; add a workload, or remove a promise = \"none\"";
+            judgement.unjudged.insert(what.to_owned());
         }
         judgement
     }
@@ -238,7 +236,11 @@ impl Flow {
         let idle = way.find(|it| it.stage.delivered == 0 && it.stage.unjudged.is_none());
         let idle = idle.filter(|it| !may_idle(it)).map(|by| {
             let subject = if by.stage.is_origin { Subject::Acked } else { Subject::Promise };
-            Breach { by, what: "delivered nothing".to_owned(), subject }
+            // The producers of one topic share their name.
+            let has_namesake =
+                self.stages.iter().any(|it| it.stage.name == by.stage.name && it.stage.delivered > 0);
+            let what = if has_namesake { "has a client that delivered nothing" } else { "delivered nothing" };
+            Breach { by, what: what.to_owned(), subject }
         });
 
         let end = &self.stages[end];

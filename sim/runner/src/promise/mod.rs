@@ -32,10 +32,10 @@ impl AnyRun {
         // Nobody accounts for the records of outside clients here. `trial test` judges an application.
         let is_alone =
             self.outside.is_empty() || (self.traffic.has_ended() && !self.traffic.has_changed_data());
-        let is_judged = self.scenario.has_promise && self.stopped.is_none() && is_alone;
-        let Some(survive) = self.scenario.must_survive().filter(|_| is_judged) else {
+        if !self.scenario.has_promise || self.stopped.is_some() || !is_alone {
             return Promised::default();
-        };
+        }
+        let Some(survive) = self.scenario.must_survive() else { return Promised::default() };
 
         let stages =
             self.watch.cluster_ids().zip(&*records).flat_map(|(id, record)| self.cluster(id).stages(record));
@@ -57,6 +57,9 @@ impl AnyRun {
             .reservations
             .extend(unjudged.into_iter().map(|what| ReservationKind::NotJudged.because(what)));
         records[0].tell(self.extent_of_faults(survive));
+        if ends.iter().any(|(_, terms)| terms.recovery_max.is_some()) {
+            records[0].tell(self.untimed_recovery());
+        }
 
         let may_read_again = Vec::from_iter(may_read_again);
         let promise =
@@ -78,7 +81,7 @@ impl AnyRun {
             )));
         }
         if !self.spans.is_empty() {
-            return None;
+            return self.shortfall_of_faults();
         }
 
         let kind = if survive != Survive::Brokers(0) {
@@ -87,6 +90,31 @@ impl AnyRun {
             ReservationKind::Observation
         };
         Some(kind.because("no fault has tested the guarantee".to_owned()))
+    }
+
+    /// Says so if the user wrote `survive`, and faults that never took that much. Random faults get there in other runs,
+    /// and Trial cannot see what a fault takes of someone else's cluster.
+    fn shortfall_of_faults(&self) -> Option<Reservation> {
+        let survive = self.scenario.survive?;
+        if self.scenario.nemesis.is_some() || self.guest.is_some() || self.has_lost_as_much_as(survive) {
+            return None;
+        }
+        let what = format!(
+            "the guarantee must survive the loss of {}, but no fault took that much",
+            survive.in_words()
+        );
+        Some(ReservationKind::NoFault.because(what))
+    }
+
+    /// A recovery is timed by the records that wait, so it shows nothing once the load has ended.
+    fn untimed_recovery(&self) -> Option<Reservation> {
+        let first_fault = self.spans.iter().map(|span| span.from_ns).min()?;
+        let last_record = self.watch.clusters.iter().filter_map(|cluster| cluster.load.last_moved).max()?;
+        if last_record.0 >= first_fault {
+            return None;
+        }
+        let what = "no record was sent or read after the first fault, so no recovery was timed; give the fault an earlier time";
+        Some(ReservationKind::NotJudged.because(what.to_owned()))
     }
 }
 

@@ -69,7 +69,11 @@ impl AnyRun {
 
     /// Notes the time if the latest fault is the first to take more servers than must be survived.
     pub(crate) fn note_excess(&mut self) {
-        let Some(latest) = self.active.last().filter(|_| self.beyond_survive.is_none()) else { return };
+        if self.beyond_survive.is_some() {
+            return;
+        }
+
+        let Some(latest) = self.active.last() else { return };
         let survive = self.scenario.must_survive().unwrap_or(Survive::BROKER);
         let mut hit = self.clusters().filter(|cluster| !cluster.victims(&latest.fault).is_empty());
         let is_beyond = hit.any(|cluster| {
@@ -80,6 +84,24 @@ impl AnyRun {
         });
         drop(hit);
         self.beyond_survive = is_beyond.then(|| self.world.now());
+    }
+
+    /// Returns true if faults have held as many servers at once as `survive` allows.
+    pub(super) fn has_lost_as_much_as(&self, survive: Survive) -> bool {
+        let faults = self.faults_with_effect().entries;
+        let is_enough = |cluster: ClusterView<'_>| {
+            let scenario = &cluster.watch.scenario;
+            let rolls = scenario.admin.iter().any(|step| step.get_ref().roll.is_some());
+            let is_enough_at = |time: Span| {
+                let lasting = faults
+                    .iter()
+                    .filter(|it| it.at <= time && it.lasts.is_none_or(|lasts| time <= it.at + lasts));
+                let failed = SortedSet::from_iter(lasting.flat_map(|it| cluster.victims(&it.fault)));
+                failed.iter().any(|server| failed.len() >= scenario.failing_with(*server, survive).len())
+            };
+            (rolls && survive == Survive::BROKER) || faults.iter().any(|fault| is_enough_at(fault.at))
+        };
+        survive == Survive::Brokers(0) || self.clusters().any(is_enough)
     }
 
     pub(super) fn disturbances(&self) -> Disturbances {

@@ -35,6 +35,10 @@ impl Run {
 
         let last_event = faults.chain(steps).chain(self.next_roll()).fold(Time::ZERO, Time::max);
         let end = next_steps.fold(self.now().max(last_event + AFTERMATH), Time::max);
+        if end < self.planned() && self.scenario.enabled_workloads().next().is_some() {
+            let what = format!("the scenario's load ended with the session, at {}", end.in_words());
+            self.left_out.push(ReservationKind::Observation.because(what));
+        }
         self.end_load_at(end);
     }
 

@@ -333,7 +333,7 @@ impl ClusterView<'_> {
 
         for consumer in &client.consumers {
             let is_member = is_free && consumer.epoch.is_some_and(|epoch| epoch > 0);
-            if let Some(group) = consumer.group.as_ref().filter(|_| is_member) {
+            if is_member && let Some(group) = &consumer.group {
                 *state.believed_members.entry(group.to_string()).or_default() += 1;
             }
 

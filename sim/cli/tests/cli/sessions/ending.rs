@@ -34,7 +34,9 @@ fn the_load_ends_with_the_session() {
         assert_eq!(record.verdict, Verdict::Pass, "{workload}");
         assert!(record.simulated_ns < Span::from_secs(300).0, "{workload}");
         assert!(record.scheduled_records <= record.sent_records, "{workload}");
-        assert!(printed(&folder, "replay", &[]).contains("identical to the recording"));
+        let replay = printed(&folder, "replay", &["--details"]);
+        assert!(replay.contains("identical to the recording"), "{replay}");
+        assert!(replay.contains("load ended with the session"), "{replay}");
     }
 }
 
