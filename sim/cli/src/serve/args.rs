@@ -13,6 +13,7 @@ use trial_scenarios::HttpService;
 use trial_schema_registry::RegistryVersion;
 use trial_serve::{AdvertisedAddress, TimeScale};
 
+use super::cluster::ClusterArgs;
 use crate::project::ProjectArgs;
 
 /// `trial serve`.
@@ -21,6 +22,7 @@ use crate::project::ProjectArgs;
 Examples:
   trial serve                                    three brokers at 127.0.0.1:9092, 9093 and 9094; topics are auto-created
   kcat -b 127.0.0.1:9092 -L                      list their metadata
+  trial serve --brokers 1 --topic orders:6       one broker, and a topic with six partitions
   trial serve compose.yml                        the file's brokers, listeners and services, without Docker
   trial compose > compose.trial.yaml             an override file, for clients in the project's other containers
   trial serve leader-crash                       with the scenario's topics, load and faults, in real time
@@ -35,11 +37,16 @@ Examples:
   curl 127.0.0.1:9021/fault -d '{\"power_off\": {\"leader_of\": \"orders-0\"}, \"for\": \"10s\"}'
 
 Ctrl-C disconnects clients, finishes the scenario, runs the checks and writes the report. Press it again to quit immediately.
-Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
+Exit codes: 0 pass, 1 a check failed, 2 inconclusive or bad input.")]
 pub struct ServeArgs {
     /// A built-in scenario, a scenario file, or a Compose file or its folder. Defaults to an empty three-broker
     /// cluster. `demo` has an hour of light load, for the live page.
     pub scenario: Option<Named>,
+    #[command(flatten)]
+    pub cluster: ClusterArgs,
+    /// Short for --listen 127.0.0.1:PORT.
+    #[arg(long, value_name = "PORT", conflicts_with = "listen")]
+    port: Option<u16>,
     /// Address of the first broker; the others use the following ports. Port 0 picks a free port for each.
     /// Replaces the listeners of a Compose file. [default: 127.0.0.1:9092]
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
@@ -52,7 +59,7 @@ pub struct ServeArgs {
     project: ProjectArgs,
     /// Run in a container of the project, in place of these services. `trial compose` writes this flag.
     #[arg(long, hide = true, value_name = "SERVICES", requires = "scenario")]
-    #[arg(conflicts_with_all = ["listen", "bind", "advertise", "tls_cert", "registry", "rest"])]
+    #[arg(conflicts_with_all = ["listen", "port", "bind", "advertise", "tls_cert", "registry", "rest"])]
     in_place_of: Option<String>,
     /// As in `trial compose`.
     #[arg(long, hide = true, requires = "in_place_of")]
@@ -143,7 +150,7 @@ pub struct ServeArgs {
 
 impl ServeArgs {
     pub(super) fn listen(&self) -> SocketAddr {
-        self.listen.unwrap_or(SocketAddr::from((Ipv4Addr::LOCALHOST, 9092)))
+        self.listen.unwrap_or(SocketAddr::from((Ipv4Addr::LOCALHOST, self.port.unwrap_or(9092))))
     }
 
     /// Says how to read a Compose file.
@@ -167,6 +174,7 @@ impl ServeArgs {
         let has_port = self.advertise.as_ref().is_some_and(|it| it.port.is_some());
         let flags = [
             ("--listen", self.listen.is_some()),
+            ("--port", self.port.is_some()),
             ("--tls-cert", self.tls_cert.is_some()),
             ("--advertise with a port", has_port),
         ];

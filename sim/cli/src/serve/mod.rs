@@ -1,6 +1,7 @@
 //! `trial serve`: exposes a simulated cluster to real Kafka clients.
 
 mod args;
+mod cluster;
 mod data_dir;
 mod ports;
 pub mod sessions;
@@ -164,6 +165,7 @@ fn source(args: &ServeArgs) -> Result<ServedText> {
         ensure!(args.bind.is_none(), "--bind applies only to a Compose file; use --listen");
         return Ok(source);
     }
+    args.cluster.check_beside_compose()?;
     if let Some(flag) = args.replacer_of_listeners() {
         complain!("note: {flag} replaces the file's listeners, so there are no logins and no ACLs");
     }
@@ -194,6 +196,7 @@ fn spec(args: &ServeArgs, source: &ServedText) -> Result<(RunSpec, Scenario)> {
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
     let read = |text: &str| Ok(Scenario::to_serve_as(args.options.changes.kafka, &path, text)?);
     let written = served::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
+    let written = args.cluster.apply(written, args.scenario.is_none(), &read)?;
     let written = with_allowances(written, &args.options.changes.allow)?;
     ensure!(
         args.connect_files.is_some() || file_relay(&written).is_none(),

@@ -211,3 +211,32 @@ fn an_application_and_impossible_addresses_are_refused() {
         assert!(text(&output.stderr).contains(why), "{}", text(&output.stderr));
     }
 }
+
+#[test]
+fn flags_describe_a_cluster_without_a_file() {
+    let folder = folder("serve-flags");
+    for brokers in [1, 2, 5] {
+        let flags = format!("--brokers {brokers} --topic orders:6 --topic audit --set num.partitions=2");
+        let served = crate::harness::Cluster::serve(&folder, &Vec::from_iter(flags.split(' ')));
+        assert_eq!(served.bootstrap.split(',').count(), brokers);
+
+        let imported = trial_in(&folder).args(["import", "--bootstrap", &served.bootstrap]).output().unwrap();
+        let imported: toml::Table = text(&imported.stdout).parse().unwrap();
+        let shape = |topic: &toml::Value| {
+            format!("{} {} {}", topic["name"], topic["partitions"], topic["replication_factor"])
+        };
+        let mut topics = Vec::from_iter(imported["topic"].as_array().unwrap().iter().map(shape));
+        topics.stable_sort();
+        let replicas = brokers.min(3);
+        assert_eq!(topics, [format!("\"audit\" 2 {replicas}"), format!("\"orders\" 6 {replicas}")]);
+
+        // Groups and transactions need Kafka's own topics to fit.
+        let load = "--rate 20/s --duration 1s --warmup 1s --producers 1 --partitions 1 --transactions 100ms";
+        let output = trial_in(&folder)
+            .args(["bench", "--bootstrap", &served.bootstrap])
+            .args(load.split(' '))
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+}
