@@ -31,9 +31,11 @@ Start here:
   trial COMMAND -h                        a command's main flags and examples; --help has all flags
 
 Exit codes:
-  0  every invariant and expectation held
-  1  a check failed; the output shows the evidence and the command to reproduce it
-  2  bad input, or too little memory; the message says what is wrong and how to fix it")]
+  0  pass: what was asked was tested, and it held
+  1  FAIL: it did not hold; the output shows the evidence and the command to repeat it
+  2  INCONCLUSIVE, or bad input; the output says what is missing or wrong, and what to do
+
+The manual has a guide for each job, and starts at docs/README.md.")]
 pub struct Arguments {
     /// The subcommand to run.
     #[command(subcommand)]
@@ -64,7 +66,7 @@ pub enum Command {
     Run(Box<run::RunArgs>),
     /// Run your own application under faults, and check its delivery guarantee.
     Test(Extra),
-    /// Run many seeds under random faults, then group and shrink the failures.
+    /// Try to break the guarantee of a scenario or a repository with many faults.
     Campaign(Box<campaign::CampaignArgs>),
     /// Run a scenario under two versions of Kafka, and show what the upgrade changes.
     Upgrade(Extra),
@@ -101,7 +103,7 @@ pub enum Command {
     Sql(Extra),
     /// Replay a recorded `trial serve` session without its clients.
     Replay(Extra),
-    /// Explain a failure, a record, a slow request or an outage.
+    /// Find the cause of an error, a log, or a failure in a run.
     Why(why::WhyArgs),
     /// Show a run's cluster at one instant.
     Inspect(inspect::InspectArgs),
@@ -236,11 +238,9 @@ impl Arguments {
         // A later word may be a command too, as in `trial rnu test`.
         let first_word = std::env::args_os().skip(1).find(|word| !word.as_encoded_bytes().starts_with(b"-"));
         let command = first_word.and_then(|word| trial.find_subcommand(word));
-        let takes_set =
-            command.map(|command| command.get_arguments().any(|flag| flag.get_long() == Some("set")));
-        let matches = trial.try_get_matches().map_err(|error| match takes_set {
-            Some(true) => help::with_config_tip(error),
-            Some(false) => error,
+        let command = command.cloned();
+        let matches = trial.try_get_matches().map_err(|error| match &command {
+            Some(command) => crate::flag_tips::with_way(error, command),
             None => help::with_suggestion(error),
         })?;
         protect_inputs(&matches);

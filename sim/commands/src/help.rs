@@ -1,6 +1,6 @@
 //! Arranges the help: the commands in groups, only the main flags in `-h`, and examples that fit the screen.
 
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, Command};
 use trial_reports::layout::wrap;
 use trial_text::nearest;
@@ -27,53 +27,60 @@ const GUESSES: [(&str, &str); 10] = [
 /// A command, and the flags that its `-h` shows. A command without any shows all.
 pub type Listed = (&'static str, &'static str);
 
-/// The commands, by what people want from them.
-const GROUPS: [(&str, &[Listed]); 6] = [
-    ("Write a file", &[("init", ""), ("check", "")]),
+/// The commands, by the jobs that the README lists.
+const GROUPS: [(&str, &[Listed]); 7] = [
+    (
+        "Replay a failure",
+        &[
+            ("why", "seed set violation record lost duplicated slow outage"),
+            ("run", "seed seeds promise set nemesis kafka allow report junit json real"),
+            ("list", ""),
+            ("import", "bootstrap command-config output fail topic"),
+            ("inspect", "seed at partition all json"),
+            ("debug", "seed at"),
+            ("shrink", "seed nemesis violation report"),
+            ("confirm", "seed kafka tries no-fix report json"),
+        ],
+    ),
+    (
+        "Check a guarantee in CI",
+        &[
+            ("campaign", "promise survive seeds for time-limit set fresh report junit allow on"),
+            ("init", ""),
+            ("check", ""),
+            ("upgrade", ""),
+        ],
+    ),
     (
         "Test your application",
+        &[("test", "in http out result promise instances input schema id list strict junit real")],
+    ),
+    (
+        "Run a Kafka for your tests",
         &[
-            ("test", "in http out result promise instances input schema id list strict junit real"),
-            ("serve", "listen all control record data-dir kafka exit-when-idle"),
+            ("serve", "brokers topic port set listen all control record data-dir kafka exit-when-idle"),
             ("compose", ""),
             ("replay", ""),
             ("sql", "execute file format bootstrap command-config test"),
         ],
     ),
     (
-        "Rehearse failures of a cluster",
+        "Measure a cluster",
         &[
-            ("run", "seed seeds promise set nemesis kafka allow report junit json real"),
-            ("list", ""),
-            ("import", "bootstrap command-config output fail topic"),
-            ("campaign", "promise survive seeds for time-limit set fresh report junit allow on"),
-            ("upgrade", ""),
-        ],
-    ),
-    (
-        "Understand a failure",
-        &[
-            ("why", "seed set violation record lost duplicated slow outage"),
-            ("inspect", "seed at partition all json"),
-            ("debug", "seed at"),
-            ("confirm", "seed kafka tries no-fix report json"),
-            ("shrink", "seed nemesis violation report"),
-        ],
-    ),
-    (
-        "Size and measure a cluster",
-        &[
-            (
-                "size",
-                "rate average size retention groups p99 survive budget brokers machine provider bootstrap",
-            ),
             (
                 "bench",
                 "rate size codec acks payload duration p99 sweep codecs bootstrap command-config serve brokers machine parts",
             ),
-            ("calibrate", "bootstrap command-config machine dry-run output"),
             ("compare", ""),
+            ("calibrate", "bootstrap command-config machine dry-run output"),
         ],
+    ),
+    (
+        "Plan capacity",
+        &[(
+            "size",
+            "rate average size retention groups p99 survive budget brokers machine provider bootstrap",
+        )],
     ),
     ("Other commands", &[("log", ""), ("verify", ""), ("manual", "")]),
 ];
@@ -119,18 +126,6 @@ pub fn brief(mut trial: Command) -> Command {
 /// Lists all commands but the hidden ones.
 pub fn listed() -> impl Iterator<Item = Listed> {
     GROUPS.into_iter().flat_map(|(_, commands)| commands).copied()
-}
-
-/// Replaces clap's tip for a Kafka config that is written as a flag, which would only lead to another error.
-pub fn with_config_tip(mut error: clap::Error) -> clap::Error {
-    if let Some(ContextValue::String(flag)) = error.get(ContextKind::InvalidArg)
-        && error.kind() == ErrorKind::UnknownArgument
-        && let Some(config) = flag.strip_prefix("--").filter(|name| *name == "acks" || name.contains('.'))
-    {
-        let tip = format!("to change a config in a scenario, use '--set {config}=VALUE'");
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
-    }
-    error
 }
 
 /// Replaces clap's suggestions for an unknown command, which include the hidden ones.

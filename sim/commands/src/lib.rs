@@ -29,6 +29,7 @@ pub mod input;
 
 pub mod handover;
 
+mod flag_tips;
 pub mod flags;
 
 pub mod results;

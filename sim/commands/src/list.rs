@@ -2,11 +2,16 @@
 
 use anyhow::{Result, bail};
 use clap::Args;
+use trial_reports::layout::wrap;
 use trial_runner::built_in;
 use trial_scenarios::catalog;
 
+use crate::help;
 use crate::input::{self, Named};
 use crate::out::say;
+
+/// A description keeps this many columns, however narrow the terminal is.
+const ABOUT_WIDTH_MIN: usize = 30;
 
 /// `trial list`.
 #[derive(Debug, Args)]
@@ -86,12 +91,18 @@ fn print_file(name: &str) -> Result<()> {
 }
 
 fn scenarios() -> Result<()> {
-    let width = catalog::FILES.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
-    for (name, text) in catalog::FILES {
-        // Reading the whole scenario would need its services.
-        let file: toml::Table = text.parse()?;
-        say!("{name:<width$} {}", file.get("about").and_then(toml::Value::as_str).unwrap_or_default());
+    for (subject, names) in catalog::SUBJECTS {
+        say!("{subject}:");
+        let column = names.iter().map(|name| name.len()).max().unwrap_or(0) + 4;
+        for (name, text) in catalog::FILES.iter().filter(|(name, _)| names.contains(name)) {
+            // Reading the whole scenario would need its services.
+            let file: toml::Table = text.parse()?;
+            let about = file.get("about").and_then(toml::Value::as_str).unwrap_or_default();
+            let lines = wrap(about, help::width().saturating_sub(column).max(ABOUT_WIDTH_MIN));
+            say!("{:<column$}{}", format!("  {name}"), lines.join(&format!("\n{:column$}", "")));
+        }
+        say!("");
     }
-    say!("\nRun one with `trial run NAME`; print its file with `trial list NAME`.");
+    say!("Run one with `trial run NAME`; print its file with `trial list NAME`.");
     Ok(())
 }

@@ -91,6 +91,46 @@ fn another_kind_of_file_or_a_config_as_a_flag_gets_its_command() {
 }
 
 #[test]
+fn a_flag_that_a_command_lacks_gets_the_way_and_no_other_flag() {
+    let folder = folder("dead-end-flags");
+    for (line, advice, is_slip) in [
+        ("run leader-crash --duration 10s", "--set duration=10s", false),
+        ("run leader-crash --brokers 5", "--set cluster.nodes=5", false),
+        ("serve --partitions 3", "--topic orders:6", false),
+        ("bench --compression lz4", "--codec lz4", false),
+        ("run leader-crash --repeat 3", "trial run --help", false),
+        ("run leader-crash --sede 3", "'--seed'", true),
+    ] {
+        let said = refusal(&folder, line);
+        assert!(said.contains(advice) && !said.contains("'-- "), "{line}: {said}");
+        assert_eq!(said.contains("similar argument"), is_slip, "{line}: {said}");
+    }
+}
+
+#[test]
+fn every_setting_that_a_tip_offers_is_taken() {
+    let folder = folder("dead-end-tips");
+    let scenario = "duration = '11s'\ncluster.nodes = 3\n\
+        topic = [{ name = 'NAME', partitions = 1, replication_factor = 1 }]\n\
+        workload = [{ kind = 'produce', topic = 'NAME', rate = '1/s' }]";
+    fs::write(folder.join("s.toml"), scenario).unwrap();
+
+    let flags =
+        "duration warmup brokers machine latency partitions replicas retention rate size producers codec";
+    let tips = flags.split(' ').map(|flag| refusal(&folder, &format!("run s.toml --{flag} 1")));
+    let settings = Vec::from_iter(
+        tips.map(|tip| tip.split_once("'--set ").unwrap().1.split('\'').next().unwrap().to_owned()),
+    );
+    // The first two would leave no time for a load together.
+    for settings in [&settings[..1], &settings[1..]] {
+        let mut command = crate::harness::trial_in(&folder);
+        command.args(["run", "s.toml"]).args(settings.iter().flat_map(|setting| ["--set", setting]));
+        let output = command.output().unwrap();
+        assert!(output.status.success(), "{settings:?}: {output:?}");
+    }
+}
+
+#[test]
 fn a_common_word_for_a_fault_gets_its_key_and_no_list() {
     let folder = folder("dead-end-faults");
     for (word, key) in [("crash", "kill"), ("Freeze", "pause"), ("power-loss", "power_off"), ("kil", "kill")]
