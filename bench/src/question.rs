@@ -432,10 +432,8 @@ fn backlog(
     let began =
         intervals().filter(|interval| interval.read_records > 0).map(|interval| interval.from_ns).min();
     let ended = intervals().map(|interval| interval.from_ns + interval.length_ns).max();
-    let took = began
-        .zip(ended)
-        .map(|(began, ended)| Span(ended - began))
-        .filter(|_| lag < piled / 10 || run.measured_ns < most.0);
+    let has_caught_up = lag < piled / 10 || run.measured_ns < most.0;
+    let took = if has_caught_up { began.zip(ended).map(|(began, ended)| Span(ended - began)) } else { None };
     if took.is_none() {
         run.state = worse(run.state, RunState::Overloaded);
     }

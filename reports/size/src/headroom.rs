@@ -11,7 +11,7 @@ pub(super) fn headroom(record: &SizeRecord) -> Option<String> {
         let clients = clients(record, headroom).unwrap_or_default();
         let is_full = record.space_headroom.is_some_and(|space| space <= headroom);
         let limit = if is_full { " Disk space allows no more." } else { "" };
-        let room = room(record, headroom);
+        let room = in_words(headroom);
         return Some(format!("{room}{clients} (calculated, without regard to latency).{limit}"));
     }
 
@@ -20,7 +20,7 @@ pub(super) fn headroom(record: &SizeRecord) -> Option<String> {
         Some(space) if space <= headroom => Some("disk space"),
         _ => record.limits.first().map(|limit| limit.what.as_str()),
     };
-    let now = room(record, headroom);
+    let now = in_words(headroom);
     let mut text = match (clients(record, headroom), limit) {
         (Some(clients), Some(limit)) => {
             format!("{now}{clients}. With the assumed ones, the limit is {limit}.")
@@ -31,11 +31,11 @@ pub(super) fn headroom(record: &SizeRecord) -> Option<String> {
 
     if let Some(beyond) = record.grown_headroom.or(record.throughput_headroom)
         && beyond > headroom
-        && room(record, beyond) != now
+        && in_words(beyond) != now
     {
         let disks = if record.grown_headroom.is_some() { "larger volumes" } else { "more space" };
         let clients = if lowest(record, headroom).is_some() { None } else { clients(record, beyond) };
-        text += &format!(" With {disks}: {}{}.", room(record, beyond), clients.unwrap_or_default());
+        text += &format!(" With {disks}: {}{}.", in_words(beyond), clients.unwrap_or_default());
     }
     Some(text)
 }
@@ -46,17 +46,15 @@ fn lowest(record: &SizeRecord, headroom: f64) -> Option<f64> {
     (1.0 + lowest < 0.95 * (1.0 + headroom) && in_words(lowest) != in_words(headroom)).then_some(lowest)
 }
 
-fn room(record: &SizeRecord, headroom: f64) -> String {
-    match lowest(record, headroom) {
-        Some(lowest) if lowest < 0.005 => format!("from none to {}", in_words(headroom)),
-        Some(lowest) => format!("from {} to {}", in_words(lowest), in_words(headroom)),
-        None => in_words(headroom),
-    }
-}
-
+/// Continues a headroom with that of the least favorable clients.
 fn clients(record: &SizeRecord, headroom: f64) -> Option<String> {
-    lowest(record, headroom)?;
-    Some(format!(", depending on the clients ({})", producers(record.ranges.as_ref()?)?))
+    let lowest = lowest(record, headroom)?;
+    let only = if lowest < 0.005 { "" } else { "only " };
+    let others = producers(record.ranges.as_ref()?).map_or(String::new(), |range| format!(" ({range})"));
+    Some(format!(
+        " with the assumed clients, but {only}{} with less favorable ones{others}",
+        in_words(lowest)
+    ))
 }
 
 fn producers(ranges: &Ranges) -> Option<String> {
@@ -80,7 +78,7 @@ pub(super) fn cpu(record: &SizeRecord) -> Option<String> {
         if percent < 3.0 { format!("{percent:.1}") } else { format!("{percent:.0}") }
     };
     let range = match ranges.cpu_low {
-        1.0.. => "More than it has".to_owned(),
+        1.0.. => "more than it has".to_owned(),
         low => format!("{} to {} %", percent(low), percent(ranges.cpu_high)),
     };
 
@@ -96,9 +94,9 @@ pub(super) fn cpu(record: &SizeRecord) -> Option<String> {
     let too_busy = record.runs.iter().find(|run| run.verdict == GoalVerdict::TooBusy);
     let own = match too_busy.map(|run| run.cpu_percent().to_string()) {
         Some(simulated) if simulated != calculated => {
-            format!("arithmetic gives {calculated} %, and the simulation {simulated} %")
+            format!("Arithmetic gives {calculated} % and the simulation {simulated} %")
         }
-        _ => format!("this answer counts on {calculated} %"),
+        _ => format!("Expect {calculated} %"),
     };
-    Some(format!("{range} on the busiest broker at the peak{clients}; {own}. {basis}"))
+    Some(format!("{own} on the busiest broker at the peak. It could need {range}{clients}. {basis}"))
 }

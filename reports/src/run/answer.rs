@@ -53,6 +53,7 @@ impl Answer {
         // A trace often is that outage, in other words.
         let has_traces = happened::expected_bugs(record).next().is_some();
         let told_outage = if has_traces { None } else { outage };
+        clauses.extend(told_outage.and_then(|outage| happened::stopped_writes(record, outage)));
         clauses.extend(told_outage.map(|outage| happened::outage(record, outage)));
         if record.obstacles().next().is_some() {
             clauses

@@ -5,7 +5,9 @@ use trial_text::format::{counted, listed, moment};
 
 use super::happened;
 use crate::layout::sentences;
-use crate::{Anomaly, AnomalyKind, CauseRecord, Chain, Outage, Reason, RunRecord, Trouble, Verdict};
+use crate::{
+    Anomaly, AnomalyKind, CauseRecord, Chain, Outage, Reason, ReasonKind, RunRecord, Trouble, Verdict,
+};
 
 /// The most faults and reasons that are named behind an outage.
 const NAMED_MAX: usize = 3;
@@ -152,6 +154,11 @@ fn cause_of_outage(record: &RunRecord, outage: &Outage) -> String {
     }));
     if !waits.is_empty() {
         clauses.push(format!("clients waited {}", listed(&waits, NAMED_MAX)));
+    }
+    if reasons.iter().any(|reason| reason.kind == ReasonKind::DeadConnection) {
+        let why = "a broker that cannot be reached closes no connection, so a client waits until its request times \
+                   out; for most requests, that is request.timeout.ms";
+        clauses.push(why.to_owned());
     }
 
     clauses.extend(bugs_during(record, outage).into_iter().map(known_cause));

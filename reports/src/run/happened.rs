@@ -6,8 +6,8 @@ use trial_text::format::{count, counted, listed, moment, span};
 
 use crate::promise::PromiseRecord;
 use crate::{
-    AnomalyKind, CauseRecord, Demand, Expectation, ExpectedHarm, Outage, OutageKind, ReservationKind,
-    RunRecord, Subject, Verdict, ViolationRecord,
+    AnomalyKind, CauseRecord, Demand, Expectation, ExpectedHarm, Outage, OutageKind, ReasonKind,
+    ReservationKind, RunRecord, Subject, Verdict, ViolationRecord,
 };
 
 /// The most partitions, errors or places that a sentence names.
@@ -100,10 +100,15 @@ pub(super) fn guarantee_kept(record: &RunRecord) -> Option<String> {
 /// Describes an outage, without its reasons.
 pub(super) fn outage(record: &RunRecord, outage: &Outage) -> String {
     let subject = outage.subject(2);
+    let stops_whole_group = outage
+        .reasons
+        .iter()
+        .any(|reason| matches!(reason.kind, ReasonKind::NoCoordinator | ReasonKind::Rebalance));
     let state = match outage.kind {
-        OutageKind::Group => "stood still",
-        _ if outage.partitions.len() > 1 => "were unavailable",
-        _ => "was unavailable",
+        OutageKind::Group if outage.partitions.is_empty() || stops_whole_group => "stood still".to_owned(),
+        OutageKind::Group => format!("stood still on {}", listed(&outage.partitions, NAMES_MAX)),
+        _ if outage.partitions.len() > 1 => "were unavailable".to_owned(),
+        _ => "was unavailable".to_owned(),
     };
     let start = moment(outage.from_ns);
     match outage.to_ns {
@@ -112,6 +117,30 @@ pub(super) fn outage(record: &RunRecord, outage: &Outage) -> String {
         }
         None => format!("{subject} {state} from {start} until the run ended"),
     }
+}
+
+/// Tells how long writes stopped under the fault that later held up a group.
+pub(super) fn stopped_writes(record: &RunRecord, of_group: &Outage) -> Option<String> {
+    let fault = of_group.faults.first()?;
+    if of_group.kind != OutageKind::Group {
+        return None;
+    }
+
+    let is_related =
+        |it: &&Outage| it.kind == OutageKind::Topic && !it.unnoticed && it.faults.first() == Some(fault);
+    let outages = Vec::from_iter(record.outages.iter().filter(is_related));
+    let lengths = || outages.iter().map(|outage| outage.length_ns(record.simulated_ns));
+    let (shortest, longest) = (span(lengths().min()?), span(lengths().max()?));
+    let length = if shortest == longest { longest } else { format!("{shortest} to {longest}") };
+
+    let partitions = SortedSet::from_iter(outages.iter().flat_map(|outage| &outage.partitions));
+    let topics = Vec::from_iter(SortedSet::from_iter(outages.iter().map(|outage| outage.name.clone())));
+    Some(format!(
+        "writes to {} of {} stopped for {length}, from {} on",
+        counted(partitions.len() as u64, "partition"),
+        listed(&topics, NAMES_MAX),
+        moment(outages.iter().map(|outage| outage.from_ns).min()?)
+    ))
 }
 
 /// Lists the counts of records that went wrong, each with the figure that an expectation may have bounded.

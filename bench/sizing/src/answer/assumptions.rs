@@ -116,16 +116,16 @@ fn producers(question: &SizeQuestion, chosen: &Candidate, record: &SizeRecord) -
     text += ".";
     if record.suffices() {
         text += &match f64::from(most) {
-            PRODUCERS_MAX => " There is room for at least 100,000 producers (calculated)".to_owned(),
+            PRODUCERS_MAX => " The cluster carries at least 100,000 producers (calculated)".to_owned(),
             _ => format!(
-                " There is room for {} (calculated)",
+                " The cluster carries up to {} (calculated)",
                 counted(u64::from(most).max(assumed), "producer")
             ),
         };
         text += &match most_keyed {
             _ if most_keyed >= most => ".".to_owned(),
-            0 => "; with keys, none do.".to_owned(),
-            _ => format!("; with keys, the limit is {}.", count(most_keyed.into())),
+            0 => ", but not if their records have keys.".to_owned(),
+            _ => format!(", or {} if their records have keys.", count(most_keyed.into())),
         };
     }
     Some(text + " Give yours with --producers and --keyed.")

@@ -290,9 +290,10 @@ fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: O
         (TryOutcome::Harmed, Some(format!("{}, {moment}.", words::harm(plan, &findings.caught.harms))))
     } else if evidence.is_stuck() {
         let stall = words::stall(findings, &moment);
-        match excuse_for_stall(evidence).filter(|_| !matches!(limit, Some(StallLimit::Given(_)))) {
-            Some(excuse) => (TryOutcome::Held, Some(format!("{stall} {excuse}"))),
-            None => (TryOutcome::Stuck, Some(stall)),
+        let exceeds_given_limit = matches!(limit, Some(StallLimit::Given(_)));
+        match excuse_for_stall(evidence) {
+            Some(excuse) if !exceeds_given_limit => (TryOutcome::Held, Some(format!("{stall} {excuse}"))),
+            _ => (TryOutcome::Stuck, Some(stall)),
         }
     } else if let Some(limit) = limit {
         (TryOutcome::Stuck, Some(limit.in_words(seen, &moment)))

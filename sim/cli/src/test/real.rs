@@ -29,9 +29,12 @@ pub fn repeat(
         let record = sweep(&plan)?;
         let first_fired =
             record.tries.iter().find(|it| it.fault_ns.is_some() && it.outcome == TryOutcome::Held);
-        let Some(chosen) =
-            record.leading_case().or(first_fired).filter(|_| record.verdict != Verdict::Inconclusive)
-        else {
+        let chosen = if record.verdict == Verdict::Inconclusive {
+            None
+        } else {
+            record.leading_case().or(first_fired)
+        };
+        let Some(chosen) = chosen else {
             complain!("note: nothing ran on {software}, because the test is inconclusive in the simulator");
             return Ok(record);
         };

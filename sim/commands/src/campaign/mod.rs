@@ -233,7 +233,8 @@ pub fn plan(args: &CampaignArgs) -> Result<(PathBuf, CampaignSetup)> {
 
     // Under a guarantee, choosing the faults is what the user has come for.
     let expects_new_faults = scenario.has_promise;
-    let (scenario, mut dropped) = match Rehearsal::of(&scenario).filter(|_| !args.nemesis) {
+    let rehearsal = if args.nemesis { None } else { Rehearsal::of(&scenario) };
+    let (scenario, mut dropped) = match rehearsal {
         Some(Rehearsal { spread, .. }) => {
             let spread = spread.in_words();
             complain!(

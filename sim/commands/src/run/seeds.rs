@@ -147,14 +147,19 @@ fn print(Completed { record, output }: &Completed, json: bool) {
     let reserved = Reservation::in_words(&record.reservations).map_or(String::new(), |it| format!(", {it}"));
     let reproduced = String::from_iter(record.reproduction.as_ref().map(|it| format!(", {}", it.answer())));
 
+    // Beside lost records, "0 violations" would read as a contradiction.
+    let violations = match record.violation_total() {
+        0 if !harm.is_empty() => String::new(),
+        total => format!(", {}", counted(total, "violation")),
+    };
+
     say!(
-        "{:<20} seed {:<6} {} {} {} acknowledged, {}{}{}{causes}{harm}{}{reserved}{reproduced}",
+        "{:<20} seed {:<6} {} {} {} acknowledged{violations}{}{}{causes}{harm}{}{reserved}{reproduced}",
         record.scenario,
         record.seed,
         record.verdict.word(),
         record.trace_hash,
         counted(record.acked_records, "record"),
-        counted(record.violation_total(), "violation"),
         if record.variant.is_empty() { "" } else { ", " },
         record.variant,
         if is_expected { ", as expected" } else { "" },

@@ -47,7 +47,9 @@ pub(crate) fn execute(
         real: Default::default(),
     };
 
-    if let Some(mut repeat) = repeat.filter(|_| !record.has_held()) {
+    if !record.has_held()
+        && let Some(mut repeat) = repeat
+    {
         unexplained(output.clone());
         repeat.options.detail = Detail::Full;
         // No chain of causes needs the alerts, and evaluating them is slow.

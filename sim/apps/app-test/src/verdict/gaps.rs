@@ -201,8 +201,11 @@ fn untouched(plan: &TestPlan, baseline: &Baseline) -> usize {
 fn expectations(plan: &TestPlan) -> Vec<String> {
     let Some(scenario) = &plan.scenario else { return Vec::new() };
     let file = scenario.masked_file(&Mask::default());
+    if !file.contains_key("app") {
+        return Vec::new();
+    }
 
-    let expect = file.get("expect").and_then(toml::Value::as_table).filter(|_| file.contains_key("app"));
+    let expect = file.get("expect").and_then(toml::Value::as_table);
     let conditions = expect.into_iter().flat_map(toml::Table::keys).filter(|key| *key != "allow");
     conditions
         .map(|key| format!("the condition expect.{key} is not checked for an application; remove it"))

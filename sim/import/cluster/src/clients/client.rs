@@ -258,7 +258,11 @@ impl Client {
     /// Lists its values that put records at risk or are unknown.
     pub(super) fn risks(&self) -> Vec<String> {
         let mut risks = Vec::new();
-        for (name, InForce { value, origin }) in self.config.iter().filter(|_| self.is_judged()) {
+        if !self.is_judged() {
+            return risks;
+        }
+
+        for (name, InForce { value, origin }) in self.config.iter() {
             let what = match origin {
                 Origin::Unknown(_) => format!("an unknown {name}"),
                 _ if risk(name, value).is_some() => format!("{name}={value}"),

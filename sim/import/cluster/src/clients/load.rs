@@ -55,7 +55,11 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
                 );
             }
             for unknown in declared.config.iter().filter(|it| !it.setting.is_known()) {
-                clients.leave_out(&unknown.setting, "it gets its value at run time");
+                let Setting { key, place, .. } = &unknown.setting;
+                cluster.assume(
+                    Gap::Setting,
+                    format!("the default {key} for {}, since {place} {AT_RUN_TIME}", topic.name),
+                );
             }
             clients.understood.extend(
                 declared.config.iter().filter(|it| it.setting.is_known()).map(|it| it.setting.place.clone()),

@@ -59,7 +59,10 @@ pub(super) fn constructs(source: &Source, kind: ClientKind) -> Option<Place> {
         &["StreamConsumer", "BaseConsumer"]
     };
     let call = source.calls(names).next().map(|call| source.place(call.word));
-    call.or_else(|| source.mention(types).filter(|_| source.language == "rs"))
+    if call.is_none() && source.language == "rs" {
+        return source.mention(types);
+    }
+    call
 }
 
 /// Finds the place at which a file adds settings that it does not hold itself to those of a client.
@@ -408,7 +411,9 @@ fn read_constructed(
         let is_librdkafka = scope.source.mention(&LIBRDKAFKA).is_some();
         let mut client = Client::new(&app.module.name, kind, home, spelling);
         add_defaults(&mut client, app.module, is_librdkafka);
-        if let Some(place) = unseen.as_ref().filter(|_| file.is_none()) {
+        if file.is_none()
+            && let Some(place) = &unseen
+        {
             client.stand_in_for_all(place);
         }
 

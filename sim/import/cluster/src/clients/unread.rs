@@ -177,7 +177,7 @@ impl Clients {
                 let unseen = [(writes, ClientKind::Producer), (reads, ClientKind::Consumer)]
                     .into_iter()
                     .find_map(|(place, kind)| place.filter(|_| lacks(kind)));
-                let named = source.mention(&["Producer", "Consumer"]).filter(|_| own.is_empty());
+                let named = if own.is_empty() { source.mention(&["Producer", "Consumer"]) } else { None };
                 missed.extend(renamed_client(source).or(unseen).or(named));
             } else if source.mention(&["org.apache.kafka.clients"]).is_some() {
                 missed.extend(renamed_client(source));
@@ -191,7 +191,7 @@ impl Clients {
         let has_binder =
             ["stream-binder-kafka", "starter-stream-kafka"].iter().any(|it| module.build.contains(it));
         let application =
-            module.mention(&["@SpringBootApplication"]).filter(|_| has_binder && own.is_empty());
+            if has_binder && own.is_empty() { module.mention(&["@SpringBootApplication"]) } else { None };
         // A library's clients explain the calls in the other files.
         for place in missed.into_iter().chain(application).take(usize::from(libraries.is_empty())) {
             let note = format!(

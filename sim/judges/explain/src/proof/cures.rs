@@ -536,7 +536,7 @@ impl Search<'_, '_> {
         costs.dedup();
         let cost = match (costs.is_empty(), change.trades_safety) {
             (true, true) => "The risk did not show in these runs.".to_owned(),
-            (true, false) => "At its worst, nothing that was measured got much worse.".to_owned(),
+            (true, false) => "Trial measured no large side effect.".to_owned(),
             (false, _) => sentences(&costs),
         };
 

@@ -181,7 +181,7 @@ fn against_dead_connections(scenario: &Scenario, record: &RunRecord) -> Option<S
     }
 
     let change = Change::setting("request.timeout.ms", QUICK_REQUEST_MS)
-        .costing("a slow broker is more easily taken for a dead one");
+        .costing("requests to a broker that is only slow then time out sooner");
     Some(remedy(vec![change]))
 }
 

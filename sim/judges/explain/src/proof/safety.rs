@@ -131,7 +131,7 @@ pub(super) fn price(name: &str, from: &str, to: &str) -> Option<&'static str> {
         false if name.contains("retention") => "records are deleted sooner",
         true if name.contains("memory") => "it takes more memory",
         true if detects_failures => "a process that really hangs or dies is then noticed later",
-        false if detects_failures => "a slow peer is more easily taken for a dead one",
+        false if detects_failures => "a broker or client that is only slow then times out sooner",
         _ => return None,
     })
 }

@@ -202,8 +202,7 @@ impl<'a> Analysis<'a> {
                 };
                 if let Some(period) = period.overlap(Period::new(first.period.from, to)) {
                     let request = if wait.awaited == Awaited::JoinGroup { " (JoinGroup)" } else { "" };
-                    let what =
-                        format!("client waiting on a dead connection to {}{request}", wait.broker.as_str());
+                    let what = format!("the connection to {} was dead{request}", wait.broker.as_str());
                     outage.add(ReasonKind::DeadConnection, period, what, vec![first.index]);
                 }
             }

@@ -104,9 +104,11 @@ impl<'a> ClusterNow<'a> {
 
     /// Sums a group's lag over all partitions of the topics in which it has `offsets`.
     fn lag(&self, monitor: &Monitor, now: Time, offsets: &SortedMap<String, Vec<(i32, Offset)>>) -> LiveLag {
-        let Some(survey) = self.survey.as_ref().filter(|_| !offsets.is_empty()) else {
+        let Some(survey) = &self.survey else { return LiveLag::NoOffsets };
+        if offsets.is_empty() {
             return LiveLag::NoOffsets;
-        };
+        }
+
         let mut records = 0;
         let mut age_ns = 0;
 

@@ -148,10 +148,11 @@ impl CampaignSummary {
             };
             // The setting that a breach names is the change itself.
             let caught = |found: &String| {
-                format!("it fails as it should: {}", found.split(", with ").next().unwrap_or(found))
+                let harm = found.split(", with ").next().unwrap_or(found);
+                format!("the same faults broke the guarantee ({harm}), so this test detects such damage")
             };
             let outcome = found.as_ref().map_or_else(missed, caught);
-            totals.push(total("control run", format!("with {name} instead, {outcome}"), None));
+            totals.push(total("control run", format!("with {name}, {outcome}"), None));
         }
         for Margin { name, runs, found, repeat } in &self.beyond {
             let outcome = found.as_ref().map_or_else(
