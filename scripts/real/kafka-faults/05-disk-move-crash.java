@@ -1,3 +1,11 @@
+// This is bug 5 in docs/found-in-kafka.md. In Kafka's source: `ReplicaAlterLogDirsThread.maybePromoteFutureReplica`
+// reports the new directory before the copy takes over. `LogManager.recoverAbandonedFutureLogs` and
+// `findAbandonedFutureLogs` trust the directory in the metadata without comparing the two logs' end offsets.
+//
+// Public reports: We found no report. The recovery code came with KAFKA-16082, for failed disks.
+//
+// In Trial: No run can meet it, because Trial doesn't move replicas between log directories.
+
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

@@ -1,3 +1,12 @@
+// This is bug 6 in docs/found-in-kafka.md. In Kafka's source: `ActivationRecordsGenerator` and
+// `ConfigurationControlManager.maybeGenerateElrSafetyRecords` write a cluster-wide dynamic default from the
+// *controller's* config (1 if unset), which overrides the brokers' files.
+//
+// Public reports: KAFKA-16540 introduced it. The operations guide mentions it briefly (pull request 20237).
+//
+// In Trial: No run names it as a bug. Trial writes the same cluster-wide default, so a value in the brokers'
+// `node_config` is ignored too, and the run is inconclusive.
+
 import java.util.List;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.errors.NotEnoughReplicasException;

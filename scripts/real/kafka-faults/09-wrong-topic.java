@@ -1,3 +1,11 @@
+// This is bug 9 in docs/found-in-kafka.md. In Kafka's source: In the Java client, `Sender.failBatch` returns the
+// expired batch's buffer to `BufferPool` while the network thread is still reading it.
+//
+// Public reports: KAFKA-19012 (clients since 2.8). Fixed after 4.1.1 by pull request 21065 (January 2026).
+//
+// In Trial: No run can meet it. Trial's producer hands each request to the network whole, as immutable bytes, so there
+// is no half-written buffer to reuse.
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Future;

@@ -1,3 +1,11 @@
+// This is bug 22 in docs/found-in-kafka.md. In Kafka's source: `ControllerConfigurationValidator.validate` checks only
+// the name of a BROKER resource, and `ReplicationControlManager.getTopicEffectiveMinIsr` then throws.
+// `maybeFenceOneStaleBroker` removes the session (`BrokerHeartbeatTracker.maybeRemoveExpired`) *before* fencing, so if
+// fencing fails for any reason, it is never retried.
+//
+// In Trial: No run can meet it. Clients reach Trial's controller only through a broker, and invalid values are
+// rejected.
+
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.apache.kafka.clients.admin.Admin;

@@ -1,3 +1,11 @@
+// This is bug 36 in docs/found-in-kafka.md. In Kafka's source: In the Java admin client,
+// `AdminApiDriver.clearInflightRequest` backs off on requests to leaders, but not on leader lookups.
+//
+// Public reports: KAFKA-9621 reported it for the previous implementation (2020). We found no report for this one.
+//
+// In Trial: No run can meet it. The loop is in Java's admin client, and no workload or `[[admin]]` step lists offsets
+// that way.
+
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.admin.Admin;

@@ -1,3 +1,12 @@
+// This is bug 47 in docs/found-in-kafka.md. In Kafka's source: The leader keeps its `SharePartition` until
+// `ShareSessionCache` sees a connection end and no session left. It learns of a reset only when the share coordinator
+// refuses a write with FENCED_STATE_EPOCH.
+//
+// Public reports: We found no report. KAFKA-20910 makes every reset raise the state epoch, but that fences only writes.
+//
+// In Trial: No simulated run can meet it. `reset_offsets` is for consumer groups, and a worker closes its connections
+// when it leaves.
+
 import java.util.List;
 import java.util.Map;
 

@@ -1,3 +1,10 @@
+// This is bug 49 in docs/found-in-kafka.md. In Kafka's source: `StreamsMembershipManager.topicPartitionsForActiveTasks`
+// gives a task its partition of every source topic, without looking at the metadata.
+//
+// Public reports: We found no report. KAFKA-20885 fixed the same assumption in the metadata for interactive queries.
+//
+// In Trial: The bug is in the Java client, and no SQL query has such inputs, so no simulated run meets it.
+
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.admin.NewPartitions;
