@@ -1,4 +1,8 @@
 //! Adds up the CPU time and the stored bytes of a run.
+//!
+//! The cost of a setting is the CPU time of clients and brokers per MB of records, plus 25 ms for each MB that a
+//! replica stores. That is the share of a broker with 8 cores and a disk of 312 MB/s which those bytes take. Long
+//! retention and traffic between zones make bytes dearer, so this is no bill.
 
 use trial_reports::{BenchRun, LoadResult, RunCost};
 use trial_world::costs::{self, Cost};

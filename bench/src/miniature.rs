@@ -2,6 +2,9 @@
 //!
 //! Clients send short, uncompressed values, and the world charges for each record as if it were the real one.
 //! Configs that count bytes shrink to match, so batches and fetches hold as many records as they would.
+//!
+//! A search for the highest rate does this by itself for plain values of one size, unless the user sets topic configs,
+//! broker configs or `--no-reuse`.
 
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;

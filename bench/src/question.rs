@@ -1,4 +1,11 @@
 //! Answers benchmark questions: picks the stages to run and interprets their results.
+//!
+//! A sweep runs each setting on new topics. A value that is listed twice is a repetition, and the table pools
+//! repetitions. With nothing to vary and no rate, each repetition searches for the highest rate. A sweep that is
+//! stopped names no winner. A simulated comparison of codecs that has no rate takes 5,000 records/s.
+//!
+//! If producers have a quota, a search finds the highest rate that is not throttled, and measures each rate for at
+//! least 11 s.
 
 use trial_node::Span;
 use trial_reports::words::{self};

@@ -2,6 +2,11 @@
 //!
 //! A run on Kafka that falls behind only near its end is measured a little longer, to tell a pause from an overload.
 //! Runs with `--burst`, `--ramp` or `--backlog` are never extended.
+//!
+//! A mere pause is no overload, but it counts in the latencies. Consumers get 20 s after the producers have stopped to
+//! read what is left. End-to-end latency includes those records, and one that is never read counts until the end of the
+//! 20 s. With a long `linger.ms`, a run lasts ten times as long as a batch can stay open, because fewer batches could
+//! show any rate.
 
 use trial_node::Span;
 use trial_reports::{BenchInterval, GroupResult, RunState};

@@ -5,6 +5,15 @@
 //!
 //! Some flags, such as the rate, describe the load and are not the user's to choose. Each load gets its own choice.
 //! So does each level of a guarantee or of the work, such as `acks` or `consumers`, since less of it always costs less.
+//!
+//! Such levels are those of `acks`, `min.insync.replicas`, `enable.idempotence`, `retries`, `transactions`,
+//! `isolation.level`, `flush.*`, unclean elections, retention, TLS, `zones`, `consumers`, `groups` and the replication
+//! factor, which fewer than three `brokers` lower too. The heaviest load and the strongest level that hold come first.
+//!
+//! Costs within 5 % tie, unless one setting's median latency is clearly lower. Machines are not priced: if `brokers`,
+//! `machine` or a `machine:` key varies, the setting with the fewest cores or else the least CPU time is named, and no
+//! change is advised. Without a rate, a setting must reach 90 % of the highest throughput, and a codec on a real
+//! cluster 80 % of the fastest codec's.
 
 use trial_node::Span;
 use trial_reports::{BenchInterval, BenchRun, RunState, Windows};

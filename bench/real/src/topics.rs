@@ -1,4 +1,8 @@
 //! Measures the topics of a running cluster.
+//!
+//! `consumers` is the mean size of the groups that have members. A partition is hot if it got more than 1.2 even shares
+//! during `--sample`, and more than batches of 1 MB could give it by chance. If the sample is too short to tell, the
+//! lengths of the logs decide, with an allowance of one segment once records have been deleted.
 
 use trial_bench::topics::{
     RECORD_BYTES, Retention, Shrinking, TopicConfigs, TopicLoad, UNEVEN, mean_members,

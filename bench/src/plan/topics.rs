@@ -1,6 +1,19 @@
 //! Plans a benchmark that runs the peaks of a list of topics.
 //!
 //! A fractional number of groups splits a topic into two loads, unless rounding changes the reads by 2 % or less.
+//!
+//! Idle topics, retention, compaction, `min_insync`, `hot`, `batch` and growth are left out. `keys` and `consumers`
+//! count for a topic that is not merged with others; a group gets at most one consumer per partition, and at most
+//! 1,000.
+//!
+//! - Up to 12 topics are benchmarked as separate loads, by default with 12 partitions, one group, and a client for
+//!   every 10 MB/s or 50,000 records a second (at least 4 when Trial searches for the highest rate).
+//! - More topics are merged by replicas, size, ratio, groups and keys; `logs+7` is `logs` with seven others. Records
+//!   and bytes written, replicated and read stay the same. A merged load has up to 48 partitions and 16 producers
+//!   unless its rate or the number of brokers needs more, so the run lacks the cost of many partitions and small
+//!   batches.
+//! - A compression ratio gives partly random records that shrink by about that much with lz4 in full batches. Small
+//!   batches shrink less.
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,7 @@
 //! Follows up on what a load's file asks for: its rate and its length.
+//!
+//! If the `producerRate` of an OpenMessaging workload is 0, or more than twice what the cluster can take, the benchmark
+//! searches for the highest rate.
 
 use trial_node::Span;
 use trial_reports::words::rate;

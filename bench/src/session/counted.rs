@@ -1,6 +1,6 @@
 //! Measures a number of records from the first moment to the last, as Kafka's own tools do.
 //!
-//! If the load has consumers, the last moment is that of their last read.
+//! If the load has consumers, the last moment is that of their last read. Otherwise it is the last acknowledgement.
 
 use trial_meter::Guarded;
 use trial_node::{Span, Time};

@@ -1,4 +1,7 @@
 //! Reads a topic's retention and `min.insync.replicas` from Kafka's configs.
+//!
+//! `retention.bytes` is converted into a retention time at today's rate. That overstates the disk space of a topic that
+//! grows, or whose peak is far above its average.
 
 use trial_node::Span;
 

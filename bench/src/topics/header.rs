@@ -1,4 +1,17 @@
 //! Recognizes a column and its unit by the words of its header, such as `Avg. rate (MB/s)` or `retention_days`.
+//!
+//! A column may also have these headers:
+//!
+//! - `topic`: Topic Name. `rate`: Throughput, msgs/s. `peak`: Max rate, Peak factor. `size`: Record size.
+//! - `compression`: Compression ratio. `replicas`: Replication factor, RF. `min_insync`: `min.insync.replicas`, Min
+//!   ISR.
+//! - `partitions`: Partition count. `retention`: `retention.ms`, TTL. `cleanup.policy`: Compacted. `stored`: Topic
+//!   size.
+//! - `keys`: Distinct keys. `groups`: Consumer groups, Fan-out. `producers`: Writers.
+//! - `consumers`: Consumers per group, Members. `batch`: Records per batch. `hot`: Busiest partition, Hot key share.
+//! - `growth`: Annual growth, or Monthly growth, which is compounded.
+//!
+//! A column `batch.size` is in bytes, and is not used.
 
 use trial_text::{folded, nearest};
 

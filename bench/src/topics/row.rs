@@ -1,4 +1,14 @@
 //! Turns one line of a table into a topic.
+//!
+//! - `size` is from 1 B to 1 MB. A rate in records needs it, or a second rate in bytes.
+//! - `compression` may be written `4`, `4x`, `4:1`, `25%` or `0.25`. `1` means that no codec helps.
+//! - `replicas` and `min_insync` go up to 99, `partitions` to 2,000,000, `producers` and `consumers` to 100,000, and
+//!   `batch` to 10,000.
+//! - A month of `retention` has 30 days, and `-1` means for ever.
+//! - With both cleanup policies, compaction is assumed to save no space.
+//! - `keys` replaces `stored` for a compacted topic: keys times the compressed size, doubled for the uncleaned half.
+//! - A topic that is neither compacted nor kept for ever counts as at least as large as `stored`.
+//! - `keyed` is by default `yes` with `keys` or compaction.
 
 use trial_node::Span;
 use trial_text::format::count;

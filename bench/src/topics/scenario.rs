@@ -1,4 +1,17 @@
 //! Adds up a scenario's workloads, topic by topic.
+//!
+//! The average is over the time from `warmup` to `duration`, and the peak is the highest sum that `rate_changes`,
+//! `start` and `stop` give. Each consumer group, share group and `consume` workload without a group reads every record
+//! once. Retention by age or size comes from the topic's and the brokers' configs, and a compacted topic's size from
+//! `keys`.
+//!
+//! The share of the busiest partition follows from `keys` and `key_skew`, or from a sample of `records`, with Kafka's
+//! hash. Up to 1.2 even shares count as even. `consumers` is the mean size of the topic's groups. A note names the
+//! settings that bear on the load but are left out, such as `linger.ms`, with the flag that gives each.
+//!
+//! A scenario has no compression ratio, so its records count as uncompressed. Trial refuses a scenario with other kinds
+//! of workload, applications, several clusters or any service but an object store, because it cannot work out their
+//! load from the file.
 
 use trial_node::Span;
 use trial_scenarios::{Scenario, Topic, properties};

@@ -1,4 +1,14 @@
 //! Reads a list of topics from a CSV file, as a spreadsheet saves it.
+//!
+//! - Numbers may have decimal commas, separators of thousands and exponents. `1.500` is refused unless the rest of the
+//!   file shows whether it means 1.5 or 1,500.
+//! - The file ends in `.csv`, `.tsv` or `.txt`, has commas, semicolons or tabs, and is in UTF-8, UTF-16 or Latin-1. The
+//!   limit is 100,000 topics and 64 MB.
+//! - Titles and `#` comments are skipped. Totals, footnotes and other columns, `retention.bytes` among them, are
+//!   skipped with a note.
+//! - A cell of `consumers`, `batch` or `hot` that holds something else, such as the name of a team, is skipped with a
+//!   note.
+//! - An apostrophe keeps a name as text: `'007`, `'Total`.
 
 use std::io::Read;
 use std::path::Path;

@@ -6,6 +6,17 @@
 //!
 //! The fit leaves out the ten minutes after a restart and the time before the cores changed, and gives outliers little
 //! weight. If it is too low for the busiest tenth or the latest fifth of the time, it is raised.
+//!
+//! Beyond the highest load that it has seen, the fit goes on in a straight line. To check it, each quarter of the
+//! history is predicted from the other three. The check passes if half of the errors are within 15 %, and nine in ten
+//! within 30 %. It needs 12 lines and a load that varies by a factor of 1.3.
+//!
+//! The fit holds for today's machines, replicas, codecs, TLS and kinds of client. More groups add the cost of their
+//! bytes, but not of their requests. The idle cost of a broker stays the same when it gets more partitions or peers.
+//! CPU time outside the broker's process, such as the kernel's write-back, is not seen.
+//!
+//! The fit carries over to other machines by the catalog's `cpu_percent`, while network and disks follow the catalog.
+//! In runs, a request is slowed by at most twice the model's CPU time.
 
 use super::least_squares::{LeastSquares, TERMS, Terms, dot};
 use super::work::{BrokerTraffic, FetchCurve, Observation, Pricing, Work};

@@ -1,4 +1,22 @@
 //! Reads and writes a history as CSV.
+//!
+//! Each line describes the mean broker during the `seconds` before `unix_time`. There are up to 2,700 lines, so four
+//! weeks get one for every 15 minutes. These are the columns, with their sources and with what is assumed without them:
+//!
+//! - `brokers`: the instances that count records or hold logs, or else `kafka_brokers`. Without it there is no history.
+//! - `restarts`: CPU counters that start again, and brokers whose samples begin or end.
+//! - `cores`: the JVM's `AvailableProcessors`. Without it, all cores of the machine count.
+//! - `busy_cores`, and `busy_cores_max` for the busiest broker: `process_cpu_seconds_total` or the JVM's
+//!   `ProcessCpuTime`, whichever is higher. Without them, the model's own costs apply.
+//! - `cpu_share`: CPU use from `CloudWatch`, which does not say how many cores a broker has.
+//! - `records_per_s`, `bytes_in_per_s`, `bytes_out_per_s`: the topics' counters. Without the bytes, records have 1 kB
+//!   and are read once.
+//! - `batches_per_s`, `produce_requests_per_s`: `TotalProduceRequestsPerSec`, and `RequestsPerSec` for Produce. Without
+//!   one, a request has one batch. Without both, batches keep their size.
+//! - `consumer_fetches_per_s`, `follower_fetches_per_s`: `RequestsPerSec` for `FetchConsumer` and `FetchFollower`.
+//!   Without them, fetches grow with the traffic.
+//! - `connections`: `connection-count` of all listeners. Without it, only the list's clients count.
+//! - `replicas`: that of today's topics, weighted by their bytes. Without it, there are 3.
 
 use std::fs::File;
 use std::io::Read;

@@ -1,4 +1,11 @@
 //! Says if the goal for latency lies within the model's error, and writes the benchmark that decides it.
+//!
+//! A search whose choice misses the goal by that little says "Try". It exits with 0 if it also finds a dearer cluster
+//! that meets the goal in simulation and keeps to `--budget`. That cluster is `measurement.fallback` in the JSON, and
+//! need not be the cheapest. A given cluster exits with 1 whenever it misses the goal.
+//!
+//! The command to measure with has the peak with its headroom. The lines below it say which brokers to stop, and
+//! whether the load has more clients or partitions than `trial bench` takes.
 
 use trial_size_report::{ClusterHealth, GoalVerdict, Measurement, SizeRecord, SizingRun, dollars};
 use trial_text::format::{count, listed};

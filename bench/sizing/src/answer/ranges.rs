@@ -5,6 +5,11 @@
 //!
 //! A fit to an observation replaces the first doubt by one that grows with the distance from the observed load. Beyond the
 //! distances that were measured, the range also covers that of the general model.
+//!
+//! If the observed load and the peak differ by a factor above 15, the answer warns. If the observation is mostly the
+//! cost of brokers at rest, and the peak is over 1.5 times its load, it is not used.
+//!
+//! The number of producers at which an answer stops holding is computed, for the peak without headroom.
 
 use trial_size_report::{ClusterHealth, CpuBasis, Ranges};
 

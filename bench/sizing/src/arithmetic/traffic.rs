@@ -1,4 +1,8 @@
 //! Works out the batches, requests, fetches and connections that clients bring to the brokers.
+//!
+//! Connections may keep a quarter of the heap, at an estimated 8 kB each or 56 kB with TLS. More producers make smaller
+//! batches: a record that is alone in its batch takes 61 more bytes and a request of its own. Batches that were
+//! measured stay as they are, unless the user gives both `--producers` and `linger.ms`.
 
 use trial_wire::Compression;
 

@@ -6,6 +6,11 @@
 //!
 //! A [penny-wise](super::soundness) cluster is chosen only if the budget demands it, or if the pins leave no other one
 //! near its price.
+//!
+//! With the headroom, no resource may be above 93 % of what the goal allows. The burdens are reads from followers,
+//! tiering, small batches and a long `linger.ms`. A harder goal can force a burden on the choice, and so lower the bill
+//! by at most 2 %. It never admits machines that an easier goal ruled out. With `--budget`, machines without a price
+//! are skipped.
 
 use trial_sorted::{Sort, SortedMap};
 

@@ -3,6 +3,13 @@
 //!
 //! Architecture invariant: nothing here looks at the other clusters that the pins allow. The choice is the cheapest
 //! cluster that passes, so a narrower choice cannot be cheaper.
+//!
+//! A cluster is ruled out if it has a flaw that costs less than 3 % of its bill to cure. The flaws are a resource above
+//! 60 % of what the goal allows, unequal zones, volumes above 16 TiB, and more than 24 brokers for each core of one
+//! broker. Such a cluster is taken only to meet `--budget`, or if the pins leave no other within 15 % of its price.
+//!
+//! A cluster has ample hardware if traffic takes at most 30 % of it. It may then miss the p99 within the model's error,
+//! except with `--bad-end`.
 
 use trial_bench::band::Figure;
 use trial_node::Span;

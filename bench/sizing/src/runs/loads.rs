@@ -3,6 +3,10 @@
 //! A load has the records, bytes and reads of like topics. It may have fewer producers and partitions than they do, and
 //! its records travel in bundles. Brokers still pay for all records, requests, batches and replicas (see
 //! [`RealTopics`]). A load is spread evenly, so the hottest partition gets one of its own.
+//!
+//! The runs do not show a producer with keys that runs out of `buffer.memory`. Above 50 topics, runs are shorter and
+//! fewer values of `linger.ms` are tried. `--replay` and `--add-brokers` run all topics as one, so a partition that is
+//! much larger than the others takes longer than predicted.
 
 use trial_bench::load::{BenchTopic, Group, Load, Properties, RealTopics};
 use trial_wire::Compression;

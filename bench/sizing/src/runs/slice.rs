@@ -2,6 +2,9 @@
 //!
 //! A cluster of more than 12 brokers (`--slice`) is run as a slice with its share of the load. A measurement lasts for a
 //! fixed number of batches, so a run costs about the same at any rate.
+//!
+//! A slice can hide uneven leaders. With 9 brokers in 3 racks, Kafka 4.1.1 and Trial place leaders unevenly: of 36
+//! partitions, the busiest broker leads 6 to 12, not 4. With 6 or 12 brokers they are even.
 
 use trial_bench::load::{Load, RealTopics};
 use trial_client::producer::ProducerConfig;

@@ -1,4 +1,7 @@
 //! Finds the highest load at which a candidate meets the goal.
+//!
+//! With `--simulate all`, and for a given cluster that misses the goal or is quick to simulate, the headroom is found
+//! to within 12 % and limits are confirmed by runs.
 
 use trial_size_report::{ClusterHealth, GoalVerdict, LoadCurve, SizingRun};
 use trial_sorted::Sort;

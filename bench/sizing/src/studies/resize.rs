@@ -1,6 +1,13 @@
 //! Says whether a running cluster should shrink, stay or grow, and how long the move takes.
 //!
 //! The right size carries the peak of a year from now with the usual headroom. Its clients and configs stay as they are.
+//!
+//! Growing is advised if less than 20 % of headroom is left today. Shrinking is advised only if the fit passed its
+//! check, the topics explain the highest CPU use that was seen, and the move saves 2 %. A move to another machine type
+//! is listed if it is cheaper, and the advice is the cheapest move that holds.
+//!
+//! The time of a move is computed for the peak. It takes half of the bandwidth that is left, and is no faster than a
+//! returning broker was in its run. `--add-brokers` simulates an unthrottled move.
 
 use trial_size_report::{
     ClusterHealth, ClusterMove, GoalVerdict, Resize, ResizeAdvice, Simulated, SizeRecord,

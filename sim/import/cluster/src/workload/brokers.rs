@@ -1,4 +1,7 @@
 //! Collects each broker's CPU use and traffic over time, and makes the rows of a history from them.
+//!
+//! A broker without partitions is not counted, nor is one that is never scraped. An exporter that reports its own CPU
+//! time instead of the broker's is noticed only if that time is below a tenth of the model's.
 
 use trial_bench_real::history::{Column, HistoryRow};
 use trial_sorted::{SortedMap, SortedSet};

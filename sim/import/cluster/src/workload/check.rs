@@ -1,4 +1,12 @@
 //! Refuses metrics that contradict themselves, each other or the cluster.
+//!
+//! The import stops with exit code 2 in these cases:
+//!
+//! - A topic has bytes but no records, less than a byte per record, or offsets that rise over ten times as fast as its
+//!   records.
+//! - Most of the last day's records are in topics that `--bootstrap` lacks, although their series go on to the end.
+//!
+//! If `kafka_brokers` reports more brokers than count records, a note says that the rates may be too low.
 
 use trial_bench::topics::TopicLoad;
 use trial_sorted::SortedSet;

@@ -1,4 +1,18 @@
 //! Turns a history into each topic's figures, and notes how far they can be trusted.
+//!
+//! - average: `MessagesInPerSec`, over the time for which there is data.
+//! - peak: the most records in one minute. With slow scrapes, the window is one or two scrape intervals. A burst that
+//!   fills no whole window counts in part.
+//! - record size: `BytesInPerSec` per record, so compressed and with the batches' headers.
+//! - groups: `BytesOutPerSec` over `BytesInPerSec`.
+//! - partitions, replicas: the logs' `Size`, and `ReplicasCount`.
+//! - retention: the time in which the logs' present size was written; empty if they show no sign of deletion.
+//! - growth: the median change between days that lie whole weeks apart, compounded over a year. It needs two weeks, a
+//!   trend in three of four such pairs, and a result above -75 %. A steeper trend counts as 300 %.
+//!
+//! The peaks of different topics may not coincide, so a note compares their sum with the peak of all together. An
+//! estimated retention below a day depends on the hour of the import. Restarts, and gaps in all scrapes, are allowed
+//! for. While a single running broker is not scraped, its traffic may be missed.
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,6 @@
 //! Reads saved samples: responses of the HTTP API, the output of `promtool tsdb dump`, OpenMetrics, or CloudWatch's.
+//!
+//! Several files are joined in memory, and `--since` counts back from the newest sample.
 
 use std::fs::File;
 use std::io::Read;

@@ -1,4 +1,10 @@
 //! Finds the rates that have the name of a counter.
+//!
+//! A counter is refused if one of its series falls at many scrapes or mostly has fractions, and no other name has the
+//! metric for all its topics. It is then a rate, or several brokers share one address. Fractions give only a note if
+//! the counter may have been averaged or computed: its samples are five minutes apart, it grows tenfold, or it exceeds
+//! a million records or 1 GB. A rate that is rounded and never falls passes for a counter, unless offsets or bytes
+//! contradict it.
 
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::count;

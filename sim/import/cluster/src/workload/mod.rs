@@ -6,6 +6,9 @@
 //! server: samples if they are few, or else sums that PromQL makes -> the same history
 //! both -> brokers: each broker's CPU use and traffic over time
 //! ```
+//!
+//! Topics that start with `__` are left out. An earlier history is replaced or removed with its list, even if its lines
+//! were edited. A file with another first line stays, with a note.
 
 mod brokers;
 mod check;

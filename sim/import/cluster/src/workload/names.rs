@@ -1,4 +1,8 @@
 //! Recognizes Kafka's metrics under their many names.
+//!
+//! Case, underscores and endings such as `_count` or `_per_topic` do not matter. The kind `cpu` is a counter of seconds
+//! or nanoseconds. It, `cores`, `requests` and `connections` need the same `instance` or `pod` as the counter of
+//! records, and must pass `--match`.
 
 use trial_sorted::SortedSet;
 

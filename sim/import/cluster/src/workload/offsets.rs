@@ -1,4 +1,9 @@
 //! Uses end offsets as a second witness: they stand in for a missing counter of records, and check the others.
+//!
+//! A few minutes of data blur slow topics, because brokers are scraped in turn. The offsets of `kafka_exporter` then
+//! correct the rates. Brokers that are never scraped make rates too low, so a note names the topics whose offsets rise
+//! over 2.2 times as fast as their records. Transactions explain up to twice. With `kafka_exporter` alone, every group
+//! with offsets counts.
 
 use trial_sorted::{Sort, SortedMap};
 

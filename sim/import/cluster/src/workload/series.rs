@@ -1,4 +1,7 @@
 //! Series of Kafka's metrics, and the brokers and clusters that they come from.
+//!
+//! A broker that is scraped twice counts once if both series have the same `instance`. Clusters are told apart by
+//! labels such as `cluster`, `namespace` and `job`. A `--match` with `=~` adds several up.
 
 use std::ops::Range;
 

@@ -1,5 +1,7 @@
 //! Queries Prometheus. Weeks of a large cluster are billions of samples, so the server adds them up day by day.
 //! All queries are instant ones, to which the limit of 11,000 points does not apply.
+//!
+//! It takes about 20 queries per day. If the server refuses one as too large, the import asks for shorter times.
 
 mod brokers;
 

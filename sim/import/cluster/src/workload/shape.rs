@@ -1,4 +1,9 @@
 //! Estimates how a topic's records are spread over batches and partitions.
+//!
+//! - records in a batch: the peak of records over the peak of `TotalProduceRequestsPerSec`, which counts appends.
+//!   Without it, the records in the cluster's mean Produce request.
+//! - hot partition: the rise of its offsets, or else its `Size`. It needs 1.5 times the mean, and a lead of 10,000
+//!   records or 10 MB; 1 GiB if the log may have lost segments.
 
 use trial_bench::topics::TopicLoad;
 use trial_bench_real::history::Column;

@@ -2,6 +2,10 @@
 //!
 //! CloudWatch has rates where Prometheus has counters, and names a series only by a label of free text. So each rate is
 //! summed up to a counter, and the metric, the broker and the topic are read from the words of the label.
+//!
+//! `CpuUser` without `CpuSystem` counts as three quarters of the CPU use, and `CpuIdle` can replace both. A gap has the
+//! rate before it. Two different series for one broker, topic and metric are an error, and so are topics that exceed
+//! their total.
 
 mod naming;
 mod totals;

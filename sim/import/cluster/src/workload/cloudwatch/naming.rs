@@ -1,4 +1,12 @@
 //! Reads the metric, the statistic, the broker and the topic from the words of a label, and refuses what is ambiguous.
+//!
+//! - A number in a label is the broker's id. Without one, series of the same metric and time belong to different
+//!   brokers, in their order.
+//! - Two numbers are an error, so a topic whose name is a number must be marked, as in
+//!   `Broker ID:1 Topic:2024 BytesInPerSec`.
+//! - Another word that only some labels have is a topic. Without any, one topic `all-topics` stands for the whole load.
+//! - `Average` is the statistic to use, and is assumed if a label names none. `Maximum` alone is taken with a note.
+//!   `Sum`, `Minimum`, `SampleCount` or a percentile alone is an error, since it is not the rate.
 
 use trial_sorted::{Sort, SortedMap};
 
