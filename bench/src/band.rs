@@ -2,7 +2,18 @@
 //!
 //! A latency has a known part, lingering and round trips, and an uncertain part. Only the second is multiplied by
 //! the errors, and each [`Regime`] has its own. `scripts/measure/accuracy` writes the table, and `docs/accuracy.md`
-//! says which runs are in it.
+//! shows it.
+//!
+//! - Known: the time that a batch lingers, until it is full or `linger.ms` ends, and one round trip, or two with
+//!   replicas and `acks=all`. No band reaches below it.
+//! - Uncertain: the rest. A long linger hides pauses, so this counts as at least 30 ms of p99 and 3 ms of p50, or half
+//!   of the latency if that is less. These floors are a judgment: no published run lingers above 5 ms and reports a
+//!   latency.
+//!
+//! The band for p50 never reaches above that for p99. The JSON calls a lightly loaded cluster `calm`, and
+//! `target.bands.runs` in `bench.json` has each run's regime and parts. The chance that real machines meet a goal is
+//! the share of the published runs whose error would still let the cluster meet it. A band is not the spread of a
+//! percentile, which says how far another run of the same simulation would move it.
 
 use trial_client::producer::ProducerConfig;
 use trial_reports::{Bands, BenchRun, Histogram, LatencyBand, LoadResult, NoteKind, RunBands, Spread, words};

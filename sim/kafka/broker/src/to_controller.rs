@@ -1,6 +1,20 @@
 //! Sends requests to the active controller (`NodeToControllerChannelManager` in Kafka).
 //!
 //! Requests are queued until a controller is known, and retried if it has changed.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - The time to connect counts against a broker's requests to the controller, except for its registration. Kafka
+//!   counts from the send, so on a link that takes a large part of `broker.heartbeat.interval.ms` to connect, the first
+//!   heartbeat on a new connection times out sooner here.
+//! - There is no Envelope request (KIP-590). The broker forwards the request itself to the controller listener, and
+//!   treats `NOT_CONTROLLER` in the response as an envelope error.
+//! - For mutation quotas (KIP-599), a forwarded request names the client in its header: user, line feed, client ID.
+//!   Kafka uses the envelope.
+//! - The receiving broker authorizes a forwarded request, using the metadata it has applied. In Kafka the controller
+//!   does.
 
 use std::collections::VecDeque;
 

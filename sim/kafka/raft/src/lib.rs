@@ -14,6 +14,15 @@
 //! State is durable before any message that depends on it is sent. The vote and epoch are synced to
 //! `quorum-state`, a voter flushes before its next fetch, and the leader flushes before it counts towards the
 //! majority.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - The quorum leader syncs its log before counting itself toward the majority. Kafka can answer follower fetches
+//!   first, and counts the leader's end offset before the flush completes.
+//! - The metadata log before a snapshot is deleted immediately. Kafka keeps up to `metadata.max.retention.bytes` of log
+//!   and snapshots.
 
 mod config;
 mod election;

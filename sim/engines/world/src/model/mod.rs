@@ -34,6 +34,14 @@
 //! - Logs are on XFS. With `filesystem = "ext4"`, appends stall for hundreds of milliseconds during
 //!   write-back.
 //! - Racks are 550 µs apart, and each client has an m6i's processor and 25 Gbit/s.
+//!
+//! A short benchmark holds few stalls, so they are not left to the seed. The journal's commits sample the cycle of
+//! write-back evenly, and the brokers take turns in collecting garbage. The mean delay is then right for any
+//! `--duration` from 2 s on, but a short run has too few of the very longest stalls. A run of under 2 s has no commit.
+//! `trial run` leaves stalls to chance.
+//!
+//! A codec's level scales its time by factors measured with its C library (see `levels`). Kafka batches more when it is
+//! busy, so CPU use grows more slowly than load.
 
 mod broker;
 mod cargo;

@@ -29,6 +29,15 @@
 //!
 //! Architecture invariant: a coordinator reveals nothing uncommitted. Responses and markers wait until the
 //! records behind them are below the high watermark.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - Logs load at one chunk per millisecond plus disk time, one log at a time per coordinator type. Kafka uses a
+//!   separate thread. Requests get `COORDINATOR_LOAD_IN_PROGRESS` in the meantime.
+//! - A group coordinator reloads its log if a lingering batch is rejected (`group.coordinator.append.linger.ms`), and
+//!   the waiting requests get `NOT_COORDINATOR`. Kafka rolls its state back in memory.
 
 mod calls;
 mod drive;

@@ -18,6 +18,17 @@
 //! - [`ReplicaManager::handle_timeout`] at or after [`ReplicaManager::poll_timeout`].
 //! - [`ReplicaManager::poll_output`] after any of the above, until it returns `None`.
 //! - [`ReplicaManager::shutdown`] once the broker has given up leadership and is about to stop.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - Replicas load only after the broker has caught up on metadata. Kafka loads them from the first image it publishes,
+//!   which reaches the high watermark known at that time.
+//! - A leader that skipped a leader epoch forgets its followers' progress, because another broker may have led in
+//!   between.
+//! - A Fetch may return less of a partition than it could. It stops at the end of a contiguous page cache chunk if it
+//!   already has 256 KiB (or `fetch.min.bytes`, if larger). Kafka does this at the end of a segment.
 
 mod activity;
 mod alter_partition;

@@ -1,5 +1,16 @@
 //! The Kafka consumer. Tracks positions, fetches records, follows leader changes and takes part in consumer
 //! groups.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - After a leader change, a partition waits for metadata instead of retrying the old leader at once.
+//! - A member that is out of its KIP-848 group cannot commit. The commit fails at once with `UNKNOWN_MEMBER_ID` instead
+//!   of being sent without a member ID.
+//! - A failed `JoinGroup` is retried automatically after the backoff. The Java client waits for the next `poll`.
+//! - KIP-848 heartbeats back off after `NOT_COORDINATOR` during coordinator discovery. The Java client contacts the new
+//!   coordinator at once.
 
 mod config;
 mod decisions;

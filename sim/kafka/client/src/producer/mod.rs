@@ -1,4 +1,15 @@
 //! The Kafka producer. Batches records by partition and retries each batch until it is acknowledged or fails.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - Every abandoned batch that has a sequence number is treated as in doubt, not just retried ones. Otherwise later
+//!   batches would be rejected as out of order until they timed out too. They are renumbered only if the abandoned
+//!   batch was definitely not written.
+//! - An unanswered `AddPartitionsToTxn` or `AddOffsetsToTxn` is retried before an abort, so that the coordinator is
+//!   sure to end the transaction. If the abort follows an error, the Java client drops the request and completes
+//!   locally.
 
 mod accumulator;
 mod batch;

@@ -1,4 +1,18 @@
 //! The active controller, which turns requests and timeouts into metadata records.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - `DeleteAcls` and `AlterUserScramCredentials` fail with `POLICY_VIOLATION` if they need more than 10,000 records,
+//!   like other requests. Kafka returns `UNKNOWN_SERVER_ERROR`. Records are not counted for validate-only requests.
+//! - An unclean cancellation picks the first live original replica, and is rejected if there is none. Kafka picks the
+//!   first, dead or alive.
+//! - The controller's effective minimum ISR is never below the leader's (KIP-966). Kafka's is if partition 0 has fewer
+//!   replicas than both this partition and `min.insync.replicas`.
+//! - A former replica stops being eligible when a reassignment adds it again, because it starts empty. If the partition
+//!   has no leader, Kafka fails the request with `UNKNOWN_SERVER_ERROR` (bug 37).
+//! - An unregistered broker is removed from the eligible leader replicas (KIP-966). Kafka leaves it in.
 
 mod acls;
 mod brokers;

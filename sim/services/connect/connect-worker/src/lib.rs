@@ -14,6 +14,18 @@
 //! The file connectors ask the server to read and write for them, so they do no I/O either. The source's
 //! offset counts bytes. Kafka's counts characters, and so repeats text after a restart if the file is not
 //! ASCII.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - A worker that is behind in the config topic stays in the group, and starts nothing until it has caught up. Kafka's
+//!   leaves after `worker.sync.timeout.ms`.
+//! - An exactly-once task waits until the leader has fenced its predecessors. In Kafka it fails if the call to the
+//!   leader fails.
+//! - One consumer and one producer serve a worker's three topics. The consumer's fetches wait 2 s. Kafka has a pair per
+//!   topic, and 500 ms.
+//! - A stored task config holds the whole connector config, since a task of Kafka's reads nothing else.
 
 mod api;
 mod config;

@@ -29,6 +29,18 @@
 //!   `remote.log.delete.on.disable=true`, and deletes the remote segments.
 //! - Deletion: Deleting a topic deletes its remote segments. After DeleteRecords, those below the new start
 //!   go in the next round.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - Remote indexes are cached in memory, and the oldest goes first. Kafka caches them on disk, so its cache survives a
+//!   restart.
+//! - `log-start-offset-checkpoint` holds the local start. The earliest offset is the start of the first leader epoch.
+//! - A follower that starts from the store does not hold up other partitions. Kafka's fetcher thread waits for the
+//!   store.
+//! - Segments that overlap are counted once for `retention.bytes`, so a little more is kept after a change of leader.
+//! - All partitions of a broker upload in the same round. Kafka times each one from the start of its leadership.
 
 mod copy;
 mod expire;

@@ -6,6 +6,19 @@
 //!
 //! The contract with [`super::GroupCoordinator`] is that of [`super::consumer`]. Work that needs other brokers is
 //! an [`Operation`].
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - Only the group's coordinator answers `DescribeShareGroupOffsets`. In Kafka any broker does if the request names
+//!   its topics. If a partition's leader cannot be reached for the lag, the partition gets `LEADER_NOT_AVAILABLE`
+//!   without a retry.
+//! - A partition is not initialized again while the same coordinator's first attempt is under way. Kafka starts a
+//!   second after 30 s.
+//! - The `simple` assignor takes members and partitions in sorted order, and Kafka's in hash order. Both aim at the
+//!   same number of members per partition.
+//! - A change of racks does not bump the group epoch, because the hash of the topics leaves them out.
 
 mod admin;
 mod assignor;

@@ -20,6 +20,16 @@
 //!    (`sim/kafka/broker/src/coordinator/streams_topics.rs`).
 //!
 //! Task offsets, a request to shut down and the epoch of the endpoints are not in the log, as in Kafka.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - The assignor breaks ties by the order of process and member ids, where Kafka uses the order of a hash map. So do
+//!   lists of topics in messages.
+//! - Topology descriptions (KIP-1331) need a plugin in Kafka. Trial has none, and answers as Kafka does without one.
+//! - The broker sends its `CreateTopics` for internal topics in its own name, after checking the member's rights, so no
+//!   mutation quota applies.
 
 mod assignor;
 mod commit;
