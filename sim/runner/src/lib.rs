@@ -7,6 +7,22 @@
 //!
 //! The runner has the list of services, in [`built_in`]. It judges nothing itself: [`trial_observer`] feeds each step
 //! to the judges of the cluster whose host took it.
+//!
+//! # A run
+//!
+//! 1. A `RunSpec` says what to run. `trial-scenarios` parses and checks the file, each service reads its own table, and
+//!    one variant is chosen.
+//! 2. `trial-runner` builds a `World` with a broker, a client or a service's node on each host. A table gives each
+//!    host's cluster and role.
+//! 3. The world pops the next event and calls `Node::handle(now, input, io)`, which produces effects.
+//! 4. Each message sent is encoded once into a scratch buffer. Its hash feeds the trace hash, and its size feeds the
+//!    bandwidth model.
+//! 5. The judges of that host's cluster see the step. Checkers read the client history and the brokers' views,
+//!    `trial-impact` updates the figures and the timeline, and each service's `Watcher` follows its own nodes.
+//! 6. When a fault is due, its roles are resolved to host names and the world applies it.
+//! 7. After the load, the run drains until the cluster has recovered. An auditor reads every topic again, and the
+//!    checkers finish.
+//! 8. `RunRecord::decide` derives the verdict, and `trial-reports` turns the record into text, HTML, JSON and CSV.
 
 mod app;
 mod bounds;

@@ -113,6 +113,7 @@ fn fault(number: u64) -> Option<String> {
 fn twenty_random_questions_cost_about_what_the_full_search_finds() {
     let misses = (2_001..=2_020)
         .filter(|number| fault(*number).inspect(|it| println!("question {number}: {it}")).is_some());
-    // `docs/accuracy.md` states these two misses.
+    // The choice was tuned on 80 other questions. In one of these two misses, the price is 13 % above the search's.
+    // In the other, another seed has a p99 of 33 ms during a return, for a goal of 30 ms.
     assert_eq!(Vec::from_iter(misses), [2_006, 2_010]);
 }

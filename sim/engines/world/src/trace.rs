@@ -1,5 +1,14 @@
 //! The trace hash: a rolling digest of every event in a run. Its checkpoints help locate the first event at
 //! which two runs diverge.
+//!
+//! Every input and effect feeds a rolling 128-bit hash: xxh3 over the previous hash, the event and the encoded message.
+//! A checkpoint is saved every 65,536 events. If two runs differ, `trial verify` uses the checkpoints to find the first
+//! differing event.
+//!
+//! The hash covers every message, and the `Display` text of trace events, faults and halt reasons, so rewording those
+//! changes it. So does a new topic config, because `CreateTopics` responses list them all. Do not put derived `Debug`
+//! output into such text, or a renamed field will change hashes. Group and transaction events are hashed as the fixed
+//! text in `trace/event_text.rs`.
 
 mod event_text;
 pub(crate) mod outline;

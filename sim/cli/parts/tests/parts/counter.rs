@@ -1,5 +1,25 @@
 //! A whole service in one file, to copy from: `[[counter]]` hands out numbers over HTTP, and keeps them in a topic.
 //! No number may come twice. Two entries break that rule, because they elect no leader.
+//!
+//! To run it as a service of the binary:
+//!
+//! 1. Copy this file to `src/lib.rs` of a new crate `trial-counter`, in a folder `counter` under `sim/services`. It
+//!    takes its package's fields and its lints from the workspace, and depends on `serde`, `trial-client`, `trial-kit`,
+//!    `trial-node`, `trial-run-record`, `trial-service-api`, `trial-sorted` and `trial-wire`.
+//! 2. Add the crate to `[dependencies]` in `sim/cli/parts/Cargo.toml`.
+//! 3. Add `.with(trial_counter::Counters)` at the end of the list in `sim/cli/parts/src/services.rs`, and
+//!    `.with_stand_in(plain("counter", "counters"), &["unique-number"])` at the end of
+//!    `sim/runner/src/built_in/stand_ins.rs`. Add its tables and its record to the lists in `sim/cli/json-schemas`, and
+//!    renew the schemas.
+//! 4. Write `tickets.toml` with `duration = "10s"`, `cluster = { nodes = 3 }` and `counter = [{ name = "tickets" }]`.
+//! 5. Run `cargo run --profile quick -- serve tickets.toml`. It prints `counter.url=http://127.0.0.1:8090`, and
+//!    `curl -X POST http://127.0.0.1:8090/series/seats` answers 1, then 2.
+//! 6. To see the state survive, set `duration = "30s"`, and add a fault with `at = "15s"`, `kill = "tickets"` and
+//!    `for = "3s"`. The 5 s of warm-up are over when the URL appears, so the host dies 10 s after that.
+//!
+//! `trial test` with this scenario and `--out` gives your application the address in `COUNTER_URL`. `trial run` also
+//! needs a `[[topic]]`. Nobody calls the port there unless you add a simulated client, such as
+//! `sim/cli/parts/tests/parts/caller.rs`. The head of `trial_service_api` describes each part of a service.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -5,6 +5,24 @@
 //! It prints each case that fails, then the totals with and without schemas or headers. It compares the records of sink topics and the schemas of
 //! sources, and for `rest-query-validation-tests` the rows of queries, in any order.
 //! It compares neither internal topics nor the wording of errors.
+//!
+//! Cases run in memory and on one partition. Records with a schema go through real bytes, and a registry in memory that
+//! accepts any change. A case agrees if both give the same result, or both refuse it. The compiler is tuned on these
+//! cases, so their agreement is no blind test.
+//!
+//! The scoreboard's figures are from release 0.3.0 and a checkout of August 2026. Among the persistent queries without
+//! schemas or headers, 53 are refused only by Trial. 52 of those call functions that Trial lacks, most of which exist
+//! only for these tests. Of the 18 different results there, 9 are `EMIT FINAL`. Of the 10 for REST, 5 depend on which
+//! rows a `LIMIT` picks, and 3 expect Protobuf's zeros in place of nulls.
+//!
+//! The SQL tests are run by `trial sql --test` on the folder `sql-tests` of the same resources, once the one
+//! `RUN SCRIPT` there names a file. A test that expects an error counts as passed if Trial gives that error in its own
+//! words, as 34 do. Two failures have no assertion, two expect ksqlDB to refuse a `CREATE OR REPLACE`, and one expects
+//! an error in ksqlDB's words.
+//!
+//! Of ksqlDB's 21 tutorials with Avro (`confluentinc/kafka-tutorials`, October 2024), 14 run unchanged in `trial sql`.
+//! Three of those show other rows in a `SELECT` that relies on ksqlDB's cache. Three more need Kafka Connect, two a
+//! user-defined function and one a Java producer. One writes timestamps further in the future than a topic accepts.
 #![allow(clippy::print_stdout, reason = "this is a command")]
 
 mod case;
