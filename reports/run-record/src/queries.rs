@@ -1,5 +1,10 @@
 //! The figures of streaming queries that bounds, campaigns and upgrades read. The service that runs the queries writes
 //! these and many more.
+//!
+//! Each persistent query has two lines in the summary and a part in the report: its statement, a drawing of its
+//! topology, the lag of its worst tasks under the faults, and a row per task with late records, time spent restoring,
+//! store size and the instances that ran it. Lag keeps growing while a task has no instance. It counts offsets, so
+//! transaction markers and aborted records are part of it.
 
 use serde::Deserialize;
 

@@ -1,4 +1,22 @@
 //! The results of share groups.
+//!
+//! A report's figures have these meanings:
+//!
+//! - "accepted, rejected": A worker acknowledged the record in that way, and the brokers confirmed or stored the
+//!   acknowledgement.
+//! - "exhausted": The record reached the delivery limit.
+//! - "unfinished": The record was available or locked at the end. It fails the run if one of the group's simulated
+//!   workers is running.
+//! - "redelivered": Deliveries that were not a record's first.
+//! - "idle": Workers that held no record, on average from the first delivery to the last acknowledgement.
+//! - "accepted after": From a record's intended send time until its acceptance reached a broker. Records sent before
+//!   the group's first delivery from their partition do not count.
+//! - "acknowledged too late": The lock had ended, so the work was done in vain.
+//! - "delivered by a replaced leader": A leader that is cut off goes on delivering from memory, even records that the
+//!   new leader has finished.
+//!
+//! A new leader knows no locks, so it may deliver a record that a worker still holds. That is no violation. Dead
+//! letters can come twice after a change of leader.
 
 use serde::{Deserialize, Serialize};
 use trial_text::format::{count, counted, span};

@@ -1,4 +1,13 @@
 //! The answer to a sizing question. Rates are records per second, and all times are simulated.
+//!
+//! Headroom is a share of the peak, and a month has 30 days. The record describes the recommended cluster, whatever is
+//! simulated, so `recommended` is null. If only a measurement can decide the goal, `met` is false and `measurement` has
+//! the command. After a search, `is_recommended` is then true, and the exit code is 0 if `measurement.fallback` has a
+//! cluster that meets the goal. `ranges` has the ranges of CPU use and headroom.
+//!
+//! Without `--json` or `--simulate all`, only the recommended cluster is run. Alternatives and savings that were not
+//! run are in `estimated_alternatives` and `estimated_savings`. With `--simulate none`, `runs` is empty and `met` is
+//! false; the exit code is 0 if the cluster carries the load by arithmetic.
 
 use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;

@@ -1,4 +1,7 @@
-//! The results of `trial test`. `docs/reference/json.md` describes their JSON form.
+//! The results of `trial test`. `docs/schemas/test.json` describes their JSON form.
+//!
+//! If Trial cannot run the test cases at all, as when the command does not exist, it prints only an error and exits
+//! with code 2.
 
 use std::path::PathBuf;
 

@@ -1,6 +1,8 @@
 //! Sums up a run on one screen: what happened, why, what to change, and what to type next.
 //!
 //! Sentences are wrapped. Figures and commands stay on one line each, because people filter and paste them.
+//!
+//! A figure that the sentences already give has no line, and latencies stand only under a pass without violations.
 
 use std::path::Path;
 

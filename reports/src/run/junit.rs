@@ -1,4 +1,23 @@
 //! Exports runs as JUnit XML for CI servers.
+//!
+//! A case's output lists its warnings. An inconclusive run is an `error` of the type `inconclusive`; a campaign has one
+//! such case for all its runs.
+//!
+//! - Each scenario and variant is a test suite, such as
+//!   `pipeline-zombie (group.protocol=classic, transaction.version=2)`.
+//! - Each seed is a test case, such as `seed 7` in class `trial.pipeline-zombie`. `time` is wall time in seconds, and
+//!   `system-out` holds the trace hash and record counts.
+//! - A failure's `type` is the first violated property, or `expectation`. Its text has all the evidence, the last trace
+//!   lines and the command that reproduces the run.
+//! - A seed that crashes Trial is an errored case. If the run never starts, the file holds one errored case. It never
+//!   shows stale results: on a full disk it is empty.
+//! - Each result is written when it arrives, and the file is replaced in one step, so it is always valid. Until the end
+//!   it has one more errored case, "the run did not finish". Beyond 500 cases, rewriting is limited to 2 % of the time,
+//!   so a killed job's file can lack the newest few.
+//!
+//! For `trial test`, the application is the suite of its test cases, which are written when the test ends. One whose
+//! fault never fired is skipped. A failure's `type` is its first kind of damage, or `stuck`. A test without a verdict
+//! has one more errored case, so it never looks like a pass.
 
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::time::Duration;

@@ -1,4 +1,46 @@
 //! Sums up a run for the terminal, with all details. `brief` picks from the same parts.
+//!
+//! Lengths of time are rounded, as in `5.4 ms` or `21 min`. Moments keep the millisecond, as in `25.061 s`, and `--at`
+//! reads them.
+//!
+//! If records were lost, duplicated or reordered in a run that passes, the first line says why it passes, and the
+//! page's badge is amber. Either the scenario expects that failure, or a setting or `allow` accepts it, or a known bug
+//! of Kafka caused it.
+//!
+//! The labelled lines have these meanings:
+//!
+//! - `WARNING`: Something that was not tested or not checked.
+//! - `find a fix`: The `trial why` command that tests the causes of a passing run's damage or outage.
+//! - `on real Kafka`: The command that repeats the failure and its fix on Apache Kafka.
+//! - `admin failed`: An `[[admin]]` step that the cluster refused.
+//! - `records`: Records handed to producers (sent), and their outcomes. Those without one were still waiting when their
+//!   producer or the run stopped. A record read by two consumers counts twice.
+//! - `transactions`: Transaction outcomes, as far as the clients know them.
+//! - `pipeline`: The final audit: inputs below the group's committed offsets (read), those of them that have no output
+//!   (lost), inputs with several (duplicated), and the outputs that a `read_committed` consumer finds or that have
+//!   expired since. A second line counts inputs that have an output but no committed offset.
+//! - `consumers`, `too slow`: Each group's time to join, rebalances, lag, and members that polled too late.
+//! - `unavailable`: The longest outage that clients had. It says "or more" if one never ended.
+//! - `EXPECTED`: An expectation or guarantee that was not met.
+//! - `KNOWN CAUSE`, `Kafka's bug`: A known cause whose signature matches violations, or a bug of Kafka that occurred
+//!   without one.
+//! - `VIOLATION`: The violations of one property that match the same known cause, or none: their number, and the
+//!   evidence of the first.
+//! - `trace`: The last trace lines before the first violation that fails the run.
+//! - `allowed`: Losses and duplicates that a setting allows.
+//! - `failed`: Records that producers gave up on, by Kafka error, and the error that the broker had last answered.
+//! - `lost`, `duplicated`, `out of order`, `read again`: Record counts, with partitions, times and faults. Left out if
+//!   all four are 0.
+//! - `fenced`: Transactional producers that were fenced and started again, and the hosts that share their id.
+//! - `compression`: Key and value bytes divided by batch bytes in the log, headers included. Left out if batches were
+//!   deleted or compacted.
+//! - `no leader`: The most time that one partition spent without a working leader, over the whole run.
+//! - `outage`: The worst outages in time order, with their reasons and the faults around them.
+//! - `simulated`: Simulated time, and how long the run really took.
+//!
+//! If fewer records were sent than the `produce` workloads had scheduled, both numbers are shown. A producer skips the
+//! records that were due while it was down, and a blocked producer may not get through its backlog before the load
+//! ends. "Sent" and "acknowledged" include a pipeline's output, and what it wrote again after an abort.
 
 use std::path::Path;
 

@@ -1,4 +1,10 @@
 //! Finds the clusters that `--set` means: the one in `cluster.NAME.KEY`, or else all that have the key.
+//!
+//! - `--set` with `min.insync.replicas=2`, `cluster.nodes=5` changes every cluster.
+//! - `--set` with `cluster.B.min.insync.replicas=2`, `cluster.B.nodes=5` changes cluster B.
+//! - `--set` with `cluster.B.workload.produce.clients=3` changes the produce workloads of B.
+//! - `--set` with `workload.2.clients=3` changes the second workload of the file.
+//! - `--set` with `link.latency=80ms` changes every link.
 
 use toml::Table;
 use trial_service_api::ScenarioView;

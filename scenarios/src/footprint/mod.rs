@@ -10,6 +10,9 @@
 //! Compression is measured on a sample. Retention, compaction, size limits and slow networks or machines lower the
 //! estimate. Queries, faults and everything after an `[[admin]]` step that changes configs or deletes records are left
 //! out.
+//!
+//! Followers that lag may each keep a copy of a batch, so a busy cluster can need up to its replication factor times
+//! the bytes.
 
 mod flow;
 #[cfg(test)]

@@ -1,4 +1,24 @@
 //! Rewrites tables of Kafka configs to Kafka's own names and values.
+//!
+//! A config without an effect in Trial is treated in one of these ways:
+//!
+//! - Kafka's configs that cannot matter in Trial: threads, buffers, metrics, key stores (`num.io.threads`). In a
+//!   scenario: Checked and ignored. Through the admin APIs: Checked, stored and described.
+//! - Kafka's configs that Trial sets (`node.id`, `listeners`). In a scenario: Ignored, with a note. Through the admin
+//!   APIs: Checked, stored and described, without effect.
+//! - Broker configs that Kafka 4 removed (`zookeeper.connect`). In a scenario: Ignored, with a note. Through the admin
+//!   APIs: Stored.
+//! - Kafka's configs that would matter (`flush.ms`). In a scenario: Refused, except with Kafka's default. Through the
+//!   admin APIs: Checked, stored and described, without effect.
+//! - Unknown names. In a scenario: Refused. Through the admin APIs: Refused for topics and stored for brokers, as in
+//!   Kafka.
+//!
+//! The admin APIs change only the broker configs that are dynamic in Kafka.
+//!
+//! The admin APIs refuse a `segment.bytes` or `log.segment.bytes` below 1 MiB, as Kafka 4.1 does. The topic config
+//! `internal.segment.bytes` has no such limit. A scenario may set smaller segments under any of these names, so that a
+//! short run reaches retention and compaction. Its cluster then accepts sizes down to the scenario's smallest. On a
+//! real cluster of 4.1 or later, they are sent as `internal.segment.bytes`.
 
 use toml::Value;
 use trial_client::properties::{ClientKind, Translation, unobeyed};

@@ -5,6 +5,19 @@
 //! and the caller reads again.
 //!
 //! Serde's methods are compiled once for each type that is read, so they leave their work to plain functions.
+//!
+//! The JSON Schema knows only the manual's spelling of each key, so an editor marks the others. Scenarios, payloads,
+//! properties and PEM files may be UTF-8 or UTF-16, with or without a byte order mark or Windows line ends. In a file,
+//! a quantity such as `"1.500/s"` or `"2.500MB"` is read with a decimal point, and a note says so.
+//!
+//! - Common synonyms work, such as `processing`, `create_partitions`, `replicas`, `record_size` and `end`.
+//! - The names of scenarios, groups, users and racks can be in any script, and a group id has at most 32,767 bytes.
+//!   Topic names follow Kafka's rule: ASCII letters, digits, `.`, `_` and `-`.
+//! - A config's name needs no quotes, and its value can have a unit:
+//!   `config = { retention.ms = "7d", MAX_MESSAGE_BYTES = "2MiB" }`.
+//! - Any config table can instead be a string that holds the lines of a properties file. If a name has two values
+//!   there, the last one counts, as in Java, with a note. Elsewhere, two spellings of a name with different values are
+//!   an error.
 
 use serde::de::value::{MapAccessDeserializer, StrDeserializer};
 use serde::de::{self, DeserializeSeed, Deserializer, Error as _, IntoDeserializer, Visitor};

@@ -5,6 +5,20 @@
 //! Messages and commands have no such structure. There, and in the values that stay, a [`Mask`] hides the value of an
 //! option whose name says so ([`is_secret`]), a password in a URL or a command line, a PEM block and a JSON web
 //! token. It knows the passwords of a scenario's own users, which are part of the scenario.
+//!
+//! These values are kept:
+//!
+//! - The settings of brokers, topics, clients, queries, workers, connectors and mirrors, and `--set`: Those that it
+//!   reads or checks. Also `true`, `false`, numbers under `*.ms` and `*.bytes`, and references such as `${env:KEY}`.
+//! - An address that it reads: The scheme, hosts, ports and database: `jdbc:postgresql://db/shop?(hidden)`.
+//! - A client's JAAS entry: Its form, and a name and password from `[cluster.users]`. Links and recordings have
+//!   stand-ins for those passwords.
+//! - SQL: All but the values of unused variables, and of settings and properties without an effect.
+//! - An HTTP request: The path, the fields that it acts on, and the headers `Accept`, `Content-Type` and `Host`.
+//! - Comments in TOML and SQL: Nothing.
+//!
+//! `trial test` masks the application's output too. A secret of six or more characters from its command, `env`,
+//! `result` or `reset` is also hidden where it appears without its name.
 
 mod allow;
 mod find;

@@ -1,4 +1,9 @@
 //! Lets a scenario use a real broker's `server.properties`, pasted or named.
+//!
+//! `trial run` and `trial serve` take such a file in place of a scenario. `cluster.properties` takes its name or its
+//! lines, and leaves out security settings too. Lines that are pasted under `[cluster.config]`, with or without quotes,
+//! count as ordinary configs. Any path works in `log.dirs`, and nothing is written there. `trial serve` listens where
+//! its flags say.
 
 mod sort;
 

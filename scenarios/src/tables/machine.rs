@@ -1,4 +1,7 @@
 //! The `[machine]` table of a scenario.
+//!
+//! `disk_size` needs no `type`. As in Kafka, a broker exits if a full directory has the metadata log, or was its last.
+//! `--real` refuses `disk_size`. A run on someone else's cluster and `trial bench` say that they ignore it.
 
 use std::path::{Path, PathBuf};
 

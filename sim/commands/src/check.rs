@@ -1,4 +1,23 @@
 //! `trial check`: takes the steps that `run`, `campaign` or `test` take before they start, and lists their errors.
+//!
+//! It does so for every variant. For a file with an `[[app]]`, it also reads the inputs and schemas. A file without
+//! clients that lacks `duration` or a topic is read as settings of `trial test` too, with a note.
+//!
+//! Some errors appear only after another has been corrected:
+//!
+//! - An error in a table's header, or a bracket or string that spans lines hides all but other syntax errors.
+//! - An error in a workload's `kind` hides the rest of that workload.
+//! - An error in SQL hides later errors in queries, unknown names that it might define, and wrong names or bounds in
+//!   `[expect]`, `[nemesis]` and `[variants]`.
+//! - An error in the shape of a `[[table]]` hides the same for tables, and errors in the settings of connectors and
+//!   other services.
+//! - An error in the setup of a service, in a file with several clusters hides also unknown names in workloads, faults
+//!   and other services.
+//! - An error in any key hides what only the setup of a run finds, such as a load that is too large.
+//!
+//! Like a plain `trial run`, `check` refuses a file that works only with `trial serve` or `--bootstrap`. It does not
+//! look for an application's program, which may not be built yet. It cannot check the names in `only` and `skip`,
+//! because the test cases depend on what the application does.
 
 use std::path::PathBuf;
 

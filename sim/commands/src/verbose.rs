@@ -2,6 +2,20 @@
 //!
 //! An event names a step of real I/O, never a record. It leaves out all that may hold a secret: the arguments and
 //! variables of users' commands, headers, bodies, and the paths of URLs. Masking is only a second defense.
+//!
+//! Each line has the real seconds since the start. Its wording can change between releases.
+//!
+//! - For a connection or authentication, the log has host, port and mechanism. It leaves out passwords, tokens and JAAS
+//!   entries.
+//! - For OAuth and AWS credentials, the log has their source, the time until renewal, and the error of a failed fetch,
+//!   which names the URL without its query. It leaves out the credentials, and the command that prints them.
+//! - For an HTTP request or download, the log has host, method, status, size and a download's file name. It leaves out
+//!   the rest of the URL, headers and bodies.
+//! - For `kubectl`, the log has arguments and exit status. It leaves out manifests and output.
+//! - For a process, the log has its id, program and end. It leaves out arguments, variables and output.
+//! - For a test case of `trial test`, the log has its name, seed and outcome. It leaves out records.
+//!
+//! A workload's clients authenticate with PLAIN or SCRAM on their own, so the log shows only their connections.
 
 use std::fmt::Debug;
 use std::time::Instant;

@@ -1,4 +1,19 @@
 //! Carries out a [`RunSpec`] on the engine that it names.
+//!
+//! The socket engines encode every message, split it into segments and decode it. They ignore machine costs, and a hop
+//! takes a tick or two. So the engines agree on what was acknowledged, read and stored, but not on timing. They must
+//! reach the same verdict, which `scripts/check/engines` checks across the catalog. The socket engines ignore
+//! `p99_ms_max`.
+//!
+//! Both socket engines support the faults of processes and clocks, `transfer_leadership`, and disk faults other than
+//! `slow_disk` and `fsync_stall`. Neither supports those two, the faults of addresses, a fault with `when`,
+//! `link_bandwidth`, `[machine]` or `network.bandwidth`.
+//!
+//! - On `turmoil`, a `power_off` makes the host go silent, as on `world`. On `tcp`, the disk behaves as on `world`, but
+//!   peers see their connections close.
+//! - Only `turmoil` has `partition` and `link_delay`. In a one-way partition, the open direction keeps flowing without
+//!   TCP acknowledgements. A delay must be symmetric.
+//! - `turmoil` takes `network.latency` and `network.jitter` in whole milliseconds, at least one. `tcp` ignores them.
 
 use std::sync::Arc;
 

@@ -2,6 +2,10 @@
 //!
 //! A wrong result or a stall shows only at the end of a run. A cause that touched the same topics then matches it,
 //! even if the harm is older.
+//!
+//! So before `run` and `campaign` accept an allowed cause for such harm, they repeat the run without that cause: with
+//! kills in place of power cuts, undamaged disks, clean elections and Kafka's bugs fixed. If the same check still
+//! fails, so does the run.
 
 use trial_explain::Detail;
 use trial_faults::Fault;

@@ -1,4 +1,7 @@
 //! Judges the parts of `[expect]` that need the judges' state, and demands that a run has done some work.
+//!
+//! A scenario that expects a failure, as with `violations` or `falls_behind`, fails without it. If nothing else is
+//! wrong, `WHY` says so, and `FIX` says how to take the expectation out.
 
 use trial_checkers::Part;
 use trial_run_record::{

@@ -2,6 +2,20 @@
 //!
 //! Lag counts from what a group has processed. Counted from its commits, it would mostly show the commit interval;
 //! counted from its polls, it would hide up to `max.poll.records` in each member.
+//!
+//! A group counts from its `start` to the end of the run, also while it has no members and if it never commits.
+//! Consumers without a group have no successor, so they count only until their `stop`. A sink has processed a record
+//! when its batch is written, and a share group when it is acknowledged.
+//!
+//! - A workload with `auto.offset.reset` of `latest` or `by_duration` lags from the offset that this gives at its
+//!   `start`, until it has a position.
+//! - Lag is sampled once a second, so a shorter peak can be missed. With a bound, the group's figures and chart in the
+//!   report are these samples.
+//! - The run is inconclusive if a group got no records or could not be measured: outside clients, a group that can fail
+//!   over, a share group with `--real`, and any group on a cluster of your own. A bound in time also makes it
+//!   inconclusive if records are still waiting at the end. A group in `falls_behind` that got no records fails the run.
+//! - `trial why` names too few members or partitions as the cause only if the group is too small for its steady load.
+//!   After a burst, a slowdown, a hot key or a fault, it offers them as fixes.
 
 use trial_client::consumer::ResetPolicy;
 use trial_node::view::{BrokerView, CoordinatorEntry};

@@ -1,4 +1,12 @@
 //! Runs the load phase under a nemesis, whose faults join the plan as they are drawn.
+//!
+//! - `--nemesis` and campaigns keep `acked_min` and a pipeline's `outputs_min`. A killed producer sends fewer records.
+//!   So half of the seeds leave the producers alone and check these bounds, and the other half hit the producers and
+//!   skip the check. Bounds that depend on `bank`, `lists` or an at-most-once pipeline are dropped, since any outage
+//!   lowers those counts. A dropped bound makes the result inconclusive.
+//! - A run that acknowledges no record, or commits none of its transactions, fails because it has shown nothing. It
+//!   need not commit if the random faults keep one of the transactions' topics unavailable for three quarters of
+//!   `duration`. That exception does not apply when you run its saved `scenario.toml`.
 
 use std::collections::VecDeque;
 

@@ -15,6 +15,10 @@
 //!   that transaction.
 //! - `read_uncommitted` consumers of transactional records are omitted. Jepsen's workload assumes
 //!   `isolation.level=read_committed` and would report their reads as anomalies.
+//!
+//! Each line is a map `{:index, :time, :process, :type, :f, :value}`, with `:time` in simulated ns. Each `v` is unique:
+//! producer × 2^40 + sequence. A process is never reused after `:info`. Offset commits are omitted, because Jepsen's
+//! workload has none.
 
 use std::fmt::Write as _;
 

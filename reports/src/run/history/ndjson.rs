@@ -1,4 +1,16 @@
 //! Exports the history as newline-delimited JSON, one event per line, in order.
+//!
+//! Producers and consumers are numbered separately, from 0, across the whole run. A `pipeline` or `lists` client has
+//! one of each. The last consumers, one per topic, belong to the auditor, which reads everything at the end. A record
+//! is identified by its producer and its sequence, a per-producer counter.
+//!
+//! ### JSON lines: `FILE.ndjson`
+//!
+//! Each line is an object with `event` and `at_ns`. As in the run record, fields are only ever added, and times are
+//! simulated ns. Partitions are strings like `orders-0`. An unknown offset is `null`.
+//!
+//! When a process stops, its pending operations get no closing event. A transaction that it had not asked to commit
+//! must never commit. Everything else is in doubt.
 
 use serde_json::json;
 use trial_node::TopicPartition;
@@ -6,7 +18,7 @@ use trial_node::{ClientEvent, Content, GroupEvent, Offset, Time, TransactionEven
 
 use super::line::{Event, HistoryLine, Polled, Source, Transfer};
 
-/// Renders the history as one JSON object per line. `docs/reference/json.md` describes the fields.
+/// Renders the history as one JSON object per line. `docs/schemas/history.json` describes the fields.
 pub fn history_ndjson(history: &[(Time, ClientEvent)]) -> String {
     let mut text = String::new();
     for (at, event) in history {

@@ -1,4 +1,18 @@
 //! `add_acls` and `remove_acls` in `[[admin]]`.
+//!
+//! A client that loses a right reacts as follows:
+//!
+//! - For a producer, to its topic: Its sends fail with `TOPIC_AUTHORIZATION_FAILED`, without retries. Bound them with
+//!   `expect.failed_max`.
+//! - For a consumer, to its topic: It gets no records, and keeps trying. A classic group that rebalances while it may
+//!   not describe the topic can stay without partitions for `metadata.max.age.ms`.
+//! - For a classic member, to its group: Its commits fail, but it reads on until `session.timeout.ms` is over. Then it
+//!   fails.
+//! - For a member with `group.protocol=consumer`, to its group: It loses its partitions at the next heartbeat, and
+//!   fails.
+//!
+//! A consumer that has failed is started again after 500 ms. `--real` refuses a cluster with an authorizer, and a run
+//! on someone else's cluster skips all steps and says so.
 
 use trial_client::admin::{AdminCall, RawCall, Recipient};
 use trial_security::acl::Acl;

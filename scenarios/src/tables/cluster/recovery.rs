@@ -1,4 +1,13 @@
 //! `cluster.recovery`: the time that brokers take to load and close their logs.
+//!
+//! With `rate = "50KiB/s"`, a recovery also follows the run's own data. Each thread takes one log at a time, and reads
+//! it from the segment with its recovery point on.
+//!
+//! A new process must first wait for the old one's session to end, which adds up to about `broker.session.timeout.ms`
+//! to a start, and counts against a probe. In Kafka 3.9 a clean stop ends the session at once; from 4.0 it does not.
+//!
+//! While it loads, a broker is registered, fenced and closed to clients, and a controller in the same process works.
+//! Any stop during that time, or a kill during `shutdown`, makes the next start an unclean one, from the beginning.
 
 use serde::Deserialize;
 use trial_broker::replica::LogTimes;

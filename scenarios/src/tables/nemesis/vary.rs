@@ -2,6 +2,25 @@
 //!
 //! Variations edit the scenario's TOML and parse it again. They are therefore validated like any file, and
 //! can be saved as one.
+//!
+//! The aspects of `vary` are drawn in this order:
+//!
+//! - `"topology"`, a default: Up to two more brokers; may move a partition.
+//! - `"latency"`, a default: Network and fsync times.
+//! - `"settings"`, a default: Timeouts, flushing, snapshot intervals and more.
+//! - `"quorum"`: Dedicated controllers.
+//! - `"logs"`: Another log directory, frequent rolling and cleaning, and compaction or expiry of keyed topics.
+//! - `"clients"`: Batching, timeouts and fetch sizes; in half of the seeds, the producers of `bank` and `lists` give up
+//!   without a retry.
+//! - `"operations"`: Deletions of records, and changes of preferred leaders.
+//! - `"records"`: Tombstones, record sizes, compression and `LogAppendTime`.
+//! - `"groups"`: Static members, assignors, the coordinator's delays, and members that join and leave.
+//! - `"readers"`: One more consumer, which starts at the beginning, at the end or by time; racks and fetching from
+//!   followers.
+//! - `"quotas"`: Byte quotas for clients, and throttled replication.
+//! - `"topics"`: A topic `scratch` with its own clients, which is reassigned, grown, deleted and created again.
+//! - `"expiry"`: Short lives for producer ids, transactional ids and tombstones, and `retention.bytes`. One seed in 12
+//!   idles for 70 s after `duration`, so that offsets expire, and then has 8 s more load.
 
 mod bounds;
 mod clients;

@@ -1,4 +1,14 @@
 //! `trial log`: prints and verifies Kafka log files.
+//!
+//! Trial writes a segment's indexes when the segment rolls. The active segment has none, so a small topic has no index
+//! files.
+//!
+//! Flags such as `--offsets-decoder` print the records of an internal topic as JSON. They know the records of Kafka 4.4
+//! and earlier. A newer or malformed record is skipped with a note on its line, and does not change the exit code.
+//! There is no decoder for tiered storage metadata, and Java decoder classes cannot be loaded.
+//!
+//! The exit code is 1 if a file has a bad checksum or index entry, or is truncated. It is 2 if a file is unreadable or
+//! not a log file; the remaining files are still dumped.
 
 mod schemas;
 mod store;

@@ -1,4 +1,8 @@
 //! Decodes the keys and values of a dump that have a schema id, and sums up those that it cannot decode.
+//!
+//! Schemas come from `_schemas-0` in the same log directory, or in any `broker-N` next to it, unless `--registry` names
+//! another registry. A record with an unknown id, or one that does not fit its schema, is printed as text. Each such
+//! case gets one warning at the end, and does not change the exit code.
 
 use std::path::{Path, PathBuf};
 

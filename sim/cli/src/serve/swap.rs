@@ -1,4 +1,25 @@
 //! Gives a session a temporary file for its older data.
+//!
+//! The file holds a session's indexes and history. Without `--data-dir` it also holds the retained records, at most
+//! once per replica.
+//!
+//! The history takes up to 280 B of the file per batch with three replicas, even after retention has deleted the batch.
+//! The file never shrinks. Once only a quarter of the disk's free space is left, new data stays in memory, with a note.
+//! A failed read of the file or of the data folder ends the process without a report. A reopened folder takes a file
+//! descriptor for each file above 32 kB.
+//!
+//! A session's memory therefore hardly grows with its load, as `scripts/measure/serve-memory` shows. These things still
+//! take memory:
+//!
+//! - For time: 80 B per second for the charts, and as much again with traffic.
+//! - For each topic, group, producer id and transactional id ever used; each key of a compacted topic, and each
+//!   transaction in one: an entry until the session ends.
+//! - For records of the scenario's own workloads, of share groups and of services: their history or state, as in a run.
+//!   The estimate above still decides whether such a load starts.
+//! - For a busy partition: the newest pages of its indexes and history, up to about 300 kB with three replicas.
+//! - For the explanation and proof of a failed session; `trial test`: the history, as in a run.
+//! - For a compaction: for a moment, twice what it keeps of one segment.
+//! - For a power failure: for a moment, the unflushed bytes of the files that it tears.
 
 use std::fs::File;
 use std::io;

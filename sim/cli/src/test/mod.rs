@@ -1,4 +1,19 @@
 //! `trial test`: reads what to test, lets `trial_app_test` make the test cases, and reports them.
+//!
+//! A new test first removes `report.html`, `test.json` and the recordings, `tries/*.trial`.
+//!
+//! `--input FILE` takes text in UTF-8, UTF-16 or Latin-1, with any line ends. `-` is standard input.
+//!
+//! - For lines of JSON or other text: One value per line, without a key. Blank lines are skipped. A line of broken JSON
+//!   is sent as it is, with a note.
+//! - For lines of `KEY<TAB>VALUE`: The same with a key, which ends at the first tab.
+//! - For a JSON array, or JSON values of several lines each: One value per item, on one line. A string stands for its
+//!   text.
+//!
+//! `trial run FILE --allow-apps` tests the scenario's own faults, with `--seed` or each of `--seeds`.
+//! `trial campaign FILE --allow-apps` tests its `[nemesis]` with each seed; if it has none, random faults replace the
+//! written ones. Both run every seed, and do not shrink failures or continue an earlier campaign. They refuse flags
+//! that change the scenario or the engine, and those for histories, metrics, alerts, shards and time limits.
 
 mod amend;
 mod args;

@@ -1,5 +1,30 @@
 //! The terminal, and the files that flags name. This file writes to stdout and stderr without panicking on a closed
 //! pipe (`trial list | head -1`).
+//!
+//! A result aims to fit one screen. Reports, JSON, JUnit files and exit codes are the same with `--details`. Work that
+//! takes more than four seconds shows its progress on standard error. Warnings and unmet expectations are always
+//! printed, even if they need more than a screen. `confirm` and `serve` always print their whole result.
+//!
+//! - `run`, `replay` by default: What happened, its cause, the best fix, and each service's figures. With `--details`:
+//!   The steps to the failure, the proof, other fixes, the checkers' names and evidence, all outages and figures.
+//! - `why` by default: The first problem with its cause, best fix and steps, and a line for the next problems. With
+//!   `--details`: The result of each test, the steps of the other problems, other fixes, and which faults mattered.
+//! - `campaign` by default: Each failure with its cause and best fix, and what was tested. With `--details`: The steps,
+//!   proofs and fixes of every failure, and the figures of the runs that passed.
+//! - `bench`, `compare` by default: The result, its measured reason, and the notes that bear on it. With `--details`:
+//!   Every run, note and setting.
+//! - `shrink` by default: The small scenario, then its cause and best fix. With `--details`: The steps, the proof and
+//!   other fixes.
+//! - `test` by default: One test case for each kind of failure; up to three short limits of a pass. With `--details`:
+//!   Up to 20 other failed test cases, the mistake's id, commands for the recording; all that was checked and not
+//!   checked.
+//! - `size` by default: The answer, its warnings, and the sections that flags such as `--growth`, `--managed` or
+//!   `--sweep` ask for. With `--details`: The bill, alternatives, limits, assumptions and settings.
+//! - `upgrade` by default: The figures, and the bugs and defaults that had an effect. With `--details`: A line for each
+//!   other bug and default, and for each difference that is not modelled.
+//!
+//! If standard output is a closed pipe or a full disk, only `--seeds` without `--junit` stops early, because it writes
+//! no file.
 
 pub mod file;
 pub mod junit;

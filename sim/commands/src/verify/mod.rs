@@ -1,4 +1,7 @@
 //! `trial verify`: checks that a run has the same trace hash across processes and wire formats.
+//!
+//! `trial verify` runs each variant in two processes, and once more with every message encoded and decoded. It names
+//! the first event that differs.
 
 mod real;
 

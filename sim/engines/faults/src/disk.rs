@@ -1,5 +1,12 @@
 //! TOML syntax of disk faults, e.g. `disk_error = { on = "broker-1", partition = "orders-0", ops = ["read"]
 //! }`.
+//!
+//! `slow_disk` multiplies the disk times in `[machine]`. The disks of databases and queries take no time, except during
+//! that fault. `fsync_stall` blocks the whole broker even if a machine type gives it several threads.
+//!
+//! A controller with an empty disk has forgotten its epoch, its vote and its log, and the checkers no longer hold it to
+//! them. With static voters it still votes, so together with a voter that lags it can elect a leader that lacks
+//! committed metadata. The run then fails, with the cause `disks-destroyed`.
 
 use serde::{Deserialize, Serialize};
 use trial_disk::{DiskFault, DiskPart, FailingOps};

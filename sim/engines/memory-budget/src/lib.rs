@@ -9,6 +9,23 @@
 //!   those threads.
 //!
 //! Without [`watch`] or [`limit_page`], as in unit tests, memory is unlimited.
+//!
+//! Each command has its own way to end at the budget:
+//!
+//! - `run`, `replay`: Writes its report, marked `INCONCLUSIVE`. The checks at the end are not made, and `--history` is
+//!   empty.
+//! - `serve`: Disconnects its clients, and writes such a report and the whole recording. Replay it with more memory for
+//!   a verdict.
+//! - `campaign`, `shrink`, `run --seeds`: Workers get equal parts. If one needs more, half as many start over. A run
+//!   that does not fit alone ends the command and is not counted as failed. A campaign can be continued from there.
+//! - `bench`: Reports what it has measured.
+//! - `size`: Reports its answer so far, if a cluster has run.
+//! - `sql`: Marks the printed rows as incomplete, or says how far the scenario ran.
+//! - `why`, `inspect`, `debug`, `verify`: Ends with a message.
+//!
+//! The exit code is then 2, or 1 if a violation had been found before. If memory keeps growing outside a run, Trial
+//! starts its `heal` commands, cleans up a real cluster, and exits with code 2 and no report. If one huge allocation
+//! fails under `ulimit`, it exits so at once.
 
 mod budget;
 #[cfg(all(test, target_os = "linux"))]

@@ -1,4 +1,12 @@
 //! A folder in which Trial's results may lie among the user's files.
+//!
+//! One file is never in the way: an empty one with the name of the command's record, which is `record.json`,
+//! `test.json`, `bench.json`, `queue.json`, `size.json` or `campaign.json`. So a user can redirect `--json` there, with
+//! `>` or `tee`. The file ends up as the report's own, with indented JSON.
+//!
+//! Trial checks the names before it starts. A few names depend on the run, such as those in `hlog/`, `tries/` and
+//! `brokers/`, and are checked when they are written. A campaign does not stop for a fault schedule or a small case
+//! that the user has edited. It writes the new one beside it, as `plans/seed-7-v2.toml` or `failures/power-loss-v2/`.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

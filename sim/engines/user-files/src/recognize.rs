@@ -1,4 +1,11 @@
 //! Knows Trial's files by their contents: in a folder without a ledger, and while a file is still growing.
+//!
+//! Releases before 0.5.0 kept no `.trial-files`, and an uploaded artifact may lack hidden files. Trial then knows its
+//! files by their contents. It compares a scenario, a fault schedule and `node-pools.yaml` with their copies in the
+//! report, so edits to these are safe. If their report is gone, the user must delete them. It knows other files by
+//! their first lines, and does not notice an edit further down. The same holds in any folder for files that were still
+//! growing when a command ended: a campaign's `setup.json`, `runs.ndjson`, `campaign.json` and `junit.xml`, and the
+//! logs and recordings of a killed command.
 
 use std::fs::{self, File};
 use std::io::Read;

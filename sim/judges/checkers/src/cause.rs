@@ -3,6 +3,42 @@
 //!
 //! A cause explains a violation only if it can break that property, touched something that the violation depends
 //! on, and struck before the harm was done.
+//!
+//! By the same rule, a cause can explain why a pipeline, query or producer did no work at all.
+//!
+//! - A cause in a partition can explain damage to its replicas and records, and the clients and services that use it.
+//! - A cause in a partition of `__consumer_offsets` can explain damage to the groups that live there.
+//! - A cause in a partition of `__transaction_state` can explain damage to the transactional ids that live there, their
+//!   topics, and the users of those topics.
+//! - A cause in `__share_group_state` can explain damage to all share groups.
+//! - A cause in a coordinator, for a bug of Kafka that names no partition can explain damage to all groups, or all
+//!   transactions.
+//! - A cause in a broker that runs but serves nothing can explain damage to everything but processes that are down,
+//!   until it restarts.
+//!
+//! Some damage is found only at the end of the run, so it has to be dated:
+//!
+//! - A pipeline's duplicate counts from the commit of its last copy.
+//! - A stuck client counts from the moment when it has had work but made no progress for 15 s, at least 75 s after the
+//!   last fault healed.
+//! - Any other stall, or a wrong result of a query or sink counts from the end of the run.
+//!
+//! Losses are matched more closely:
+//!
+//! - Each election that loses committed records needs a cause of its own. An earlier loss in that partition explains
+//!   nothing after it.
+//! - A missing record is blamed on the election that truncated its offset. Only a transactional record can be blamed on
+//!   a loss in an internal topic.
+//! - `power-loss` needs a leader that lost only unflushed records and none of its files.
+//! - `empty-replica-elected` and `unmounted-disk` explain only records that another replica still had.
+//! - Once `disks-destroyed` has taken committed metadata, it explains any violation.
+//!
+//! `power-loss` can also leave a transaction in `PrepareCommit` or `PrepareAbort` for good. If `__transaction_state`
+//! falls back further than a partition of the transaction, that partition knows a later producer epoch and refuses the
+//! marker. As in Kafka, the coordinator does not try again, and the transactional id stays unusable. The violation of
+//! `liveness` names that partition. `log.flush.interval.messages=1` prevents it.
+//!
+//! `committed-kept`, `quorum-durable` and `safe-compaction` stop checking once a fault has damaged flushed data.
 
 use std::ops::Range;
 

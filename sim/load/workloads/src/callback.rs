@@ -1,4 +1,7 @@
 //! The `rebalance_callback` table of a workload.
+//!
+//! An application that commits in its listener does so at the end of the call. Unlike Java's, a consumer that is
+//! closing gives up on its listener after 30 s.
 
 use serde::Deserialize;
 use trial_client::consumer::CallbackTimes;

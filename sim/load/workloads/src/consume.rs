@@ -1,4 +1,11 @@
 //! The consume workload: each client reads its share of a topic's partitions.
+//!
+//! `auto.offset.reset=by_duration:PT1H` starts at the first record of the last hour, or at the end if there is none.
+//! The records that it skips are counted, as for `latest`.
+//!
+//! With `assign = true`, the timeline shows each refused commit, and the client reads on. Nothing fences such a client,
+//! so `one-owner` and `stale-commit` leave it out, and `group-position` lets any commit in its group move the offset
+//! back. `group.instance.id`, the session timeout and `max.poll.interval.ms` have no effect on it.
 
 use std::any::Any;
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! Stands in for the clients of a workload with `enabled = false`.
+//!
+//! A run normally fails if it writes nothing. That does not apply once a record or a workload that writes is left out.
+//! Bounds that you set still do.
 
 use std::sync::Arc;
 

@@ -1,4 +1,12 @@
 //! The workload kinds a scenario file can use, and the trait they all implement.
+//!
+//! Producers have Kafka's defaults: `acks=all`, idempotence and `linger.ms=5` (0 in 3.9). `bank` needs a topic with at
+//! least two partitions. A `lists` transaction reads all partitions, appends 1 to 4 records, and half of the time reads
+//! again.
+//!
+//! Client `i` of `bank` or `lists` has the `transactional.id` `bank-i` or `lists-i`. A `client.id` is used as it is.
+//! Two workloads with the same `transactional.id` keep fencing each other, and such a run never reports `late-init`.
+//! That includes pipelines with the same `from`, `to`, `group` and `semantics`, which are instances of one application.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};

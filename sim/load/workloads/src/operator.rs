@@ -1,4 +1,18 @@
 //! The operator workload: makes admin calls at scheduled times.
+//!
+//! The operations of one `[[admin]]` entry run one at a time, in this order: `delete_topics`, `create_topics`,
+//! `add_partitions`, `reassign`, `cancel_reassignment`, `broker_config`, `topic_config`, `client_quota`, `add_acls`,
+//! `remove_acls`, `delete_records`, `elect_unclean`, `unregister_broker`, `reset_offsets`, `roll`. One that is refused
+//! or times out appears in the summary and the timeline. The run does not wait for one that is still under way, but a
+//! note names it. Clients notice new partitions after `metadata.max.age.ms`, as in Kafka.
+//!
+//! Steps and roles such as `leader_of` can name `__consumer_offsets`, `__transaction_state` and the internal topics of
+//! queries. Brokers create the first two when a group or a transaction first needs them. As in Kafka, `delete_records`
+//! is refused for those two.
+//!
+//! The records of a topic that you delete do not count as lost, and neither do records sent before it is created again.
+//! The group checkers (`group-position`, `one-owner`, `stale-commit`) skip such a topic, and `exactly-once` skips a
+//! pipeline that reads it.
 
 use std::collections::VecDeque;
 

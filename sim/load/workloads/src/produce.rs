@@ -1,4 +1,12 @@
 //! The produce workload: sends records at a steady rate and logs each outcome in the history.
+//!
+//! With `records_per_producer = N`, a client makes a producer, sends N records, closes it, and makes the next. Each one
+//! connects, fetches metadata and gets a new producer id. `close` waits for the last answer, so a client that is slower
+//! than its share of the `rate` falls behind; add `clients` for an application with several threads.
+//!
+//! Every replica remembers an id for `producer.id.expiration.ms` after its last record, a day by default. The run
+//! reports the brokers' counts as Kafka's `ProducerIdCount` has them, and `expect.producer_ids_max` bounds the highest.
+//! Counts of 10,000 and more are reported in any run. Trial does not model the heap that they take.
 
 use std::any::Any;
 use std::sync::Arc;

@@ -1,4 +1,18 @@
 //! Counts the errors that clients get, by error, request, reason and place.
+//!
+//! There is one entry for each error, request, reason, group and topic, with the facts of the first time. A broker's
+//! refusal and a simulated client's own error are shown with their reason. So is an event that Kafka has no code for,
+//! which is named after its reason: `MEMBER_EXPIRED`, `POLL_TIMEOUT`, `TRANSACTION_TIMED_OUT` or `LOGIN_MISSING`. A
+//! routine error, such as `NOT_LEADER_OR_FOLLOWER` after a leader has moved, is only counted.
+//!
+//! - A broker's error counts when it is sent, even if the network then loses the response.
+//! - Errors between brokers, and those of Trial's own operator and auditor, are left out. A coordinator's refused write
+//!   to its internal topic is listed.
+//! - Clients start before the brokers and the topics, so missing topics, leaders and connections count only after
+//!   `warmup`.
+//! - After 500 entries, further groups and topics are counted together. Ids are cut at 250 characters.
+//! - Real brokers give no reasons, so a run with `--real` lists only the clients' own errors and those that faults
+//!   injected.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,12 @@
 //! Finds out whether known bugs of Kafka alone broke a promise.
+//!
+//! Before a run or a campaign excuses a failure, Trial repeats the same faults with that bug fixed. That run must pass,
+//! and the bug must explain every failure. A fix shifts the timing, which can hide another failure by chance. So the
+//! run still fails in these cases, and a note names the first:
+//!
+//! - a violation that does not match the bug, unless the run with the fix has it too and your guarantee tolerates it;
+//! - an unmet expectation about damage that the bug cannot do, such as a loss or an outage beside a bug that only
+//!   writes duplicates.
 
 use trial_explain::Detail;
 use trial_node::{CauseKind, KafkaFault, Property, Time};

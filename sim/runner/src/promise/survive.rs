@@ -1,4 +1,8 @@
 //! Counts the servers that have failed, and keeps random faults within `survive`.
+//!
+//! A source connector without transactions is spared for its first `offset.flush.interval.ms`, up to 10 minutes. Until
+//! it has stored an offset, a restart makes it begin from scratch. Trial extends the load to cover that time. The only
+//! fault of a database is one short restart.
 
 use std::convert::Infallible;
 

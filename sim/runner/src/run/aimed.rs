@@ -1,4 +1,7 @@
 //! Arms the faults that wait for a request, injects them when the engine fires them, and heals them.
+//!
+//! Each such fault says whether it fired: in the summary, in the report, under `aimed` in the JSON, and in `GET /state`
+//! of `trial serve`. One that still waits at the end of the load is disarmed.
 
 use std::convert::Infallible;
 

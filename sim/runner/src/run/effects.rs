@@ -1,4 +1,18 @@
 //! Finds the written faults that were injected, but met nothing to act on.
+//!
+//! A fault has no effect in these cases:
+//!
+//! - Any fault: no host has its role, or its request never comes.
+//! - `partition`, `link_delay`, `link_bandwidth`: nothing is sent on those links. Only the engine `world` checks this,
+//!   and not for a `partition` of your own clients.
+//! - `dns_failure`, `new_address`, `wrong_listener`, `idle_timeout`: it hits no connection that anyone opens or uses.
+//! - `slow_disk`, `fsync_stall`, `disk_error`, `disk_full`: it delays or fails no operation.
+//! - `torn_write`, `lost_fsync`: the host does not lose power meanwhile; for `torn_write`, also if all was synced.
+//! - `bit_rot`, `file_lost`, `misdirected_write`: there is no such file, or no segment is written.
+//! - `pause`: the host has no process.
+//! - `kill`: another fault keeps the host down for all that time.
+//! - `clock_skew`: it names the object store, your own clients or your application.
+//! - `transfer_leadership`: the preferred replica leads already, or the host does not lead the quorum.
 
 use trial_faults::{AddressFault, DiskFault, Fault, FaultPlan, Hosts, Leadership, ResolvedFault};
 use trial_node::Time;

@@ -1,4 +1,15 @@
 //! Waits for the clusters to recover after the last fault, and finds what has not.
+//!
+//! Consumers must also finish their last poll. Without `liveness`, the run waits up to 12 h for a poll and 1 h for a
+//! send or a transaction, so that their errors count.
+//!
+//! Work that still waits at the end violates `liveness`. These cases do not fail the run:
+//!
+//! - An allowed cause explains it, or `expect.violations` has `liveness`.
+//! - A mirror has no worker left, and `lag_records_max` bounds what it leaves behind.
+//! - A cluster is lost for good, or a group goes down with its region. The first line says so.
+//! - A connector or query that a real client of `trial serve` created has failed. The client may have provoked the
+//!   failure on purpose, so the session is only inconclusive.
 
 use std::cell::LazyCell;
 use std::collections::VecDeque;

@@ -1,4 +1,15 @@
 //! Puts hosts into their regions, and counts the traffic between those.
+//!
+//! All traffic between two regions shares the `limit` of a `link_bandwidth` on them. No supervisor restarts a whole
+//! region or cluster.
+//!
+//! A fault without `for` has these consequences:
+//!
+//! - If all servers of a cluster are killed, paused or without power, the run neither waits for that cluster to recover
+//!   nor reads its topics at the end, and says so. Violations from before the loss still count.
+//! - If a cluster keeps any server, the run waits for it to recover, and fails `liveness` if it cannot.
+//! - If a stretched cluster has lost a site, or is cut off from it, and keeps a quorum, the run waits for the other
+//!   sites and their clients only.
 
 use trial_node::Span;
 use trial_run_record::LinkTraffic;

@@ -1,6 +1,20 @@
 //! Restarts servers one after the other, as an operator's script or Kubernetes does.
 //!
 //! A roll looks at the cluster only at times that it has set itself, so the pauses of a run cannot change it.
+//!
+//! A run is inconclusive if the load ends, by `duration` or by the last producer's `stop`, before the last node is
+//! stopped. A roll with a `config` is inconclusive too, unless a rolled broker is back and is sent records for a
+//! partition that it leads.
+//!
+//! These events appear on the timeline. `trial why` also tries the run without each config in `node_config`.
+//!
+//! - `roll-stop`: a roll sent SIGTERM. `trial why` tries the run without the step, and without each config of the roll.
+//! - `roll-stop-early`: the same, while another node was not ready or in sync. `trial why` also tries
+//!   `wait = "in-sync"`.
+//! - `roll-kill`: the grace period ended. `trial why` tries a longer one.
+//! - `loading-logs`, `recovering-logs`: a start takes time, after a clean or an unclean stop. `trial why` tries more
+//!   threads, up to 32; a count above Kafka's default is never the cause.
+//! - `probe-kill-starting`, `probe-kill-paused`: a probe killed a server. `trial why` tries a longer limit.
 
 use trial_explain::rollout::RestartEvent;
 use trial_faults::{Fault, Hosts};

@@ -1,4 +1,16 @@
 //! Starts servers again that have exited by themselves, as systemd or Kubernetes would, and kills those that fail a probe.
+//!
+//! - If a server exits by itself, or cannot start, the supervisor starts it after the delay, as often as it takes.
+//! - If a server gets a `kill` without `for`, the supervisor starts it after `restart_after`, as after `kill -9`. The
+//!   report shows a fault of that length.
+//! - If a server gets a `kill` or `restart` with `for`, or a fault by hand, the supervisor waits until the fault ends.
+//! - If a server is slow to start, or paused, the supervisor kills it, if it has a probe.
+//! - If a server loses power, the supervisor can do nothing; use `power_off` for a server that never returns.
+//! - If a server runs on with one log directory offline, the supervisor does nothing.
+//!
+//! Clients and services are not supervised, so a `kill` that also names one of them is permanent. Each restart after an
+//! exit is a `supervisor-restart` on the timeline, and the summary counts them. A server that still keeps exiting when
+//! `settle` is over fails `liveness` as a crash loop, even if the fault behind that never ends.
 
 use trial_node::{Pending, Symptom, Time};
 use trial_observer::{FailedProbe, Supervision};

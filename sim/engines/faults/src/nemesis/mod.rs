@@ -3,6 +3,15 @@
 //! Call [`Nemesis::handle_timeout`] at [`Nemesis::poll_timeout`], and [`Nemesis::handle_cue`] when a host
 //! receives a message of one of the APIs in [`Nemesis::cues`]. Both return ordinary plan entries to inject.
 //! Aimed attacks also need [`Nemesis::note_request`]. Whoever injects one ends it by [`aim_ends`].
+//!
+//! - Two of three faults wait for a delicate state: a quorum election, a snapshot being fetched, a commit, a rebalance,
+//!   an ISR change or a registration. They fire within 10 ms of it, usually on the host involved.
+//! - Every fault heals by `duration`. Until it heals, it counts against `at_once_max`; messages that it held up can
+//!   arrive later. Trial restarts a broker after a disk fault. It also restarts one that has been unable to join the
+//!   cluster for 30 s, because Kafka gives up after a minute. Clocks are off by up to a minute.
+//! - With several clusters, each fault hits one of them. Half of the partitions, delays and bandwidth limits hit the
+//!   link between two regions instead. No random fault takes a whole region down.
+//! - Both ends of a link can turn out to be the same host. Such a fault has no effect, and the timeline says so.
 
 mod aimed;
 mod attack;

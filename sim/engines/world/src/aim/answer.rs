@@ -1,4 +1,19 @@
 //! Builds the responses of `answer_error`, in the shapes of Kafka's `getErrorResponse`.
+//!
+//! Kafka answers in order on a connection. So a late response holds up those behind it, and a forged error waits its
+//! turn. After a drop, the connection stays silent until the client closes it, or until `for` is over. Later requests
+//! still reach the broker after `drop_response`, but not after `drop_request`.
+//!
+//! `answer_error` accepts only errors that a broker could give there. With `before`, the request has no effect. With
+//! `after`, it has taken effect and the client cannot know. With `topic`, only that topic of a Produce or Metadata
+//! request fails; other requests fail as a whole. `NOT_ENOUGH_REPLICAS` and the errors after a Produce hit only
+//! requests with `acks=all`. A producer with `acks=0` sees its connection close, as in Kafka.
+//!
+//! An old client gets what a broker would give it: `TRANSACTION_ABORTABLE` becomes `INVALID_TXN_STATE` before Produce
+//! v11. If a request's version has no equivalent error, the fault skips that request. Trial refuses an error that came
+//! after the cluster's version of Kafka. A member that gets `UNKNOWN_MEMBER_ID` before its request is also removed from
+//! its group, as it would be in Kafka. The broker never sees a `ShareFetch` or `ShareAcknowledge` that `answer_error`
+//! refuses. The client therefore loses its share session too, which it would not in Kafka.
 
 use bytes::Bytes;
 use trial_node::Request;

@@ -3,6 +3,18 @@
 //!
 //! These faults hit single connections, and some outlast their injection. So each hit is kept as an
 //! [`Obstruction`], and judges need not guess it from the fault's time.
+//!
+//! During a `dns_failure`, new connections fail at once, as if every cache had run out.
+//!
+//! The `leads_to` of a `wrong_listener` takes only brokers. Connections to bootstrap addresses and to controllers still
+//! work. Other connections are reset when the fault starts, as a restart of the broker would do. Connections that went
+//! to the wrong broker are reset when it heals.
+//!
+//! A consumer that never reaches a broker violates `liveness`, even if others read its topic. Its wait is an outage
+//! unless a member of its group got through.
+//!
+//! Against `idle_timeout`, a low `metadata.max.age.ms` helps less than a low `connections.max.idle.ms`, because each
+//! refresh uses only one connection.
 
 use trial_faults::{AddressFault, Hosts};
 use trial_node::{Span, Time};

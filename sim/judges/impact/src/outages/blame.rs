@@ -1,4 +1,8 @@
 //! Finds the faults that kept a host or a link from working.
+//!
+//! Each reason points to hosts or links, such as the replicas that are missing from the ISR. An outage names only the
+//! faults that kept those from working. A slow link is not named while the leader is dead. The first fault named began
+//! no later than the outage. A report says that an outage came `around` a fault if that fault takes no time.
 
 use trial_faults::{Fault, FaultPlan, Hosts, Leadership, Links, ResolvedFault};
 use trial_node::{Span, Time, TopicPartition};

@@ -1,4 +1,12 @@
 //! Routes the client history to the consumer groups that it concerns.
+//!
+//! A report gives these figures of a consumer group:
+//!
+//! - Time to join runs from the group's first request for a coordinator until a member has partitions.
+//! - End-to-end latency leaves out records sent before the group first had their partition. In the first 15 s of an
+//!   undisturbed group, a partition that moves to another member starts anew. Later rebalances count in full.
+//! - Lag is the distance from the consumers' positions to the last acknowledged offsets. Transactions count once they
+//!   commit. It is lower than the lag of `kafka-consumer-groups`, which starts from the committed offsets.
 
 use std::ops::Range;
 

@@ -3,6 +3,10 @@
 //! While the run lasts, [`Impact`] only takes notes: each partition's leader and ISR, the times when hosts
 //! were away, long waits on connections, and each group's progress. At the end, [`Impact::finish`] lays these
 //! over each other to find the outages and their reasons. Each reason points to hosts, and so to faults.
+//!
+//! Outages of up to 200 ms are ignored, and so are those of the warmup that no fault caused. Each of the others is
+//! listed once. Partitions of a topic share an entry if they have the same reasons and faults, and their times differ
+//! by at most 2 s. An outage that never ends counts up to the end of the run.
 
 mod addresses;
 mod analysis;

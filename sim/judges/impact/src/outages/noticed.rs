@@ -1,4 +1,14 @@
 //! Tells the outages that clients had from those of things that nobody needed.
+//!
+//! The others are `unnoticed` in `record.json`. Clients noticed an outage in these cases:
+//!
+//! - A partition: Records waited to be written or read, or the broker refused them.
+//! - A consumer group: It was joining, had records to read, or had read some within 5 s and so had offsets to commit.
+//! - A partition of an internal topic: It holds a transactional id, or a group whose outage was noticed.
+//! - The metadata quorum: Its absence is a reason of a noticed outage, or an `[[admin]]` step waited.
+//!
+//! Trial does not follow the waits of queries and external clients. With those, every outage of a partition or of the
+//! quorum counts as noticed.
 
 use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use trial_node::{Time, TopicPartition};

@@ -1,4 +1,18 @@
 //! Compares the run's committed metadata with the scenario's `[[observed]]` entries.
+//!
+//! It is a difference if a change never came, came at another time, or gave another leader or ISR. So is a fencing or
+//! an election that only the run had, up to 3 s after the last entry. That applies to the partitions that have a
+//! `leader` entry, and to all brokers and the quorum if any broker has an entry.
+//!
+//! Chance is not a difference:
+//!
+//! - Times may differ by 3 s plus `broker.heartbeat.interval.ms`, so by 5 s. For an ISR it is 3 s plus half of
+//!   `replica.lag.time.max.ms`, so 18 s.
+//! - A leader, ISR or controller that only one side had, for less than 3 s, is left out.
+//! - Any controller may win an election. But a fault that hits the active controller on only one side is a difference;
+//!   `--seeds 10` shows which seeds agree.
+//!
+//! The runs of proofs, campaigns and shrinking are not compared.
 
 use trial_faults::parse_partition;
 use trial_node::{NodeId, Span, Time};

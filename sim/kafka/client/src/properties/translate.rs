@@ -1,4 +1,16 @@
 //! Translates client properties as people have them into the names and values that Trial's clients read.
+//!
+//! Two properties that disagree are an error, such as `compression.level` and `compression.zstd.level`, or
+//! `sasl.username` and `sasl.jaas.config`.
+//!
+//! With `partitioner.rack.aware=true`, these rules hold:
+//!
+//! - As in Kafka 4.4.0, a producer avoids long queues only once it has written to every partition. One that never
+//!   leaves its rack does not avoid a slow broker.
+//! - `client.rack` is required. Only a simulated benchmark fills it in: its producers take turns in `zone-1` and up,
+//!   unless `client.rack` names one of these.
+//! - Other producers drop their `client.rack` when the file is read. So `--set partitioner.rack.aware=true` also needs
+//!   `--set producer.client.rack=RACK`.
 
 use trial_node::OpenError;
 use trial_node::config::plain_value;

@@ -1,4 +1,13 @@
 //! Records that a consumer's application cannot process, and the `poison` table that describes them.
+//!
+//! Each attempt takes `processing_time`, and at least 10 ms. The thread then sleeps for `backoff` and polls again, so
+//! its other partitions advance slowly. With `polls_between_retries = false` it does not poll. If the attempts then
+//! outlast `max.poll.interval.ms`, even a skip is never committed, and the run fails. No commit passes a record that
+//! the application has not given up, even with `enable.auto.offset.store`.
+//!
+//! A note and `poison_records` in the JSON count the records that were met, skipped and written as dead letters. The
+//! last two count as read. A group that meets none is named in the verdict, and so are skips under a guarantee. A
+//! `share` workload has `poison_percent` instead, and a `pipeline` has neither.
 
 mod handler;
 

@@ -1,4 +1,8 @@
 //! Brings about tiering and compaction. With the values of production, a short run never rolls a segment.
+//!
+//! If a `[[topic]]` is tiered or compacted, some runs roll segments every 2 s, and upload or clean them at once. Their
+//! scenario files show those settings. If no run gets as far as an upload or a compaction, the campaign is
+//! inconclusive.
 
 use serde::{Deserialize, Serialize};
 use toml::Table;

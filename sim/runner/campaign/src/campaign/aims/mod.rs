@@ -4,6 +4,12 @@
 //! is a set of [`copies`] and [`timers`], with [`clients`] that commit and retry, and with [`features`] that act too
 //! rarely for a short run. Each aim strikes all clients or all clusters at once, so their number does not grow with the
 //! scenario.
+//!
+//! A simple design has about 30 such runs. Those that its settings call for come first, and `--real` leaves out the
+//! later ones.
+//!
+//! A scenario with an unplanned failover keeps its own faults instead. In half of its runs, the mirrors pause for 2 s
+//! before the cluster is lost.
 
 mod clients;
 mod copies;

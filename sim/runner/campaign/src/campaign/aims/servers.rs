@@ -1,4 +1,11 @@
 //! Chooses the servers that fail together.
+//!
+//! The runs that hit each server in turn all use the campaign's first seed. Up to twelve brokers or groups of brokers
+//! are hit, and with them every topic. The leaders of the weakest topics come first, so a larger cluster is hit where
+//! it hurts.
+//!
+//! A leader needs the controller to shrink its ISR. So in most of these runs the followers lose only its listener for
+//! brokers, as behind a wrong firewall rule.
 
 use trial_faults::Target;
 use trial_node::TopicPartition;

@@ -2,6 +2,21 @@
 //!
 //! They come from the tables of settings that clients, services and brokers read, defaults included. A name says whose
 //! absence a timer measures, so a new setting is attacked without a rule of its own.
+//!
+//! - For a timer of consumers, groups, transactions or services, one instance of each reader pauses.
+//! - For a timer of producers, and for `producer.id.expiration.ms`, writers are cut off just after a Produce has
+//!   succeeded.
+//! - For a retention or another expiration, the topic's readers are down while its writers go on. The outage is placed
+//!   so that the brokers' next check falls into it.
+//! - For a timer of brokers, the servers that may fail are cut off.
+//!
+//! The run beyond `delete.retention.ms` deletes keys itself, unless `tombstone_percent = 0`. A simulated hour takes
+//! about a second, because producers pause in the middle of a long fault. `retention.bytes` counts as the time in which
+//! your producers write as much, up to 50,000 records. The outage of 86 s and the 62 s without followers do not depend
+//! on `longest_outage`.
+//!
+//! Two bounds would only measure the length that Trial chose. So `expect.failed_max` is not judged while clients
+//! outlast a timer or a leader is alone, and the time to recover is not judged after a backlog.
 
 use trial_explain::setting_tables::{millis, of_brokers, of_workload};
 use trial_faults::{Fault, Links, Point};

@@ -1,4 +1,7 @@
 //! A campaign as one HTML page, which needs no other file.
+//!
+//! `campaign.html` opens with a grid of all runs by kind of fault and result. In a large campaign, a square stands for
+//! several runs, but a single failure still has one. Each shrunk failure has the timeline of its run.
 
 mod squares;
 
