@@ -1,4 +1,10 @@
 //! `trial confirm`: tries a simulated failure, and its first cure, on real brokers.
+//!
+//! It aims at the run's most serious failure. Each real run shifts the faults against the brokers' heartbeats. If the
+//! failure took three runs to appear, the fix is tested three times. A fix may add brokers.
+//!
+//! Here and on the real clock, a fault waits until the real cluster is in the same state as the simulated one was, for
+//! example until a broker is fenced or the ISR is full. It waits at most 15 s, and later steps are delayed as much.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,13 @@
 //! Makes up for the two settings that a share consumer cannot choose, because they belong to its group.
+//!
+//! The application or a scenario can set them. Otherwise the verdict lists them under `not checked`, and this happens:
+//!
+//! - `share.auto.offset.reset`: The test uses `earliest`. With Kafka's default, `latest`, a fault before a partition's
+//!   first acknowledgement can skip input, whatever the worker does.
+//! - `share.isolation.level`: The test skips `aborted-input`. With Kafka's default, `read_uncommitted`, every worker
+//!   would get aborted records.
+//!
+//! The fault `error:Produce` makes a write fail permanently. A worker should then release the record or exit.
 
 use toml::{Table, Value, toml};
 use trial_scenarios::write::tables;

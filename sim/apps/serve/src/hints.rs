@@ -6,6 +6,8 @@
 //! assigns itself partitions, but that one goes on to read them.
 //!
 //! Others send a version that Kafka 4 has dropped (KIP-896). Under 3.9 they work, and are named as a warning.
+//!
+//! Below 4.2, the silence counts after 5 s. Admin tools that give up without a word may get no hint.
 
 use trial_node::{ConnId, KafkaVersion, Request, Span, Time};
 use trial_sockets::edge::Refused;

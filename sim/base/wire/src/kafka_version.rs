@@ -1,4 +1,18 @@
 //! The versions of Apache Kafka that Trial can behave like.
+//!
+//! `--kafka` replaces the version of every cluster in a scenario, but a recorded session keeps its own. Besides APIs,
+//! configs, feature levels and known bugs, the version decides these rules:
+//!
+//! - A broker of 3.9 that has stopped cleanly can register again at once. From 4.0 on, it waits for its old session.
+//! - From 4.2 on, a fenced member of a group with `group.protocol=consumer` may join again at once, and keeps its
+//!   place.
+//! - From 4.3 on, such a group computes at most one assignment per `group.consumer.assignment.interval.ms`, which is 1
+//!   s (KIP-1263). Its first epoch is 2.
+//! - From 4.3 on, a commit with an old member epoch passes if the member has held each of its partitions since then
+//!   (KIP-1251).
+//!
+//! The rack-aware producer needs a Java client of 4.4, but nothing new from brokers, so Trial's producers offer it
+//! under every version.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,4 +1,19 @@
 //! The share workload: workers that take a topic's records as jobs from a share group (KIP-932).
+//!
+//! Each worker polls, processes all the records that it got, and acknowledges them with its next poll. The run goes on
+//! until every record is finished. Setting the delivery limit or the number of locks for a single group needs Kafka
+//! 4.3.
+//!
+//! These limits hold:
+//!
+//! - A wait is not listed as an outage if it lasts until the run ends, or if the group waits for a user's own worker
+//!   that has gone. `trial why --stall` shows such waits.
+//! - `trial inspect` shows a share group's members and coordinator, but no assignments or locks.
+//! - Workers do not appear in the client history, or in the report's latency charts.
+//! - A simulated worker pauses for `retry.backoff.ms` after a failed fetch, and never repeats a failed acknowledgement.
+//!   The Java client fetches again at once, and repeats some acknowledgements.
+//! - If the coordinator has lost the whole group, the broker answers `GROUP_ID_NOT_FOUND`. A simulated worker then
+//!   joins again, but a real application must handle that error itself.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

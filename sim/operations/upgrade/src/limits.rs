@@ -1,4 +1,7 @@
-//! The differences between versions of Kafka that Trial does not model. `docs/how-to/upgrades.md` has the details.
+//! The differences between versions of Kafka that Trial does not model.
+//!
+//! A scenario cannot set `cordoned.log.dirs`; a client can, with no effect. `UnregisterController` is not offered.
+//! Brokers check their identity for real clients (KIP-1242), but Trial's own clients do not ask for that.
 
 use trial_node::KafkaVersion::{self, *};
 

@@ -2,6 +2,8 @@
 //!
 //! A nemesis watches the cluster, so it draws other faults once any timing differs. It therefore runs only once for
 //! each seed, and the other runs repeat the scenario that it drew.
+//!
+//! That scenario is saved in `trial-report`, so that a run can be repeated.
 
 use std::ops::RangeInclusive;
 

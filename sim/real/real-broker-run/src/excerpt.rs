@@ -1,4 +1,7 @@
 //! Picks the lines of the brokers' logs that a bug report needs.
+//!
+//! `brokers/excerpt.txt` has, from the first fault on, the brokers' warnings and what they logged about the topic or
+//! group concerned. Beside it, `schedule.json` has the versions of Trial and Java, and a checksum of the jars.
 
 use trial_real_brokers::{BrokersError, NEXT_RUN};
 use trial_run_record::RunRecord;

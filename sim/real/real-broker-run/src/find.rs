@@ -1,4 +1,8 @@
 //! Finds the build of Apache Kafka that the user chose.
+//!
+//! The clients are Trial's, so a change to the Java client is tested only as far as brokers and Connect's workers use
+//! it. Beside 3.6 to 3.8 the clients behave like those of 3.9, and beside a newer build than 4.4 like those of 4.4. The
+//! two builds of `--before` must have the same version of the clients.
 
 use trial_real_brokers::{Kafka, Parts};
 use trial_runner::real::KafkaChoice;

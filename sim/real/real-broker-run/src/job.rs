@@ -2,6 +2,10 @@
 //!
 //! The jobs of one chain share a cluster. A run that fails there is repeated alone, since that is easier to hand on. If the
 //! failure does not recur on a fresh cluster, it is reported together with the earlier runs.
+//!
+//! The command of a run that passed without a finding leaves the earlier schedules out, so its timing can differ. What
+//! happens while the topics are deleted between two schedules is not judged. A schedule with workers or several
+//! clusters always starts new brokers.
 
 use trial_campaign::{Breakdown, RealChoices, RealJob, RealWorker, with_causes};
 use trial_impact::coverage::Reached;

@@ -1,4 +1,8 @@
 //! Tells whether a real run went like the simulated ones.
+//!
+//! Two runs compare only if they had the same fault schedule: the same first controller, and each fault on the same
+//! hosts, with a start and a length within 2 s. The figures of Connect and MirrorMaker are not part of the comparison,
+//! because they depend on which worker had a task when the fault fired.
 
 use trial_node::{Property, Span};
 use trial_run_record::{ExpectationId, FaultSpan, Outcome, RunRecord};

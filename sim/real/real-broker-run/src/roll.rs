@@ -1,4 +1,7 @@
 //! Writes the rolling restart of an upgrade.
+//!
+//! After each clean restart it waits 12 s, and up to 15 s more for the replicas of the scenario's topics to be in sync.
+//! It then raises the feature levels, as `kafka-features upgrade` does.
 
 use toml::Spanned;
 use trial_faults::{Fault, FaultEntry, Target};

@@ -2,6 +2,9 @@
 //!
 //! An archive changes the order of threads. So a seeded run never goes without one because the cache is empty, and the
 //! archive owes nothing to the scenario: it has the classes that one fixed broker loads under the scheduler.
+//!
+//! It takes 60 MB in the cache's folder `classes`, which users may delete. If that folder cannot be written, each run
+//! makes its own archive, and the run is the same either way.
 
 use std::fs;
 use std::path::PathBuf;

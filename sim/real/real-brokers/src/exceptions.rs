@@ -1,4 +1,9 @@
 //! Finds the exceptions in a server's output that no fault accounts for.
+//!
+//! An exception in a broker's log is unexpected unless its innermost cause is an error of the protocol or of I/O, a
+//! timeout or an interruption. A follower that only logs its leader's error does not count, since the leader logs the
+//! cause. The report lists up to 20 kinds for each server, and each violation's evidence ends with the last one before
+//! it.
 
 use trial_node::Time;
 

@@ -2,6 +2,8 @@
 //!
 //! Clients' messages are decoded, because judges and aimed faults read them. Those between servers cross the world as
 //! bytes in an Envelope, so Trial's codec cannot change them. Only `placement` does.
+//!
+//! A cut link holds the brokers' messages, but still accepts connections.
 
 use std::collections::VecDeque;
 

@@ -2,6 +2,8 @@
 //!
 //! Such servers are infinitely fast. So followers would fetch each batch by itself, and a request that is repeated without
 //! a back-off would come thousands of times a second. Both cost real time, and show nothing new.
+//!
+//! Each connection carries about 100 requests a second, so a high load is batched and waits longer.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,9 @@
 //! The hashes that a seeded run leaves in its report, which show where two runs part.
+//!
+//! `trial verify --real` runs a scenario's first variant twice. If the runs differ, it names the brokers and the 200 ms
+//! in which their threads first ran differently, and keeps both reports. The `repeat` command replaces the first run's
+//! report, and says the same if it parts from that run. It also says whether Trial, Java, its options or the jars have
+//! changed.
 
 use std::fmt;
 use std::path::Path;

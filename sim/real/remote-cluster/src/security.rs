@@ -1,5 +1,10 @@
 //! Reads security settings from a client properties file (`--command-config`). Accepts both Java and
 //! librdkafka property names.
+//!
+//! The file's `bootstrap.servers` applies unless `--bootstrap` is given. A client certificate comes from
+//! `ssl.keystore.*`, or from `ssl.certificate.location` and `ssl.key.location`. A password comes from
+//! `sasl.jaas.config`, or from `sasl.username` and `sasl.password`. CAs come from `ssl.truststore.location`,
+//! `ssl.truststore.certificates`, `ssl.ca.location` or `ssl.ca.pem`.
 
 mod files;
 mod oauth;

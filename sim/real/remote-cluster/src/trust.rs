@@ -10,6 +10,13 @@
 //! Some chains that Java accepts are refused: a name outside the name constraints of a CA in the truststore,
 //! constraints on directory names or email addresses, an extended key usage without `serverAuth` in a certificate or an
 //! intermediate, policy constraints, and critical policies.
+//!
+//! These rules hold too:
+//!
+//! - Keys must be RSA of 2048 to 8192 bits, ECDSA P-256 or P-384, or Ed25519. Signatures with SHA-1 are refused.
+//! - A certificate must not have expired, even if it is in the truststore.
+//! - A wildcard cannot be part of a label (`kafka*.example.com`) or directly below the top (`*.local`).
+//! - A host name may stand in the common name, but an IP address must be an alternative name.
 
 mod names;
 mod refusal;

@@ -18,6 +18,10 @@
 //!
 //! If the scenario has skipped parts or client faults, but no `exec` fault, expected failures such as
 //! `lost_min` are dropped. A healthy cluster need not show them.
+//!
+//! On Ctrl-C, a run heals its faults, checks the records so far, and cleans up. It reports what it could not delete. As
+//! with any client, a new cluster creates its internal topics, and Kafka keeps a transactional ID until it expires.
+//! `--seeds` and `--every-variant` are refused, since such a run cannot be repeated exactly.
 
 #![allow(
     clippy::disallowed_types,

@@ -1,6 +1,10 @@
 //! The object store to which brokers upload the segments of tiered topics (KIP-405), as a service of scenarios.
 //!
 //! The `node` keeps objects on its host's disk and speaks HTTP. The `watcher` compares them with the brokers' logs.
+//!
+//! A scenario gets a store as soon as one of its topics is tiered. Its host takes `kill`, `power_off`, `restart`,
+//! `pause` and network faults, but no disk faults, and its objects survive them. `--data-dir` keeps the objects between
+//! sessions.
 
 mod ledger;
 mod node;

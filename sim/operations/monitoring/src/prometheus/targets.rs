@@ -1,4 +1,8 @@
 //! The targets that Prometheus scrapes, and the labels that it gives their series.
+//!
+//! With `--kubernetes`, the label `job` is `kafka`, `kafka-exporter`, `kafka-connect`, `kafka-mirrormaker2` or
+//! `kubelet`. In a served cluster, the port of `--metrics` answers as `kafka_exporter` does. The next ports go to the
+//! brokers, and then to any dedicated controllers, the kubelet, and the workers of Connect and MirrorMaker.
 
 use trial_node::NodeId;
 use trial_runner::spec::Kubernetes;

@@ -6,6 +6,8 @@
 //! options are `-s`, `-gs`, `-P`, `-D` and `-o` in `MAVEN_ARGS`, and `-D` in `MAVEN_OPTS`. The repositories are those
 //! of active profiles and then Central, with mirrors, proxies, `offline` and `localRepository`. A server's user,
 //! password and `httpHeaders` never follow a redirect to another host.
+//!
+//! A project's `pom.xml` and `.mvn` are not read.
 
 mod files;
 mod options;

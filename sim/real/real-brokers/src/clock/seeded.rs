@@ -3,6 +3,14 @@
 //! A server gets a turn at the first tick after a deadline of its threads, or after Trial has touched one of its sockets.
 //!
 //! Architecture invariant: Trial touches no socket or file of a server during a turn, and reads no real clock.
+//!
+//! If the brokers do not start under the scheduler, the run uses the real clock and has no trace hash. If a thread
+//! later waits for 10 s in a call that the scheduler cannot see, or a broker computes for 60 s without waiting, the run
+//! names the thread and exits with 2.
+//!
+//! Brokers have no TCP ports here, and of the environment they see only `JAVA_TOOL_OPTIONS`, `_JAVA_OPTIONS` and
+//! `JDK_JAVA_OPTIONS`. After a pause, some of a broker's threads lag by up to 40 ms for 2 s, as on a machine that is
+//! overloaded. The seed picks them.
 
 use std::io;
 use std::ops::Range;

@@ -2,6 +2,14 @@
 //!
 //! It takes turns as the servers do. Each host that it may reach has a made-up address, whose ports are sockets in its
 //! folder. So a connection tells its destination, and no message has to be rewritten.
+//!
+//! An application keeps its working directory and its variables. `KAFKA_BOOTSTRAP_SERVERS` has the hosts' own names,
+//! such as `broker-1:9092`, which only the JVM can reach. `{try}`, `{dir}` and the temporary folder differ in each run,
+//! so the trace hash does too if the application sends them to Kafka. Each test case starts a cluster, and two runs
+//! without faults come first.
+//!
+//! A test also falls back on the real clock if the application is to be stopped at a write to a file, waits in a call
+//! that the scheduler cannot see, as for a second JVM, or gets no verdict for another reason.
 
 mod program;
 

@@ -1,4 +1,16 @@
 //! Runs a program from Kafka's jars in place of a service's node.
+//!
+//! - A mirror runs in MirrorMaker's dedicated mode, with one flow in each process. Its copies and checkpoints are
+//!   judged from the brokers' files.
+//! - Trial compiles Java classes for the generator and the stand-ins, and creates connectors through the REST API.
+//!   `--real-clock` does not work here.
+//! - At its first start, a worker rests for 0.6 s after it creates each of its three topics, so that all brokers know
+//!   them. A mirror starts that much earlier.
+//! - Workers get only the settings that the models obey, without authentication, TLS and config providers. They can
+//!   reach nothing outside the scenario.
+//! - Tasks are followed through the workers' metrics, every 100 ms, so a kill can hide the last records from a count.
+//!   The run ends once no task has changed its state for 5 s. The delay of a rebalance and the losses of a coordinator
+//!   are not reported.
 
 use std::fs;
 use std::path::Path;

@@ -10,6 +10,17 @@
 //!
 //! Architecture invariant: a partition's high watermark here is never above the broker's own. It is what messages have
 //! shown, so it may be late. One that was early would make the checkers demand records that Kafka has not promised.
+//!
+//! That has these limits:
+//!
+//! - An acknowledgement with `acks=all` counts as a move of the high watermark. A follower that is proposed for the ISR
+//!   too early passes if it catches up before the controller decides.
+//! - The replicas' files are compared at the end, but batches may be missing there in a topic that is compacted or
+//!   whose records may have expired.
+//! - A wrong clock switches off `quorum-pre-vote` and `quorum-resignation`, because Kafka's quorum goes by the wall
+//!   clock.
+//! - `fenced-replica` is off before Kafka 4.0, where a broker that restarts with the controller keeps its roles
+//!   (KAFKA-18106). Any loss or damage from that is still found.
 
 mod bugs;
 mod folders;

@@ -1,4 +1,8 @@
 //! Reads credentials from a command or a file.
+//!
+//! `sasl.oauthbearer.token.command` is Trial's own property. It replaces every other source of tokens, and any callback
+//! handler. The command runs through `sh -c`, and again for each new token. Its JSON may have `accessToken` in place of
+//! `access_token`, and `expires_in`. Its standard error goes to the terminal and into no report.
 
 use std::path::Path;
 use std::process::Stdio;

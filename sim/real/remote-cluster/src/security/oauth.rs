@@ -1,4 +1,21 @@
 //! Reads the OAUTHBEARER settings of Kafka's Java client, Strimzi's callback handler and librdkafka.
+//!
+//! Below, `...` stands for `sasl.oauthbearer`. The other names are options in `sasl.jaas.config`, except `https.ca.*`.
+//!
+//! - Java: `...token.endpoint.url`, which may be a `file:` URL with a ready token; `clientId` and `clientSecret`, or
+//!   `...client.credentials.client.id` and `.secret`; `scope` or `...scope`; `extension_NAME`; `ssl.truststore.*` for
+//!   the endpoint's CA; `...assertion.file`; and `unsecuredLoginStringClaim_sub` and the like for unsigned tokens.
+//! - Strimzi: `oauth.token.endpoint.uri`, `oauth.client.id`, `oauth.client.secret`, `oauth.scope`, `oauth.audience`,
+//!   `oauth.sasl.extension.NAME`, `oauth.ssl.truststore.*`, `oauth.access.token`, `oauth.access.token.location`,
+//!   `oauth.refresh.token`, `oauth.client.assertion` and `oauth.password.grant.*`. With its callback handler, variables
+//!   such as `OAUTH_CLIENT_SECRET` override the options.
+//! - librdkafka: `...token.endpoint.url`, `...client.id`, `...client.secret`, `...scope`, `...extensions`,
+//!   `https.ca.location` or `https.ca.pem`, `...assertion.file`, and for unsigned tokens `...config` with the property
+//!   `enable.sasl.oauthbearer.unsecure.jwt`.
+//!
+//! Trial renews the token after 80 % of its life (`sasl.login.refresh.window.factor`), or every minute if its expiry is
+//! unknown. Other `sasl.login.refresh.*` properties have no effect. The `sasl.login.*` timeouts and retry backoffs
+//! apply.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,14 @@
 //! Reads the settings of Confluent's serializers: the registry's URLs, its login and its certificates.
+//!
+//! - Password: `basic.auth.user.info=USER:PASSWORD`, or the same in the URL. `basic.auth.credentials.source` may be
+//!   `USER_INFO`, `URL` or `SASL_INHERIT`.
+//! - Token: `bearer.auth.token`, with `bearer.auth.logical.cluster` and `bearer.auth.identity.pool.id`. Trial does not
+//!   fetch a token for the registry.
+//! - Certificates: `schema.registry.ssl.*`, with the same names and stores as for brokers. The brokers' own do not
+//!   apply.
+//!
+//! The properties for a password or a token may have the prefix `schema.registry.` or `ksql.schema.registry.`. Trial
+//! uses no HTTP proxy and follows no redirect. With several URLs, it goes on to the next when one fails.
 
 use std::fmt;
 use std::path::{Path, PathBuf};

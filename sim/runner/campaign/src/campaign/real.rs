@@ -1,4 +1,12 @@
 //! The part of a campaign that only real brokers have: chains, scouting, and findings that are no failures.
+//!
+//! Real brokers are slow, so the simulator picks the faults. It tries 20 random schedules for each real one, and takes
+//! the one that reaches the rarest states. The coverage in the summary is that of these simulations. `--unguided` turns
+//! this off.
+//!
+//! A guarantee adds a dozen or more targeted schedules before the random ones: one without a fault, then those against
+//! brokers, then those against clients. Shrinking starts a cluster for each attempt, so if the simulator has the same
+//! failure, it shrinks there first.
 
 use serde::{Deserialize, Serialize};
 use trial_node::Rng;

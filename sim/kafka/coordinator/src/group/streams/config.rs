@@ -1,4 +1,10 @@
 //! The settings of streams groups: the broker's, and each group's own.
+//!
+//! By default, `session.timeout.ms` is 45000, `heartbeat.interval.ms` 5000, `num.standby.replicas` 0 and
+//! `initial.rebalance.delay.ms` 3000. `assignment.interval.ms` is 1000, and needs Kafka 4.3. Shorter times may also
+//! need a lower `group.streams.min.session.timeout.ms` or `group.streams.min.heartbeat.interval.ms`.
+//!
+//! There are no warm-up replicas. Without a standby, a task that moves must restore its state before it runs.
 
 use trial_node::{KafkaVersion, Span};
 use trial_sorted::SortedMap;

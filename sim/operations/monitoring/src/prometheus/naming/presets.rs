@@ -1,4 +1,17 @@
 //! The names that the usual exporters and rule sets give to an attribute.
+//!
+//! These are the presets, each with its name for `IsrShrinksPerSec`:
+//!
+//! - `strimzi`: The JMX exporter with the rules of Strimzi's examples; `kafka_server_replicamanager_isrshrinks_total`.
+//! - `kafka-2_0_0`, `kafka-kraft-3_0_0`: The JMX exporter with its example of that name; the same name.
+//! - `confluent`: The JMX exporter with the rules of Confluent's jmx-monitoring-stacks;
+//!   `kafka_server_replicamanager_isrshrinkspersec`.
+//! - `no-rules`: The JMX exporter's own format; `kafka_server_ReplicaManager_Count{name="IsrShrinksPerSec"}`.
+//! - `strimzi-reporter`: Strimzi's metrics reporter, with every metric allowed;
+//!   `kafka_server_replicamanager_isrshrinkspersec_total`.
+//!
+//! Options follow after commas. `kafka-2_0_0,0.20,mixed-case` stands for version 0.20 of the JMX exporter without
+//! `lowercaseOutputName`.
 
 use super::beans::{Attribute, Role};
 use super::{Generation, Named, connect};

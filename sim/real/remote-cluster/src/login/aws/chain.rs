@@ -1,4 +1,20 @@
 //! Finds AWS credentials where aws-msk-iam-auth looks for them.
+//!
+//! The region comes from the broker's name, or else from `AWS_REGION`, `AWS_DEFAULT_REGION` or the profile. Credentials
+//! come from the first of these sources that is configured, and are renewed before they expire:
+//!
+//! - The option `awsProfileName`.
+//! - The option `awsRoleArn`, with `awsRoleSessionName`, `awsRoleExternalId` and `awsStsRegion`. The role is assumed
+//!   with `awsRoleAccessKeyId` and `awsRoleSecretAccessKey`, or with one of the sources below.
+//! - `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`.
+//! - A web identity: `AWS_WEB_IDENTITY_TOKEN_FILE` and `AWS_ROLE_ARN`.
+//! - The profile `AWS_PROFILE`, or `default`.
+//! - The container's credentials on ECS or EKS.
+//! - The EC2 instance's role (IMDSv2), if the broker has one of Amazon's host names. For any other name, set For any
+//!   other name, the user must set `AWS_EC2_METADATA_SERVICE_ENDPOINT`.
+//!
+//! A profile may have keys, a `role_arn`, or a `credential_process`, which Trial runs. Options for retries, debugging,
+//! FIPS and region providers have no effect.
 
 use super::keys::Keys;
 use super::profile::{self, Profile};

@@ -5,6 +5,17 @@
 //! So these faults wait for a request in the real run, or span a whole admin step.
 //!
 //! A race uses only the kinds of fault that the nemesis may use, and none for longer than `lasts_max`.
+//!
+//! Two of every eight random schedules are races, unless `--unguided` is given. These are the races, with what each
+//! needs:
+//!
+//! - A request of a transaction arrives after its retry: a transactional producer with a short `request.timeout.ms`.
+//! - A coordinator's marker arrives after its retry: transactions, and a short `request.timeout.ms` on the brokers.
+//! - A coordinator is paused until it is deposed, and then serves a request that has waited: a group or transactions.
+//! - A disk fills up while replicas are made, and the broker crashes before the controller knows: several `log.dirs`,
+//!   and an admin step that makes replicas.
+//!
+//! `lasts_max` is 15 s by default, so a timeout of up to 13 s is short enough.
 
 use trial_faults::{
     Attack, DiskFault, DiskPart, Fault, FaultEntry, FaultKind, Links, NemesisConfig, Point, Target, Trigger,

@@ -1,6 +1,13 @@
 //! Works out which clients each step moves, and what they read and write in each cluster.
 //!
 //! Clusters and steps are known by their indexes, in the order of the file.
+//!
+//! A step moves the producers, and the consumers that have a group. Other workloads and services stay where they are.
+//! The new cluster needs no workloads, because each client gets a standby there, with a name such as
+//! `b-standby-a-produce-0`.
+//!
+//! Producers write to the topic of the same name there. It must be a `[[topic]]`, unless `IdentityReplicationPolicy`
+//! creates it. A group reads both that topic and the mirror's copy, such as `A.orders`.
 
 mod build;
 mod topology;

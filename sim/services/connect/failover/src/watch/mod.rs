@@ -3,6 +3,8 @@
 //! If the first record of a partition or of a moved consumer waits more than a second, the time away lasts
 //! until that record is through. Records that fall due while no producer runs count nowhere. A figure that
 //! the run cannot show misses any bound on it.
+//!
+//! A record that is read again counts as a read, and so ends a group's time away.
 
 mod groups;
 mod inquest;

@@ -1,4 +1,8 @@
 //! Takes part in a streams group (KIP-1071), whose coordinator creates the internal topics and assigns the tasks.
+//!
+//! A query joins one if it has `group.protocol=streams`. `trial sql --test` refuses that setting, because it always
+//! runs Kafka 4.1. With `--bootstrap` and on the ksqlDB port, the version is not checked, so such a query makes no
+//! progress on a cluster older than 4.2.
 
 use trial_client::consumer::{StreamsApplication, StreamsTask};
 use trial_client::errors;
