@@ -1,4 +1,7 @@
 //! Runs benchmark stages on a cluster. Each stage starts its clients, warms up, measures and stops.
+//!
+//! One process and many parts both implement `StageRunner`, so they answer the same questions by the same rules.
+//! `bench/real/src/split` connects the parts.
 
 mod bystanders;
 mod clients;

@@ -1,11 +1,15 @@
 //! Turns a run's record into HTML, CSV and JSON reports.
 //!
-//! [`RunRecord`] holds all results of a run; `docs/reference/json.md` describes its JSON form. [`run_files`] renders
+//! [`RunRecord`] holds all results of a run; `docs/schemas/run.json` describes its JSON form. [`run_files`] renders
 //! it as `report.html` (self-contained), `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
 //! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
 //! or the environment.
 //!
 //! The types of `trial-run-record` are exported again, so that a tool needs only this crate.
+//!
+//! `draw` makes timelines and charts as inline SVG. A run's timeline has the faults, a lane for each broker, the
+//! clients, and the records that went wrong. Its charts over time share a `TimeAxis`, so they line up, and they are
+//! drawn twice: for a desktop and for a phone. `layout` has the frame of a page, and escapes users' text.
 
 pub mod app;
 mod bench;

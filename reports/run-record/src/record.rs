@@ -2,6 +2,8 @@
 //!
 //! `trial run --json` prints a [`RunRecord`] as JSON, and `record.json` contains the same. [`SCHEMA`] names
 //! the version. Within a version, fields are only ever added.
+//!
+//! To add a figure to the report, add a field to `RunRecord` and the code that shows it. Then renew the JSON Schemas.
 
 use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;

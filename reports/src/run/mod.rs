@@ -1,4 +1,13 @@
 //! The forms of a run's record: page, summary, JSON, CSV, JUnit and histories.
+//!
+//! A run's answer is made in these steps:
+//!
+//! 1. `happened` says what happened to records and clients. Each fact stands once, however many checks found it.
+//! 2. `causes` takes the cause from the run's explanation if that has one, and else from what the run recorded.
+//! 3. `Answer::of` joins both with the best fix and the warnings.
+//! 4. `brief` puts the answer on one screen, with a few figures and what to type next. `summary` has the text of
+//!    `--details`.
+//! 5. `page` opens with the same answer and a `picture`. The details follow.
 
 mod alerts;
 mod answer;

@@ -1,4 +1,7 @@
 //! The catalog: a folder per cloud with its machines, volumes and offers. The `[machine]` table chooses among them.
+//!
+//! To add a managed service or its price, add a row to its cloud's `offers.csv`. The costs of a machine's work are in
+//! `sim/engines/world/src/model`.
 
 mod delays;
 mod fleet;

@@ -1,4 +1,7 @@
 //! One module for each table of a scenario file, with its fields and its checks.
+//!
+//! To add a field of a scenario, put it in its table here, with its checks. The module `read` accepts its other
+//! spellings.
 
 pub(crate) mod acl;
 pub mod admin;

@@ -1,4 +1,7 @@
 //! The `[variants]` table, which runs the same cluster, load and faults with different protocols.
+//!
+//! To add a variant, declare it here. Its effect goes into `scenarios/src/plan.rs`, and its flag into
+//! `sim/runner/src/spec/options.rs`.
 
 use std::fmt;
 

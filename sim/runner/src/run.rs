@@ -1,4 +1,6 @@
 //! Runs a scenario: setup, load, faults, drain, audit and verdict.
+//!
+//! The logic is in `AnyRun`, so it is compiled once, whatever the engine. A `Run<E>` dereferences to it.
 
 mod absent_clients;
 mod aimed;

@@ -6,6 +6,8 @@
 //!
 //! Architecture invariant: a spec is plain data. It names files but opens none, so it can be compared, varied and
 //! sent to another process.
+//!
+//! To add an option of a run, add a field to `RunSpec`, and its entry in `spec/options.rs`.
 
 mod alerts;
 mod arguments;

@@ -1,4 +1,7 @@
 //! The table of all kinds of warning and note. A row cannot be written without its [`Fate`].
+//!
+//! To add a warning or a note, add a row with its fate here, and call `RunRecord::tell`. Unless it is a note, it also
+//! needs a row in `docs/reference/verdicts.md`.
 
 use serde::{Deserialize, Serialize};
 

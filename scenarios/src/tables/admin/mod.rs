@@ -1,4 +1,6 @@
 //! The `[[admin]]` table: elections, reassignments, and changes to topics, configs, quotas and ACLs.
+//!
+//! To add an `[[admin]]` step, extend `AdminEntry` here, and `AdminCall` in `sim/kafka/client/src/admin/call.rs`.
 
 mod acls;
 mod check;

@@ -1,4 +1,7 @@
 //! The `[[app]]` table.
+//!
+//! To add a setting of `trial test`, extend `AppEntry` and `join.rs`, and then `args.rs`, `amend.rs` and `repeat.rs` in
+//! `sim/cli/src/test`.
 
 mod check;
 mod join;

@@ -1,4 +1,6 @@
 //! Recognises the bugs of client libraries that Trial has reproduced. `scenarios/apps/clients` has an application for each.
+//!
+//! To add a bug of a client, write its rule here, and an entry in `scenarios/apps/clients`.
 
 use trial_node::Request;
 use trial_promises::HarmKind;

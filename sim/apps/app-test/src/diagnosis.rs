@@ -1,4 +1,7 @@
 //! Names the mistake behind a harm, where the requests show it. Saying nothing is better than a false cause.
+//!
+//! To add a mistake, gather its evidence in `conduct.rs`, and write its rule here. Add its id to
+//! `docs/how-to/test-your-application.md`, and a case to `scenarios/apps`.
 
 #[cfg(test)]
 mod tests;

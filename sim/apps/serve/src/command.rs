@@ -1,4 +1,7 @@
 //! Commands an operator can send to a running cluster.
+//!
+//! To add a control route, add a `ControlCommand` here, its path in `control.rs`, its encoding in `session/entry.rs`,
+//! and its effect in `sim/runner/src/by_hand.rs`.
 
 /// Identifies a manual or scheduled fault, as listed by [`crate::ServedCluster::state`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,6 +2,12 @@
 //!
 //! A note is not hashed and changes nothing. It allocates nothing, and is never made per record: a site that
 //! is reached all the time asks a [`DecisionPace`] first.
+//!
+//! To add a config of a broker or a client as a possible cause, call `io.decided` where it decides, for example with
+//! `Decision::gave_up("log.dir.failure.timeout.ms", timeout, now.mono)`. The note names a value of the config that
+//! would have changed the outcome. Trial tries that value when it looks for a cause, so the config needs no rule of its
+//! own. `step decided` in `trial debug` shows the notes. A config that decides nothing goes into `SILENT` in
+//! `sim/runner/tests/runner/decisions.rs`, with the reason.
 
 use std::fmt;
 

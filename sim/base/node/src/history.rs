@@ -1,4 +1,7 @@
 //! Client history events. They record what clients did and saw, so that checkers can verify it.
+//!
+//! To add a history event, declare it here, write it in both formats in `reports/src/run/history`, and renew the JSON
+//! Schemas.
 
 mod content;
 mod group;

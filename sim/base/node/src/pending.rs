@@ -1,4 +1,7 @@
 //! The things that have not recovered after the last fault.
+//!
+//! To add a way of not recovering, add a `Symptom` here, and its label in `sim/runner/campaign/src/failure/label.rs`.
+//! Campaigns store those labels.
 
 use std::fmt;
 

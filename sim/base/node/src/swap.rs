@@ -2,6 +2,8 @@
 //!
 //! Like the swap space of an operating system, it is not a part of a node's files: it takes no simulated time, no
 //! fault strikes it, and a run is the same with and without it.
+//!
+//! With it, a session's logs, indexes and checkers' history (`PagedList`) grow on disk instead of in memory.
 
 use std::fmt::Debug;
 use std::sync::Arc;

@@ -1,4 +1,6 @@
 //! Trace events, which appear in the report's timeline and in the lines leading up to a violation.
+//!
+//! To add a trace event, add a variant to `TraceEvent`. The compiler asks for its name and its text.
 
 mod kind;
 mod share;

@@ -6,6 +6,11 @@
 //!
 //! Architecture invariant: a slot chooses which code is linked, and never what a run does. So the core may not work
 //! around an empty slot: [`Slot::get`] gives the part, or does not return.
+//!
+//! To add a part beside the core, declare an interface and a `Slot` where the core needs it, and fill it in
+//! `sim/cli/parts/src/lib.rs` or `sim/cli/src/commands.rs`. Ask for the part before the run starts.
+//!
+//! A slot is a static and not an argument, because scenarios are read in many places, also inside `Deserialize`.
 
 use std::sync::OnceLock;
 

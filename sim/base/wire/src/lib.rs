@@ -13,6 +13,9 @@
 //!
 //! Architecture invariant: only this crate imports `trial_messages`. Its tests compare every message and
 //! version with an independent codec.
+//!
+//! To add a version of Kafka, extend `KafkaVersion`; the compiler asks for its columns. Run `scripts/generate/messages`
+//! and `scripts/generate/kafka-configs-table`, and list what is not modelled in `sim/operations/upgrade/src/limits.rs`.
 
 pub mod api;
 pub mod batch;

@@ -1,4 +1,7 @@
 //! Data types that describe disk faults.
+//!
+//! To add a disk fault, add a variant here and its effect in `faulty.rs`. Its keys go into `disk.rs` and `syntax.rs` of
+//! `sim/engines/faults`.
 
 use std::fmt;
 

@@ -1,6 +1,33 @@
 //! The faults that can be injected.
 //!
-//! To add one, add a variant to [`Fault`]. The compiler asks for the rest; see `CONTRIBUTING.md`.
+//! To add a fault, add a variant to [`Fault`], and run `cargo check --workspace`. The compiler asks for these:
+//!
+//! - its arms in `map` and `Display`, in this file
+//! - its TOML key, an example and the text for the manual, in `sim/engines/faults/src/syntax.rs`
+//! - its words on a timeline and in a chain of causes, in `sim/engines/faults/src/words.rs`
+//! - how to draw it at random, in `sim/engines/faults/src/nemesis/attack.rs`
+//! - its effect and its healing, for every engine, in `sim/engines/world/src/faults.rs`
+//! - the kind of outage that it can be blamed for: `harm` in `sim/judges/impact/src/outages/blame.rs`
+//! - whether it slows, stops or damages a host, for `trial why`: `harm` in `sim/judges/explain/src/recorder/roster.rs`
+//! - whether it works with `--real`: `server_refusal` in `sim/runner/src/real/fit.rs`
+//! - whether the socket engines support it: the `refuses` functions of `sim/real/sockets` and `sim/real/remote-cluster`
+//!
+//! The compiler does not ask for the following, so check each yourself:
+//!
+//! - If the fault has no duration, add it to `is_instant` in `sim/engines/faults/src/fault.rs`.
+//! - If the fault hits a disk, add it to `harms_disks` in `sim/engines/faults/src/syntax.rs`, and `without_disk` in
+//!   `scenarios/src/check/names.rs`.
+//! - If the fault destroys stored data, add it to `damages_data` in `sim/engines/faults/src/nemesis/attack.rs`.
+//! - If the fault can have no effect, add it to `why_futile` in `sim/runner/src/run/effects.rs`.
+//! - If the fault acts on the disk of a real broker, add it to `inject` in `sim/real/real-brokers/src/disk.rs`.
+//! - If the fault only slows things down, so that an application must cope with it, add it to `hinders` in
+//!   `sim/runner/src/app.rs`.
+//! - If the fault can hit Trial's clients beside someone else's cluster, add it to `skip_reason` in
+//!   `sim/real/remote-run/src/plan.rs`; otherwise such a run skips it.
+//!
+//! Test its effect in `sim/engines/world/tests/world/faults.rs`. Then renew the JSON Schemas, and run
+//! `scripts/generate/docs docs/reference/faults.md`. If random faults draw it, their seeds give other runs, so renew
+//! the trace hashes too.
 
 use std::convert::Infallible;
 use std::fmt;

@@ -24,6 +24,9 @@
 //!
 //! Architecture invariant: no judge sees a record id that an external client wrote, since clients may copy
 //! the header `trial-id`. `outside` matches appends with their Produce requests.
+//!
+//! To add a checker, put its name and the meaning of a violation in `sim/base/node/src/property.rs`. Then write a file
+//! in this crate, register it here, and add a test in which it fires.
 
 mod allowed;
 mod cause;

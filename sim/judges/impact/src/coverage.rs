@@ -1,4 +1,6 @@
 //! Tracks the protocol states, transitions and trace events that a run reaches.
+//!
+//! To add a state, put it at the end of the list, because journals store its numbers.
 
 use std::fmt;
 

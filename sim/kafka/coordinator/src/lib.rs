@@ -21,6 +21,9 @@
 //! Architecture invariant: a coordinator does not know the broker. It sees `ClusterMetadata`, draws from the
 //! broker's random stream, and returns outputs. Pending joins of a classic group are not durable, as in
 //! Kafka.
+//!
+//! To add a record of a coordinator, extend the module `record` of `group`, `share` or `transaction`, and that
+//! coordinator's `replay`.
 
 pub mod group;
 pub mod share;

@@ -1,6 +1,8 @@
 //! Defines the quota types and finds the quota that applies to a client.
 //!
 //! Corresponds to Kafka's `QuotaConfig` and `ClientQuotaManager`.
+//!
+//! To add a quota, add a `QuotaKey`, and count it in the broker's `quotas.rs` or `mutations.rs`.
 
 use trial_wire::StrBytes;
 

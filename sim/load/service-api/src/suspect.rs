@@ -1,4 +1,8 @@
 //! The settings that a service offers to `trial why` as possible causes.
+//!
+//! To add a setting as a possible cause, nothing is needed if `Deployment::settings` lists its `SettingTable`, because
+//! the parser makes that list. A known remedy goes into `Deployment::suspects`, and its chain of events into
+//! `Findings::accounts`.
 
 use trial_client::properties::{ClientKind, ReadSetting};
 use trial_node::Property;

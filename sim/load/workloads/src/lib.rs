@@ -2,6 +2,18 @@
 //!
 //! A *workload* is a kind of client in a scenario. In this crate, an *app* is one running client of that
 //! kind.
+//!
+//! To add a workload, copy the closest file: `produce.rs`, `consume.rs`, or `bank.rs` for transactions. It has three
+//! parts:
+//!
+//! - The entry implements `Kind`. It has the fields of `[[workload]]`, with a `ClientSet` for the common ones, and
+//!   their validation. Its doc comments go into the manual.
+//! - The config implements `WorkloadConfig`, and has the settings of one client process.
+//! - The app implements `App`. It is the state machine that drives a producer or consumer, and logs the history.
+//!
+//! Declare the module here and add `"name" => Name(NameEntry)` to `kinds!` in `kind.rs`, with its import. Other crates
+//! use the trait and never match on the kind, so they need no change. The config is separate from the entry because the
+//! operator and the auditor run workloads that appear in no scenario file.
 
 mod app;
 mod bank;

@@ -1,4 +1,6 @@
 //! A real cluster, as every command that takes `--bootstrap` reaches it.
+//!
+//! Every such command therefore connects, checks disk space and cleans up alike.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

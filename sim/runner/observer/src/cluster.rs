@@ -1,4 +1,7 @@
 //! Feeds the steps of one cluster's hosts to its judges.
+//!
+//! Each cluster has its own set of judges, so clusters with the same node ids and topics can share a world. Each
+//! cluster of a file becomes its own `Scenario`.
 
 use std::collections::VecDeque;
 

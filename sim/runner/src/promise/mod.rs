@@ -1,4 +1,6 @@
 //! Holds a run to its scenario's promise. `trial_promises` is the judge; this module gathers its evidence.
+//!
+//! Records are judged from end to end, whatever the stages between.
 
 mod deletions;
 mod kafka_bugs;

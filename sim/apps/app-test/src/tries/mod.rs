@@ -1,4 +1,9 @@
 //! The tries: what each does, its name, and the user's choice among them.
+//!
+//! With several apps, a try's name begins with the app's, as in `billing/kill-after:EndTxn`, and `--only` takes either
+//! part.
+//!
+//! To add a test case, add a `Script` and give it a place in the menu. The compiler asks for its steps and its words.
 
 mod menu;
 mod names;

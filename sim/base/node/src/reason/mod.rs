@@ -3,6 +3,12 @@
 //! The place that decides on an error makes a [`Reason`] with the facts. Where an error code can mean only one
 //! thing, or the response already says why, the reason is [`Reason::Stated`]. Like a `Decision`, a note is not
 //! hashed and changes nothing. It is made only when there is an error.
+//!
+//! To add an error of a broker or a client, add its `Reason` to `facts.rs`. A rule without facts is a line in
+//! `sim/kafka/broker/src/reasons/implied.rs`. The broker's tests fail on an error without a reason.
+//!
+//! Every response is searched for error codes, so a new API needs no code for that. WHY, `trial serve` and symptoms all
+//! read the same list, `RunRecord::errors`.
 
 mod facts;
 mod meaning;

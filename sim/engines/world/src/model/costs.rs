@@ -1,6 +1,9 @@
 //! The CPU time of Kafka's broker and Java clients, on one hardware thread of a server of about 2021.
 //!
 //! `docs/accuracy.md` says where the figures come from and how far they are off.
+//!
+//! This is the only table of CPU costs. The simulator charges it, sizing computes with it, and `bench/real/src/history`
+//! fits it to real brokers.
 
 use trial_node::Span;
 use trial_wire::codec::Compression;

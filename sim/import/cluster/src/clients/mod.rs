@@ -15,6 +15,9 @@
 //! Architecture invariant: addresses are never read, and only the settings that Trial's clients act on are kept. A
 //! value that only the running application knows gets a safe stand-in, so that it cannot fail a run. It then makes a
 //! pass inconclusive.
+//!
+//! To add a framework, write a file beside `quarkus.rs` that builds a `Client` with its defaults, call it in
+//! `read_module`, and name the framework in `docs/how-to/campaigns.md`.
 
 mod client;
 mod code;

@@ -16,6 +16,14 @@
 //! A rerun that only lacks a fault goes on from a copy of an earlier one, and any rerun stops as soon as it shows that its
 //! change has not helped. One that reaches both 500,000 events and ten times the events
 //! of the original run is abandoned, and nothing is concluded from it.
+//!
+//! Violations are explained before exceeded bounds. If one check fails for several reasons, such as two crashes that
+//! each stop another topic, up to three of them are explained separately. A run with several clusters is proved as a
+//! whole. Only outages have shares.
+//!
+//! To add a setting as a possible cause, make a `Decision` where it takes the unusual branch. If it is a safeguard,
+//! grade its values in `safety.rs`. Two settings that need each other are a row in `unfinished.rs`, and a remedy that
+//! no setting proposes goes into `remedies.rs`.
 
 mod addresses;
 mod application;

@@ -2,6 +2,8 @@
 //!
 //! Each module holds the rules of Kafka that link one kind of recorded fact to an earlier one. A sentence is
 //! only written if its facts are in the recording; where no rule applies, the chain says that it ends.
+//!
+//! To add a step to a chain of causes, write it here, and have the module `recorder` record the facts that it needs.
 
 mod addresses;
 mod buffer;

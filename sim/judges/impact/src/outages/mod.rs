@@ -7,6 +7,8 @@
 //! Outages of up to 200 ms are ignored, and so are those of the warmup that no fault caused. Each of the others is
 //! listed once. Partitions of a topic share an entry if they have the same reasons and faults, and their times differ
 //! by at most 2 s. An outage that never ends counts up to the end of the run.
+//!
+//! To add a reason for an outage, extend `ReasonKind` in `reports/run-record/src/impact.rs`, and detect it here.
 
 mod addresses;
 mod analysis;

@@ -1,6 +1,10 @@
 //! Request handlers, one file per API.
 //!
 //! [`serve`] dispatches to them. [`trial_wire::api::APIS`] lists the versions each listener supports.
+//!
+//! To add an API, give it its versions in `sim/base/wire/src/api.rs`, a line in that crate's `each_api!`, and a handler
+//! here. It also needs an ACL rule in `gate/mod.rs`, without which clients are disconnected. An API of a coordinator
+//! also needs a `CoordinatorRequest` in `coordinated.rs`, and an arm in `Coordinator::handle`.
 
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;

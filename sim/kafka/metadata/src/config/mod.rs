@@ -4,6 +4,20 @@
 //! cluster-wide dynamic default, the static properties ([`StaticConfig`]), or the built-in default.
 //!
 //! `broker` and `topic` list the configs that have an effect. `schema` lists all of Kafka's, for the admin APIs.
+//!
+//! To add a config, add one entry to `broker.rs` or `topic.rs`, in alphabetical order. The entry gives the description
+//! (name the KIP there), the name, a field with its type, the default, the range, and `ReadOnly` or `Dynamic`. A topic
+//! config ends with `Broker("its.broker.default")`, which declares that broker config too, or with `TopicOnly`.
+//! Validation and the admin APIs follow from the entry. Renew `docs/schemas/scenario.json`, which lists it too. Then
+//! read the field where it takes effect:
+//!
+//! - In the broker, read `broker.effective`.
+//! - In the replica manager, read `self.config`. Topic configs are read in `sim/kafka/broker/src/replica/apply.rs`.
+//! - The log, the quorum and the coordinators cannot see the tables, so add a field to their config struct. The
+//!   compiler shows where the broker fills it in.
+//!
+//! Only `broker.effective` and the replica manager see dynamic changes without further work. Where the config decides
+//! an unusual branch or a wait, say so with a `Decision`.
 
 mod broker;
 mod client_metrics;

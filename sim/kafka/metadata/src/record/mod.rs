@@ -1,4 +1,6 @@
 //! The records of the metadata log (`metadata/src/main/resources/common/metadata/*.json` in Kafka's source).
+//!
+//! To add a metadata record, declare it here, and apply it in `MetadataImage::replay`.
 
 mod decode;
 mod encode;

@@ -1,4 +1,6 @@
 //! Every metric that Trial exports, under the name that the usual exporters give it.
+//!
+//! To add a metric, put its name here, its value in a file beside this one, and its MBean in `naming/beans.rs`.
 
 /// The way a metric's values behave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,6 +11,9 @@
 //! the effects. Nodes therefore need no locks, and the observer sees every step.
 //!
 //! Disk latency is not modeled: disk operations are instant and effects apply immediately.
+//!
+//! To add a socket engine, write a `Fabric` and its `Stack` here. It also needs an `EngineKind` with its arm in
+//! `sim/cli/parts/src/sockets.rs`, and a choice in `sim/runner/src/spec/options.rs`.
 
 mod alarm;
 mod driver;

@@ -5,6 +5,8 @@
 //! Between a task and Kafka, a [`Record`] passes its [`Transforms`] and a [`Converter`] for each of its parts.
 //!
 //! Architecture invariant: nothing here knows workers, their group or their topics.
+//!
+//! To add a connector class, implement `Plugin`, and list it in `sim/cli/parts/src/services.rs`.
 
 mod class;
 mod context;

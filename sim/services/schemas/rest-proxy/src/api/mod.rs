@@ -1,4 +1,21 @@
 //! The routes of both versions, and their handlers.
+//!
+//! To add a route, add a line to the table here, and its handler in a module below this one.
+//!
+//! - `/brokers`, `/topics`: topics, partitions and their offsets; produce to a topic or a partition.
+//! - `/consumers/GROUP`: instances, with `subscription` (topics or a pattern), `assignments`, `records`, `offsets` and
+//!   `positions`.
+//! - `/v3/clusters/ID/brokers`, `broker-configs`: brokers, their replicas and their configs.
+//! - `/v3/clusters/ID/topics`: creating, growing and deleting; configs, partitions, offsets, replicas and
+//!   reassignments.
+//! - `/v3/clusters/ID/topics/TOPIC/records`, `records:batch`: produce with headers and timestamps; `BINARY`, `JSON` and
+//!   `STRING`; a schema by text, id, version or subject.
+//! - `/v3/clusters/ID/acls`, `acls:batch`: finding, creating and deleting.
+//! - `/v3/clusters/ID/consumer-groups`: groups of both protocols, their consumers and assignments, `lags` and
+//!   `lag-summary`.
+//!
+//! A stream of records gets one answer for each, in order. A topic is created on first use, unless
+//! `auto.create.topics.enable` is off.
 
 mod kafka;
 mod produce;

@@ -2,6 +2,39 @@
 //!
 //! Any instance calls [`answer`]. If that has no response, the leader calls [`decide`], writes the records and
 //! then responds.
+//!
+//! To add a route, add a line to `ROUTES`, its handler in a file beside this one, and its errors in `error.rs`.
+//!
+//! These are the routes:
+//!
+//! - `/subjects`: registering and looking up, with references and `normalize`; versions, `referencedby` and `metadata`;
+//!   soft deletion, and hard deletion with `permanent=true`.
+//! - `/schemas`: a list of up to 1,000; by id and by GUID, with their subjects and versions; `format=serialized` for
+//!   Protobuf, and `resolved` for Avro.
+//! - `/compatibility`: a test against one version or a subject; `verbose=true` gives the reasons.
+//! - `/config`: `compatibility` with all seven levels, `compatibilityPolicy`, `validateNewSchemas`, `normalize` and
+//!   `alias`, for the registry, a context or a subject; `:.__GLOBAL:` holds the defaults of all contexts.
+//! - `/mode`: `READWRITE`, `READONLY`, `READONLY_OVERRIDE`, `IMPORT` and `FORWARD`; deletion with `recursive=true`.
+//! - `/v1/metadata`: `id`, `version` and `deployment`.
+//! - `/contexts`: the list, and deleting an empty one; `/contexts/NAME/...` and subjects such as `:.NAME:orders-value`
+//!   work within a context. Trial's readers find a topic's context by its subject.
+//!
+//! A schema that does not fit into 1 MiB gets 42209, and an incompatible one 40901. Each reason ends with Confluent's
+//! name for it, such as `TYPE_MISMATCH`. A write gets 50002 if 200 are waiting. A chain of references may be 64 long.
+//!
+//! The API differs from Confluent's in these ways:
+//!
+//! - It has no `format=ignore_extensions`. It refuses `compatibilityGroup`, `validateFields`, and default or overriding
+//!   metadata and rules.
+//! - A registration that names its `version` does not get the metadata `confluent:version`.
+//! - Answers lack 8.3.1's `ts`, have `deleted` only if it is true, and name no subject when you ask by id.
+//! - Protobuf is checked as strictly as `protoc` does it, and schema files that you give to Trial itself must pass the
+//!   checks of 8.3.1.
+//! - Options on a single extension number, as in `extensions 1000 [declaration = {...}]`, do not parse.
+//! - Trial compares JSON Schema's `multipleOf` and `exclusiveMaximum` by their meaning. Confluent's code fails on some
+//!   fractions and on a lowered `exclusiveMaximum`.
+//! - While an instance starts, requests wait; Confluent's port would be closed. An instance that cannot start keeps
+//!   trying instead of exiting.
 
 mod about;
 mod call;

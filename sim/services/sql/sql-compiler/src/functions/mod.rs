@@ -2,6 +2,16 @@
 //!
 //! A function returns `None` if an argument is `NULL` or if it fails. A failure is logged, so a function for which
 //! `NULL` is a proper result returns that as a value.
+//!
+//! To add a function, also name it in `docs/services/sql.md`.
+//!
+//! Regular expressions, time patterns and URLs follow Java 17's `Pattern`, `DateTimeFormatter` and `URI`. For example,
+//! `PARSE_TIMESTAMP` reads 30 February as the month's last day, while `PARSE_DATE` carries it into March. Time zones
+//! are offsets or the regions of the IANA database, which is built in. `UNIX_TIMESTAMP()` and `UNIX_DATE()` read the
+//! clock of the cluster: the simulated one, or with `--bootstrap` your machine's.
+//!
+//! Regular expressions may not have `\G`, `\X`, `\N`, Unicode blocks, a repeated look-around or a reference to a group
+//! that does not exist. Time patterns may not have weeks, padding, `O`, or the long names of zones, eras and quarters.
 
 mod aggregate;
 mod collections;
