@@ -5,6 +5,18 @@
 //! benchmark from its own flags and has its own login. Only names, rates and figures cross the network.
 //!
 //! Orders do not travel through Kafka, because a benchmark overloads it on purpose.
+//!
+//! Everything but `--queue` and RabbitMQ can be split. Producers are dealt out in turn, and each consumer runs beside a
+//! producer of its topic. Above four parts, the default is one producer, one consumer and three partitions for each.
+//! The load stops when it has used four fifths of the brokers' free disk space, if they report it.
+//!
+//! End-to-end latency covers the records that one part both wrote and read, so clocks need not agree. A note names a
+//! clock that is over 100 ms off. A slow cluster cannot be told from a network that slows all parts alike.
+//!
+//! If a part is lost, the leader waits for its successor and repeats the current run, except with `--backlog`. The
+//! groups may first need 45 s to drop its consumers. If the leader is lost, a Job starts over and deletes the old
+//! topics and groups, whose names begin with the Job's. Parts that the user started end, and a killed leader leaves its
+//! `trial-bench-` topics behind.
 
 #![allow(
     clippy::disallowed_methods,

@@ -1,4 +1,16 @@
 //! The databases and HTTP services before which Trial puts a proxy.
+//!
+//! A URL begins with `postgres://`, `mysql://`, `mariadb://` or `jdbc:`, or for `--proxy` also with `http://`. In it,
+//! `${NAME}` is that environment variable. Trial exits with 2 if either side demands TLS or HTTP/2, if the server
+//! cannot be reached, or if the application never uses the proxy. A connection to the server's own port number goes
+//! around the proxy, and makes the test inconclusive; a `port` in `~/.my.cnf` can cause that.
+//!
+//! If a URL for PostgreSQL has no password, the real host and port are looked up in `PGPASSFILE` or `~/.pgpass`. Only a
+//! line with `*` for the database matches `{try}`. For a first login to MySQL 8 without TLS, `mysql` needs
+//! `--get-server-public-key`, and PyMySQL needs the package `cryptography`.
+//!
+//! The proxy was tested with PostgreSQL 15.18, MariaDB 10.11.19 and MySQL 8.4.2, through drivers for Python, Go and
+//! Java.
 
 use std::fmt::Display;
 use std::path::Path;

@@ -2,6 +2,14 @@
 //!
 //! A database or a service keeps real time. A lease there may outlast all that Trial has waited, and a slow call may use up a
 //! timeout on the fast clock. A failure that either could explain counts only if it also shows on the real clock.
+//!
+//! For an answer behind a proxy, Trial waits in real time too: up to 30 s in a control run, and later 2 s more than
+//! twice the longest such wait. Beyond that, the clock runs ten times as fast. While an instance is frozen, a call is
+//! taken to wait for its lock. A long poll, which is still open when all work is done, gets only 0.5 s. If results stay
+//! missing with a service that has no proxy, the test fails, and says how to repeat it on the real clock.
+//!
+//! A statement reads the database's clock if it compares with the time or computes from it. Storing the plain time does
+//! not count. If no such statement holds work back, the user can say so with `--max-delay 1s`.
 
 use trial_promises::HarmKind;
 use trial_reports::app::TryOutcome;

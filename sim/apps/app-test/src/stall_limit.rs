@@ -1,4 +1,9 @@
 //! Decides whether a stall is too long. `rig::stalls` measures it.
+//!
+//! `--max-stall` defaults to the time to recover in the scenario's `promise`. Without either, the part of a stall that
+//! has no reason may last twice the sum of the long downtime, `--max-delay`, and the application's start and longest
+//! stall without faults. The time for which a broker or a service failed is added, because a backoff may last that long
+//! again.
 
 use trial_node::Span;
 

@@ -1,4 +1,6 @@
 //! Decides when a server ends by itself.
+//!
+//! The cluster also counts as idle while a fault cuts off all clients.
 
 use std::time::Duration;
 

@@ -1,4 +1,8 @@
 //! Lets the server drive a scenario's run.
+//!
+//! The scenario's load ends with the session, so the report covers the time that the user saw. More is simulated only
+//! if the scenario has more to do: a later fault or admin step, a `promise`, something that `[expect]` must see happen,
+//! or a service that makes load.
 
 use bytes::Bytes;
 use trial_monitoring::Monitored;

@@ -1,4 +1,8 @@
 //! Lays out a project's files in the container, so that the paths between them still hold.
+//!
+//! The project's folder is mounted read-only, and its Kafka settings are read at each start. So `--data-dir` cannot
+//! point into it. No named volume is mounted, not even one that holds keys. The override names the project's variables,
+//! but holds no password.
 
 use std::io;
 use std::os::unix::fs::MetadataExt;

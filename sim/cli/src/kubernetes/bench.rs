@@ -1,4 +1,8 @@
 //! A benchmark on Kubernetes. The first pod leads, so this machine need not reach the brokers.
+//!
+//! If this process is killed, the Job goes on, and is deleted a day after its end. One that cannot start must be
+//! deleted by hand. While the pods exist, `kubectl logs -l job-name=NAME --tail=-1` gives a file for `trial bench
+//! merge`.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

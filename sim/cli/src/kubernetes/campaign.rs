@@ -1,4 +1,12 @@
 //! A campaign on Kubernetes: each pod runs one shard, and this machine merges and shrinks.
+//!
+//! With `--for`, a pod that starts late ends at most `--part-timeout` after the others, except with `--manifests`. If
+//! that costs it time, the verdict has a warning. A campaign in pods takes no `--time-limit`, and cannot be continued.
+//! If it ends early, its shards stay in `received-shards`, which `merge` reads.
+//!
+//! `attach` deletes a Job only once it has every run. With the same `--report`, it keeps the runs that the folder has
+//! already received, and it refuses a folder with a finished result. On another machine, the files of `--alerts` or of
+//! a machine catalog must have the same paths.
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,9 @@
 //! The terminal's side of a Job, which decides whether the Job goes with this process or outlives it.
+//!
+//! At Ctrl-C, the process that created a campaign's Job collects the runs so far and deletes it, while `attach` leaves
+//! it running. After SIGKILL, SIGTERM or a closed terminal, the Job goes on; if `CI` is set, SIGTERM acts like Ctrl-C.
+//! After a lost network or expired credentials, Trial waits for `--part-timeout`, reports the runs so far, exits with 2
+//! and leaves the Job.
 
 use std::io::IsTerminal;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -13,6 +13,10 @@
 //! Each run gets a worker of its own, because only ending a worker stops a run or frees its memory. In this
 //! build, `sockets`, `observer`, `runner`, `import` and `sql-repl` leave out their sockets, and `memory-budget` reads the module's
 //! size.
+//!
+//! The browser must support WebAssembly with SIMD. A run may take 1 GB of memory and an estimated 2 minutes; beyond
+//! that, the page gives the command for it. `buffer.memory` must be below 4 GiB. Dropped files may have 8 MB, and no
+//! folders. The page uses one core. At its SQL prompt, a push query or `PRINT` ends after one simulated minute.
 
 mod form;
 mod host;

@@ -1,4 +1,9 @@
 //! A campaign on a repository or on other files that Trial imports: its flags, and its answer in the files' lines.
+//!
+//! A line `change` is the best fix as an edit, including each count of replicas that has to grow with added brokers. A
+//! line `setting` is a suspected setting that the fix leaves alone. The campaign starts over by itself when the files
+//! have changed, unless the user gives `--report`. `merge` and `attach` do not have the files, and so name lines only
+//! for settings with which Kafka refuses to start.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;

@@ -1,4 +1,8 @@
 //! Parses `--shard`, which can take its numbers from the system that started this process.
+//!
+//! Shard 3 of 10 runs the third of every ten seeds. A total that differs from Slurm's `SLURM_ARRAY_TASK_COUNT` is
+//! refused, so tasks that are submitted again need their numbers. In a user's own Indexed Job, exit code 1 is a
+//! finding, and no reason to retry.
 
 use trial_campaign::campaign::Shard;
 

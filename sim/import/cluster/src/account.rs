@@ -1,4 +1,9 @@
 //! Says how much of a file an import understood.
+//!
+//! It counts lines, records, settings, documents or samples. For Terraform, Connect and MirrorMaker, it gives only the
+//! format and the size. With more than three files, only `--details` prints each. Most lines of a log show no change,
+//! so a small share is normal there. A note reports lines that should have given a fact and did not, as when a release
+//! of Kafka changes their wording.
 
 use std::fmt;
 

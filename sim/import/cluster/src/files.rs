@@ -1,4 +1,8 @@
 //! Finds and reads the files of an import, and tells their formats apart by content.
+//!
+//! If a folder holds both config files and evidence, the evidence is used only if it shows an incident, and never
+//! beside the files of MirrorMaker or Connect. A note lists the files that were passed over, and the user can name them
+//! to import them.
 
 use std::io::Read;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,8 @@
 //! Drafts the scenario file, with a modest load and the chosen failure.
+//!
+//! Without clients in the files, the load is 200 keyed records per second on up to eight topics, with Kafka's client
+//! defaults and `auto.offset.reset=earliest`. `--fail zone` hits the rack with the most controllers, and `--fail
+//! broker` the leader of the first partition. With `--fail region`, the power never returns.
 
 use toml::{Table, Value};
 use trial_node::Span;

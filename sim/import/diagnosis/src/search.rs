@@ -1,4 +1,9 @@
 //! Runs the mechanisms that fit an incident, and keeps those that give its errors.
+//!
+//! A cause is dropped if the user's settings exclude it, if its run on them does not give the error, or if another
+//! error in the log contradicts it. It is also dropped if the error stays when the cause is taken away, since the
+//! settings then give it anyway. A whole config file tells that all other settings have their defaults. `--details`
+//! also tries the rarer causes.
 
 use toml::Table;
 use trial_import::incident::{Incident, SeenError};

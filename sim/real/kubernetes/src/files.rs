@@ -1,4 +1,7 @@
 //! The user's files that pods need.
+//!
+//! The file of `--command-config`, the stores that it names, payloads, lists and alert rules go into one Secret of at
+//! most 1 MB. An OpenMessaging `payloadFile` must be relative to the workload's folder or its parent.
 
 use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};

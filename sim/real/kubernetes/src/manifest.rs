@@ -1,4 +1,13 @@
 //! Writes the objects that make up a Job.
+//!
+//! Each pod requests one core and 2 GiB, and meets the `restricted` security standard. A campaign's `--jobs` adds
+//! cores, with 1 GiB each; `--max-memory` applies only to the user's machine. Kubernetes replaces a lost pod, at most
+//! three times after a crash. A campaign's part then starts over, and no run counts twice. A pod on a dead node is
+//! stuck until that node is deleted.
+//!
+//! A campaign's scenario goes into a ConfigMap and the logs, with the passwords of its simulated users. Compressed, it
+//! must fit into 1 MiB. A sidecar that never ends keeps the Job from ending, so the loop that `--manifests` prints
+//! waits forever. Trial itself looks only at its own container.
 
 use std::hash::{BuildHasher, RandomState};
 

@@ -12,6 +12,9 @@
 //!
 //! `with-` holds the changes and the scenario's text, as JSON packed with zlib and base64url. `trace-` is the
 //! start of the author's trace hash. Both are optional.
+//!
+//! A link has at most 100,000 characters, 512 KiB unpacked, and 50 settings. Comments, and values that Trial does not
+//! use, are left out. Replacing the users' passwords changes the run's trace hash.
 
 mod address;
 mod choices;

@@ -6,6 +6,20 @@
 //!
 //! Architecture invariant: only `driver` touches processes, the cluster or a clock, so every decision can be tested with
 //! a timeline.
+//!
+//! A try ends when the application has read all its topics to the end and has fallen silent. In a topic that Trial does
+//! not fill itself, a record counts as read only once its offset is committed. The waits are these, in simulated time
+//! and then on the real clock:
+//!
+//! - 65 min or 90 s for a record in a retry topic;
+//! - 6 min or 70 s for an output that may wait in an outbox, which is then lost;
+//! - 70 s or 15 s for any other output whose input the application has moved past, which is then lost unless a shutdown
+//!   flushes it; and
+//! - 620 s or 90 s for any progress, after which the application is stuck.
+//!
+//! The longest delay without faults is added. `--max-delay` replaces the first three, plus time for a restart. An
+//! application is also stuck after three crashes without progress, or when it refuses more than 12 requests in a row.
+//! Being stuck fails the test, except after the fatal error of `error:Produce` or with an open bug of librdkafka.
 
 mod accepted;
 mod commits;

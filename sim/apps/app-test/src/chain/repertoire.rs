@@ -1,4 +1,9 @@
 //! Knows which steps are fair to an application, and makes the chains of the default sweep.
+//!
+//! Fair errors are those that a recovering cluster gives, except those at which every release of the application's
+//! client stalls. The default chains hit each kind of request at the first start, after a restart, and after all
+//! leaders have moved; a late answer is 3 s late. `cold` and `gaps` need an application with one input, in which it
+//! starts at the earliest offset or at one that Trial commits for its group.
 
 use serde_json::{Value as Json, json};
 use trial_faults::{AIMED_APIS, Point, possible_errors};

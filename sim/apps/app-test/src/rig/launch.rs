@@ -1,4 +1,10 @@
 //! Builds the commands of a try: the application's, `--send`, `--reset` and `--result`.
+//!
+//! The application also gets `PYTHONUNBUFFERED`, and `-XX:TieredStopAtLevel=1 -XX:-UsePerfData` before its
+//! `JAVA_TOOL_OPTIONS`.
+//!
+//! `--cleanup` also runs if a try breaks off, or after one Ctrl-C. After a failed `--reset`, it runs only if it
+//! mentions `{try}` or `{dir}`, so that it cannot drop a database of the user's.
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;

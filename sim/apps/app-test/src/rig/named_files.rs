@@ -2,6 +2,14 @@
 //!
 //! The own folder gets links, and the command keeps its words. A word such as `out` may be a topic although a file has that name,
 //! and a path that Trial made absolute might need quotes in a script.
+//!
+//! A template's copy is UTF-8 with LF and no byte order mark. `${name}` and `{{name}}` stay as they are, because many
+//! programs fill those themselves. With `--own-folder`, a template that the command does not name is written to `{dir}`
+//! under its own path, for a program that reads a file of a fixed name. That needs `--instances 1`.
+//!
+//! All tries still share a linked file, so state belongs in `{dir}/state`. That path is refused if the command also
+//! names the user's own `state`, since both would be the same. The user's folder is added to `PYTHONPATH`, and the
+//! shell commands stay in it.
 
 use std::fs;
 use std::io::{self, Write};

@@ -1,6 +1,11 @@
 //! Sends the input as requests, one after the other, and notes which ones the application accepts.
 //!
 //! A request that fails is not repeated, since a second one might rightly have a second effect.
+//!
+//! After a failure the requests pause, and while no instance is up they wait. The next one goes out after 30 s without
+//! an answer, but a late answer still counts. A request's id comes from the JSON of the response or of standard output,
+//! or else from the record. An accepted request must lead to the same ids as without faults, in each topic and in the
+//! database. A failed one must lead to all of them or to none, or else it is `partial`.
 
 use std::collections::VecDeque;
 use std::thread::{self, JoinHandle};

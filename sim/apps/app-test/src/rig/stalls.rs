@@ -2,6 +2,18 @@
 //!
 //! It also measures the part of a stall for which Trial saw no reason. A refresh of metadata is a reason only in
 //! hindsight: it must have corrected what a client knew, and the stall must end soon after it.
+//!
+//! Work is a move of the committed offset. For an application that commits nothing in Kafka, its fetches count, or else
+//! the requests that it accepts or the ids that it prints. Time does not count while a fault holds the application, its
+//! requests or its database back, nor while it computes or waits for a core. The loss of a broker that the cluster can
+//! spare does count. These times have a reason:
+//!
+//! - the wait for a request that has had no answer for 5 s, up to 305 s or the rebalance timeout of a JoinGroup;
+//! - the time since a client's last refresh of metadata, if the next corrects it and the work goes on within 75 s;
+//! - the time until Trial starts an application again that has exited;
+//! - the time after a failed commit of all input; and
+//! - any time in which the application has fetched everything, if it filters out the partition's last record or left
+//!   input uncommitted in the control run.
 
 use trial_node::{Span, Time};
 use trial_sorted::{SortedMap, SortedSet};

@@ -1,4 +1,13 @@
 //! Counts the application's writes to databases, files and HTTP services, and holds it at one of them.
+//!
+//! On Linux, a preloaded library counts them. A `database` write is a transaction of SQLite, or a message on any
+//! connection that is not HTTP, so a query counts too. An `http` write is a request or a part of one, on a connection
+//! that begins with an HTTP method or with TLS. A `file` write is any other write to a file, or a rename. Behind a
+//! proxy, one write is one commit or one request, and no library is needed.
+//!
+//! The library sees no writes of Go programs, static binaries, C's `fwrite`, `io_uring` or mapped files. A thread that
+//! polls the database shifts the count, so a repeated try may hit a neighboring write. A kill loses nothing that was
+//! written but not synced.
 
 use trial_process::{WriteAim, WriteKind, WriteWatch};
 use trial_proxy::{Action, Aim, Trap};

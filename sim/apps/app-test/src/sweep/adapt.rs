@@ -1,4 +1,12 @@
 //! Changes the plan where the first run shows that the application needs something that the user could not know to ask for.
+//!
+//! - An application that asks for the end offsets and fetches only once there is input, as Spark does, gets its input
+//!   without a wait for a fetch.
+//! - If it writes no output, the inputs' timestamps are spread in five bursts over 10 minutes, and then over 3 days, so
+//!   that windows close. At first they are 1 ms apart. A time in a field is never changed.
+//! - If its outputs have the id at another depth, or in a string that holds JSON, they are matched by that field,
+//!   provided that it has the id's name and the inputs' values.
+//! - A topic that it reads, and that it creates by writing, is created first.
 
 use serde_json::Value as Json;
 use trial_node::Span;

@@ -2,6 +2,9 @@
 //!
 //! The search builds on the chains after which the application sent or logged something new. After a failure, it goes
 //! on without one of the steps that the failure needs.
+//!
+//! A search ends after eight failures, or after the first with `--fail-fast`. It is skipped if a default try has
+//! already shown a mistake.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};

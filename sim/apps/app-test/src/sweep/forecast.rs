@@ -1,4 +1,6 @@
 //! Tells the user early if a test will take long, and offers a shorter one.
+//!
+//! Long means more than five minutes. A test starts the application about 80 times, so its start-up time matters most.
 
 use std::time::Duration;
 

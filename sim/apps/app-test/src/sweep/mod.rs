@@ -1,4 +1,7 @@
 //! Makes the runs without faults, and then all tries.
+//!
+//! A try whose fault never fires is made once more, alone. A second miss is a warning, or makes the test inconclusive
+//! if no other fault of its kind fired. The kind is the first word of the name, such as `zombie`.
 
 mod adapt;
 mod deeper;

@@ -3,6 +3,19 @@
 //! By default, a producer retries for longer than a share group's lock lasts. Under `refuse-writes`, a worker
 //! that ignores delivery errors then accepts its records too late to lose them. So the try `error:Produce`
 //! fails one write at once, with TOPIC_AUTHORIZATION_FAILED.
+//!
+//! Only a transactional producer or a share consumer gets `error:Produce`. An application that starts at the earliest
+//! offset is spared `kill-in-first-batch`. `resend` needs its flag, since a pipeline may rightly copy both records. If
+//! the application reads several topics, each input and each retry topic with a delay gets kills, errors and a pause of
+//! its own. Zombies, joins and faults of brokers target only the first input.
+//!
+//! A kill at a Produce, an EndTxn or an offset commit outside a transaction is tested twice: with 5 s of downtime, and
+//! with the long downtime. Any other kill lasts 75 s for a member of a group, and otherwise 5 s. `--min-downtime` and
+//! `--max-downtime` limit every downtime, which does not include the application's start. If no other instance can take
+//! over within `--max-downtime`, there are no zombies.
+//!
+//! For Java, `database-down` and `http-down` last 330 s for each partition, up to six, because Spring counts its
+//! attempts for each of them.
 
 use trial_node::Span;
 use trial_wire::ApiKey;

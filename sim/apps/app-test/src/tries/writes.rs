@@ -2,6 +2,10 @@
 //!
 //! An application repeats the same steps for each record and for each batch. So the writes of a wave's first record and
 //! the last ones of that wave have every gap between them.
+//!
+//! A kill follows each of the first record's writes, up to 16, and each of the last two. Each of a record's first four
+//! commits or calls behind a proxy gets a try in which it fails. If no write is seen and there is a `--result`, 24
+//! kills are spread over a batch instead.
 
 use trial_process::{WriteAim, WriteKind};
 use trial_sorted::SortedSet;

@@ -1,4 +1,8 @@
 //! Ends a test: waits until the application has settled, and then gives each of its consumers the test's input again, in turn.
+//!
+//! This happens before the test's tear-down. For a consumer that writes on a timer, Trial waits as long as the output
+//! took in the test, and 0.3 to 1.2 s more. For 30 s, it still takes an exact copy out and reports it after the next
+//! test, if the copy has its input's key or value.
 
 use trial_node::{Span, Time};
 

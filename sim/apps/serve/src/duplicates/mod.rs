@@ -10,6 +10,15 @@
 //!
 //! Architecture invariant: a record stays out of the log if and only if it is taken for a provoked duplicate. So no test misses
 //! a record without a report. A repeat that comes late and is no exact copy is not recognized, and does reach the log.
+//!
+//! Under a watch, Fetch requests wait for at most 100 ms. At most three responses are lost in a test, and a producer
+//! that is not known to retry is spared. Node's adapter cannot see `retries: 0`, so such a producer's first send fails,
+//! and it is spared from then on.
+//!
+//! A consumer that commits in a transaction gets no input again, since Kafka would not repeat a committed transaction.
+//! Nor does Kafka Streams, since that would change its state for later tests. A note names what else was not checked: a
+//! consumer that has stopped, has no `auto.offset.reset` or may be the test's own, tests that overlap, and a test with
+//! over 10,000 records. A stub of another service that answers with a write counts as the application.
 
 mod clients;
 mod ending;

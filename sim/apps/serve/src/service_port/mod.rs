@@ -2,6 +2,11 @@
 //!
 //! Each real connection has a simulated one, which carries its requests. Nodes answer in order, so each stream of
 //! HTTP/2 gets a further one.
+//!
+//! Each service accepts up to 1,000 connections, and bodies of up to 2 MiB.
+//!
+//! HTTP/2 works only without an upgrade, as with `curl --http2-prior-knowledge`. One such connection takes 128 requests
+//! at once.
 
 mod body;
 mod exchange;

@@ -3,6 +3,10 @@
 //! Settings files seldom name a topic, and a setting in the code overrides them, so a verdict from the files alone could
 //! blame a default that does not apply. Values are followed through constants, `@Value` and the settings. Whatever only
 //! a run could tell stays unknown.
+//!
+//! If one file gives a setting two values, the less safe one counts. Topics are created by `NewTopic` and
+//! `TopicBuilder`, as they are by Cloud Stream's binder, scripts and the cluster's files. Any other topic gets the
+//! brokers' defaults.
 
 use std::path::Path;
 

@@ -2,6 +2,14 @@
 //!
 //! The reader of Compose projects keeps no lines, and a change has to name one. So this module reads the few fields
 //! that it needs itself.
+//!
+//! The container is the Compose service that builds the module, or that has its name as service, container or image.
+//! Failing that, it is one that sets a profile and names the module in its build, mounts or command. Without such a
+//! service, the module's own `Dockerfile` counts.
+//!
+//! In rising precedence, settings come from `ENV` in the last stage of the Dockerfile, `env_file`, `environment`, and
+//! `-Dname=value` or `--name=value` in variables such as `JAVA_OPTS` and in the command. A start script is not
+//! followed, and `SPRING_APPLICATION_JSON` is not read.
 
 use std::path::{Path, PathBuf};
 

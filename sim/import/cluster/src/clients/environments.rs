@@ -2,6 +2,10 @@
 //!
 //! Such files differ only in a word of their path, as `dev.properties` and `prod.properties` do. That word is their
 //! profile. A file without it is the base of the others.
+//!
+//! The file that `--app-profile` names is taken, or else one that the code names, or else production's. For .NET, the
+//! container chooses with `DOTNET_ENVIRONMENT` or `ASPNETCORE_ENVIRONMENT`, and overrides a setting with a variable
+//! such as `Producer__Acks`. Its choice of `Development` does not count if there is a file for production.
 
 use std::path::Path;
 

@@ -1,4 +1,9 @@
 //! Finds the files in which a Spring application builds its own clients, and the settings that reach each.
+//!
+//! In Spring, only code that builds or changes a factory counts. The factory has the settings of `spring.kafka` only if
+//! the code passes them on. If it copies a map that cannot be followed, it gets safe values, and a pass is
+//! inconclusive. Each file with a producer factory gives a producer. A listener takes the factory in the file that
+//! defines its `containerFactory`, or else the least safe one.
 
 use std::path::Path;
 

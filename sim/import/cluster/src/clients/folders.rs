@@ -1,6 +1,11 @@
 //! Tells the files that a repository deploys from its tests, its builds' output and other people's code.
 //!
 //! A name alone shows little, since a service may be called `vendor` or `target`. So most rules also ask for a sign.
+//!
+//! A folder is output only beside a tool that writes to it: `target` beside Maven, sbt or Cargo, `build` beside Gradle,
+//! npm or Python, `dist` beside npm or Python, and `out` beside Gradle or npm. Code such as `test_*.py` is a test only
+//! if it shows a sign of one, such as `pytest`, or lies in a folder of tests. `.github` is searched only for stray
+//! values.
 
 use std::path::Path;
 

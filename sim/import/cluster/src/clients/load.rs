@@ -2,6 +2,12 @@
 //!
 //! Stand-ins have safe settings, so that only the user's can break a guarantee. A topic gets its clients if it
 //! brings a new pair of a client's settings and a durability. Other topics only fill the load up to eight.
+//!
+//! At most 32 topics get a load. A function from one topic to another becomes a `pipeline` if it starts at the earliest
+//! record, has its group to itself and is the only writer of its output. With a transactional producer, it is
+//! exactly-once. Any other transactional producer becomes a `bank`. The guarantee of a topic whose reader is made up
+//! ends at the topic. Without a cluster in the files, there are three brokers in three zones with
+//! `min.insync.replicas=2`, or as many as `--survive` and the topics need.
 
 use toml::Table;
 use trial_client::properties::ClientKind;

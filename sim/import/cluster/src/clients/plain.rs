@@ -3,6 +3,12 @@
 //! Each file of code that constructs a client gives one, with the settings file that it loads. So does each settings file
 //! that no code accounts for, if it shows whether it is a producer's or a consumer's. A file with several sections for one
 //! kind of client gives a client for each.
+//!
+//! A settings file is a properties file with `bootstrap.servers`, or one that is named after a producer or consumer.
+//! For librdkafka it may also be an `.ini`, `.conf`, `.config` or `.cfg` file, `appsettings.json`, or YAML or JSON that
+//! the code names. A file without code is librdkafka's if it is an INI file, is named after librdkafka or kcat, or has
+//! a setting that only librdkafka has. Otherwise it is Java's. Topics come from `ProducerRecord`, `produce`,
+//! `subscribe`, or a key that ends in `topic`.
 
 use trial_client::properties::{ClientKind, advice_if_unknown};
 use trial_scenarios::server_properties::Configs;

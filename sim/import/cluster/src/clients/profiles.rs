@@ -1,4 +1,8 @@
 //! Puts an application's settings together from its files, for the profiles that are active.
+//!
+//! It follows Spring's `spring.profiles.active`, `include`, `group` and `on-profile`, and Quarkus's `%name.` prefix.
+//! Quarkus starts with `prod`. The container's choice wins over the files'. Files that `spring.config.import` names, or
+//! that a config server in the repository serves, are read too.
 
 use std::path::Path;
 

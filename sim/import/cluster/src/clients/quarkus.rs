@@ -1,4 +1,8 @@
 //! Reads the channels of Quarkus and SmallRye Reactive Messaging: `mp.messaging.*`, `@Incoming` and `@Outgoing`.
+//!
+//! These lie on top of `kafka.*`, and may also stand in `microprofile-config.properties`. A channel's topic is its
+//! `topic`, its `topics` or its name. Names reach Java's client as they are written, so `kafka.producer.acks` has no
+//! effect, and gets a note.
 
 use trial_client::properties::ClientKind;
 

@@ -1,6 +1,18 @@
 //! The rules by which clients and brokers refuse settings, or change them to fit.
 //!
 //! A refusal is a defect. The client then gets settings with which it starts, so that the runs can find other mistakes.
+//!
+//! These are defects, as is a topic with more replicas than there are brokers:
+//!
+//! - A transactional or idempotent producer lacks `acks=all`, has `retries=0` or has more than five requests in flight.
+//! - A transactional producer has `enable.idempotence=false`.
+//! - Java's client from 4.0 on has more than five requests in flight, and idempotence is not off. An unknown version is
+//!   taken for an earlier one, which turns idempotence off.
+//! - Java's client has a `delivery.timeout.ms` below `linger.ms` plus `request.timeout.ms`.
+//! - A session or transaction timeout is outside the brokers' limits. If the brokers are assumed, that only makes a
+//!   pass inconclusive.
+//!
+//! `trial import` lists a defect under `unsupported`, so a pass of that file is inconclusive.
 
 use trial_client::properties::ClientKind;
 use trial_scenarios::server_properties::Configs;

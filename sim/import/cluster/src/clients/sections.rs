@@ -1,6 +1,10 @@
 //! Tells apart the clients of one kind that share a settings file, such as `Producer` and `AuditProducer`.
 //!
 //! If their settings were merged, a safe section could hide one that loses records.
+//!
+//! If the code of one client names a section, other code does not get it. A section such as `DEFAULT` or `Common` holds
+//! the defaults of the others. So does a section of consumers without a `group.id`, if another has one and the code
+//! sets none.
 
 use trial_sorted::SortedSet;
 use trial_text::folded;

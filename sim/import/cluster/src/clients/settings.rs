@@ -2,6 +2,10 @@
 //!
 //! Names match as in Spring's relaxed binding: letter case, dots, dashes and underscores do not count. So a variable
 //! such as `SPRING_KAFKA_PRODUCER_ACKS` overrides a property without further code.
+//!
+//! Placeholders such as `${ACKS:1}` are filled from the settings, the application's container and `.env` files, but
+//! never from the user's shell. A placeholder's default counts as its value unless a file gives the variable a risky
+//! one.
 
 use std::path::Path;
 

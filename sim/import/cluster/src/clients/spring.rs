@@ -1,4 +1,9 @@
 //! Reads the clients of Spring Boot with Spring for Apache Kafka: `spring.kafka.*`, `@KafkaListener` and `KafkaTemplate`.
+//!
+//! The settings are in `application*` and `bootstrap*`, as properties or YAML, and in a listener's `groupId`,
+//! `concurrency` and `properties`. Topics come from `@KafkaListener`, `@SendTo`, a template's `send` and
+//! `template.default-topic`. Spring hands the names under `properties` to Java's client as they are written, so
+//! `properties.auto-offset-reset` has no effect, and gets a note.
 
 use trial_client::properties::{ClientKind, Translation};
 use trial_text::folded;

@@ -1,4 +1,6 @@
 //! Reads the bindings of Spring Cloud Stream's Kafka binder.
+//!
+//! `spring.cloud.stream.*` lies on top of `spring.kafka.*`. Topics come from `destination` and `StreamBridge`.
 
 use trial_client::properties::ClientKind;
 

@@ -1,6 +1,12 @@
 //! Finds the signs of clients and settings that the readers have missed. It gives no client, and never a pass.
 //!
 //! The readers follow a few libraries and layouts. These rules look at words alone, so they work in any format.
+//!
+//! Stray values and profiles do not count if their name or path says `dev`, `local`, `test`, `qa`, `uat`, `staging` or
+//! `preprod`. A value in a log message or a quoted sentence is no stray value. Nor is one in the YAML document,
+//! Terraform block, settings file or script's paragraph that describes a connector or a mirror. On the JVM, an import
+//! from an unknown `kafka` package counts if the repository does not declare that package, and the import is a wildcard
+//! or names a class like a client, such as `EventSender`.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,9 @@
 //! Works out whether a container runs a broker, and with which properties.
+//!
+//! It does if it has the image of Apache, Confluent, Bitnami, wurstmeister, Debezium or Strimzi, or a variable such as
+//! `KAFKA_LISTENERS`. For faults, its host is `broker-ID`. `confluent-local` and `fast-data-dev` also bring the
+//! services that they run beside the broker. Each ZooKeeper server becomes a KRaft controller, and port 2181 stays
+//! closed. A file whose only brokers are Redpanda is refused.
 
 use std::cell::RefCell;
 

@@ -1,4 +1,8 @@
 //! Finds the registry, the REST proxy, ksqlDB and Connect among the services, and reads their settings as their images do.
+//!
+//! Served, they speak plain HTTP and ask for no authentication. Only the registry follows its image's version. Of
+//! several groups of Connect workers or servers of ksqlDB, the first is taken. Another maker's registry only gets a
+//! note.
 
 use std::net::Ipv4Addr;
 

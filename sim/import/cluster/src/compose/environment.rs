@@ -1,4 +1,8 @@
 //! Finds a project's files and variables as the command `docker compose` does.
+//!
+//! Unlike Compose, it does not search parent folders or check a file against Compose's schema, and a missing `env_file`
+//! or `include` only gets a note. A note names an unset variable only if it has braces, because `$word` may be the end
+//! of a password.
 
 use std::path::{Path, PathBuf};
 

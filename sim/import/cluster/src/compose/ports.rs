@@ -1,4 +1,15 @@
 //! Reads the `ports` of services, and tells where a container's port opens on this machine.
+//!
+//! - A published port opens on 127.0.0.1. `--bind 0.0.0.0` opens it to others, unless the file ties it to a loopback
+//!   address. Any other address of `--bind` also needs `--advertise`.
+//! - A port that is not published opens too, although Docker would keep this machine's clients out. It moves if its
+//!   number is taken. It opens at the address of `--bind` unless it advertises a loopback address.
+//! - If the file publishes no listener, the brokers are at 127.0.0.1:9092, 9093 and so on. With `--bind`, the file's
+//!   own listeners get their numbers first.
+//! - If no listener advertises a working address on `localhost`, Trial adds one named `TRIAL`. `--advertise HOST`
+//!   instead makes all listeners advertise that host.
+//! - `--listen`, `--tls-cert` and `--advertise HOST:PORT` replace the file's listeners with one that has no
+//!   authentication and no ACLs.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::RangeInclusive;

@@ -5,6 +5,14 @@
 //! ports, and relays its connections to a spare port of that process.
 //!
 //! The command that prints the override and the process in the container both make this plan, from the same files.
+//!
+//! During a fault, every broker but the first still accepts connections. Controllers and ZooKeeper stay up
+//! and healthy, but open no port. The real ZooKeeper stays if another program names it or depends on it. The real
+//! registry and REST proxy both stay if one of them uses HTTPS or authentication, or shares no network with the first
+//! broker.
+//!
+//! Jobs run unchanged, except those with `--zookeeper` or `--add-scram`, whose topics, users and ACLs Trial creates
+//! itself. If such a job uses a broker's image, the rest of its script does not run.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;

@@ -1,4 +1,12 @@
 //! Reads the security of a broker's listeners, as its image sets it up: keys, mechanisms, users and the authorizer.
+//!
+//! Keys may be JKS, PKCS#12 or PEM. They come from `ssl.keystore.*`, from `KAFKA_SSL_KEYSTORE_FILENAME` with the
+//! `_CREDENTIALS` files, or from Bitnami's `certs` folder. Users of PLAIN come from a listener's `sasl.jaas.config`,
+//! the JAAS file that `KAFKA_OPTS` names, or Bitnami's `KAFKA_CLIENT_USERS`, and all listeners share them. Users of
+//! SCRAM come from the scripts or that same variable. A client that does not authenticate is `User:ANONYMOUS`.
+//!
+//! Unlike Kafka, Trial refuses clients' certificates of X.509 v1, so `openssl x509 -req` needs an `-extfile`. With
+//! `--data-dir`, SCRAM users and ACLs are created only in a new folder.
 
 use trial_scenarios::ports::TlsStores;
 use trial_scenarios::server_properties::Configs;

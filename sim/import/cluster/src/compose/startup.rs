@@ -1,4 +1,6 @@
 //! Tells when a broker's real container would stop at once, although Trial can run it.
+//!
+//! That is so with Kafka 4 and ZooKeeper, or without a variable that `cp-kafka` 8 needs.
 
 use trial_scenarios::server_properties::Configs;
 

@@ -1,4 +1,7 @@
 //! Finds the connectors that a container's script gives to Connect's REST API.
+//!
+//! Such a connector reaches no real database or other system, so of the sources only Datagen writes records. None of a
+//! script's records, schemas or SQL are sent.
 
 use trial_service_api::ConfigFile;
 

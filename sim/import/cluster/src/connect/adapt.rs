@@ -1,4 +1,8 @@
 //! Adapts a connector's config to a scenario: old names, templates, and the files that it names.
+//!
+//! A setting with `${env:NAME}`, `${NAME}` or `$NAME` gets its default, and a name that has no default becomes
+//! `sample`. The Avro schema of Datagen's `schema.filename` is copied in. The last parts of its path are looked for in
+//! the config's folder and in its parent.
 
 use std::path::{Component, Path, PathBuf};
 

@@ -1,4 +1,8 @@
 //! Reads Kafka Connect's workers and connectors: Strimzi's resources, and the files that people give to Connect.
+//!
+//! The connectors are the scenario's only load. An import takes up to 50 connectors and 20 tables. Paused connectors
+//! are left out, and so are file connectors, which run only under `trial serve`. With Strimzi's `autoRestart`, a failed
+//! task restarts after two minutes. A note names every setting that was left out.
 
 mod adapt;
 mod tables;

@@ -1,4 +1,8 @@
 //! Makes up the tables that connectors read and write, and points the connectors at them.
+//!
+//! A table that a source names gets the columns that the transforms read, and made-up rates. An outbox has one kind of
+//! event, `sample`. Each alternative of a pattern becomes a table, so `.*orders` gives `public.orders`. A sink reads
+//! what the imported sources write, and a stand-in with no source and no transforms gets generated records.
 
 use toml::Table;
 use trial_connect_api::{NeededTable, Placement, Settings, TABLES_OF, Transforms, WholePattern};

@@ -1,4 +1,8 @@
 //! Refuses a history that no cluster can have had. Gaps and late lines are normal, and never count.
+//!
+//! These are contradictions: a broker has two topics of one name, an id has two names, a partition has two leaders in
+//! one epoch, or a leader or a member of the ISR is no replica. A partition that has a leader more than 2 s before the
+//! controller adds it shows that the clocks differ. The import then exits with 2.
 
 use trial_sorted::{SortedMap, SortedSet};
 

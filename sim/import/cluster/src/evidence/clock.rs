@@ -2,6 +2,8 @@
 //!
 //! Each log is aligned with the metadata log by the events that both show, or by the `startTimeMs` that a server logs.
 //! That corrects time zones, and clocks that are up to two minutes off if two events match.
+//!
+//! A change to or from summer time within a log is not followed.
 
 use trial_java::calendar::{self, Zone};
 use trial_sorted::{Sort, SortedMap};

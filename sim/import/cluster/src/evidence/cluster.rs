@@ -1,4 +1,8 @@
 //! Adds the nodes, configs and topics of the evidence to what other files describe.
+//!
+//! Brokers become `broker-1` and up in the order of their ids, those that are also controllers first, and a note maps
+//! the ids. If the evidence names no controller, the run gets three dedicated ones. The run starts with empty topics
+//! and full ISRs. It gets the real leaders by making them the preferred ones, unless it replays a preferred election.
 
 use trial_metadata::config::ConfigScope;
 use trial_metadata::feature::{METADATA_VERSION_FEATURE, features};

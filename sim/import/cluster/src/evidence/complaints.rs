@@ -2,6 +2,21 @@
 //!
 //! A complaint tells of harm to a client, and becomes a bound. Any other error is a setback. Beside faults a setback
 //! is only counted, since whether a client meets it in a run depends on timing.
+//!
+//! - `failed-sends` means that a send expires, is too large, finds no metadata or no room in the buffer, or is refused
+//!   after its retries. `expelled` means that a consumer's session times out, that it loses its partitions, or that it
+//!   cannot commit because it is no longer a member. These two and `poll-timeout` get a bound of 0 s.
+//! - `refused-writes` is `NOT_ENOUGH_REPLICAS` that may be retried. Its length is the longest time for which it repeats
+//!   within 10 s. Its bound is half of that, and at least 5 s.
+//! - An error that every failover has, such as `NOT_LEADER_OR_FOLLOWER`, is a symptom only if the evidence shows
+//!   nothing else. One that healthy clients log too, such as a rebalance, must also come four times from one client or
+//!   group.
+//! - Any other error is a symptom if the evidence shows no fault. With `INVALID_SESSION_TIMEOUT` or
+//!   `INVALID_TRANSACTION_TIMEOUT`, the scenario may have a timeout that its brokers refuse.
+//!
+//! Beside an incident in the servers' evidence, an error counts from 10 s before it to five minutes after it, or if its
+//! line has no date. A time without a zone is taken to be on the servers' clock. Without such an incident every error
+//! counts, whatever `--from` and `--until` say.
 
 use trial_node::Span;
 use trial_run_record::{IncidentSymptom, SymptomKind};

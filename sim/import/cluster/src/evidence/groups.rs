@@ -1,4 +1,7 @@
 //! Describes the groups, and measures the load between two samples of their offsets.
+//!
+//! The samples' times come from the output of `date` before each, or from the files' times. In the scenario, all
+//! members of a group subscribe to all of its topics, and start without lag.
 
 use trial_node::Span;
 use trial_sorted::{SortedMap, SortedSet};

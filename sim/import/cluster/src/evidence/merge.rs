@@ -1,4 +1,6 @@
 //! Makes one history of all sources. Where they tell the same story, the committed metadata log wins.
+//!
+//! So a broker's restart that the metadata log should show, but does not, is left out with a note.
 
 use std::mem::discriminant;
 

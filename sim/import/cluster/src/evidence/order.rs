@@ -1,6 +1,8 @@
 //! Orders the facts that their times cannot order, as in Strimzi's layout, which has whole seconds.
 //!
 //! The controller decides before a broker acts, and a partition's epoch counts its changes.
+//!
+//! A user gets finer times from `kubectl logs --timestamps`, or from an export in JSON.
 
 use trial_sorted::{Sort, SortedMap, SortedSet};
 

@@ -2,6 +2,10 @@
 //!
 //! The active controller registers and unfences a broker after its process starts, and before it serves. A start that
 //! lacks such a decision, beside a decision that lacks a start, is one event on two clocks.
+//!
+//! A difference of 2 s to 15 min stops the import, or only gives a note if the two logs do not overlap there. A
+//! controller's clock is seen to be off only if it admits a starting broker or adds a partition. So a note warns
+//! whenever faults come from the logs of several nodes alone.
 
 use std::ops::RangeInclusive;
 

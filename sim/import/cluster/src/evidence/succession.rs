@@ -1,4 +1,6 @@
 //! Tells apart the clusters that wrote to the same logs, one after the other, as happens on a laptop.
+//!
+//! The last cluster is taken, or the one that ran at `--from` if that has a date.
 
 use trial_sorted::SortedSet;
 use trial_text::format::listed;

@@ -2,6 +2,21 @@
 //!
 //! Only harm that a sound cluster never has gets a bound, so a healthy failover is reproduced and passes. A bound is
 //! half of what was seen, because the load and the start of a fault are often guesses.
+//!
+//! Only topics with a load count, each with its worst partition. A partition's state that lasts less than 2 s is left
+//! out. The lengths of `offline`, `below-min-isr` and `short-isr` are sums over the incident. The bounds are these:
+//!
+//! - `offline` and `below-min-isr` get half of their length, and at least 5 s. They get none if they were shorter.
+//! - `failed-leader` counts the longest time. Its bound is at least two broker sessions and 5 s, which is 23 s by
+//!   default.
+//! - `lag` means that a group is more than 10,000 records behind on a topic. If two samples give the rate, it must also
+//!   be behind by twice the bound. The bound is `expect.lag_max`: 5 s, or 45 s if the incident has faults.
+//! - `short-isr`, `fenced` and `new-controller` get none. The last is a symptom only if the servers show no other.
+//! - `unclean-election` gets none, since lost records fail the run anyway. Its topic gets no bound on time either,
+//!   because the fixes for its loss make the outage longer.
+//!
+//! `--nemesis` drops the bounds. A run on `--real` brokers skips `unclean-election`, and one against the user's own
+//! cluster compares nothing.
 
 use std::ops::Range;
 

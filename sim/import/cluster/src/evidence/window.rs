@@ -1,4 +1,7 @@
 //! Chooses the part of the history that the scenario replays.
+//!
+//! By default that is the last incident: the faults that follow each other within ten minutes, and the steps within
+//! five minutes of them. A note lists the other incidents and steps.
 
 use trial_java::calendar;
 use trial_node::Span;

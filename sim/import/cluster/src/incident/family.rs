@@ -1,4 +1,7 @@
 //! Tells client libraries apart by their words, and knows their defaults.
+//!
+//! The defaults of kafka-python are those of 2.0. KafkaJS, Sarama and franz-go have no limit on the time between polls,
+//! so their rebalance timeout stands for `max.poll.interval.ms`.
 
 use trial_client::properties::ClientKind;
 use trial_scenarios::server_properties::Configs;

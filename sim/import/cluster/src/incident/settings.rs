@@ -1,6 +1,8 @@
 //! Finds the settings that people paste, and decides whose they are.
 //!
 //! A name that several parts have goes to the part that its prefix names, or else to the one that was mentioned last.
+//!
+//! Of several pasted values for one setting, the first counts.
 
 use trial_client::properties::{ClientKind, Translation, advice_if_unknown, is_foreign_to_java};
 use trial_metadata::config::ConfigScope;

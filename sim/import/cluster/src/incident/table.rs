@@ -1,4 +1,7 @@
 //! Loads `errors.toml`, and recognizes its errors in an entry of a log.
+//!
+//! Letter case does not count. Of several errors in one entry, the more specific wins: a failed commit with
+//! `UNKNOWN_MEMBER_ID` is a failed commit.
 
 use std::sync::LazyLock;
 

@@ -2,6 +2,9 @@
 //!
 //! All of a short text is read, since somebody may have put it together. Of a long one, only the entries with a known
 //! fragment are.
+//!
+//! A text above 256 KiB is long. Its wrapped lines are not joined, and settings count only in logged configs, in
+//! errors, and in lines with a consumer's or a delivery's timeout.
 
 use std::ops::Range;
 

@@ -1,4 +1,7 @@
 //! Describes the clusters behind MirrorMaker's aliases, from the other files or by assumption.
+//!
+//! Each alias becomes a cluster in a region of its own, 35 ms from the others. If MirrorMaker runs on a plain Connect
+//! cluster, the import also needs the workers' properties. `--cluster` imports one cluster without its mirrors.
 
 use super::Site;
 use crate::description::{BROKERS_ASSUMED, BROKERS_MAX, Description};

@@ -1,4 +1,11 @@
 //! Words a change of a config in the form that the broker of a Compose service reads.
+//!
+//! - The images of Apache, Confluent, Debezium, Wurstmeister and Lenses read a `KAFKA_` variable.
+//! - Bitnami's reads a `KAFKA_CFG_` variable, or the mounted `server.properties` if there is one.
+//! - A command with `kafka-server-start` has its `--override`, the variable that this passes on, or the mounted file.
+//!   Without any, the change is a new `--override`.
+//! - `moeenz/docker-kafka-kraft` needs a mounted `server.properties`, since it reads only its `KRAFT_` variables.
+//! - Any other image is assumed to read a `KAFKA_` variable, which makes a pass inconclusive.
 
 use std::path::{Path, PathBuf};
 

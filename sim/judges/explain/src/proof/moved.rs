@@ -1,4 +1,8 @@
 //! Tries a cure with the faults moved in time and onto other roles, which a few other seeds seldom do.
+//!
+//! Only a fault on a `leader_of`, or one that stops a named broker, gets another role: the active controller or a
+//! group's coordinator. An operator's steps are not moved, and neither are the faults of a session or of several
+//! clusters.
 
 use trial_faults::{Fault, Target};
 use trial_node::{Span, TopicPartition};

@@ -1,4 +1,25 @@
 //! The things that may have caused a harm, each with the changes that take it away.
+//!
+//! Faults, the operator's steps, the behavior of clients, bursts, single records and Kafka's known bugs are always
+//! tried. So are the settings that the file sets or that took effect, and features that are half set up. The others are
+//! tried only in these cases:
+//!
+//! - Retention and the size of the disks: a disk reached `disk_size`, or `disk_full` has a `capacity`.
+//! - Internal topics with too few replicas: a partition lost its leader.
+//! - The placement in zones: a whole zone failed, or several brokers crashed or were cut off at once.
+//! - The bandwidth of network cards, disks and links: the load is at least a tenth of it.
+//! - The costs of a `[machine]`: a broker was busy, or no other setting explains the harm. They never explain a loss.
+//! - The replication throttle: it is lowered if a reassignment kept clients from working, and raised if it held a
+//!   replica back.
+//! - A workload's `stop` and a consumer's `start`: a group waited for its members. `stop` is also tried if no other
+//!   setting explains the harm.
+//! - A timer that takes a peer for dead and never ran out: no other setting explains the first problem, and no record
+//!   was lost.
+//! - The rate of a steady load: the symptom is a delay, on machines with a `type`, `cores` or `iops`.
+//! - A table that came later than the stream that is joined with it: a query missed an expectation.
+//!
+//! A timeout that expired is listed after all other causes, and raising it comes last among the fixes. A safeguard that
+//! keeps the records only by turning clients away for good is named as probable, and not as proved.
 
 use trial_node::Time;
 use trial_run_record::layout::capitalized;

@@ -2,6 +2,11 @@
 //!
 //! There are hundreds, so they come in groups for the [sweep](super::sweep). The members of a group belong to one part
 //! and all move the same way, which keeps most limits between them intact.
+//!
+//! They are tried only for the first problem, if no other setting explains it. The search covers the first six
+//! workloads, and makes each number up to 32 times larger or smaller. It can miss a cause that needs two of these
+//! changes together. It never turns off a flag that is on by default, and leaves partition counts and most of a query's
+//! text alone.
 
 use trial_run_record::{Chain, DecidedSetting, RunEdit, SuspectKind};
 use trial_scenarios::{ConfigKind, Scenario, broker_configs, properties};

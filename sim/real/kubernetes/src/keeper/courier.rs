@@ -1,4 +1,7 @@
 //! Takes a part's results to the keeper, without holding up its work.
+//!
+//! A part that cannot reach the keeper warns after a minute, and works on. At its end, it waits 30 minutes, or 2 if it
+//! never reached the keeper.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom, Write};

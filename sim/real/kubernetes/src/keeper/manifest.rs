@@ -1,4 +1,8 @@
 //! Writes the objects that make up a keeper.
+//!
+//! Its pod has a quarter of a core and 256 MiB, and gets the user's `--job-patch`, except for resources, volumes and
+//! further containers. A run takes about 1 kB. The volume is `ReadWriteOnce`, with 1 GiB for each of the parts' cores,
+//! at least 10 and at most 200.
 
 use serde_json::{Value, json};
 

@@ -8,6 +8,13 @@
 //!
 //! A courier opens each connection with a line that has the key, and the store answers with its id. The store then
 //! confirms each line with a newline, once it is on the disk. The port gives out no results.
+//!
+//! Logs alone are not enough: Kubernetes usually rotates a pod's log at 10 MiB, which is about 5,000 runs, and an
+//! autoscaler removes ended pods with their node. The keeper's port has no encryption.
+//!
+//! The keeper and its volume go a week after a part last called or the keeper last started. Other objects from
+//! `--manifests` stay until the user deletes them. Someone who has only `kubectl` gets a file for `trial campaign
+//! merge` from `kubectl exec job/NAME-keeper -- trial pod read /trial/results`.
 
 mod courier;
 mod manifest;

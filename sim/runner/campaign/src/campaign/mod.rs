@@ -19,6 +19,9 @@
 //! it repeats that run up to the moment of the discovery and draws other faults from there
 //! (`nemesis.branches`). `--unguided` turns this off. Each shard varies only its own plans. With
 //! `--unguided`, the merged result equals that of a single campaign.
+//!
+//! A run gets the full time to recover if the scenario has a guarantee, alerts, rolls or several clusters, or both
+//! `[nemesis]` and `settle`. The summary counts the runs with the short wait, because they miss later problems.
 
 mod aims;
 mod alerts;

@@ -7,6 +7,8 @@
 //! A wrong password and an HTTP body that is not JSON become `(hidden)`, which fails in the same way. Of
 //! HTTP's headers, only `Accept`, `Content-Type` and `Host` remain. Records, schemas, literals and paths are
 //! kept as they are.
+//!
+//! A client that reads a masked value back gets `(hidden)` too, even for an ordinary SQL variable named `token`.
 
 mod connect;
 mod http;

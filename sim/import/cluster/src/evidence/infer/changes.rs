@@ -1,4 +1,8 @@
 //! Follows the metadata through the history, and sorts its changes into operators' steps and the cluster's responses.
+//!
+//! Config changes, reassignments, added partitions, deleted topics and unclean elections by hand become `[[admin]]`
+//! steps. Quotas and changes to a single broker's configs get only a note. Fencings, leaders and ISRs become
+//! `[[observed]]` entries, with which the run compares itself.
 
 use trial_sorted::{SortedMap, SortedSet};
 

@@ -1,4 +1,6 @@
 //! Explains the replicas that left an ISR although neither they nor their leader had failed.
+//!
+//! They get a `partition` between leader and follower, although `link_delay` or `slow_disk` leaves the same signs.
 
 use trial_sorted::SortedSet;
 

@@ -4,6 +4,10 @@
 //! cluster's first start or its final shutdown can have caused is a result.
 //!
 //! Architecture invariant: no rule passes over all facts, faults or gaps for each event, since a log can span months.
+//!
+//! Stops count as the final shutdown if no broker is left, or if the metadata log ends within 20 s of the stop of a
+//! controller or of several brokers. The log of a single broker shows a final shutdown only with
+//! `offsets.topic.replication.factor=1`.
 
 mod changes;
 mod downtime;

@@ -1,4 +1,16 @@
 //! Finds the faults that one node's lives show: stops, deaths, silences and failed disks.
+//!
+//! - A controlled shutdown is a `restart`. It could be a `kill` if the logs then needed recovery.
+//! - A new process without a shutdown is a `kill`. It could be a `power_off`, or a `restart` if the node led no
+//!   partition and its log is missing. A start that fails is a `kill` too, or a longer outage.
+//! - A broker that is fenced and returns as the same process had a `pause`, or a `partition` if it logs timeouts
+//!   meanwhile.
+//! - A failed log directory, or an exit for lack of space, is a `disk_error`, or `disk_full` if a log says so.
+//! - A broker that comes back without its partitions had `file_lost`.
+//!
+//! If the logs lack a broker's return, its next sign of life ends the fault. If that sign comes more than ten minutes
+//! later, the fault gets a length of 60 s. A gap in the metadata log ends the faults that only that log shows. The
+//! fault's comment marks such an end as a guess.
 
 use super::Kind::{DiskError, DiskFull, FileLost, Kill, Partition, Pause, PowerOff, Restart};
 use super::changes::Changes;

@@ -1,4 +1,9 @@
 //! Finds the faults of controllers that did not end their process.
+//!
+//! A controller that loses the lead, or that its leader cannot reach, had a `pause` or a `partition`. It could be a
+//! `kill` if nothing shows its return. A sole controller had such a fault if it writes nothing, or fences all brokers
+//! at once. When a sole controller is cut off, the metadata log alone can blame the last live broker. A pause or cut of
+//! a standby controller, or one while the quorum is down, is missed unless the servers' logs show it.
 
 use trial_sorted::Sort;
 

@@ -1,4 +1,8 @@
 //! Finds the errors in a log. It keeps only their names, since a message can hold a secret.
+//!
+//! An error is a line at `ERROR` or `FATAL`, a warning with an exception, or a line at `INFO` or above with one of
+//! Kafka's error codes. Classes from outside Java and Apache count as `unnamed`. A note counts the errors that have no
+//! place in the scenario, over the whole of the logs, and names the eight commonest.
 
 use std::ops::Range;
 

@@ -2,6 +2,9 @@
 //!
 //! A value may follow a container's prefix, span lines, or stand among plain lines. A value that is very large or cut
 //! off is read item by item.
+//!
+//! The limit is 16 MiB. Above it, only the fields within each item tell its node. Below it, an answer of Elasticsearch
+//! gets a note if it lacks some of its hits.
 
 use serde_json::{Deserializer, Value};
 use trial_sorted::{Sort, SortedMap};

@@ -3,6 +3,14 @@
 //! No product has a reader of its own. An object's fields count at any depth, by their last name without case or
 //! punctuation. An object with a message is an event. The items of its lists, and JSON within its message, inherit its
 //! time and its source.
+//!
+//! An export can have one object per line, an array, or the whole response of a search. The message is in `message`,
+//! `msg`, `log`, `line`, `textPayload`, `_raw` or `body`, or is any text that looks like a line of Kafka. The time is
+//! in `timestamp`, `time`, `date` or `instant`, or is any date or time since 1970; a time within the message counts
+//! first. The node is in `pod`, `container`, `host`, `instance`, `logStream`, a file's path or the like.
+//!
+//! That covers the shapes of Log4j 2, Logstash, ECS, Docker, Fluent Bit, journald, Loki, Elasticsearch, CloudWatch,
+//! Google Cloud Logging, Datadog and Splunk. Only Log4j's was tested with real logs.
 
 use std::borrow::Cow;
 

@@ -1,6 +1,14 @@
 //! Streams a file, whatever its compression and encoding, and hands its lines to the reader of their format.
 //!
 //! A binary metadata log is dumped batch by batch, so that it takes the same path as the text of `kafka-dump-log`.
+//!
+//! A log may be rotated, gzipped or in UTF-16, and its newest line may come first. It may be in Kafka's or Strimzi's
+//! layout, behind the prefix of a container or journald, in CSV or in JSON. One text can hold several kinds of evidence
+//! in any order. Lines that start with `#` are skipped.
+//!
+//! Reading takes a time that grows in step with the size. JSON, and logs with the newest line first, are sorted only
+//! within parts of 64 MiB. Above 200,000 facts, only the partition changes nearest to the end are kept, or those
+//! nearest to `--from` if that has a date.
 
 mod clients;
 mod config;

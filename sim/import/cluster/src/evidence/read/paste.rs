@@ -1,4 +1,7 @@
 //! Reads a short text that somebody put together: its lines may be wrapped or cut, and it may hold properties.
+//!
+//! Lines that a terminal or a mail has wrapped are joined only in a text of up to 256 KiB. A note says so, and another
+//! reports lines that look cut off.
 
 use trial_scenarios::server_properties::Configs;
 use trial_text::sieve::{around, shaped};

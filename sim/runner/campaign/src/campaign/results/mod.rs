@@ -4,6 +4,9 @@
 //!
 //! A stream's result is its committed keys and values, in any order and with duplicates. A table's is the
 //! last row of each key. Up to 1,000 results are told apart.
+//!
+//! Two queries that are compared with `same_as` both run to the end, even if they set `stop`. That comparison fails if
+//! their rows depend on timing, as those of a join can.
 
 mod parting;
 
