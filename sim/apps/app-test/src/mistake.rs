@@ -237,7 +237,7 @@ mod tests {
     /// CI jobs match on the names, so a new or a renamed one must show in the manual.
     #[test]
     fn the_manual_has_every_name() {
-        let manual = include_str!("../../../../docs/reference/application-tests.md").replace('-', "");
+        let manual = include_str!("../../../../docs/how-to/test-your-application.md").replace('-', "");
         let lines = include_str!("mistake.rs").lines().filter_map(|line| line.trim().strip_suffix(','));
         let variants = Vec::from_iter(lines.filter(|word| word.chars().all(char::is_alphabetic)));
 

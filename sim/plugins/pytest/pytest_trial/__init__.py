@@ -1,4 +1,4 @@
-"""Trial for pytest: `trial test` as an assertion, and a Kafka cluster to break. See docs/how-to/test-frameworks.md."""
+"""Trial for pytest: `trial test` as an assertion, and a Kafka cluster to break. See docs/how-to/serve.md."""
 
 from .binary import TrialError
 from .cluster import Cluster, Fault

@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn every_name_in_the_manual_is_known() {
-        let manual = include_str!("../../../../../docs/reference/application-tests.md");
+        let manual = include_str!("../../../../../docs/how-to/test-your-application.md");
         let table = manual.lines().skip_while(|line| !line.ends_with("| Exposes, for example |")).skip(2);
         let cells = table.map_while(|row| row.split('|').nth(1));
         let names = Vec::from_iter(cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)));
