@@ -10,6 +10,8 @@
 //!
 //! A cluster has ample hardware if traffic takes at most 30 % of it. It may then miss the p99 within the model's error,
 //! except with `--bad-end`.
+//!
+//! A harder goal can be cheaper only through a setting that it forces, and then by at most 2 %.
 
 use trial_bench::band::Figure;
 use trial_node::Span;

@@ -8,9 +8,6 @@
 //!   gone. Any election follows at once. Kafka clears the partition's whole list of eligible replicas, and elects when
 //!   a broker is next unfenced. Trial clears it only if the replica was the last leader and has lost its directory (bug
 //!   1).
-//! - While a directory is offline, a replica with no assigned directory is created only if it is new to the broker.
-//!   Kafka treats any replica that the current process hasn't seen as new, and creates an empty log next to the
-//!   unreadable one.
 //! - A rejected directory assignment is retried with growing backoff, up to 10 s. Kafka backs off only when the whole
 //!   request fails, and retries individual rejections every 100 ms.
 //! - A heartbeat that reports a newly failed directory changes nothing else. Unfencing, for example, waits for the next

@@ -17,20 +17,9 @@
 //!
 //! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
 //!
-//! - The last stable offset is exact after a restart. If there are markers between the high watermark and the latest
-//!   producer snapshot, Trial uses an older snapshot. Kafka forgets that those markers are uncommitted.
-//! - A batch with an impossible header is not served. The fetch fails with `CORRUPT_MESSAGE`, and recovery cuts the log
-//!   before a batch whose offset overlaps the next. The checksum does not cover the offset, so Kafka can hand out such
-//!   records at wrong offsets. A truncation that meets such a header takes the log directory offline.
 //! - Compaction keeps each segment's last batch, empty if necessary, so there is no gap before the next segment. All
 //!   logs that are due are cleaned at once, each with a full `log.cleaner.dedupe.buffer.size`.
-//! - Compaction flushes the log first, and keeps each producer's last batch in the cleaned range. A power failure
-//!   therefore loses neither the record that replaced a removed one nor the producer's state.
 //! - A log truncated inside a compaction gap ends before the gap. In Kafka it ends at the truncation offset.
-//! - A new log start offset is persisted before any segment is deleted, so a power failure never brings back only some
-//!   segments. Otherwise it is written once a minute, as in Kafka (bug 12); that interval cannot be changed.
-//! - The first retention check runs `log.retention.check.interval.ms` after startup; Kafka's runs after 30 s. A deleted
-//!   segment's files are removed at the first check after `file.delete.delay.ms`.
 //! - Jitter for `segment.jitter.ms` is derived from the base offset, not drawn at random, so all replicas of a
 //!   partition roll alike.
 

@@ -19,8 +19,6 @@
 //!
 //! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
 //!
-//! - The quorum leader syncs its log before counting itself toward the majority. Kafka can answer follower fetches
-//!   first, and counts the leader's end offset before the flush completes.
 //! - The metadata log before a snapshot is deleted immediately. Kafka keeps up to `metadata.max.retention.bytes` of log
 //!   and snapshots.
 

@@ -19,9 +19,6 @@
 //!
 //! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
 //!
-//! - A new coordinator confirms its log before deciding anything. If it loaded an open or decided transaction, it
-//!   appends one existing record again. Once that commits, so has everything before it. Until then it returns
-//!   `COORDINATOR_LOAD_IN_PROGRESS` and sends no markers.
 //! - Before 4.2, `WriteTxnMarkers` v1 carries the transaction version in a tagged field. Leaders use it only to report
 //!   or fix the `late-marker` bug. Kafka 4.1 doesn't send it. From 4.2 on, both put it in v2 (KIP-1228).
 //! - The aborted transaction index is written with the other indexes, when the segment is rolled or closed. Until then,

@@ -19,11 +19,6 @@
 //!
 //! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
 //!
-//! - After a downgrade to the classic protocol, members keep their current assignments until the rebalance, and the
-//!   group's record has no leader. Kafka writes the target assignments, which other members may still hold, and skips
-//!   the rebalance if a static member replaced the last KIP-848 member.
-//! - From 4.3 on, a group with only classic members still rebalances when one leaves. In Kafka's code they wait for a
-//!   new target assignment, which only a KIP-848 heartbeat or a `JoinGroup` brings about.
 //! - The `uniform` assignor has one algorithm for homogeneous and heterogeneous subscriptions. It balances first, with
 //!   as few moves as possible.
 
