@@ -15,7 +15,8 @@ concurrency:
 jobs:
   build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    # It compiles Trial twice: for the browser, and as the binary that prints the manual's lists.
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
       - run: scripts/site/build

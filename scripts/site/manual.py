@@ -3,6 +3,7 @@
 Usage: python3 scripts/site/manual.py FOLDER [--in-site | --in-package]      scripts/site/book and scripts/package call it
 With --in-site, each name of a built-in scenario gets a link that runs it in the web page.
 With --in-package, each page keeps its path in the repository, because Trial's messages name those.
+It adds the complete lists of lists.py, so it needs: cargo build --release (or TRIAL=path of a binary)
 """
 
 import html
@@ -14,13 +15,18 @@ import tomllib
 from collections import Counter
 from pathlib import Path
 
+import lists
+
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 INDEX = DOCS / "README.md"
 VERSION = tomllib.loads((ROOT / "Cargo.toml").read_text("utf-8"))["workspace"]["package"]["version"]
 CATALOG = {file.stem: file for file in sorted((ROOT / "scenarios/catalog").glob("*.toml"))}
+# These pages exist only in a book or a package.
+GENERATED = {DOCS / f"reference/{name}.md": text for name, text in lists.pages().items()}
+FILES = [file for file in sorted(DOCS.rglob("*")) if file.is_file()]
 # Each file, and its place in the book.
-PLACES = {file: file.relative_to(DOCS) for file in sorted(DOCS.rglob("*")) if file.is_file()} | {
+PLACES = {file: file.relative_to(DOCS) for file in [*FILES, *GENERATED]} | {
     INDEX: Path("index.md"),
     ROOT / "README.md": Path("overview.md"),
     ROOT / "CHANGELOG.md": Path("changelog.md"),
@@ -54,6 +60,22 @@ playground.runnable = false
 """
 
 
+def title_of(text: str) -> str:
+    return text.splitlines()[0].removeprefix("# ")
+
+
+def source(page: Path) -> str:
+    """Returns the Markdown of a page. The index also lists the generated pages."""
+    if page in GENERATED:
+        return GENERATED[page]
+
+    text = page.read_text("utf-8")
+    if page == INDEX:
+        text += "\n## Complete lists\n\n"
+        text += "".join(f"- [{title_of(body)}]({file.relative_to(DOCS)})\n" for file, body in GENERATED.items())
+    return text
+
+
 def page_address(place: Path) -> str:
     return "../" * len(place.parts)
 
@@ -82,7 +104,7 @@ def chapter(file: Path, in_site: bool) -> str:
             return f"{found[0]} ({run_link(PLACES[file], named['name'], named['seed'] or '1')})"
         return found[0]
 
-    return re.sub(f"(?ms){FENCE}|{HEADING}|{LINK}|{CODE}", rewrite, file.read_text("utf-8"))
+    return re.sub(f"(?ms){FENCE}|{HEADING}|{LINK}|{CODE}", rewrite, source(file))
 
 
 def catalog_chapter(place: Path) -> str:
@@ -99,7 +121,7 @@ def parts() -> dict[str, list[Path]]:
     """Each second-level heading of the index, with the pages that it links to. The index must list every page once."""
     pages = [file for file in PLACES if file.suffix == ".md" and file != INDEX]
     found: dict[str, list[Path]] = {}
-    for section in INDEX.read_text("utf-8").split("\n## ")[1:]:
+    for section in source(INDEX).split("\n## ")[1:]:
         heading, _, text = section.partition("\n")
         linked = [(DOCS / link["target"]).resolve() for link in re.finditer(LINK, text) if not link["anchor"]]
         found[heading] = [file for file in linked if file in pages]
@@ -117,8 +139,7 @@ def summary(in_site: bool) -> str:
     for part, files in parts().items():
         lines += ["", f"# {part}", ""]
         for file in files:
-            title = file.read_text("utf-8").splitlines()[0].removeprefix("# ")
-            lines.append(f"- [{title}]({PLACES[file]})")
+            lines.append(f"- [{title_of(source(file))}]({PLACES[file]})")
     return "\n".join(lines) + "\n"
 
 

@@ -1,5 +1,6 @@
 """Runs scripts/check/links in small repositories, each with one link that works and then breaks."""
 
+import os
 import re
 import shutil
 import subprocess
@@ -78,9 +79,12 @@ def test_a_built_book_needs_its_anchors_and_pictures(tmp_path: Path) -> None:
 
 
 def test_the_manual_of_a_package_has_no_dead_link(tmp_path):
-    subprocess.run([sys.executable, SCRIPT.parents[1] / "site/manual.py", tmp_path, "--in-package"], check=True)
+    # With `echo` for the binary, each generated table is its own command.
+    command = [sys.executable, SCRIPT.parents[1] / "site/manual.py", tmp_path, "--in-package"]
+    subprocess.run(command, env=os.environ | {"TRIAL": "echo"}, check=True)
     pages = {page: re.sub(r"(?s)```.*?```", "", page.read_text("utf-8")) for page in tmp_path.rglob("*.md")}
     targets = [page.parent / target for page, text in pages.items() for target in re.findall(r"\]\(([^:#)]+)[#)]", text)]
 
     assert tmp_path / "docs/README.md" in targets
+    assert "manual flags" in next(text for page, text in pages.items() if page.name == "flags.md" and page in targets)
     assert [target for target in targets if not target.exists()] == []

@@ -1,5 +1,7 @@
 //! Gives a session a temporary file for its older data.
 //!
+//! With `TMPDIR` on tmpfs there is no file, which saves some CPU time if the data fits into memory.
+//!
 //! The file holds a session's indexes and history. Without `--data-dir` it also holds the retained records, at most
 //! once per replica.
 //!
