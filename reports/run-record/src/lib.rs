@@ -1,6 +1,6 @@
 //! The findings of a run, as data.
 //!
-//! Services, judges and the runner fill in a [`RunRecord`]; `docs/reference/json.md` describes its JSON form. A service
+//! Services, judges and the runner fill in a [`RunRecord`]; `docs/schemas/run.json` describes its JSON form. A service
 //! describes its part of a report with the blocks of [`layout`]. HTML and charts belong to `trial-reports`, which nothing
 //! that takes part in a run imports.
 
