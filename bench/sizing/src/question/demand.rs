@@ -2,8 +2,8 @@
 //!
 //! - A flag replaces its figure in every topic, but a compacted topic stays compacted.
 //! - By default a topic gets partitions by its share of the load, and at least one.
-//! - A topic with a compression ratio is charged the CPU time of lz4, or of the codec in `--codec`. Your ratio holds
-//!   for every codec, except that `--codec none` turns compression off.
+//! - A topic with a compression ratio is charged the CPU time of lz4, or of the codec in `--codec`. The ratio holds for
+//!   every codec, except that `--codec none` turns compression off.
 //! - Growth tells when the cluster will be too small, and `--horizon` sizes it for a later day. A topic that is kept
 //!   forever counts with its size on that day, by default in a year.
 //! - Tiered storage applies to the topics whose retention is longer than the local one, and that are not compacted. All

@@ -1,7 +1,7 @@
 //! Brings failed brokers back at the peak load, with cold caches, and measures how fast they catch up.
 //!
-//! - If a broker returns within `replica.lag.time.max.ms`, producers may have to wait for it. The times for restoring a
-//!   broker leave out that wait.
+//! If a broker returns within `replica.lag.time.max.ms`, producers may have to wait for it. The times for restoring a
+//! broker leave out that wait.
 
 use trial_faults::Fault;
 use trial_node::Span;

@@ -1,6 +1,6 @@
 //! Finds the cheapest change with which a given cluster meets the goal in every state.
 //!
-//! It tries up to four changes, and takes the cheapest that holds in every state.
+//! It tries up to four changes.
 
 use trial_size_report::Fix;
 use trial_sorted::Sort;

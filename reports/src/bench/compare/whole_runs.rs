@@ -1,6 +1,9 @@
 //! Compares two sides by one figure for each whole run.
 //!
 //! Runs differ by factors and not by amounts, so this is Student's t-test on the figures' logarithms.
+//!
+//! If the sides' middle runs differ by a factor of 1.5 or more, the change is never called noise. With an even number
+//! of runs, both middle ones must differ by that much.
 
 use trial_sorted::Sort;
 

@@ -4,8 +4,9 @@
 //! cluster of its own (`java/Template.java`), which it then shuts down. The template owes nothing to the scenario or the
 //! seed, and no server ever runs in it. Without a whole JDK, or if that cluster fails, each server starts a new JVM.
 //!
-//! So it does if the options for Java set up logging or an agent. That is slower and gives another trace hash, and a
-//! note says so. A forked broker is still a process of its own, so a kill leaves nothing but its files.
+//! Each server also starts a new JVM if the options for Java set up logging or an agent. That is slower and gives
+//! another trace hash, and a note says so. A forked broker is still a process of its own, so a kill leaves nothing but
+//! its files.
 
 use std::fmt;
 use std::fs;

@@ -1,4 +1,6 @@
 //! A schema of the user's, with the schemas that it refers to.
+//!
+//! If a file is hidden or outside the scenario's folder, its name must end in `.avsc`, `.proto` or `.schema.json`.
 
 use std::task::ready;
 

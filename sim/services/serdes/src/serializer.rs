@@ -1,4 +1,10 @@
 //! Registers a producer's schemas and encodes its records.
+//!
+//! A record fails with one of these errors:
+//!
+//! - `SCHEMA_REFUSED`: The registry refused the schema, and the producer has no older one.
+//! - `SCHEMA_REGISTRY_UNAVAILABLE`: The registry stayed unreachable.
+//! - `SERIALIZATION_FAILED`: The record does not fit the schema.
 
 use std::any::Any;
 use std::sync::Arc;

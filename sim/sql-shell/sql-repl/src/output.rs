@@ -1,4 +1,7 @@
 //! Lays out results as a table, as lines of JSON or as CSV.
+//!
+//! In JSON, a second column `V` becomes `V_2`. In CSV, null is an empty cell, control characters are escaped only on a
+//! terminal, and text that a spreadsheet would take for a formula gets a leading apostrophe.
 
 use trial_run_record::layout::column_widths;
 use trial_run_record::spreadsheet_text;

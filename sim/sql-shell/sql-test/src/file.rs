@@ -1,4 +1,8 @@
 //! Reads a file of tests: its directives, its statements, and the scripts that they run.
+//!
+//! Every file must hold a test or be run by one. A file has at most 100,000 statements, with its scripts. For `--only`,
+//! the second test named `x` in a file is `x (2)`. ksqlDB's tool ignores the directives that start with `--@trial.`.
+//! Trial ignores directives that it does not know, unless they look like a misspelling.
 
 use std::fmt;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,25 @@
 //! The run that checks a test's assertions: on one partition, without faults, and one row at a time.
+//!
+//! An expected error is checked in these steps:
+//!
+//! - The test must fail. With `AssertionError`, an `ASSERT VALUES` or `ASSERT NULL VALUES` must find a wrong row or
+//!   none. With any other exception, the failure must be of another kind.
+//! - If Trial's message contains the expected text, the test passes. With `--@trial.message:`, only that text counts,
+//!   and without it the test fails.
+//! - Otherwise the test passes only if its *last* statement is the one that fails. A wrong row also needs
+//!   `--@expected.error:`. Trial prints both texts, and the summary counts such tests. A syntax error passes only if
+//!   the expected class or text is that of one, such as `ParseFailedException`, `Syntax Error` or `mismatched input`.
+//!
+//! Assertions on topics and schemas accept a `TIMEOUT`, but never need to wait. The run differs from ksqlDB's test tool
+//! in these ways:
+//!
+//! - `ASSERT VALUES` without a list of columns compares all of them; ksqlDB's tool compares none. It can also compare
+//!   `NULL`, and a tombstone's `ROWTIME`.
+//! - As in that tool, a query does not see the rows from before its start. Unlike there,
+//!   `SET 'auto.offset.reset' = 'earliest'` changes that.
+//! - Two streams on one topic each have their own next record.
+//! - `ASSERT STREAM` and `ASSERT TABLE` refuse the properties that name a schema or its id.
+//! - `CREATE OR REPLACE` can add a filter to some joins and aggregates for which ksqlDB refuses that.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,12 @@
 //! Runs a test again on several partitions and under faults, and finds out what a difference depends on.
+//!
+//! Each run has three new brokers, an empty schema registry, and one instance of each query with the prompt's settings.
+//! A row without `ROWTIME` has the same time in every run: 2025-01-01T00:00:00Z, and one millisecond for each earlier
+//! statement. `--partitions` takes 2 to 100.
+//!
+//! Rows are compared in the key and the columns that the test asserts, so a duplicate of the last asserted row counts
+//! too. `exactly_once_v2` is recommended only if the failing seed passes with it. Faults never hit the test's own
+//! inserts, and never kill the registry.
 
 use std::ops::RangeInclusive;
 

@@ -1,5 +1,7 @@
 //! Turns a history into each topic's figures, and notes how far they can be trusted.
 //!
+//! The figures have these sources:
+//!
 //! - average: `MessagesInPerSec`, over the time for which there is data.
 //! - peak: the most records in one minute. With slow scrapes, the window is one or two scrape intervals. A burst that
 //!   fills no whole window counts in part.

@@ -1,4 +1,12 @@
 //! The metrics that the JMX exporter finds in a broker or controller.
+//!
+//! They differ from a real exporter's in these ways:
+//!
+//! - Bytes and messages in do not count what coordinators write to internal topics. Errors are counted for the requests
+//!   of producers and consumers, not for admin requests.
+//! - `numgroupspreparingrebalance` includes the groups in `CompletingRebalance`, which Kafka counts separately.
+//! - A meter's `OneMinuteRate`, `FiveMinuteRate` and `FifteenMinuteRate` are derived from its count at each scrape;
+//!   Kafka updates them every 5 s. `trial serve` lacks them.
 
 use trial_broker::{BROKER_PORT, Broker, CONTROLLER_PORT, Gauges, TLS_PORT};
 use trial_node::view::{BrokerView, CoordinatorEntry};

@@ -1,4 +1,7 @@
 //! The JMX exporters inside the workers of Connect and MirrorMaker.
+//!
+//! A worker's rates are the growth of its counts over at least the last 30 s. A task's maxima and percentages cover its
+//! whole life, not a window.
 
 use std::collections::VecDeque;
 

@@ -8,8 +8,9 @@
 //! so the trace hash does too if the application sends them to Kafka. Each test case starts a cluster, and two runs
 //! without faults come first.
 //!
-//! A test also falls back on the real clock if the application is to be stopped at a write to a file, waits in a call
-//! that the scheduler cannot see, as for a second JVM, or gets no verdict for another reason.
+//! A test falls back on the real clock if the application is no JVM, takes requests, or connects to anything but the
+//! brokers and the registry. So it does if the application is to be stopped at a write to a file, waits in a call that
+//! the scheduler cannot see, as for a second JVM, or gets no verdict for another reason.
 
 mod program;
 

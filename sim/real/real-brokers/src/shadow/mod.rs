@@ -11,7 +11,7 @@
 //! Architecture invariant: a partition's high watermark here is never above the broker's own. It is what messages have
 //! shown, so it may be late. One that was early would make the checkers demand records that Kafka has not promised.
 //!
-//! That has these limits:
+//! The checks have these limits:
 //!
 //! - An acknowledgement with `acks=all` counts as a move of the high watermark. A follower that is proposed for the ISR
 //!   too early passes if it catches up before the controller decides.

@@ -1,4 +1,11 @@
 //! A worker's config.
+//!
+//! `connect.protocol=compatible` acts like `sessioned`. `group.id` also starts the workers' transactional ids.
+//!
+//! The topics are by default `connect-configs` with 1 partition, `connect-offsets` with 25 and `connect-status` with 5.
+//! The prefixes `config.storage.`, `offset.storage.` and `status.storage.` take `topic`, `replication.factor` and topic
+//! configs, and the last two take `partitions`. By default a topic has three replicas, or one per broker if there are
+//! fewer. A `[[topic]]` of the same name replaces it, and must be compacted.
 
 use std::sync::Arc;
 

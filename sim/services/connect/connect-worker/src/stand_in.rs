@@ -2,6 +2,14 @@
 //!
 //! They keep Connect's part: groups, tasks, commits, retries and dead letters. The other system does not exist, so the
 //! sink takes each batch at once, and the source makes up numbered records.
+//!
+//! A class is a sink if its name has `Sink`, a source if it has `Source`, and otherwise a sink if the config has
+//! `topics` or `topics.regex`. A source writes to the first of `kafka.topic`, `topic`, `topic.name`,
+//! `kafka.status.topic`, `topic.prefix` and `name` that is a legal topic name. A stand-in's status has the `version`
+//! `stand-in`.
+//!
+//! A name within two letters of a class that Trial has is refused as a misspelling, and so is such a class in the wrong
+//! package of its vendor. An unknown class in `org.apache.kafka.connect.transforms` is refused too.
 
 use std::sync::Arc;
 use std::task::Poll;

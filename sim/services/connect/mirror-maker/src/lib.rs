@@ -15,6 +15,13 @@
 //! For a group's offset, it takes the last sync at or before that offset, and adds 1 if the group is past it.
 //! The result goes to `A.checkpoints.internal`. `sync.group.offsets.enabled` moves a group on the target only
 //! forwards, and only while it has no members there.
+//!
+//! Unlike MirrorMaker, a connector that cannot create its own topic tries again every 5 s. MirrorMaker tries once, and
+//! then relies on automatic creation. If the copy of a topic cannot be created, the next attempt comes with the next
+//! refresh.
+//!
+//! Trial always reads a group's offsets on the target before it syncs them. MirrorMaker skips that step if the group
+//! had members a moment before, and can then move the group backwards.
 
 mod codec;
 mod connectors;

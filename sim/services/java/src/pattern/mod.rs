@@ -1,4 +1,8 @@
 //! The regular expressions of `java.util.regex`, as of Java 17.
+//!
+//! Connectors, mirrors, the REST proxy and rules of the JMX exporter also take `(?P<name>...)`, `(?P=name)` and names
+//! of groups such as `my_name`. Java refuses those, so they get a note: the real service needs `(?<name>...)` and
+//! `\k<name>`.
 
 mod translate;
 

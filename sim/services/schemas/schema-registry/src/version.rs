@@ -1,4 +1,25 @@
 //! The version of Confluent's registry that a user asks for.
+//!
+//! Even patch releases differ: 7.9.0 and 8.0.0 forget a subject's compatibility level when the subject is soft-deleted.
+//! `--registry-version` overrides `version` under `[registry]`.
+//!
+//! 7.9.9 has Avro 1.11.5, and 8.3.1 has Avro 1.12.1. `docs/services/reference.md` says which schemas each accepts.
+//! Their APIs differ in these points:
+//!
+//! - Only 8.3.1 answers with `guid`, `deleted`, and `schemaType` for Avro.
+//! - Only 7.9.9 deletes a version permanently while a soft-deleted one refers to it. 8.3.1 answers 42206.
+//! - Only 8.3.1 deletes a subject whose versions refer to each other. 7.9.9 answers 42206.
+//! - In 7.9.9, `READONLY_OVERRIDE` on the whole registry overrides the modes of subjects. In 8.3.1 it is the same as
+//!   `READONLY`.
+//! - Only 8.3.1 serves `/schemas/guids` and `DELETE /contexts/NAME`.
+//! - 7.9.9 ignores `deletedAsNegative`, `referenceFormat`, and `deleted` on `referencedby`.
+//!
+//! Both releases have the same compatibility rules for Avro and Protobuf. In both, a subject keeps its config and mode
+//! until it is permanently deleted.
+//!
+//! A schema that is registered again, in any form in which the registry served it, gets the same version. With 7.9.9, a
+//! resolved Avro schema must then come without its references. Unlike Trial, Confluent's registry may create a new
+//! version for a serialized Protobuf schema.
 
 use std::fmt;
 use std::str::FromStr;

@@ -26,6 +26,20 @@
 //!
 //! Architecture invariant: a schema id is unknown only when every registry instance says so. Until then, the
 //! record waits in its input's queue.
+//!
+//! # Differences from Kafka Streams
+//!
+//! `docs/services/reference.md` has those that matter most to users. These are the others:
+//!
+//! - The assignor measures lag against the most advanced instance instead of the changelog's end, and ignores racks.
+//! - The cache is divided among all tasks of the application. A full cache flushes the whole task instead of evicting
+//!   the least recently used entries. An expired window is gone once it has been flushed.
+//! - Global tables are read again after each restart.
+//! - A commit also records the changelogs' end offsets, so that a deposed leader cannot cut a restoration short.
+//! - A join looks for unmatched records without Kafka's delay of up to a second. As in Kafka, it may hold such a record
+//!   back until a later record's window closes.
+//! - Internal topics have the names and settings that Kafka Streams gives them without topology optimization, but their
+//!   records are in Trial's own encoding.
 
 mod assignor;
 pub mod audit;

@@ -1,4 +1,10 @@
 //! A scenario in virtual time. The session's node is an external client of its run.
+//!
+//! The clock starts at 2025-01-01T00:00:00Z, and the prompt shows the seconds since then. Until the scenario's load and
+//! faults are over, a `SELECT` shows the scenario's own tables as they are, and waits if no instance holds a key.
+//!
+//! The session is the host `outside` and needs no credentials. It runs no checkers, cannot stop the scenario's queries,
+//! and refuses a `[nemesis]`. If two `[[query]]` entries define the same name, it means the later one.
 
 use std::collections::VecDeque;
 

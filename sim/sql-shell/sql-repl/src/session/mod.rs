@@ -1,4 +1,17 @@
 //! Executes statements.
+//!
+//! If a single record keeps a statement busy, a script ends 1 s after Ctrl-C (5 s on a real cluster, without cleaning
+//! up), and a prompt on a second Ctrl-C. If the registry is down, a statement gives up after 20 s, and a `SELECT` after
+//! 60 s.
+//!
+//! A persistent query has one instance. A pull query sorts a table by key, and a push query shows a deleted row as
+//! `<TOMBSTONE of KEY>`. `PRINT` decodes records that name a registered schema. It takes the type of other binary keys
+//! and values from a stream or table on the topic, or guesses it. `RUN SCRIPT 'file'`, `HELP` and `EXIT` work as in
+//! ksqlDB's CLI.
+//!
+//! A script that turns to inserting into another topic first waits for the queries. After 5 s, a `SELECT` stops waiting
+//! for an open transaction and warns. A `SELECT` has no group, cache or commits, so of the runtime's settings only
+//! `auto.offset.reset` and `deserialization.exception.handler` apply to it.
 
 mod directive;
 mod persistent;

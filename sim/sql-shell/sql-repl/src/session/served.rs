@@ -1,4 +1,8 @@
 //! Takes over the definitions of Trial's ksqlDB port. The server keeps running their queries.
+//!
+//! The prompt reads the command topic once, before its first statement. It reads tables from their topics, and cannot
+//! stop or replace the server's queries. The command topic of a real ksqlDB has another format, and is ignored with a
+//! warning.
 
 use trial_sql_executor::{COMMAND_TOPIC, Definitions, Replayed, Scan, ScanItem};
 use trial_streams_operators::{Framing, Plan};

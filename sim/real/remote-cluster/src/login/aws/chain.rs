@@ -10,8 +10,8 @@
 //! - A web identity: `AWS_WEB_IDENTITY_TOKEN_FILE` and `AWS_ROLE_ARN`.
 //! - The profile `AWS_PROFILE`, or `default`.
 //! - The container's credentials on ECS or EKS.
-//! - The EC2 instance's role (IMDSv2), if the broker has one of Amazon's host names. For any other name, set For any
-//!   other name, the user must set `AWS_EC2_METADATA_SERVICE_ENDPOINT`.
+//! - The EC2 instance's role (IMDSv2), if the broker has one of Amazon's host names. For any other name, the user must
+//!   set `AWS_EC2_METADATA_SERVICE_ENDPOINT`.
 //!
 //! A profile may have keys, a `role_arn`, or a `credential_process`, which Trial runs. Options for retries, debugging,
 //! FIPS and region providers have no effect.

@@ -1,4 +1,12 @@
 //! Converters, which turn Connect's data into the bytes of a record and back.
+//!
+//! A converter may be named in full, without its package, or also without `Converter`. These have settings, shown with
+//! their defaults:
+//!
+//! - `JsonConverter`: `schemas.enable` (`true`), `decimal.format` (`BASE64`), `replace.null.with.default` (`true`).
+//! - Confluent's `AvroConverter`, `ProtobufConverter`, `JsonSchemaConverter`: `schema.registry.url` (required),
+//!   `auto.register.schemas` (`true`), `use.latest.version` (`false`), `normalize.schemas` (`false`),
+//!   `key.subject.name.strategy`, `value.subject.name.strategy`.
 
 mod cache;
 mod json;

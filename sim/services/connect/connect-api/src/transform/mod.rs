@@ -1,4 +1,37 @@
 //! Single message transforms and their predicates (KIP-66, KIP-585).
+//!
+//! These are the classes and their settings. Those marked `$` need `$Key` or `$Value` after their name.
+//!
+//! - `Cast$`: `spec`.
+//! - `ExtractField$`: `field`, `field.syntax.version`.
+//! - `Flatten$`: `delimiter`.
+//! - `HeaderFrom$`: `fields`, `headers`, `operation`.
+//! - `HoistField$`: `field`.
+//! - `InsertField$`: `topic.field`, `partition.field`, `offset.field`, `timestamp.field`, `static.field`,
+//!   `static.value`.
+//! - `MaskField$`: `fields`, `replacement`.
+//! - `ReplaceField$`: `include`, `exclude`, `renames`.
+//! - `SetSchemaMetadata$`: `schema.name`; `schema.version` is accepted but not kept.
+//! - `TimestampConverter$`: `target.type`, `field`, `format`, `unix.precision`.
+//! - `ValueToKey`: `fields`.
+//! - `InsertHeader`: `header`, `value.literal`.
+//! - `DropHeaders`: `headers`.
+//! - `RegexRouter`: `regex`, `replacement`.
+//! - `TimestampRouter`: `topic.format`, `timestamp.format`.
+//! - `Filter`: none; it drops the records that its predicate selects.
+//! - `io.debezium.transforms.ExtractNewRecordState`: `delete.tombstone.handling.mode`, `add.fields`, `add.headers`,
+//!   their `.prefix`, `route.by.field`.
+//! - `io.debezium.transforms.ByLogicalTableRouter`: `topic.regex`, `topic.replacement`, `key.enforce.uniqueness`,
+//!   `key.field.name`, `key.field.regex`, `key.field.replacement`.
+//! - `io.debezium.transforms.outbox.EventRouter`: `table.field.event.id`, `.key`, `.payload`, `.timestamp` and
+//!   `.schema.version`, `table.fields.additional.placement`, `table.field.additional.missing`,
+//!   `table.expand.json.payload`, `table.json.payload.null.behavior`, `table.op.invalid.behavior`, `route.by.field`,
+//!   `route.topic.regex`, `route.topic.replacement`, `route.tombstone.on.empty.payload`.
+//!
+//! Each transform also takes `predicate` and `negate`. Date patterns are in UTC and can use the letters `yMdEHhamsSXZ`.
+//! `ExtractNewRecordState` ignores `delete.handling.mode` and `drop.tombstones`, as Debezium does since 3.2. The outbox
+//! router does not keep a schema's version. It takes any 64-bit column as a timestamp, where Debezium needs one of its
+//! own time types.
 
 mod cast;
 mod debezium;

@@ -2,6 +2,14 @@
 //!
 //! A handler answers at once, or hands a request to the herder and names the handler for its reply. If the herder
 //! says that another worker is in charge, the HTTP request goes there as it came.
+//!
+//! The API differs from Kafka's in these ways:
+//!
+//! - Only Trial's workers can call `POST .../tasks` and `PUT .../fence`.
+//! - There are no plugin versions to choose from.
+//! - Only connectors have config definitions. The definitions have no documentation, and are all in one group.
+//! - Trial drops a setting whose value is `null`. Kafka stores it.
+//! - A name can have at most 1,000 bytes. If more than 1,000 requests are waiting, a worker answers 503.
 
 mod call;
 mod connectors;

@@ -3,6 +3,10 @@
 //! Nodes do no I/O, so a task sends each [`FileOrder`] to a relay on a host of its own. The server behind `trial serve`
 //! fetches the orders from there as an outside client, carries them out, and returns the results. A recorded session
 //! thus holds all that was read, and replays without the files.
+//!
+//! The source supports the settings `file`, `topic` and `batch.size`, and the sink supports `file` and `topics`. `file`
+//! must be a regular file within the folder, with no symbolic link on its path. A line can be up to 8 MiB long, and the
+//! sink creates no folders.
 
 mod order;
 mod relay;

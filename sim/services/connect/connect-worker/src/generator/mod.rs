@@ -1,4 +1,12 @@
 //! A source that makes up records, with the settings of Confluent's Datagen connector.
+//!
+//! It follows the source code of Datagen 0.7.1, and has its 38 quickstarts. `schema.filename` names a quickstart's
+//! file, or a file below the folder of `--connect-files`. `trial import` copies such a file into `schema.string`. If
+//! the file is out of reach, records are only numbered, and transforms do not run.
+//!
+//! After `iterations` records a task stays idle, where Datagen's fails. A generator in a `[[connector]]` stops with the
+//! scenario's load, and one that a client creates goes on. The generator supports exactly-once, starts at most 100
+//! tasks, and writes none of Datagen's headers.
 
 mod quickstarts;
 mod task;

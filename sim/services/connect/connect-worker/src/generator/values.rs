@@ -1,6 +1,10 @@
 //! Makes up the values of an Avro schema, within the bounds that Datagen's `arg.properties` set.
 //!
 //! The codec makes any value that fits the schema. Each part that has such a rule is then replaced.
+//!
+//! The rules `options` (as a list), `range`, `iteration`, `regex`, `length`, `prefix`, `suffix` and `odds` take effect,
+//! if they fit their type. They add at most 10,000 items to a record's lists, and a task fails if they add more than 4
+//! MiB.
 
 use std::sync::Arc;
 

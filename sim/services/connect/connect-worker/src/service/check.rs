@@ -1,4 +1,8 @@
 //! Checks the properties of workers and the configs of connectors.
+//!
+//! A cluster may have 20 workers and 100 `[[connector]]` entries. A connector may have a file of 4 MiB, a `tasks.max`
+//! of 1,000, and 100 transforms and 100 predicates. Its config times its tasks may take 16 MiB. The topics of offsets
+//! and statuses may have 1,000 partitions.
 
 use trial_connect_api::{Plugins, Properties, Validation};
 use trial_node::Span;

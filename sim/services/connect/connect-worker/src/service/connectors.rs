@@ -1,4 +1,8 @@
 //! `[[connector]]` as a service of scenarios. It only holds the entries; the workers of `[connect]` run them.
+//!
+//! `file` is the body of a POST to `/connectors`, a bare JSON object, or a properties file, in the scenario's folder or
+//! below it. `config` can also be any of these as text. A saved scenario has the settings themselves, with passwords
+//! hidden.
 
 use trial_node::config::properties;
 use trial_node::{Span, Time};

@@ -1,6 +1,13 @@
 //! The three topics in which workers keep configs, offsets and statuses, in Kafka Connect's formats.
 //!
 //! Architecture invariant: the three states change only by replaying their topics.
+//!
+//! The topics have these keys, for a connector `N`:
+//!
+//! - Configs: `connector-N`, `task-N-0`, `commit-N`, `target-state-N`, `tasks-fencing-N`, `restart-connector-N` and
+//!   `session-key`.
+//! - Offsets: `["N",{...}]`, with the source partition.
+//! - Statuses: `status-connector-N`, `status-task-N-0` and `status-topic-T:connector-N`.
 
 mod configs;
 pub(crate) mod entry;

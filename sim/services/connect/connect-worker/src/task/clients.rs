@@ -1,4 +1,13 @@
 //! The Kafka clients of a task: Connect's defaults, then the worker's settings, then the connector's overrides.
+//!
+//! These are Connect's defaults:
+//!
+//! - a source's producer: `acks=all`, no idempotence, one request in flight, and no limit on retries or blocking.
+//! - an exactly-once source's producer: the same with idempotence, and the transactional id `GROUP-CONNECTOR-TASK`.
+//! - a sink's consumer: the group `connect-CONNECTOR`, `auto.offset.reset=earliest`, no automatic commits.
+//!
+//! Clients authenticate as the `user` of `[connect]`, or with their own `sasl.jaas.config`. On a cluster without SASL,
+//! their security settings are ignored.
 
 use trial_client::admin::Admin;
 use trial_client::consumer::Consumer;

@@ -1,4 +1,16 @@
 //! The settings that all connectors have, and the worker's defaults for them.
+//!
+//! They have Kafka's defaults and meanings. These points are easy to miss:
+//!
+//! - A class may be named without its package. A connector that makes more than `tasks.max` tasks fails, unless
+//!   `tasks.max.enforce` is `false`.
+//! - `value.converter.*` counts only beside `value.converter`.
+//! - The wait between retries starts at 300 ms, and doubles up to `errors.retry.delay.max.ms`.
+//! - `errors.log.enable` counts errors as logged, and lets a sink report single records. No log is written.
+//! - `exactly.once.support=required` is refused unless both the workers and the class can deliver exactly once.
+//! - A sink's `topics.regex` finds new topics every `metadata.max.age.ms`.
+//! - A missing dead letter queue is created with one partition. Its default of 3 replicas fails the task on a smaller
+//!   cluster.
 
 use std::sync::Arc;
 

@@ -1,4 +1,6 @@
 //! Holds back the commit of a transaction until its rows are written. Sessions do not slow each other down.
+//!
+//! A table that the sink creates has the `row_time` of the database's first table with one.
 
 use trial_node::{ConnId, Span, Time};
 use trial_sorted::SortedMap;

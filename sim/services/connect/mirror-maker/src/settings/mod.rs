@@ -1,4 +1,6 @@
 //! The settings of one flow, which its three connectors share.
+//!
+//! `checkpoints.topics` and `checkpoints.topics.exclude` are Trial's own, for the checkpoint connector's topic filter.
 
 mod names;
 

@@ -1,4 +1,17 @@
 //! The endpoints, and the bodies of their requests.
+//!
+//! - `POST /ksql`: runs any statements but `SELECT` and `PRINT`, with `streamsProperties`, `sessionVariables` and
+//!   `commandSequenceNumber`. `SET` and `DEFINE` last for the request.
+//! - `POST /query-stream`: runs one `SELECT` or `PRINT`. It answers with a line per row, or with one array for
+//!   `Accept: application/json`.
+//! - `POST /query`: does the same with `header` and `row` objects. Only this layout shows a table's deletions.
+//! - `POST /inserts-stream`: takes an object with the `target`, then one per row, and acknowledges each. The first
+//!   wrong row ends it.
+//! - `POST /close-query`: ends a push query. So do `TERMINATE` and closing the connection.
+//! - `GET /info`, `/healthcheck`, `/status`, `/clusterStatus`, `/v1/metadata`, `/is_valid_property/NAME`: tell about
+//!   the server and its commands.
+//!
+//! There is no Protobuf response and no `/ksql/terminate`.
 
 pub(crate) mod about;
 pub(crate) mod descriptions;

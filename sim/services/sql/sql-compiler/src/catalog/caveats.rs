@@ -1,4 +1,13 @@
 //! Finds queries that run as in ksqlDB, but whose result is not what their author is likely to expect.
+//!
+//! Three rankings can mislead:
+//!
+//! - `TOPK` over a *stream* on a table's topic ranks every update, so a key appears with its old values too.
+//! - An aggregate over `EMIT FINAL` results can lack keys. Each partition closes a window only when a later record
+//!   reaches that partition. A scenario with a workload gets no such warning, since its load keeps closing windows. If
+//!   the aggregate groups by `WINDOWSTART` or `WINDOWEND`, a pull query at the prompt leaves out the windows that are
+//!   still open on another partition, and says so.
+//! - `ORDER BY` can show a window that is past its `RETENTION`. Quiet partitions still have it, and others do not.
 
 use trial_sorted::SortedSet;
 

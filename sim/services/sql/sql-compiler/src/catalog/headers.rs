@@ -1,4 +1,9 @@
 //! Columns that hold a record's headers.
+//!
+//! `name ARRAY<STRUCT<key STRING, value BYTES>> HEADERS` holds all headers of a record, and `name BYTES HEADER('id')`
+//! the last one named `id`. They come after the other columns, and `INSERT` cannot write them. A query that reads such
+//! a source passes each record's headers on to its results, with empty values for null ones. Results that wait in a
+//! cache have none.
 
 use trial_streams_operators::{Header, Record, RowColumn, Type, Value};
 

@@ -1,4 +1,20 @@
 //! The `WITH` clause.
+//!
+//! - `KAFKA_TOPIC`: the topic; a query's default is the new name.
+//! - `PARTITIONS`, `REPLICAS`, `RETENTION_MS`, `CLEANUP_POLICY`: settings of a new topic; a declaration creates one
+//!   only with `PARTITIONS`.
+//! - `VALUE_DELIMITER`, `KEY_DELIMITER`: one character, `TAB` or `SPACE`.
+//! - `WRAP_SINGLE_VALUE`: `false` writes the only column without an object or record around it.
+//! - `TIMESTAMP`, `TIMESTAMP_FORMAT`: the column with the event time; records without a valid one are skipped.
+//! - `WINDOW_TYPE`, `WINDOW_SIZE`: the windows in an existing topic's keys.
+//! - `VALUE_SCHEMA_ID`, `KEY_SCHEMA_ID`: the registered schema that gives the columns, and that is written with.
+//! - `VALUE_SCHEMA_FULL_NAME`, `KEY_SCHEMA_FULL_NAME`: the name of the record or message to write, or the message to
+//!   read if a Protobuf schema has several.
+//! - `VALUE_PROTOBUF_NULLABLE_REPRESENTATION`, `KEY_...`: `OPTIONAL` or `WRAPPER` keeps nulls; by default Protobuf
+//!   reads them back as 0 or empty.
+//!
+//! `KAFKA` holds one column, and is the default format of keys. Queries inherit their formats. `PROTOBUF_NOSR` needs no
+//! registry; its fields are numbered in the order of the columns.
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,18 @@
 //! Finds or makes the schemas of a topic's keys and values, and the columns that follow from them.
+//!
+//! Statements have these effects on the subjects `TOPIC-key` and `TOPIC-value`:
+//!
+//! - `CREATE` without key or value columns: Takes them from the latest schema, in upper case. With a schema id, they
+//!   keep their case.
+//! - `CREATE` with columns: Registers their schema, unless the subject exists.
+//! - `CREATE ... AS SELECT`: Registers the result's schema. If the subject's compatibility level refuses it, the
+//!   statement fails with the reason.
+//! - `INSERT`: Writes with the latest schema if that has a field for each column. Otherwise it registers the values'
+//!   own, and refuses other keys.
+//! - `DROP ... DELETE TOPIC`: Deletes them, but not permanently.
+//!
+//! The partition of a key in a registry's format depends on its schema and id. A join therefore repartitions such a
+//! side, and a pull query asks every partition.
 
 use trial_schema_formats::{Field, Nullable, Schema, SchemaType, Shape};
 use trial_streams_operators::{Codec, Format, RowColumn, Subject, Type};

@@ -1,4 +1,11 @@
 //! Converts between SQL's types and the shapes of schemas, as ksqlDB does through Kafka Connect.
+//!
+//! A key from the registry is one column, `ROWKEY`; in Protobuf it is the message's only field. A value that is no
+//! record is `ROWVAL`, and needs `WRAP_SINGLE_VALUE=false`. An enum is a `STRING`, and a union a `STRUCT` with a field
+//! per branch. A `oneof` named `size` is the `STRUCT` `SIZE_0`. Avro's times in microseconds are `BIGINT`. A field that
+//! holds its own record type is left out. One that may hold any JSON, such as Protobuf's `Struct`, is a `STRING` with
+//! that JSON; an object without `properties` is an empty `STRUCT`. A `uint64` above the largest `BIGINT` reads as a
+//! negative number.
 
 use trial_schema_formats::{Field, Shape, TimeUnit};
 use trial_streams_operators::format::branch_field;

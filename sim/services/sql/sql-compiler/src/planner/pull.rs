@@ -1,4 +1,7 @@
 //! Queries that read the store of a running query.
+//!
+//! As in ksqlDB, that holds with `EMIT FINAL` too, and closed windows show only within `RETENTION`. A pull query that
+//! aggregates reads the topic instead. A persistent query can aggregate a windowed table, but cannot join or copy it.
 
 use trial_sorted::{Sort, SortedSet};
 use trial_streams_operators::{Codec, Context, Record, RowColumn, Type, Value, WindowKind};

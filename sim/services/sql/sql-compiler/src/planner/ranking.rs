@@ -1,4 +1,11 @@
 //! `ORDER BY` and `LIMIT` of a query that ends.
+//!
+//! `ORDER BY` is for pull queries. It takes expressions, and names or numbers of selected columns, each with `ASC` or
+//! `DESC` and `NULLS FIRST` or `LAST`. Nulls come last by default, in both directions. Ties are sorted by the selected
+//! columns.
+//!
+//! Over a table, `TOPK` and `TOPKDISTINCT` replace a row's old value with its new one, and the other columns break
+//! ties. Since any row may move up, they keep all rows of a group. The rows of past windows stay in the stores.
 
 use std::cmp::Ordering;
 

@@ -1,4 +1,11 @@
 //! Compiles the SQL of a `[[query]]`.
+//!
+//! Each `[[query]]` has its own streams and tables. Workloads and faults can name the topics that it creates, and the
+//! group of each persistent query, such as `_confluent-ksql-query_query_CTAS_VISITS_0`. `INSERT ... VALUES` writes at
+//! the start of the run. Random faults spare the producers of structured records, so that the input stays the same.
+//!
+//! With `[registry]`, a `CREATE` without columns takes them from the first schema of the topic's workload, or from an
+//! earlier statement. `KEY_SCHEMA_ID` and `VALUE_SCHEMA_ID` are refused, because no ids exist before the run.
 
 use trial_node::OpenError;
 use trial_node::config::{Value, properties};

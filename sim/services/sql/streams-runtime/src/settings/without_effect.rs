@@ -1,4 +1,8 @@
 //! Settings of Kafka Streams and of a ksqlDB server that Trial accepts and does not obey.
+//!
+//! Of a ksqlDB server's properties, only these take effect: `ksql.output.topic.name.prefix`,
+//! `ksql.persistence.default.format.key` and `.value`, `ksql.persistence.wrap.single.values`,
+//! `ksql.functions.collect_list.limit` and `ksql.functions.collect_set.limit`.
 
 /// Names, in standard spelling. One that ends in a dot stands for all that start with it.
 const OF_STREAMS: &str = "

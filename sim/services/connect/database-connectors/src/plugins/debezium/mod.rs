@@ -1,4 +1,7 @@
 //! Debezium's sources, which follow the database's log: their settings and their offsets.
+//!
+//! The snapshot modes are `initial`, `initial_only`, `always`, `when_needed` and `no_data`. Debezium has dropped
+//! `never` and `schema_only`, which run as `no_data` here.
 
 mod events;
 mod task;

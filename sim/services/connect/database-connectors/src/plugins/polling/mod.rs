@@ -1,4 +1,7 @@
 //! The JDBC source, which polls tables: its settings and its offsets.
+//!
+//! Confluent's source takes either `table.whitelist` and the `.column.name` settings, or `table.include.list` and the
+//! mappings. Its patterns must match `SCHEMA.TABLE`, in the same letter case.
 
 pub(super) mod tables;
 mod task;
