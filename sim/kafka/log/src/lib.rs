@@ -12,6 +12,16 @@
 //! As in Kafka, only recovery and the cleaner verify checksums, and recovery trusts whatever was flushed. A read
 //! returns a damaged batch as it is, and leaves it to the consumer or follower to notice. It fails only if it
 //! cannot find its first batch. A log that has lost flushed records keeps the gap.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - Compaction keeps each segment's last batch, empty if necessary, so there is no gap before the next segment. All
+//!   logs that are due are cleaned at once, each with a full `log.cleaner.dedupe.buffer.size`.
+//! - A log truncated inside a compaction gap ends before the gap. In Kafka it ends at the truncation offset.
+//! - Jitter for `segment.jitter.ms` is derived from the base offset, not drawn at random, so all replicas of a
+//!   partition roll alike.
 
 mod checkpoint;
 pub mod config;

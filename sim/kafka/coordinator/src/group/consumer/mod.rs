@@ -14,6 +14,13 @@
 //!   is called again.
 //! - Timers are set with [`GroupContext::schedule`]. A timer for a removed group or member
 //!   does nothing.
+//!
+//! # Differences from Kafka
+//!
+//! These are deliberate. `docs/differences-from-kafka.md` has those that matter to users.
+//!
+//! - The `uniform` assignor has one algorithm for homogeneous and heterogeneous subscriptions. It balances first, with
+//!   as few moves as possible.
 
 mod assignor;
 mod change;
