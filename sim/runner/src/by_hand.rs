@@ -135,6 +135,7 @@ impl Run {
     /// # Errors
     /// If the world fails to heal a fault, which would be a bug in Trial.
     pub fn call_off_by_hand(&mut self) -> Result<Value, String> {
+        self.note_faults_cut_short();
         let mut healed = self.disarm_idle(|run, id| run.manual.contains(&id));
         while let Some(index) = self.active.iter().position(|it| self.manual.contains(&it.moment.entry)) {
             healed.push(self.heal_entry(index)?);

@@ -3,7 +3,7 @@
 use trial_node::{CauseKind, Property, Time};
 use trial_run_record::ReservationKind::{FaultMissed, LossAllowed, NotJudged, Unrecovered};
 use trial_run_record::{Reservation, TimelineEvent};
-use trial_text::format::listed;
+use trial_text::format::{count, counted, listed};
 
 use crate::view::ClusterView;
 
@@ -119,6 +119,22 @@ impl ClusterView<'_> {
         })
     }
 
+    /// A send that failed has no latency. Once those are over 1 %, the p99 of all sends is not known.
+    fn latency_without_failures(&self) -> Option<String> {
+        let expect = &self.watch.scenario.expect;
+        let load = &self.watch.load;
+        let failed: u64 = load.failed.values().sum();
+        let expects_failures = expect.failed_max.is_some() || !expect.failed_min.is_empty();
+        if expect.p99_ms_max.is_none() || expects_failures || failed * 100 <= load.sent {
+            return None;
+        }
+        Some(format!(
+            "p99_ms_max leaves out the {} of {} that failed; bound those with failed_max",
+            count(failed),
+            counted(load.sent, "send")
+        ))
+    }
+
     fn unjudged(&self) -> Vec<String> {
         let scenario = &self.watch.scenario;
         let mut unjudged = self.absent_clients();
@@ -132,6 +148,7 @@ impl ClusterView<'_> {
         }
 
         unjudged.extend(self.bounds_on_nothing());
+        unjudged.extend(self.latency_without_failures());
         if scenario.expect.p99_ms_max.is_some()
             && !self.run.abilities.models_costs
             && self.run.guest.is_none()

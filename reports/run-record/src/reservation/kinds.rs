@@ -126,8 +126,8 @@ kinds! {
 
     // Sessions.
 
-    /// A session ended before a fault of its scenario, so the external clients never met that fault.
-    EndedEarly "ended-early" Inconclusive "Keep your clients running for longer, or give the fault an earlier time.",
+    /// A session ended before a fault of its scenario began, or before a manual fault had lasted for its time.
+    EndedEarly "ended-early" Inconclusive "Keep the session running for longer, or give the fault an earlier time or end.",
     /// A replay did not repeat its recording, so its verdict is about another run.
     ReplayDiverged "replay-diverged" Inconclusive "Replay it with the build that recorded it, or record it again.",
     /// A recording is cut short or damaged, so only a part of the session was replayed.

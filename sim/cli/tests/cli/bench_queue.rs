@@ -119,3 +119,10 @@ fn a_real_cluster_needs_share_groups_and_is_left_empty() {
     assert_eq!(share_and_consumer(&record).map(|it| it.finished + it.given_up), [20, 20]);
     assert_eq!(record.contenders[0].target.kind, TargetKind::Real);
 }
+
+#[test]
+fn a_comparison_in_which_no_job_is_finished_is_inconclusive() {
+    let output = bench(&folder("queue-all-fail"), &words(&format!("{SMALL} --duration 5s --failures 100")));
+    assert_eq!(output.status.code(), Some(2), "{output:?}");
+    assert!(text(&output.stdout).contains("No job was finished"), "{output:?}");
+}

@@ -45,8 +45,8 @@ fn a_guarantee_without_a_fault_is_untested() {
 fn faults_must_take_as_much_as_the_user_wants_to_survive() {
     let folder = design("untested-survive");
     let table = [
-        ("kill = 'produce-1'", "", 0),
-        ("kill = 'produce-1'", " --survive broker", 2),
+        ("kill = 'produce-0'", "", 0),
+        ("kill = 'produce-0'", " --survive broker", 2),
         ("kill = 'broker-1'", " --survive broker", 0),
         ("kill = 'broker-1'", " --survive 2 --set cluster.nodes=5", 2),
         ("kill = ['broker-4', 'broker-5']", " --survive 2 --set cluster.nodes=5", 0),
@@ -69,6 +69,39 @@ fn a_recovery_that_no_record_waited_for_is_untested() {
         fs::write(folder.join("s.toml"), format!("{design}{fault}")).unwrap();
         trial(&folder, "run s.toml --no-reruns", code);
     }
+}
+
+#[test]
+fn a_fault_before_the_load_or_after_the_reader_tests_nothing() {
+    let folder = design("untested-timing");
+    let reader = "{ kind = 'consume', topic = 'orders', group = 'g', stop = '12s', config = { 'auto.offset.reset' = 'earliest' } }";
+    let design = DESIGN.replace("\"2/s\" }]", &format!("\"2/s\" }}, {reader}]"));
+    for (at, code, why) in
+        [("0s", 2, "before the load began"), ("13s", 2, "g stopped before"), ("8s", 0, "held")]
+    {
+        fs::write(
+            folder.join("s.toml"),
+            format!("{design}fault = [{{ at = '{at}', for = '500ms', pause = 'broker-1' }}]"),
+        )
+        .unwrap();
+        let answer = trial(&folder, "run s.toml", code);
+        assert!(answer.contains(why), "{at}: {answer}");
+    }
+}
+
+#[test]
+fn a_bound_on_latency_does_not_pass_over_failed_sends() {
+    let folder = design("untested-latency");
+    let design = DESIGN.replace("promise = \"at-least-once\"", "expect.p99_ms_max = 2000");
+    fs::write(
+        folder.join("s.toml"),
+        format!("{design}fault = [{{ at = '8s', for = '9s', kill = 'all_brokers' }}]"),
+    )
+    .unwrap();
+
+    let line = "run s.toml --no-reruns --set delivery.timeout.ms=1000 --set request.timeout.ms=500";
+    assert!(trial(&folder, line, 2).contains("p99_ms_max leaves out"));
+    trial(&folder, &format!("{line} --set expect.failed_max=100"), 0);
 }
 
 #[test]

@@ -143,6 +143,10 @@ pub fn conclude(
         let what = format!("Nothing shows whether {} keeps up", contender.kind.in_words());
         results.reservations.push(ReservationKind::TooShort.because(what));
     }
+    if is_complete && results.contenders.iter().all(|contender| contender.figures.finished == 0) {
+        let what = "No job was finished, so there is nothing to compare; lower --failures or --poison";
+        results.reservations.push(ReservationKind::NotJudged.because(what.to_owned()));
+    }
     if plan.work.jobs() < RECORDS_MIN {
         results
             .reservations

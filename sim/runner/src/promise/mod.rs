@@ -3,6 +3,7 @@
 //! Records are judged from end to end, whatever the stages between.
 
 mod deletions;
+mod exposure;
 mod kafka_bugs;
 mod promised;
 mod stages;
@@ -10,8 +11,8 @@ mod survive;
 
 use trial_node::{CauseKind, Property};
 use trial_promises::{Flow, Judgement};
-use trial_run_record::promise::{HarmKind, PromiseRecord, Survive};
-use trial_run_record::{Reservation, ReservationKind, RunRecord, ViolationRecord};
+use trial_run_record::promise::{HarmKind, PromiseRecord};
+use trial_run_record::{ReservationKind, RunRecord, ViolationRecord};
 use trial_scenarios::Scenario;
 
 pub(crate) use self::promised::Promised;
@@ -59,6 +60,7 @@ impl AnyRun {
             .reservations
             .extend(unjudged.into_iter().map(|what| ReservationKind::NotJudged.because(what)));
         records[0].tell(self.extent_of_faults(survive));
+        records[0].reservations.extend(self.readers_gone_before_faults());
         if ends.iter().any(|(_, terms)| terms.recovery_max.is_some()) {
             records[0].tell(self.untimed_recovery());
         }
@@ -68,55 +70,6 @@ impl AnyRun {
             PromiseRecord { survive, ends, may_read_again, recovery, weaknesses, kafka_bugs: Vec::new() };
         records.iter_mut().for_each(|record| record.promise = Some(promise.clone()));
         promised
-    }
-
-    /// Says so if the faults went beyond what the design must `survive`, or if there were none.
-    fn extent_of_faults(&self, survive: Survive) -> Option<Reservation> {
-        let scenario = &self.scenario;
-        if let Some(at) = self.beyond_survive
-            && scenario.nemesis.is_none()
-        {
-            return Some(ReservationKind::Observation.because(format!(
-                "at {}, more than {} had failed; the guarantee is checked all the same",
-                at.in_words(),
-                survive.in_words()
-            )));
-        }
-        if !self.spans.is_empty() {
-            return self.shortfall_of_faults();
-        }
-
-        let kind = if survive != Survive::Brokers(0) {
-            ReservationKind::NoFault
-        } else {
-            ReservationKind::Observation
-        };
-        Some(kind.because("no fault has tested the guarantee".to_owned()))
-    }
-
-    /// Says so if the user wrote `survive`, and faults that never took that much. Random faults get there in other runs,
-    /// and Trial cannot see what a fault takes of someone else's cluster.
-    fn shortfall_of_faults(&self) -> Option<Reservation> {
-        let survive = self.scenario.survive?;
-        if self.scenario.nemesis.is_some() || self.guest.is_some() || self.has_lost_as_much_as(survive) {
-            return None;
-        }
-        let what = format!(
-            "the guarantee must survive the loss of {}, but no fault took that much",
-            survive.in_words()
-        );
-        Some(ReservationKind::NoFault.because(what))
-    }
-
-    /// A recovery is timed by the records that wait, so it shows nothing once the load has ended.
-    fn untimed_recovery(&self) -> Option<Reservation> {
-        let first_fault = self.spans.iter().map(|span| span.from_ns).min()?;
-        let last_record = self.watch.clusters.iter().filter_map(|cluster| cluster.load.last_moved).max()?;
-        if last_record.0 >= first_fault {
-            return None;
-        }
-        let what = "no record was sent or read after the first fault, so no recovery was timed; give the fault an earlier time";
-        Some(ReservationKind::NotJudged.because(what.to_owned()))
     }
 }
 

@@ -69,6 +69,24 @@ impl Run {
         }
     }
 
+    /// A manual fault that is healed before its time may not have done its damage yet, such as an election that drops
+    /// what the clients have written. `trial test` chooses for itself when its faults end.
+    pub(crate) fn note_faults_cut_short(&mut self) {
+        if !self.traffic.has_changed_data() || self.scenario.app().is_some() {
+            return;
+        }
+
+        let now = self.now();
+        for active in self.active.iter().filter(|active| self.manual.contains(&active.moment.entry)) {
+            let span = &self.spans[active.span];
+            if now.0 < span.to_ns && span.to_ns != Time::MAX.0 {
+                let rest = Time(span.to_ns).since(now).in_words();
+                let what = format!("the session ended {rest} before the end of this fault: {}", span.what);
+                self.left_out.push(ReservationKind::EndedEarly.because(what));
+            }
+        }
+    }
+
     fn end_load_at(&mut self, end: Time) {
         let duration = end.since(Time::ZERO);
         self.scenario.duration = self.scenario.duration.min(duration);

@@ -58,6 +58,23 @@ fn a_fault_that_the_clients_never_met_is_inconclusive() {
 }
 
 #[test]
+fn a_manual_fault_that_the_session_cuts_short_is_inconclusive() {
+    for (length, seconds, is_cut_short) in
+        [(r#", "for": "20s""#, 1, true), (r#", "for": "20s""#, 21, false), ("", 1, false)]
+    {
+        let mut script = Script::start(&folder("sessions-cut-short"), &HOUR.replace("1h", "6s"));
+        script.write(Shared, "in", &records(&["a"]));
+        inject(&mut script, &format!(r#"{{"pause": "broker-3"{length}}}"#));
+        script.wait(Span::from_secs(seconds));
+
+        assert_eq!(
+            kinds(&script.stop()),
+            Vec::from_iter(is_cut_short.then_some(ReservationKind::EndedEarly))
+        );
+    }
+}
+
+#[test]
 fn a_guarantee_is_judged_unless_external_clients_took_part() {
     let reader =
         "{ kind = 'consume', topic = 'in', group = 'g', config = { 'auto.offset.reset' = 'earliest' } }";
