@@ -14,6 +14,9 @@ use crate::Scenario;
 use crate::write::{document, section, tables_mut};
 pub use set::{Setting, UNSET};
 
+const WHERE_KEYS_ARE: &str = "`trial list --configs` has those of brokers and topics, and \
+    docs/reference/scenarios.md#client-properties those of clients; or give a path such as topic.orders.partitions";
+
 /// A change that does not fit the scenario.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
@@ -23,7 +26,7 @@ pub enum ChangeError {
     /// The key is neither a config nor a field.
     #[error(
         "{key} is neither a config nor a field; {}",
-        nearest.map_or("see `trial list --configs`, or give a path such as topic.orders.partitions".to_owned(), |it| format!("did you mean {it}?"))
+        nearest.map_or(WHERE_KEYS_ARE.to_owned(), |it| format!("did you mean {it}?"))
     )]
     UnknownKey {
         /// The key.

@@ -11,7 +11,7 @@ const SETTINGS: [(&str, &str); 13] = [
     ("duration time length for", "duration=10s"),
     ("warmup", "warmup=10s"),
     ("brokers nodes", "cluster.nodes=5"),
-    ("machine", "machine=m6i.large"),
+    ("machine", "machine.type=m6i.large"),
     ("latency", "network.latency=5ms"),
     ("partitions", "topic.NAME.partitions=12"),
     ("replication-factor replicas", "topic.NAME.replication_factor=3"),
@@ -24,7 +24,7 @@ const SETTINGS: [(&str, &str); 13] = [
 ];
 
 /// The other ways: commands, flags that they lack, and what to do.
-const WAYS: [(&str, &str, &str); 14] = [
+const WAYS: [(&str, &str, &str); 12] = [
     ("serve", "duration time", "to end the session after a time, use '--exit-after 10m'"),
     ("serve", "partitions", "to give a topic its partitions, use '--topic orders:6'"),
     (
@@ -56,8 +56,6 @@ const WAYS: [(&str, &str, &str); 14] = [
         "use '--broker-config', '--topic-config', '--producer-config' or '--consumer-config'",
     ),
     ("bench size", "nodes", "to choose the number of brokers, use '--brokers 5'"),
-    ("bench size", "throughput", "to give the load, use '--rate 50MB/s' or '--rate 1000/s'"),
-    ("bench", "compression", "to compress, use '--codec lz4'"),
     ("bench", "time for", "to choose how long to measure, use '--duration 30s'"),
 ];
 

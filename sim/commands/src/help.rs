@@ -43,7 +43,7 @@ const GROUPS: [(&str, &[Listed]); 7] = [
         ],
     ),
     (
-        "Check a guarantee in CI",
+        "Assert exactly-once in CI",
         &[
             ("campaign", "promise survive seeds for time-limit set fresh report junit allow on"),
             ("init", ""),
@@ -52,20 +52,11 @@ const GROUPS: [(&str, &[Listed]); 7] = [
         ],
     ),
     (
-        "Test your application",
+        "Test your service",
         &[("test", "in http out result promise instances input schema id list strict junit real")],
     ),
     (
-        "Run a Kafka for your tests",
-        &[
-            ("serve", "brokers topic port set listen all control record data-dir kafka exit-when-idle"),
-            ("compose", ""),
-            ("replay", ""),
-            ("sql", "execute file format bootstrap command-config test"),
-        ],
-    ),
-    (
-        "Measure a cluster",
+        "Run a benchmark",
         &[
             (
                 "bench",
@@ -76,11 +67,20 @@ const GROUPS: [(&str, &[Listed]); 7] = [
         ],
     ),
     (
-        "Plan capacity",
+        "Size a cluster",
         &[(
             "size",
             "rate average size retention groups p99 survive budget brokers machine provider bootstrap",
         )],
+    ),
+    (
+        "Get a Kafka for your tests",
+        &[
+            ("serve", "brokers topic port set listen all control record data-dir kafka exit-when-idle"),
+            ("compose", ""),
+            ("replay", ""),
+            ("sql", "execute file format bootstrap command-config test"),
+        ],
     ),
     ("Other commands", &[("log", ""), ("verify", ""), ("manual", "")]),
 ];

@@ -97,7 +97,7 @@ fn a_flag_that_a_command_lacks_gets_the_way_and_no_other_flag() {
         ("run leader-crash --duration 10s", "--set duration=10s", false),
         ("run leader-crash --brokers 5", "--set cluster.nodes=5", false),
         ("serve --partitions 3", "--topic orders:6", false),
-        ("bench --compression lz4", "--codec lz4", false),
+        ("bench --set acks=1", "--producer-config", false),
         ("run leader-crash --repeat 3", "trial run --help", false),
         ("run leader-crash --sede 3", "'--seed'", true),
     ] {
