@@ -48,8 +48,10 @@ fn faults_must_take_as_much_as_the_user_wants_to_survive() {
         ("kill = 'produce-0'", "", 0),
         ("kill = 'produce-0'", " --survive broker", 2),
         ("kill = 'broker-1'", " --survive broker", 0),
-        ("kill = 'broker-1'", " --survive 2 --set cluster.nodes=5", 2),
-        ("kill = ['broker-4', 'broker-5']", " --survive 2 --set cluster.nodes=5", 0),
+        ("clock_skew = { on = 'broker-2', offset = '1ms' }", " --survive broker", 2),
+        ("kill = 'controller'", " --survive broker --set cluster.controllers=3", 2),
+        ("kill = 'broker-1'", " --survive 2", 2),
+        ("kill = ['broker-1', 'broker-2']", " --survive 2", 0),
     ];
     for (fault, flags, code) in table {
         fs::write(folder.join("s.toml"), format!("{DESIGN}fault = [{{ at = '8s', for = '2s', {fault} }}]"))
@@ -64,8 +66,9 @@ fn a_recovery_that_no_record_waited_for_is_untested() {
     let folder = design("untested-recovery");
     let design = DESIGN.replace("at-least-once", "at-least-once, recover in 1s");
     for (at, code) in [("14900ms", 2), ("10s", 1)] {
-        let fault =
-            format!("fault = [{{ at = '{at}', for = '30s', power_off = {{ leader_of = 'orders-0' }} }}]");
+        let fault = format!(
+            "fault = [{{ at = '6s', for = '1ms', pause = 'produce-0' }}, {{ at = '{at}', for = '30s', power_off = {{ leader_of = 'orders-0' }} }}]"
+        );
         fs::write(folder.join("s.toml"), format!("{design}{fault}")).unwrap();
         trial(&folder, "run s.toml --no-reruns", code);
     }
@@ -87,6 +90,7 @@ fn a_fault_before_the_load_or_after_the_reader_tests_nothing() {
         let answer = trial(&folder, "run s.toml", code);
         assert!(answer.contains(why), "{at}: {answer}");
     }
+    assert!(trial(&folder, "run s.toml --set workload.1.stop=7s", 2).contains("topic orders stopped before"));
 }
 
 #[test]

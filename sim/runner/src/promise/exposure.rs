@@ -1,86 +1,140 @@
 //! Finds the parts of a guarantee that the faults of a run never put to the test.
+//!
+//! Only written faults are held to this. Random ones get there in the other runs of their campaign.
 
+use trial_faults::{Fault, FaultEntry, Hosts};
+use trial_node::Span;
+use trial_run_record::Reservation;
+use trial_run_record::ReservationKind::{NoFault, NotJudged, Observation};
 use trial_run_record::promise::Survive;
-use trial_run_record::{Reservation, ReservationKind};
+use trial_sorted::SortedSet;
 use trial_workloads::Workload;
 
 use crate::run::AnyRun;
+use crate::view::ClusterView;
 
 impl AnyRun {
-    /// Says so if the faults went beyond what the design must `survive`, or if there were none.
-    pub(super) fn extent_of_faults(&self, survive: Survive) -> Option<Reservation> {
-        let scenario = &self.scenario;
-        if let Some(at) = self.beyond_survive
-            && scenario.nemesis.is_none()
-        {
-            return Some(ReservationKind::Observation.because(format!(
-                "at {}, more than {} had failed; the guarantee is checked all the same",
-                at.in_words(),
-                survive.in_words()
-            )));
-        }
+    /// Lists what the faults left untested. `times_recovery` is true if a guarantee bounds the time to recover.
+    pub(super) fn gaps_in_faults(&self, survive: Survive, times_recovery: bool) -> Vec<Reservation> {
         // Before the load, there is nothing to lose.
-        if self.spans.iter().any(|span| span.to_ns >= scenario.warmup.0) {
-            return self.shortfall_of_faults();
-        }
-
-        let kind = if survive != Survive::Brokers(0) {
-            ReservationKind::NoFault
-        } else {
-            ReservationKind::Observation
+        let during_load = self.spans.iter().filter(|span| span.to_ns >= self.scenario.warmup.0);
+        let Some(first) = during_load.map(|span| Span(span.from_ns)).min() else {
+            let kind = if survive == Survive::Brokers(0) { Observation } else { NoFault };
+            let why =
+                if self.spans.is_empty() { "" } else { ", because all had ended before the load began" };
+            return vec![kind.because(format!("no fault has tested the guarantee{why}"))];
         };
-        let why = if self.spans.is_empty() { "" } else { ", because all had ended before the load began" };
-        Some(kind.because(format!("no fault has tested the guarantee{why}")))
-    }
-
-    /// Says so if the user wrote `survive`, and faults that never took that much. Random faults get there in other runs,
-    /// and Trial cannot see what a fault takes of someone else's cluster.
-    fn shortfall_of_faults(&self) -> Option<Reservation> {
-        let survive = self.scenario.survive?;
-        if self.scenario.nemesis.is_some() || self.guest.is_some() || self.has_lost_as_much_as(survive) {
-            return None;
-        }
-        let what = format!(
-            "the guarantee must survive the loss of {}, but no fault took that much",
-            survive.in_words()
-        );
-        Some(ReservationKind::NoFault.because(what))
-    }
-
-    /// Names the readers that the scenario stops before the first fault. Their guarantee met none.
-    pub(super) fn readers_gone_before_faults(&self) -> Vec<Reservation> {
-        let Some(first_fault) = self.spans.iter().map(|span| span.from_ns).min() else { return Vec::new() };
         if self.scenario.nemesis.is_some() {
             return Vec::new();
         }
 
-        let is_gone = |workload: &Workload| {
-            let is_exempt = workload.promise().is_some_and(|terms| terms.delivery.is_none());
-            let stops_early = workload.lifetime().stop.is_some_and(|stop| stop.0 < first_fault);
-            workload.consumer().is_some() && stops_early && !is_exempt
-        };
-        let mut gone = Vec::new();
-        for cluster in self.watch.cluster_ids().map(|id| self.cluster(id)) {
-            for team in cluster.teams() {
-                if team.members.iter().all(|(workload, _)| is_gone(workload)) {
-                    gone.push(
-                        ReservationKind::NoFault
-                            .because(format!("{} stopped before the first fault", team.name)),
-                    );
-                }
-            }
+        let mut on_servers = self.faults_with_effect().entries;
+        on_servers
+            .retain(|entry| self.hits_servers(&entry.fault) && lasts_until(entry, self.scenario.warmup));
+
+        let mut gaps = Vec::from_iter(self.excess_over(survive));
+        gaps.extend(self.shortfall(&on_servers));
+        gaps.extend(self.clusters().flat_map(|cluster| cluster.clients_gone_by(first)));
+        if times_recovery {
+            gaps.extend(
+                self.untimed_recovery(on_servers.iter().map(|entry| entry.at).min().unwrap_or(first)),
+            );
         }
-        gone
+        gaps
+    }
+
+    fn excess_over(&self, survive: Survive) -> Option<Reservation> {
+        let (at, most) = (self.beyond_survive?.in_words(), survive.in_words());
+        Some(
+            Observation.because(format!(
+                "at {at}, more than {most} had failed; the guarantee is checked all the same"
+            )),
+        )
+    }
+
+    /// Says so if the user wrote `survive`, and the faults never took that much. Trial cannot see what a fault takes of
+    /// someone else's cluster.
+    fn shortfall(&self, faults: &[FaultEntry<Hosts>]) -> Option<Reservation> {
+        let survive = self.scenario.survive?;
+        let is_tested = survive == Survive::Brokers(0)
+            || self.guest.is_some()
+            || self.clusters().any(|cluster| cluster.has_lost_as_much_as(survive, faults));
+        if is_tested {
+            return None;
+        }
+
+        let most = survive.in_words();
+        Some(
+            NoFault.because(format!(
+                "the guarantee must survive the loss of {most}, but no fault took that much"
+            )),
+        )
     }
 
     /// A recovery is timed by the records that wait, so it shows nothing once the load has ended.
-    pub(super) fn untimed_recovery(&self) -> Option<Reservation> {
-        let first_fault = self.spans.iter().map(|span| span.from_ns).min()?;
+    fn untimed_recovery(&self, fault_at: Span) -> Option<Reservation> {
         let last_record = self.watch.clusters.iter().filter_map(|cluster| cluster.load.last_moved).max()?;
-        if last_record.0 >= first_fault {
+        if last_record.0 >= fault_at.0 {
             return None;
         }
-        let what = "no record was sent or read after the first fault, so no recovery was timed; give the fault an earlier time";
-        Some(ReservationKind::NotJudged.because(what.to_owned()))
+
+        let at = fault_at.in_words();
+        Some(NotJudged.because(format!(
+            "no record was sent or read after the fault at {at}, so no recovery was timed; give the fault an earlier time"
+        )))
     }
+}
+
+impl ClusterView<'_> {
+    /// Returns true if the faults have stopped or cut off as many brokers at once as `survive` allows.
+    fn has_lost_as_much_as(&self, survive: Survive, faults: &[FaultEntry<Hosts>]) -> bool {
+        let scenario = &self.watch.scenario;
+        if survive == Survive::BROKER && scenario.admin.iter().any(|step| step.get_ref().roll.is_some()) {
+            return true;
+        }
+
+        let takes_host = |entry: &&FaultEntry<Hosts>| {
+            use Fault::{Kill, Partition, Pause, PowerOff, Restart};
+            matches!(entry.fault, Kill(_) | PowerOff(_) | Restart(_) | Pause(_) | Partition(_))
+        };
+        // Dedicated controllers follow the brokers in the list of servers.
+        let is_broker = |server: &u32| *server < scenario.cluster.nodes;
+
+        faults.iter().any(|latest| {
+            let lasting =
+                faults.iter().filter(|entry| entry.at <= latest.at && lasts_until(entry, latest.at));
+            let victims = lasting.filter(takes_host).flat_map(|entry| self.victims(&entry.fault));
+            let failed = SortedSet::from_iter(victims.filter(is_broker));
+            failed.iter().any(|broker| {
+                failed.len() >= scenario.failing_with(*broker, survive).into_iter().filter(is_broker).count()
+            })
+        })
+    }
+
+    /// Names the stages whose clients the scenario stops before the `first` fault.
+    fn clients_gone_by(&self, first: Span) -> Vec<Reservation> {
+        let is_gone = |workload: &Workload| {
+            let is_exempt = workload.promise().is_some_and(|terms| terms.delivery.is_none());
+            !is_exempt && workload.lifetime().stop.is_some_and(|stop| stop < first)
+        };
+
+        // The producers of one topic are teams of their own, with one name.
+        let (mut gone, mut staying) = (SortedSet::new(), SortedSet::new());
+        for team in self.teams() {
+            if team.members.iter().all(|(workload, _)| is_gone(workload)) {
+                gone.insert(team.name);
+            } else {
+                staying.insert(team.name);
+            }
+        }
+
+        let names = gone.iter().filter(|name| !staying.contains(*name));
+        names
+            .map(|name| NoFault.because(format!("the clients of {name} stopped before the first fault")))
+            .collect()
+    }
+}
+
+fn lasts_until(entry: &FaultEntry<Hosts>, time: Span) -> bool {
+    entry.lasts.is_none_or(|lasts| time <= entry.at + lasts)
 }

@@ -59,11 +59,8 @@ impl AnyRun {
         records[0]
             .reservations
             .extend(unjudged.into_iter().map(|what| ReservationKind::NotJudged.because(what)));
-        records[0].tell(self.extent_of_faults(survive));
-        records[0].reservations.extend(self.readers_gone_before_faults());
-        if ends.iter().any(|(_, terms)| terms.recovery_max.is_some()) {
-            records[0].tell(self.untimed_recovery());
-        }
+        let times_recovery = ends.iter().any(|(_, terms)| terms.recovery_max.is_some());
+        records[0].tell(self.gaps_in_faults(survive, times_recovery));
 
         let may_read_again = Vec::from_iter(may_read_again);
         let promise =

@@ -90,24 +90,6 @@ impl AnyRun {
         self.beyond_survive = is_beyond.then(|| self.world.now());
     }
 
-    /// Returns true if faults have held as many servers at once as `survive` allows.
-    pub(super) fn has_lost_as_much_as(&self, survive: Survive) -> bool {
-        let faults = self.faults_with_effect().entries;
-        let is_enough = |cluster: ClusterView<'_>| {
-            let scenario = &cluster.watch.scenario;
-            let rolls = scenario.admin.iter().any(|step| step.get_ref().roll.is_some());
-            let is_enough_at = |time: Span| {
-                let lasting = faults
-                    .iter()
-                    .filter(|it| it.at <= time && it.lasts.is_none_or(|lasts| time <= it.at + lasts));
-                let failed = SortedSet::from_iter(lasting.flat_map(|it| cluster.victims(&it.fault)));
-                failed.iter().any(|server| failed.len() >= scenario.failing_with(*server, survive).len())
-            };
-            (rolls && survive == Survive::BROKER) || faults.iter().any(|fault| is_enough_at(fault.at))
-        };
-        survive == Survive::Brokers(0) || self.clusters().any(is_enough)
-    }
-
     pub(super) fn disturbances(&self) -> Disturbances {
         let mut faults =
             Disturbances { failover_max_ns: Scenario::FAILOVER_MAX.0, ..Disturbances::default() };
@@ -133,11 +115,11 @@ impl AnyRun {
         faults
     }
 
-    fn hits_servers(&self, fault: &ResolvedFault) -> bool {
+    pub(super) fn hits_servers(&self, fault: &ResolvedFault) -> bool {
         self.clusters().any(|cluster| !cluster.victims(fault).is_empty())
     }
 
-    fn clusters(&self) -> impl Iterator<Item = ClusterView<'_>> {
+    pub(super) fn clusters(&self) -> impl Iterator<Item = ClusterView<'_>> {
         self.watch.cluster_ids().map(|id| self.cluster(id))
     }
 }
@@ -194,7 +176,7 @@ impl ClusterView<'_> {
 
     /// Lists the servers that a fault takes. One between servers spares the largest side, and one between a server
     /// and a client is the client's.
-    fn victims(&self, fault: &ResolvedFault) -> Vec<u32> {
+    pub(super) fn victims(&self, fault: &ResolvedFault) -> Vec<u32> {
         let among = |hosts: &Hosts| {
             let servers = self
                 .servers()
