@@ -582,7 +582,7 @@ fn is_unstored_group(input: &Input) -> bool {
 
 impl Observer<Member> for Meter {
     fn step(&mut self, step: Step<'_, Member>) -> ControlFlow<()> {
-        self.unanswered.step(step.host, step.effects);
+        self.unanswered.step(step.at, step.host, step.effects);
         for effect in step.effects {
             match effect {
                 Effect::Measure(measure) => self.measure(step.done, measure),
@@ -603,7 +603,7 @@ impl Observer<Member> for Meter {
         if is_unstored_group(delivery.input) && !self.unstored_members.insert(delivery.host) {
             self.has_unstored_group = true;
         }
-        if let Some(lost) = self.unanswered.lost_with(delivery.host, delivery.input) {
+        if let Some(lost) = self.unanswered.lost_with(delivery.at, delivery.host, delivery.input) {
             self.fail(lost.producer, LoadResult::CLOSED_WITHOUT_ACKS, lost.records);
         }
         if let Some(pushback) = &mut self.pushback {
