@@ -4,7 +4,6 @@
 
 use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use trial_text::nearest;
 
 /// Flags that people guess, each with what `--set` takes for it.
 const SETTINGS: [(&str, &str); 13] = [
@@ -24,8 +23,9 @@ const SETTINGS: [(&str, &str); 13] = [
 ];
 
 /// The other ways: commands, flags that they lack, and what to do.
-const WAYS: [(&str, &str, &str); 12] = [
+const WAYS: [(&str, &str, &str); 13] = [
     ("serve", "duration time", "to end the session after a time, use '--exit-after 10m'"),
+    ("serve", "nodes", "to choose the number of brokers, use '--brokers 1'"),
     ("serve", "partitions", "to give a topic its partitions, use '--topic orders:6'"),
     (
         "serve",
@@ -100,7 +100,7 @@ fn way(command: &Command, flag: &str) -> Option<String> {
     Some(format!("to change that in a scenario, use '--set {setting}'"))
 }
 
-/// Returns true if `written` is `flag` with a typing error, or a part of it.
+/// Returns true if `written` is `flag` with one typing error, or a part of it.
 fn is_slip(written: &str, flag: &str) -> bool {
-    nearest(&written.to_lowercase(), [flag]).is_some() || flag.split('-').any(|part| part == written)
+    strsim::osa_distance(&written.to_lowercase(), flag) <= 1 || flag.split('-').any(|part| part == written)
 }

@@ -3,7 +3,9 @@
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use toml::{Table, Value};
+use trial_commands::out::complain;
 use trial_scenarios::{Scenario, Setting};
+use trial_text::format::counted;
 
 /// The replicas of a topic, if the cluster has that many brokers and no default of its own.
 const REPLICAS: u32 = 3;
@@ -47,6 +49,12 @@ impl ClusterArgs {
     ) -> Result<Scenario> {
         if let Some(brokers) = self.brokers {
             let mut settings = vec![format!("cluster.nodes={brokers}")];
+            if is_bare {
+                settings.push(format!(
+                    "about={} for external clients, and no faults.",
+                    counted(brokers.into(), "broker")
+                ));
+            }
             if is_bare && brokers < REPLICAS {
                 settings.extend(replicas_within(brokers));
             }
@@ -65,6 +73,7 @@ impl ClusterArgs {
         if settings.is_empty() {
             return Ok(scenario);
         }
+        scenario.notes_on(&settings).iter().for_each(|note| complain!("note: --set: {note}"));
         Ok(scenario.with_settings(&settings)?)
     }
 
@@ -95,10 +104,8 @@ fn replicas_within(brokers: u32) -> Vec<String> {
         ("default.replication.factor", brokers),
         ("offsets.topic.replication.factor", brokers),
         ("transaction.state.log.replication.factor", brokers),
-        ("share.coordinator.state.topic.replication.factor", brokers),
         ("min.insync.replicas", 1),
         ("transaction.state.log.min.isr", 1),
-        ("share.coordinator.state.topic.min.isr", 1),
     ];
     configs.map(|(name, value)| format!("cluster.config.{name}={value}")).into()
 }
@@ -118,7 +125,7 @@ fn topic(text: &str) -> Result<NewTopic, String> {
 
     let name = name.trim();
     if !trial_scenarios::is_topic_name(name) {
-        return Err("a topic's name has up to 249 letters, digits, dots, dashes and underscores".to_owned());
+        return Err("a topic's name has up to 249 letters, digits, dots, dashes and underscores, and does not begin with __".to_owned());
     }
     Ok(NewTopic { name: name.to_owned(), partitions })
 }
