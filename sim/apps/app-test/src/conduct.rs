@@ -69,6 +69,8 @@ pub(crate) struct Conduct {
     /// The offset that it last fetched from, for each partition. In a share group, it is the end of
     /// what was delivered.
     pub positions: Offsets,
+    /// A partition of its latest Produce, for each topic.
+    pub latest_partitions: SortedMap<String, i32>,
     pub resumptions: Resumptions,
     /// The number of responses that brought it input.
     pub deliveries: u64,
@@ -441,6 +443,9 @@ impl Conduct {
             self.has_writes_without_idempotence |= headers.any(|header| header.producer_id < 0);
 
             let name = self.name(&topic.name, topic.topic_id).to_owned();
+            if let Some(partition) = topic.partition_data.first() {
+                self.latest_partitions.insert(name.clone(), partition.index);
+            }
             self.wrote(ApiKey::Produce, Some(name));
         }
     }

@@ -82,7 +82,7 @@ impl Player<'_, '_> {
             Script::KillWhileRefused(aim, lasts, downtime) => self.kill_while_refused(aim, *lasts, *downtime),
             Script::AbortedInput => self.aborted_input(),
             Script::Resend => self.resend(),
-            Script::Broker(aim, fault) => self.outage(aim, broker_fault(fault), BROKER_OUTAGE),
+            Script::Broker(aim, fault) => self.broker_outage(aim, fault),
             Script::RollingRestart => self.rolling_restart(),
         }?;
 
@@ -233,6 +233,39 @@ impl Player<'_, '_> {
     fn outage(&mut self, aim: &Aim, fault: Json, lasts: Span) -> Result<Option<Strike>, Halt> {
         let Some(strike) = self.strike(aim, lasting(fault, lasts))? else { return Ok(None) };
         self.sit_out(&strike, lasts).map(|()| Some(strike))
+    }
+
+    /// Lets a broker fail for the whole outage, even if the application ends before. A leader that is back before the
+    /// controller has noticed loses nothing.
+    fn broker_outage(&mut self, aim: &Aim, fault: &BrokerFault) -> Result<Option<Strike>, Halt> {
+        let strike = match fault {
+            BrokerFault::IsolateLeader(_) if self.usual.has_weak_acks => self.isolate_receiver(aim)?,
+            _ => self.strike(aim, lasting(broker_fault(fault), BROKER_OUTAGE))?,
+        };
+        let Some(strike) = strike else { return Ok(None) };
+        self.sit_out(&strike, BROKER_OUTAGE)?;
+
+        if has_nothing_to_show(self.rig) {
+            for (instance, _) in self.rig.live_instances() {
+                self.rig.discard(instance)?;
+            }
+            self.rig.pass((strike.at + BROKER_OUTAGE).since(self.rig.now()))?;
+        }
+        Ok(Some(strike))
+    }
+
+    /// Holds a Produce back, and isolates the leader that it is meant for. A producer may send all its records to one
+    /// partition, and choose another in each run.
+    fn isolate_receiver(&mut self, aim: &Aim) -> Result<Option<Strike>, Halt> {
+        let Some(held) = self.strike(aim, json!({ "pause": "sender" }))? else { return Ok(None) };
+        let topic = aim.topic.as_deref().unwrap_or_default();
+        let index = self.rig.conducts()[self.rig.target].latest_partitions.get(topic).copied().unwrap_or(0);
+
+        // No time passes between these two, so the request arrives after the cut.
+        self.rig.heal_all()?;
+        let fault = broker_fault(&BrokerFault::IsolateLeader(format!("{topic}-{index}")));
+        self.rig.inject(&lasting(fault, BROKER_OUTAGE))?;
+        Ok(Some(self.struck(held.instance)))
     }
 
     /// Keeps a process away for a while.

@@ -54,8 +54,8 @@ fn fault(script: &Script, who: &str, place: Option<&str>) -> String {
         Script::Broker(_, BrokerFault::KillLeader(partition)) => {
             format!("the leader of {partition} was killed")
         }
-        Script::Broker(_, BrokerFault::IsolateLeader(partition)) => {
-            format!("the leader of {partition} was cut off from its followers")
+        Script::Broker(aim, BrokerFault::IsolateLeader(_)) => {
+            format!("a leader of {} was cut off from its followers", topic(aim))
         }
         Script::Broker(_, BrokerFault::KillGroupCoordinator(_)) => {
             "the group's coordinator was killed".to_owned()

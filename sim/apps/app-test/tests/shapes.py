@@ -99,6 +99,30 @@ def journal():
                     print(order["id"], file=file)
 
 
+def burst(acks):
+    """Sends all its records at once to the last partition, and exits."""
+    producer = Producer(SERVERS | {"acks": acks})
+
+    def report(error, message):
+        if not error:
+            print("acked", json.loads(message.value())["id"])
+
+    for number in range(50):
+        producer.produce("out", json.dumps({"id": number}), partition=2, on_delivery=report)
+    producer.flush()
+
+
+def charges(way):
+    """Stores each amount with the time of its write. It may add to the amount of an earlier delivery."""
+    amounts = FOLDER / "amounts"
+    amounts.mkdir(exist_ok=True)
+    for batch in batches("in"):
+        for order in batch:
+            file = amounts / str(order["id"])
+            earlier = int(file.read_text().split()[1]) if way == "adds" and file.exists() else 0
+            file.write_text(f"{order['id']} {earlier + order['amount']} {time.time()}\n")
+
+
 def spool(expiry):
     """Sends the files of a folder, but drops those that it saw more than `expiry` seconds ago."""
     producer = Producer(SERVERS)

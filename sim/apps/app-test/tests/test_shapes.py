@@ -75,6 +75,29 @@ def test_the_gap_between_two_transactions_is_hit_and_ends_the_test():
     assert failed(result) == result["tries"][-1:]
 
 
+@pytest.mark.parametrize(("acks", "expected", "mistake"), [("all", "pass", None), ("1", "fail", "weak-acks")])
+def test_an_isolated_leader_loses_the_burst_of_a_producer_that_exits(acks, expected, mistake):
+    result = verdict("--out out --promise at-least-once --only broker-isolate:leader", [*SHAPES, "burst", acks])
+
+    assert (result["verdict"], result["mistake"]) == (expected, mistake)
+
+
+@pytest.mark.parametrize(("way", "expected"), [("sets", "pass"), ("adds", "fail")])
+def test_the_columns_of_rows_are_compared(way, expected):
+    flags = "--in in --records 30 --result 'cat {dir}/amounts/*' --only kill-before:OffsetCommit --min-downtime 75s"
+
+    assert verdict(flags, [*SHAPES, "charges", way])["verdict"] == expected
+
+
+@pytest.mark.parametrize(("topic", "expected", "kinds"), [("in.DLT", "pass", []), ("audit", "inconclusive", ["not-judged"])])
+def test_only_a_dead_letter_topic_may_stay_empty(topic, expected, kinds):
+    flags = f"--in in --out out,{topic} --topic beats,unused --records 20 --max-delay 5s --only aborted-input"
+    result = json.loads(run(flags, [*SHAPES, "beating"]).stdout)
+
+    gaps = [each["kind"] for each in result["reservations"] if each["kind"] != "test-limit"]
+    assert (result["verdict"], gaps) == (expected, kinds)
+
+
 def test_the_gap_between_two_files_is_hit():
     result = verdict("--in in --result 'cat {dir}/rows' --only kill-after:file --fail-fast", [*SHAPES, "journal"])
 

@@ -9,33 +9,43 @@ use crate::entry::{excerpt, shown};
 /// The outputs of a run, by id.
 pub(crate) type ById<'a> = SortedMap<&'a str, Vec<&'a Entry>>;
 
-/// The name for the whole of a value that is no JSON object.
-const WHOLE: &str = "";
+/// The values of one field, by id.
+type Values = SortedMap<String, Vec<String>>;
 
-/// The values of each field that two runs agree on, by field and id. Times and host names drop out.
+/// A number from here on may be a year, a date or a time.
+const DATE_MIN: f64 = 1000.0;
+
+/// A part of an output.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Field {
+    /// The whole of a value that is no JSON object.
+    Whole,
+    Named(String),
+    /// A column of a row. The id is column 1.
+    Column(usize),
+}
+
+/// The values of each field that two runs agree on. Times and host names drop out.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Contents(SortedMap<String, SortedMap<String, Vec<String>>>);
+pub(crate) struct Contents(SortedMap<Field, Values>);
 
 impl Contents {
-    pub fn learn(first: &ById<'_>, second: &ById<'_>) -> Contents {
-        let names: SortedSet<String> =
+    pub fn learn(inputs: &ById<'_>, first: &ById<'_>, second: &ById<'_>) -> Contents {
+        let names: SortedSet<Field> =
             first.values().flatten().flat_map(|output| fields(output).into_keys()).collect();
-        let column = |run: &ById<'_>, name: &str| -> SortedMap<String, Vec<String>> {
+        let column = |run: &ById<'_>, name: &Field| -> Values {
             run.iter().map(|(id, outputs)| ((*id).to_owned(), values(outputs, name))).collect()
         };
 
         let columns = names.into_iter().map(|name| (column(first, &name), name));
-        // A field that is the same in all outputs may be a date or an hour, which would agree only for now.
-        let varies = |values: &SortedMap<String, Vec<String>>| {
-            SortedSet::from_iter(values.values().flatten()).len() > 1
-        };
-        let stable = columns.filter(|(values, name)| varies(values) && *values == column(second, name));
+        let stable = columns
+            .filter(|(values, name)| *values == column(second, name) && is_result(name, values, inputs));
         Contents(stable.map(|(values, name)| (name, values)).collect())
     }
 
     /// Names the fields that are compared.
     pub fn names(&self) -> Vec<String> {
-        self.0.keys().map(|name| label(name)).collect()
+        self.0.keys().map(label).collect()
     }
 
     /// Describes the first field in which the outputs of `id` differ.
@@ -45,30 +55,82 @@ impl Contents {
             let found = values(outputs, name);
             let list = |values: &[String]| excerpt(Some(values.join(", ").as_bytes()));
             (found != *expected).then(|| {
-                format!("id {id} has {} {}, and {} without faults", label(name), list(&found), list(expected))
+                let now = match name {
+                    Field::Column(_) => format!("{} in {}", list(&found), label(name)),
+                    Field::Whole | Field::Named(_) => format!("{} {}", label(name), list(&found)),
+                };
+                format!("id {id} has {now}, and {} without faults", list(expected))
             })
         })
     }
 }
 
-fn label(name: &str) -> String {
-    if name == WHOLE { "the value".to_owned() } else { format!("`{name}`") }
+/// Returns false for a field on which two runs may agree only by chance.
+fn is_result(name: &Field, values: &Values, inputs: &ById<'_>) -> bool {
+    // A field that is the same in all outputs may be a date or an hour, which would agree only for now.
+    let distinct = SortedSet::from_iter(values.values().flatten());
+    let varies = distinct.len() > 1;
+    if !matches!(name, Field::Column(_)) {
+        return varies;
+    }
+
+    // A row that is written twice shows it only in a sum or a count, which may well be the same in all rows.
+    let is_count = |value: &&String| value.parse::<f64>().is_ok_and(|number| number < DATE_MIN);
+    is_copied(values, inputs) || if varies { !is_numbering(values) } else { distinct.iter().all(is_count) }
+}
+
+/// Returns true if each value is a field of its input.
+fn is_copied(values: &Values, inputs: &ById<'_>) -> bool {
+    values.iter().all(|(id, values)| {
+        let own = inputs.get(id.as_str()).into_iter().flatten();
+        let given = Vec::from_iter(own.flat_map(|input| fields(input).into_values()));
+        values.iter().all(|value| given.iter().any(|field| field.trim_matches('"') == value))
+    })
+}
+
+/// Returns true for consecutive numbers. A database that numbers its rows leaves gaps after a fault.
+fn is_numbering(values: &Values) -> bool {
+    let numbers: Result<Vec<i64>, _> = values.values().flatten().map(|value| value.parse()).collect();
+    let Ok(mut numbers) = numbers else { return false };
+    numbers.stable_sort();
+    numbers.windows(2).all(|pair| pair[0].abs_diff(pair[1]) == 1)
+}
+
+fn label(name: &Field) -> String {
+    match name {
+        Field::Whole => "the value".to_owned(),
+        Field::Named(name) => format!("`{name}`"),
+        Field::Column(number) => format!("column {number}"),
+    }
 }
 
 /// Lists a field's values. They are sorted, because the outputs of one id may be in several partitions.
-fn values(outputs: &[&Entry], name: &str) -> Vec<String> {
+fn values(outputs: &[&Entry], name: &Field) -> Vec<String> {
     let mut values = Vec::from_iter(outputs.iter().filter_map(|output| fields(output).remove(name)));
     values.stable_sort();
     values
 }
 
-fn fields(output: &Entry) -> SortedMap<String, String> {
-    // A database may number its rows with gaps, so only records are compared by value.
-    let (Some(value), Some(_)) = (&output.value, &output.place) else { return SortedMap::new() };
+fn fields(output: &Entry) -> SortedMap<Field, String> {
+    let Some(value) = &output.value else { return SortedMap::new() };
+    if output.place.is_none() {
+        return columns(&String::from_utf8_lossy(value));
+    }
+
     match serde_json::from_slice(value) {
         Ok(Json::Object(fields)) => {
-            fields.into_iter().map(|(name, value)| (name, value.to_string())).collect()
+            fields.into_iter().map(|(name, value)| (Field::Named(name), value.to_string())).collect()
         }
-        _ => SortedMap::from([(WHOLE.to_owned(), shown(value))]),
+        _ => SortedMap::from([(Field::Whole, shown(value))]),
     }
+}
+
+/// Splits the rest of a row. A space separates columns only if nothing else does, since a text may have spaces.
+fn columns(row: &str) -> SortedMap<Field, String> {
+    let texts = match ['|', '\t', ',', ';'].into_iter().find(|separator| row.contains(*separator)) {
+        Some(separator) => Vec::from_iter(row.split(separator)),
+        None => Vec::from_iter(row.split_whitespace()),
+    };
+    let bare = |text: &str| text.trim_matches([' ', '"', '\'', '(', ')']).to_owned();
+    (2..).zip(texts).map(|(number, text)| (Field::Column(number), bare(text))).collect()
 }

@@ -75,7 +75,8 @@ impl Expected {
         if let Results::PerId(PerId { contents, .. }) = &mut expected.0
             && comparison == Comparison::Values
         {
-            *contents = Contents::learn(&by_id(&first.outputs), &by_id(&second.outputs));
+            *contents =
+                Contents::learn(&by_id(&first.inputs), &by_id(&first.outputs), &by_id(&second.outputs));
         }
         Ok(expected)
     }

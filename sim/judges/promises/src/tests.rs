@@ -182,6 +182,29 @@ fn a_row_does_not_make_up_for_an_event() {
 }
 
 #[test]
+fn the_columns_of_rows_are_compared_unless_they_may_change_by_themselves() {
+    let rows = |text: &str| Delivered {
+        inputs: records("in", "a:1:11 b:2:12"),
+        outputs: text.split('/').filter_map(Entry::of_row).collect(),
+        ..Delivered::default()
+    };
+    let judged = |first, second, later| {
+        kinds(Expected::learn(Comparison::Values, &rows(first), &rows(second)).unwrap().judge(&rows(later)))
+    };
+
+    for (calm, later, harms) in [
+        ("1 5/2 9", "1 5/2 18", vec![Changed]),
+        ("(1, 1)/(2, 1)", "(1, 1)/(2, 2)", vec![Changed]),
+        ("1 11/2 12", "1 11/2 24", vec![Changed]),
+        ("1 7/2 8", "1 7/2 9", vec![]),
+        ("1 2027-01-05/2 2027-01-05", "1 2027-01-05/2 2027-01-06", vec![]),
+    ] {
+        assert_eq!(judged(calm, calm, later), harms, "{later}");
+    }
+    assert_eq!(judged("1|a b|5/2|c|9", "1|d|5/2|e|9", "1|f|5/2|g h|18"), [Changed]);
+}
+
+#[test]
 fn ids_are_found_as_people_write_them() {
     let field =
         |path: &str, value: &str| IdSource::Field(path.into()).find(None, Some(value.as_bytes()), &[]);

@@ -224,9 +224,14 @@ impl<'a> Wait<'a> {
         }
 
         if missing.is_empty() {
-            // A table can pass through its right values on the way to wrong ones.
-            let is_final =
-                if comparison == Comparison::Table { self.is_silent(now, FLUSHED) } else { is_steady };
+            // A table can pass through its right values on the way to wrong ones, and a wrong row may still be updated.
+            let is_wrong_row = |harm: &Harm| {
+                harm.kind == HarmKind::Changed
+                    && harm.kind.breaks(reading.plan.promise)
+                    && harm.outputs.iter().any(|output| output.place.is_none())
+            };
+            let may_change = comparison == Comparison::Table || self.harms.iter().any(is_wrong_row);
+            let is_final = if may_change { self.is_silent(now, FLUSHED) } else { is_steady };
             // A share group delivers records again once their locks have expired.
             let is_settled = goal.is_at_end(reading) || !reading.has_share_group();
             return (is_final && is_settled && reading.has_fetched_all()).then_some(Ending::Complete);

@@ -51,6 +51,8 @@ struct Sweep<'a> {
     blocked: Option<String>,
     /// See [`Coverage::failed_services`].
     failed_services: [bool; 3],
+    /// See [`Coverage::written`].
+    written: SortedSet<String>,
     /// The plan with which the first run asks to start again.
     adapted: Option<TestPlan>,
     began: Instant,
@@ -156,6 +158,7 @@ impl<'a> Sweep<'a> {
             total: None,
             blocked: None,
             failed_services: [false; 3],
+            written: SortedSet::new(),
             adapted: None,
             began: Instant::now(),
             has_forecast: false,
@@ -204,6 +207,7 @@ impl<'a> Sweep<'a> {
             baseline: &baseline,
             left_out: all.iter().filter(|it| selected.iter().all(|chosen| chosen.name != it.name)).count(),
             failed_services: self.failed_services,
+            written: &self.written,
             oddities: &self.oddities,
             blocked: self.blocked.clone(),
             is_whole: is_whole && !(search.is_some() && self.brakes.stop.load(Ordering::Relaxed)),
@@ -400,7 +404,8 @@ impl<'a> Sweep<'a> {
         pool::run(tries.len(), jobs, self.brakes, &job, &mut |news| {
             match news {
                 News::Done(index, result) => {
-                    if let Ok(Attempt { seen, .. }) = &result {
+                    if let Ok(Attempt { seen, findings, .. }) = &result {
+                        self.written.extend(findings.conducts.iter().flat_map(|it| it.written().cloned()));
                         self.failed_services = std::array::from_fn(|kind| {
                             self.failed_services[kind] || seen.failed_services[kind]
                         });

@@ -76,7 +76,8 @@ pub(crate) enum Script {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum BrokerFault {
     KillLeader(String),
-    /// The leader of this partition loses its followers, but clients still reach it.
+    /// The leader of this partition loses its followers, but clients still reach it. With weak `acks`, the partition of
+    /// the request takes its place.
     IsolateLeader(String),
     KillGroupCoordinator(String),
     KillTransactionCoordinator(String),

@@ -18,6 +18,9 @@ use crate::{TestPlan, stall_limit};
 
 /// The most doubts of a search that are told.
 const UNCONFIRMED_MAX: usize = 3;
+/// Parts of the usual names of topics for records that could not be processed.
+const FAILURE_WORDS: [&str; 11] =
+    ["dead", "dlq", "dlt", "error", "fail", "invalid", "parking", "poison", "quarantine", "reject", "retry"];
 
 pub(super) fn all(plan: &TestPlan, coverage: &Coverage<'_>, tries: &[TryRecord]) -> Vec<Reservation> {
     let baseline = coverage.baseline;
@@ -37,7 +40,7 @@ pub(super) fn all(plan: &TestPlan, coverage: &Coverage<'_>, tries: &[TryRecord])
     all.extend(escapes(plan, baseline).into_iter().map(|what| ReservationKind::NotHit.because(what)));
 
     let unjudged =
-        [unjudged_inputs(plan, baseline), unjudged_outputs(plan, baseline), expectations(plan)].concat();
+        [unjudged_inputs(plan, baseline), unjudged_outputs(plan, coverage), expectations(plan)].concat();
     all.extend(unjudged.into_iter().map(|what| ReservationKind::NotJudged.because(what)));
 
     if baseline.is_slow {
@@ -213,7 +216,8 @@ fn expectations(plan: &TestPlan) -> Vec<String> {
 }
 
 /// Lists the outputs that the user named, and that no comparison covers.
-fn unjudged_outputs(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
+fn unjudged_outputs(plan: &TestPlan, coverage: &Coverage<'_>) -> Vec<String> {
+    let baseline = coverage.baseline;
     let mut all = Vec::new();
     let is_dead_end = |topic: &&String| {
         !plan.topics.contains(topic)
@@ -221,11 +225,19 @@ fn unjudged_outputs(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
             && baseline.conducts.iter().all(|it| !it.fetches(topic))
     };
     let dead_ends = Vec::from_iter(baseline.conducts.iter().flat_map(Conduct::written).filter(is_dead_end));
+    let is_unused = |topic: &&String| !coverage.written.contains(*topic) && !is_for_failures(topic);
+    let unused = Vec::from_iter(baseline.empty_outputs.iter().filter(is_unused));
     if !baseline.empty_outputs.is_empty() && !dead_ends.is_empty() {
         all.push(format!(
             "it wrote nothing to {}, but to {}; check --out, or name the latter with --topic",
             quoted(&baseline.empty_outputs),
             quoted(dead_ends)
+        ));
+    } else if !unused.is_empty() {
+        all.push(format!(
+            "it wrote nothing to {} in any test case; give it records that lead there with --input, or remove that \
+             from --out",
+            quoted(unused)
         ));
     }
 
@@ -243,4 +255,11 @@ fn unjudged_outputs(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
         ));
     }
     all
+}
+
+/// Returns true for the name of a dead-letter topic, which a sound application may never need. Nothing else tells it from an
+/// output that was forgotten.
+fn is_for_failures(topic: &str) -> bool {
+    let name = topic.to_lowercase();
+    FAILURE_WORDS.iter().any(|word| name.contains(word))
 }

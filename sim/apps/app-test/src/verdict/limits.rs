@@ -3,7 +3,7 @@
 //! Anything that leaves the user's own question open belongs in `gaps`.
 
 use trial_process::WriteKind;
-use trial_promises::Expected;
+use trial_promises::{Comparison, Expected};
 use trial_reports::app::TryRecord;
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
@@ -46,8 +46,8 @@ fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
         limits.push("the outputs without an id".to_owned());
     }
 
-    if baseline.has_wide_rows && baseline.expected.as_ref().is_some_and(|it| it.shape().is_some()) {
-        limits.push("the rest of each row, after its id (--compare table or outputs)".to_owned());
+    if baseline.has_wide_rows && baseline.expected.is_some() && plan.comparison == Comparison::Ids {
+        limits.push("the rest of each row, after its id (--compare values)".to_owned());
     }
     limits.extend(limits_of_topics(plan, baseline));
     limits.extend(limits_of_faults(plan, baseline));

@@ -32,6 +32,8 @@ pub(crate) struct Coverage<'a> {
     pub is_whole: bool,
     /// True for each kind of write whose service failed in some try.
     pub failed_services: [bool; 3],
+    /// The topics that the application wrote to in some try.
+    pub written: &'a SortedSet<String>,
     pub search: Option<SearchRecord>,
 }
 

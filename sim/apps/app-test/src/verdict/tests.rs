@@ -29,6 +29,7 @@ fn judge(cases: &str, change: impl FnOnce(&mut TestPlan, &mut Baseline)) -> (Ver
         blocked: None,
         is_whole: true,
         failed_services: [false; 3],
+        written: &SortedSet::new(),
         search: None,
     };
     let record = of(&plan, cases.split(' ').map(case).collect(), &coverage);
