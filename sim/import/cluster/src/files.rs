@@ -14,7 +14,7 @@ use trial_sorted::{Sort, SortedSet};
 use trial_text::yaml::Yaml;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::clients::{self, Clients};
+use crate::clients::{self, Clients, UnreadServers};
 use crate::connect::ConnectSetup;
 use crate::description::{Companions, Description, Node, first_few};
 use crate::evidence::{Evidence, Scanned, may_be_evidence};
@@ -22,7 +22,7 @@ use crate::images::Image;
 use crate::mirrors::{self, Mirroring};
 use crate::notes::Gap;
 use crate::{
-    FileAccount, ImportError, ImportOptions, appsettings, compose, dropped, foreign, helm, kubernetes,
+    FileAccount, ImportError, ImportOptions, Place, appsettings, compose, dropped, foreign, helm, kubernetes,
     properties, terraform,
 };
 
@@ -85,6 +85,7 @@ pub(crate) struct Sources {
     pasted: Vec<Node>,
     /// The files in formats that are recognized but not read.
     foreign: Vec<ImportError>,
+    unread: UnreadServers,
     unrelated: Vec<String>,
     /// Set if a folder holds files that exclude each other.
     rival_projects: Option<ImportError>,
@@ -124,8 +125,9 @@ impl Sources {
         let origin = first_few(&paths.iter().map(|path| shown(path)).collect::<Vec<_>>());
         // They hold even if the clients are dropped later.
         let notes = std::mem::take(&mut clients.notes);
+        let unread = std::mem::take(&mut clients.unread_servers);
         let mut start = Description { origin, clients, notes, ..Description::default() };
-        let mut sources = Sources { evidence: Evidence::for_window(options)?, ..Sources::default() };
+        let mut sources = Sources { evidence: Evidence::for_window(options)?, unread, ..Sources::default() };
         for path in paths.iter().filter(|_| !options.clients_only) {
             if path.is_dir() {
                 sources.add_folder(path, skipped, options, &mut start)?;
@@ -253,6 +255,12 @@ impl Sources {
         self.read(options, &mut cluster)?;
         if cluster.nodes.is_empty() && !cluster.clients.is_empty() {
             cluster.assume_nodes_for_clients(options);
+            // Beside files that describe Kafka, such a broker is only a developer's stand-in.
+            cluster.leave_out(
+                Gap::Files,
+                "brokers that are not Kafka; --clients-only tests the clients on a sound Kafka cluster",
+                &Vec::from_iter(self.unread.other_brokers.iter().map(Place::to_string)),
+            );
         }
         let is_empty = cluster.nodes.is_empty() && cluster.topics.is_empty();
         cluster.obstacle = self.foreign.first().cloned().filter(|_| is_empty);
@@ -261,9 +269,22 @@ impl Sources {
         }
 
         properties::check_ids(&cluster.nodes)?;
+        let is_in = |resource: &Place, file: &str| resource.file == Place::new(file, 1).file;
+        let (named, resources): (Vec<&Place>, Vec<&Place>) = self
+            .unread
+            .resources
+            .iter()
+            .partition(|it| self.foreign.iter().any(|known| is_in(it, &known.place)));
+        cluster.leave_out(
+            Gap::Files,
+            "topics or clusters in a form that Trial does not read; write them into the scenario from `trial import`, in place of this entry",
+            &Vec::from_iter(resources.into_iter().map(Place::to_string)),
+        );
+
         let mut kinds = SortedSet::new();
         for ImportError { place, what } in self.foreign {
-            let gap = Gap::Files.only_if(shows_cluster(Path::new(&place)));
+            let has_resource = named.iter().any(|it| is_in(it, &place));
+            let gap = Gap::Files.only_if(has_resource || shows_cluster(Path::new(&place)));
             if kinds.insert(what.clone()) || gap != Gap::Harmless {
                 cluster.notes.add(gap, format!("left out {place}: it {what}"))
             } else {

@@ -32,7 +32,8 @@ const GRADLE: &str = "build.gradle build.gradle.kts settings.gradle settings.gra
 const PACKAGES: &str = "node_modules site-packages venv";
 /// The hidden folders of tools.
 const OF_TOOLS: &str = ".angular .bloop .bundle .cache .cargo .devcontainer .git .gradle .hg .history .idea .m2 \
-    .metals .mvn .mypy_cache .next .nox .npm .nuxt .pnpm-store .settings .svn .terraform .tox .venv .vs .vscode .yarn";
+    .ipynb_checkpoints .metals .mvn .mypy_cache .next .nox .npm .nuxt .pnpm-store .settings .svn .terraform .tox \
+    .venv .vs .vscode .yarn";
 /// The files that mark a virtual environment, a cache, or Trial's own results.
 const MARKS: &str = "pyvenv.cfg conda-meta CACHEDIR.TAG campaign.json";
 

@@ -62,9 +62,10 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
             }
             for unknown in declared.config.iter().filter(|it| !it.setting.is_known()) {
                 let Setting { key, place, .. } = &unknown.setting;
+                let is_of_format = ["compression.", "index."].iter().any(|it| unknown.name.contains(it));
                 cluster.assume(
-                    Gap::Setting,
-                    format!("the default {key} for {}, since {place} {AT_RUN_TIME}", topic.name),
+                    Gap::Setting.only_if(!is_of_format),
+                    format!("a default for {}, since {key} at {place} {AT_RUN_TIME}", topic.name),
                 );
             }
             clients.understood.extend(

@@ -8,7 +8,7 @@
 //!    -> spring, stream, quarkus, plain: clients, whose topics and own settings come from `code` and `factories`
 //!       (sections: the clients that share one file)
 //!    -> rules: the settings that Kafka refuses
-//!    -> unread: the signs of clients and settings that all these have missed
+//!    -> unread, commands, resources: the signs of clients, settings, topics and brokers that all these have missed
 //!    -> load: their topics and workloads, and stand-ins for the missing ends
 //! ```
 //!
@@ -21,6 +21,7 @@
 
 mod client;
 mod code;
+mod commands;
 mod containers;
 mod dockerfile;
 mod environments;
@@ -30,6 +31,7 @@ pub(crate) mod load;
 mod plain;
 mod profiles;
 mod quarkus;
+mod resources;
 mod rules;
 mod sections;
 mod settings;
@@ -60,7 +62,7 @@ pub(crate) use self::client::{Client, Library, Origin, Spelling, is_copied, is_v
 pub(crate) use self::environments::is_before_production;
 pub(crate) use self::folders::is_foreign;
 pub(crate) use self::settings::Setting;
-pub(crate) use self::tree::{CODE, SETTINGS};
+pub(crate) use self::tree::{CODE, SETTINGS, UnreadServers};
 pub(crate) use self::unread::shows_cluster;
 
 /// A setting, and its name without the framework's prefix.
@@ -106,6 +108,7 @@ pub(crate) struct Clients {
     /// The phrases that can follow "assumed".
     pub made_up: SortedMap<String, Gap>,
     pub notes: Notes,
+    pub unread_servers: UnreadServers,
     pub not_obeyed: SortedSet<String>,
     pub defects: Vec<Defect>,
     /// The profiles that Trial could have taken in place of its choice, each with its application.
@@ -163,6 +166,9 @@ impl Clients {
         }
         clients.note_stray_values(&tree.texts);
         clients.notes.append(tree.notes);
+        if !options.clients_only {
+            clients.unread_servers = tree.unread_servers;
+        }
         Ok(clients)
     }
 

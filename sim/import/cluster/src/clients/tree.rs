@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use walkdir::WalkDir;
 
 use super::code::Source;
+use super::commands::{self, Action};
 use super::containers::{self, Services};
 use super::folders::{BUILDS, is_foreign, is_other_source_set, is_test};
 use super::settings::{self, Setting};
-use super::unread;
+use super::{resources, unread};
 use crate::files::{self, extension, shown};
 use crate::notes::{Gap, Notes};
 use crate::{ImportError, Place, appsettings, compose};
@@ -19,10 +20,13 @@ pub(crate) const SETTINGS: [&str; 8] = ["cfg", "conf", "config", "ini", "json", 
 pub(crate) const CODE: [&str; 14] =
     ["cjs", "cs", "go", "java", "js", "jsx", "kt", "mjs", "mts", "py", "rs", "scala", "ts", "tsx"];
 /// The endings of the other files that can give an application a variable.
-const OF_DEPLOYMENTS: &str = "bash env hcl nomad ps1 service sh tf tfvars toml tpl xml";
+const OF_DEPLOYMENTS: &str =
+    "bash bat bicep cmd env hcl ksh nomad ps1 service sh template tf tfvars toml tpl xml zsh";
 /// The parts of the words that make a file of code worth reading.
-const OF_KAFKA: [&str; 7] =
-    ["kafka", "topic", "sarama", "franz-go", "reactive.messaging", "cloud.stream", "@springbootapplication"];
+const OF_KAFKA: &str = "kafka topic sarama franz-go goka faust quixstreams parallelconsumer decaton silverback \
+    reactive.messaging cloud.stream @springbootapplication";
+/// The folders whose scripts and manifests are for readers or for CI.
+const ASIDE: &str = ".buildkite .circleci .gitlab ci doc docs examples samples smoke smoke-tests smoke_tests";
 /// The most entries that are searched behind a link.
 const LINKED_MAX: usize = 20_000;
 
@@ -101,6 +105,45 @@ impl Module {
     }
 }
 
+/// The places that describe topics or brokers in a way that no reader takes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UnreadServers {
+    /// The first resource or command for a topic or a cluster in each file.
+    pub resources: Vec<Place>,
+    /// The containers of brokers that are not Kafka.
+    pub other_brokers: Vec<Place>,
+}
+
+/// The lines of a file that could decide the guarantee, and that no reader takes.
+#[derive(Default, PartialEq)]
+struct Signs {
+    client: Option<usize>,
+    resource: Option<usize>,
+    other_broker: Option<usize>,
+}
+
+impl Signs {
+    fn of(path: &Path, root: &Path, text: &str) -> Signs {
+        let inner = path.strip_prefix(root).unwrap_or(path);
+        if inner.iter().any(|folder| ASIDE.split(' ').any(|it| folder == it)) {
+            return Signs::default();
+        }
+
+        let text = clients_part(path, root, text);
+        let mut signs = Signs { resource: resources::find(path, &text), ..Signs::default() };
+        if is_code(path) || matches!(&*extension(path), "json" | "xml") {
+            return signs;
+        }
+
+        signs.other_broker = resources::other_broker(&text);
+        for (line, action) in commands::find(path, &text) {
+            let first = if action == Action::CreateTopic { &mut signs.resource } else { &mut signs.client };
+            first.get_or_insert(line);
+        }
+        signs
+    }
+}
+
 /// All files that may say something about clients.
 #[derive(Default)]
 pub(super) struct Tree {
@@ -117,6 +160,7 @@ pub(super) struct Tree {
     pub texts: Vec<(PathBuf, String)>,
     /// The notes on what was skipped.
     pub notes: Notes,
+    pub unread_servers: UnreadServers,
 }
 
 impl Tree {
@@ -191,7 +235,8 @@ impl Tree {
             }
 
             let text = peek(path).unwrap_or_default();
-            if entry.depth() > 0 && !is_of_workflows && may_decide(path, root, &text) {
+            let counts = || may_decide(path, root, &text) || Signs::of(path, root, &text) != Signs::default();
+            if entry.depth() > 0 && !is_of_workflows && counts() {
                 let why = format!("{} seems to concern Kafka; name that folder too", shown(path));
                 return self.skip(top, &why);
             }
@@ -208,7 +253,8 @@ impl Tree {
         self.seen.push(path.to_owned());
         let is_idle_code = is_code(path) && !text.to_lowercase().contains("kafka") && !text.contains("auto.");
         let is_small = text.len() as u64 <= FILE_BYTES_MAX;
-        if is_small && !is_idle_code {
+        // A notebook also holds prose and output.
+        if is_small && !is_idle_code && extension(path) != "ipynb" {
             self.texts.push((path.to_owned(), clients_part(path, root, text)));
         }
     }
@@ -246,7 +292,7 @@ impl Tree {
         if ending == "sh" && mentions(&["kafka-topics"]) {
             self.scripts.push((path.to_owned(), text.clone()));
         } else if CODE.contains(&&*ending) {
-            if mentions(&OF_KAFKA) {
+            if OF_KAFKA.split_whitespace().any(|word| lower.contains(word)) {
                 self.module_of(path, root).sources.push(Source::new(path, &text));
             }
         } else if is_code(path) {
@@ -261,8 +307,20 @@ impl Tree {
         {
             self.add_settings(path, root, is_named, &text)?;
         }
+        self.add_signs(path, &Signs::of(path, root, &text));
         self.keep_text(path, root, &text);
         Ok(())
+    }
+
+    fn add_signs(&mut self, path: &Path, signs: &Signs) {
+        let place = |line| Place::new(&shown(path), line);
+        self.unread_servers.resources.extend(signs.resource.map(place));
+        self.unread_servers.other_brokers.extend(signs.other_broker.map(place));
+
+        if let Some(place) = signs.client.map(place) {
+            let why = "Trial does not read its options; test that script with `trial test`";
+            self.notes.add(Gap::Client, format!("left out the command-line client in {place}: {why}"));
+        }
     }
 
     fn add_settings(
@@ -380,7 +438,7 @@ fn is_searched(path: &Path) -> bool {
 fn may_decide(path: &Path, root: &Path, text: &str) -> bool {
     let text = clients_part(path, root, text);
     match extension(path) {
-        _ if is_code(path) => unread::shows_client(&text),
+        _ if is_code(path) => unread::shows_client(path, &text),
         ending if SETTINGS.contains(&&*ending) => {
             unread::shows_settings(path, &text) || unread::shows_cluster(&text)
         }

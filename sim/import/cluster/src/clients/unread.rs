@@ -27,7 +27,7 @@ use crate::files::{extension, shown};
 use crate::notes::Gap;
 
 /// The libraries whose defaults Trial does not know, by a part of the name under which code imports them.
-const LIBRARIES: [(&str, &str); 17] = [
+const LIBRARIES: [(&str, &str); 23] = [
     ("kafkajs", "KafkaJS"),
     ("KafkaJS", "KafkaJS"),
     ("Transport.KAFKA", "KafkaJS"),
@@ -36,6 +36,12 @@ const LIBRARIES: [(&str, &str); 17] = [
     ("segmentio/kafka-go", "kafka-go"),
     ("franz-go", "franz-go"),
     ("watermill-kafka", "Watermill"),
+    ("lovoo/goka", "Goka"),
+    ("io.confluent.parallelconsumer", "Parallel Consumer"),
+    ("linecorp.decaton", "Decaton"),
+    ("Silverback.Messaging", "Silverback"),
+    ("Streamiz.", "Streamiz"),
+    ("UseKafka", "CAP or Wolverine"),
     ("aiokafka", "aiokafka"),
     ("pykafka", "pykafka"),
     ("faust.App", "Faust"),
@@ -64,8 +70,14 @@ const OF_SENTENCES: &str = "are avoid because can cannot don't here is may means
 const OF_MESSAGES: &str = "debug( error( exception( info( warn( warning(";
 const OF_JVM: [&str; 3] = ["java", "kt", "scala"];
 /// The endings of code that Trial does not read.
-pub(super) const OTHER_CODE: &str =
-    "c cc clj cpp cr dart erl ex exs fs groovy hs jl lua ml php pl rb swift vb zig";
+pub(super) const OTHER_CODE: &str = "bal c cc clj cljc cpp cr csx cts cxx dart erl ex exs fs fsx gleam groovy h hpp hs \
+    ipynb jl ksql lua ml nim php pl pm pyw pyx r rake rb sc sql swift vb zig";
+/// The libraries whose names lack `kafka`, as words in lower case.
+const OTHER_NAMES: &str = "brod deliveryboy ekaf erlkaf faust goka jackdaw kaffe ketu kinsky milena phobos quixstreams \
+    racecar waterdrop wolff";
+/// The clauses with which SQL reads or writes a topic, as [`folded`] gives them.
+const OF_SQL: [&str; 5] =
+    ["'connector'='kafka", "'connector'='upsertkafka", "engine=kafka", "(kafkatopic=", "fromkafkaconnection"];
 /// The calls that write or read records in most libraries.
 const TRAFFIC: &str = "produce Produce ProduceAsync producer publish Publish send Send SendMessage subscribe Subscribe \
     consume Consume consumer poll Poll emit";
@@ -84,10 +96,41 @@ pub(crate) fn shows_cluster(text: &str) -> bool {
 }
 
 /// Returns true for code in any language that may have a client.
-pub(super) fn shows_client(code: &str) -> bool {
+pub(super) fn shows_client(path: &Path, code: &str) -> bool {
+    let code = if extension(path) == "ipynb" { code_cells(code) } else { code.to_owned() };
     let code = Vec::from_iter(code.lines().filter(|line| !is_comment(line))).join("\n").to_lowercase();
+    // The tables of an outbox have all the usual words.
+    if extension(path).ends_with("sql") {
+        let code = folded(&code).replace(char::is_whitespace, "");
+        return OF_SQL.iter().any(|it| code.contains(it));
+    }
+
     let has = |words: &str| words.split(' ').any(|it| code.contains(it));
-    has("kafka karafka sarama franz-go") && has("produce consume publish subscribe deliver listener template")
+    let has_traffic = has("produce consume publish subscribe deliver listener template writestream");
+    let has_other_name = code
+        .split(|it: char| !it.is_alphanumeric())
+        .any(|word| OTHER_NAMES.split_whitespace().any(|it| it == word));
+    (has("kafka karafka sarama franz-go") && has_traffic) || (has_other_name && (has_traffic || has("topic")))
+}
+
+/// Returns the code of a notebook, without its prose and its output. One that cannot be parsed counts as a whole.
+fn code_cells(text: &str) -> String {
+    let notebook: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
+    let Some(cells) = notebook["cells"].as_array() else { return text.to_owned() };
+
+    let mut code = String::new();
+    for cell in cells.iter().filter(|it| it["cell_type"] == "code") {
+        let source = &cell["source"];
+        let parts = source.as_array().map_or(std::slice::from_ref(source), Vec::as_slice);
+        code.extend(parts.iter().filter_map(|it| it.as_str()));
+        code.push('\n');
+    }
+    code
+}
+
+/// Returns the letters and digits of a name, in lower case.
+pub(super) fn letters(name: &str) -> String {
+    name.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "")
 }
 
 /// Returns true for a file of settings that may configure a client.
@@ -101,7 +144,7 @@ pub(super) fn shows_settings(path: &Path, text: &str) -> bool {
         && (is_applications || has_client || words(text).iter().any(|it| setting_in(it.text).is_some()))
 }
 
-fn is_comment(line: &str) -> bool {
+pub(super) fn is_comment(line: &str) -> bool {
     let line = line.trim_start();
     ["# ", "//", "/*", "* ", ";", "<!--", "-- "].iter().any(|it| line.starts_with(it))
         || (line.starts_with('#') && !line.starts_with("#include"))
@@ -121,9 +164,9 @@ pub(super) fn library(source: &Source, all: &[&Source]) -> Option<(String, Place
         let starts_line =
             |it: &&Token| source.tokens.iter().filter(|other| other.line == it.line).nth(1) == Some(it);
         after(&["from", "import"])
-            .filter(|it| top(it, 1) == "kafka")
+            .filter(|it| ["kafka", "faust"].contains(&&*top(it, 1)))
             .find(starts_line)
-            .map(|it| ("kafka-python".to_owned(), it))
+            .map(|it| (if top(it, 1) == "kafka" { "kafka-python" } else { "Faust" }.to_owned(), it))
     } else if OF_JVM.contains(&&*source.language) {
         let own = after(&["package"]).next().map(|it| top(it, 2));
         let is_unknown = |it: &&Token| {

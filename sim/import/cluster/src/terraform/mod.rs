@@ -90,7 +90,8 @@ pub(crate) fn read(
         if plan.clusters.len() > 1 && !plan.topics.is_empty() {
             cluster.notes.harmless().push(format!("assumed that all topics are on {}", chosen.address));
         }
-    } else if !foreign.is_empty() {
+    } else if !foreign.is_empty() && cluster.clients.is_empty() {
+        // Without clients, the import ends with the reason why it has no cluster.
         return Ok(());
     }
 

@@ -126,7 +126,7 @@ fn a_topic_has_its_configs_in_any_form() {
     }
     assert_has(
         &with(&format!("{topic}.configs(other.all());")),
-        &["unsupported = [the map of a topic's configs"],
+        &["kind = setting-guessed", "since the map of a topic's configs"],
     );
 
     let stream = "spring.cloud.stream:

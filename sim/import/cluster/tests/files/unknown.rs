@@ -293,3 +293,136 @@ fn an_assignment_of_replicas_leaves_their_number_unknown() {
     let code = "from confluent_kafka.admin import NewTopic\nNewTopic('orders', num_partitions=2, replica_assignment=[[1], [2]])";
     assert_has(&beside_sound(&[("tool/topics.py", code)]), &[SETTING]);
 }
+
+#[test]
+fn a_topic_config_from_run_time_is_a_guess() {
+    let with = |config: &str| {
+        let code = format!(
+            "from confluent_kafka.admin import NewTopic\nNewTopic('orders', 2, 3, config={{{config}}})"
+        );
+        beside_sound(&[("tool/topics.py", &code)])
+    };
+
+    assert_has(&with("'retention.ms': keep()"), &[SETTING, "retention.ms at ./tool/topics.py:2"]);
+    assert_has(&with("'compression.type': codec()"), &[NOTHING]);
+    assert_has(&with("'retention.ms': '604800000'"), &[NOTHING]);
+}
+
+#[test]
+fn a_topic_or_cluster_that_no_reader_takes_is_named() {
+    let clients_only = ImportOptions { clients_only: true, ..ImportOptions::default() };
+    for (name, text) in [
+        ("main.tf", "resource \"confluent_kafka_topic\" \"a\" {\n  topic_name = \"orders\"\n}"),
+        ("main.tf", "resource \"aiven_kafka\" \"a\" {}"),
+        ("main.tf", "resource \"instaclustr_kafka_topic_v3\" \"a\" {}"),
+        ("main.tf", "module \"a\" {\n  source = \"git::https://git.acme.com/kafka-topics.git\"\n}"),
+        (
+            "main.tf",
+            "resource \"kubernetes_manifest\" \"a\" {\n  manifest = {\n    kind = \"KafkaTopic\"\n  }\n}",
+        ),
+        ("infra/index.ts", "import * as aws from '@pulumi/aws'\nnew aws.msk.Cluster('a', {})"),
+        ("infra/main.py", "import pulumi_confluentcloud as cloud\ncloud.KafkaTopic('orders')"),
+        ("Pulumi.yaml", "resources:\n  orders:\n    type: kafka:Topic"),
+        ("stack.template", "Resources:\n  A:\n    Type: AWS::MSK::Topic"),
+        ("main.bicep", "resource a 'Microsoft.EventHub/namespaces/eventhubs@2024-01-01' = {}"),
+        ("topic.yaml", "apiVersion: topic.kafka.crossplane.io/v1alpha1\nkind: Topic"),
+        ("cluster.yaml", "apiVersion: cluster.redpanda.com/v1alpha2\nkind: Redpanda"),
+        ("tasks.yml", "- name: Create\n  kafka_topic:\n    name: orders\n    partitions: 1"),
+        ("job.yaml", "kind: Job\ncommand: kafka-topics --create --topic orders"),
+        ("topics.sh", "rpk topic create orders -r 1"),
+    ] {
+        assert_has(&beside_sound(&[(name, text)]), &[FILES, name]);
+        assert_has(&beside_sound(&[("compose.yaml", ONE_BROKER), (name, text)]), &[FILES, name]);
+        assert_has(&flat(&[&SOUND[..], &[(name, text)]].concat(), &clients_only), &[NOTHING]);
+    }
+}
+
+#[test]
+fn resources_that_only_refer_to_kafka_decide_nothing() {
+    let terraform = "terraform {\n  required_providers {\n    kafka = {\n      source = \"Mongey/kafka\"\n    }\n  }\n}
+resource \"confluent_kafka_acl\" \"a\" {}\ndata \"confluent_kafka_topic\" \"a\" {}\nresource \"aws_sns_topic\" \"a\" {}";
+    let scenario = beside_sound(&[
+        ("main.tf", terraform),
+        ("dev/main.tf", "resource \"confluent_kafka_topic\" \"a\" {}"),
+        (
+            "infra/index.ts",
+            "import * as aws from '@pulumi/aws'\nnew aws.ecs.Cluster('a', { KAFKA_TOPIC: a })",
+        ),
+        ("scaler.yaml", "apiVersion: keda.sh/v1alpha1\nkind: ScaledObject\ntriggers:\n- type: kafka"),
+        ("vars.yml", "- name: Deploy\n  vars:\n    kafka_topic: orders\n    partitions: 3"),
+    ]);
+
+    assert_has(&scenario, &[NOTHING]);
+}
+
+#[test]
+fn a_chart_hides_no_topic_of_terraform() {
+    let topic = "resource \"kafka_topic\" \"a\" {\n  name = \"orders\"\n  partitions = 7\n  replication_factor = 1\n}";
+    let scenario = beside_sound(&[("main.tf", topic), ("chart/Chart.yaml", "name: shop")]);
+
+    assert_has(&scenario, &["name = orders partitions = 7 replication_factor = 1", NOTHING]);
+}
+
+#[test]
+fn another_broker_counts_unless_a_file_describes_kafka() {
+    let redpanda = "services:\n  a:\n    image: docker.redpanda.com/redpandadata/redpanda:v24.1.1";
+    let console = "services:\n  a:\n    image: redpandadata/console";
+
+    assert_has(&beside_sound(&[("compose.yaml", redpanda)]), &[FILES, "compose.yaml:3"]);
+    assert_has(&beside_sound(&[("docker/stack.yml", redpanda)]), &[FILES, "stack.yml:3"]);
+    assert_has(&beside_sound(&[("compose.test.yaml", redpanda), ("compose.yaml", console)]), &[NOTHING]);
+    assert_has(&beside_sound(&[("docker/stack.yml", redpanda), ("compose.yaml", ONE_BROKER)]), &[NOTHING]);
+}
+
+#[test]
+fn a_client_counts_whatever_its_library_or_file_is_called() {
+    let notebook = |kind: &str| {
+        format!(
+            r#"{{"cells":[{{"cell_type":"{kind}","source":["from kafka import KafkaProducer\n","acks=0"]}}]}}"#
+        )
+    };
+    for (name, code) in [
+        ("a/a.rb", "class Orders < Racecar::Consumer\nend"),
+        ("a/a.erl", "brod:produce_sync(client, Topic, 0, Key, Value)."),
+        ("a/a.go", "import \"github.com/lovoo/goka\""),
+        ("a/a.py", "from faust import App"),
+        ("a/a.sql", "CREATE TABLE a (b INT) WITH (\n  'connector' = 'kafka'\n)"),
+        ("a/a.ipynb", &notebook("code")),
+    ] {
+        assert_has(&beside_sound(&[(name, code)]), &[CLIENT, name]);
+    }
+
+    let others = [
+        ("a/a.ipynb", &*notebook("markdown")),
+        ("a/a.sql", "CREATE TABLE outbox (kafka_topic TEXT, published BOOLEAN)"),
+        ("a/a.rb", "palindrome?('racecar')"),
+    ];
+    assert_has(&beside_sound(&others), &[NOTHING]);
+}
+
+#[test]
+fn a_command_line_client_counts_unless_it_only_checks_or_shows() {
+    let produce = "kafka-console-producer.sh --topic orders --request-required-acks 0 < orders.txt";
+    for (name, text) in [
+        ("load.sh", produce),
+        ("load.sh", "echo a | docker run -i edenhill/kcat:1.7.1 \\\n  -b kafka -t orders"),
+        ("load.sh", &format!("wait_for() {{\n  sleep 1\n}}\n{produce}")),
+        ("bin/bill", "#!/bin/sh\nrpk topic consume orders | ./bill"),
+        ("bill.bash", "kcat -b kafka -G billing orders"),
+        ("job.yaml", "kind: CronJob\ncommand: [kcat, -P, -t, orders]"),
+    ] {
+        assert_has(&beside_sound(&[(name, text)]), &[CLIENT, name]);
+    }
+
+    let scenario = beside_sound(&[
+        ("README.md", produce),
+        ("docs/load.sh", produce),
+        ("smoke.sh", produce),
+        ("deploy.sh", &format!("smoke_test() {{\n  {produce}\n}}\n\n# A smoke test\n{produce}")),
+        ("help.sh", &format!("# {produce}\necho \"{produce}\"\ncat <<EOF\n{produce}\nEOF")),
+        ("tail.sh", "apt install kcat\nkcat -L -t orders\nkafka-console-consumer --topic orders | jq ."),
+        ("compose.yaml", "services:\n  a:\n    healthcheck:\n      test: echo a | kcat -P -t ping"),
+        ("pod.yaml", "livenessProbe:\n  exec:\n    command: [kcat, -P, -t, ping]"),
+    ]);
+    assert_has(&scenario, &[NOTHING]);
+}
