@@ -69,6 +69,7 @@ mod sql_prompt;
 mod sql_tests;
 mod suspects;
 mod symptoms;
+mod targeted_runs;
 mod troubles;
 mod unfinished_work;
 mod untested;

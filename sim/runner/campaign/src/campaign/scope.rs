@@ -2,14 +2,13 @@
 
 use serde::Serialize;
 use trial_impact::coverage;
+use trial_reports::ReservationKind;
 use trial_reports::promise::Survive;
-use trial_reports::{Reservation, ReservationKind};
 use trial_scenarios::Scenario;
 use trial_text::format::{counted, listed, span};
-use trial_workloads::Workload;
 
 use super::aims::features::Feature;
-use super::aims::{self, Aim, timers};
+use super::aims::{self, Aim, lifetimes, timers};
 use super::words::{Total, of_passes, total};
 use super::{Campaign, Shard};
 
@@ -76,7 +75,7 @@ impl Campaign {
         };
 
         if self.summary.has_held() {
-            self.summary.reservations.extend(scenario.each_cluster().flat_map(early_writers));
+            self.summary.reservations.extend(lifetimes::gaps(scenario));
         }
 
         // The other shards have the rest.
@@ -143,29 +142,6 @@ impl Campaign {
             }
         }
     }
-}
-
-/// Lists the producers that no fault can meet, because they have stopped by then. One with `acks=all` that only fills a
-/// topic for others is tested through its records.
-fn early_writers(scenario: &Scenario) -> Vec<Reservation> {
-    let faults_from = scenario.faults_from();
-    let is_early = |workload: &Workload| workload.lifetime().stop.is_some_and(|stop| stop <= faults_from);
-    let has_later_actor =
-        scenario.actors().len() > scenario.enabled_workloads().filter(|it| is_early(it)).count();
-
-    let mut gaps = Vec::new();
-    for workload in scenario.enabled_workloads().filter(|it| is_early(it)) {
-        let Some(producer) = workload.producer() else { continue };
-        let acks = producer.config.get("acks").map(|acks| acks.text());
-        if !has_later_actor || acks.is_some_and(|acks| acks == "0" || acks == "1") {
-            gaps.push(ReservationKind::NotJudged.because(format!(
-                "a writer of {} stops before the faults begin at {}, so none of them met it; raise its `stop`",
-                workload.topics().last().unwrap_or(&"a topic"),
-                faults_from.in_words()
-            )));
-        }
-    }
-    gaps
 }
 
 impl Scope {

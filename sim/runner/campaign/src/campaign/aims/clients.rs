@@ -9,7 +9,7 @@ use trial_wire::{ApiKey, ErrorCode};
 use super::{AFTERMATH, Aim, AimedAt, REBOOT, RESTART, VICTIMS_MAX};
 
 /// The longest wait for a commit.
-const WAIT_MAX: Span = Span::from_secs(600);
+pub(super) const WAIT_MAX: Span = Span::from_secs(600);
 
 /// The parts that move records.
 pub(super) struct Clients<'a> {

@@ -68,6 +68,15 @@ pub(super) fn workloads(scenario: &Scenario) -> impl Iterator<Item = &Workload> 
     all.map(|it| it.get_ref()).filter(|it| it.is_enabled())
 }
 
+/// Lists the same workloads, each with its number in the file.
+pub(super) fn numbered_workloads(scenario: &Scenario) -> impl Iterator<Item = (usize, &Workload)> {
+    let all = scenario.each_cluster().flat_map(|cluster| {
+        let own = cluster.workloads.iter().enumerate();
+        own.filter_map(move |(index, it)| Some((cluster.workload_number(index)?, it.get_ref())))
+    });
+    all.filter(|(_, it)| it.is_enabled())
+}
+
 /// Counts the records that a workload adds if its load lasts `until` in place of the scenario's duration.
 fn extra_records(scenario: &Scenario, workload: &Workload, until: Span) -> u64 {
     let scheduled = |end| workload.scheduled(scenario.warmup, end);

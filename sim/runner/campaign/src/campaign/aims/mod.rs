@@ -15,7 +15,9 @@ mod clients;
 mod copies;
 mod deletions;
 pub(super) mod features;
+pub(super) mod lifetimes;
 mod load;
+mod offset_store;
 pub(super) mod races;
 mod servers;
 #[cfg(test)]
@@ -33,7 +35,9 @@ use trial_sorted::Sort;
 use self::clients::Clients;
 use self::deletions::Deletions;
 use self::features::Haste;
+use self::lifetimes::Extended;
 use self::load::Lull;
+use self::offset_store::Slowdown;
 
 /// The time until a supervisor has restarted a process.
 const RESTART: Span = Span::from_secs(1);
@@ -66,6 +70,9 @@ pub(super) struct Aim {
     /// The keys that are deleted while the readers are away.
     #[serde(skip_serializing_if = "Option::is_none")]
     deletions: Option<Deletions>,
+    /// The readers that are kept at work until they commit.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    slowdowns: Vec<Slowdown>,
 }
 
 /// The kinds of [`Aim`].
@@ -115,10 +122,15 @@ impl Aim {
 
     /// Writes the scenario's `file` with these faults in place of its own.
     pub fn text(&self, scenario: &Scenario, mut file: Table) -> String {
+        let extended = if self.at == AimedAt::Nothing { None } else { Extended::of(scenario) };
+        extended.iter().for_each(|extended| extended.apply(&mut file));
+        let scenario = extended.as_ref().map_or(scenario, |it| &it.scenario);
+
         scenario.clear_faults(&mut file);
         scenario.prolong(&mut file, self.until);
         self.haste.iter().for_each(|haste| haste.apply(&mut file));
         self.deletions.iter().for_each(|deletions| deletions.apply(scenario, &mut file));
+        self.slowdowns.iter().for_each(|slowdown| slowdown.apply(&mut file));
         load::fit(scenario, &mut file, self.until, &self.lulls);
 
         // A roll would take one more server.
@@ -130,7 +142,7 @@ impl Aim {
         if let (true, Some(Value::Table(expect))) = (self.fails_sends(), file.get_mut("expect")) {
             expect.remove("failed_max");
         }
-        if self.at == AimedAt::Backlog {
+        if self.at == AimedAt::Backlog || !self.slowdowns.is_empty() {
             load::drop_recovery_bounds(&mut file);
         }
         format!("{}\n{}", render(&file, &FaultPlan::default()), self.faults)
@@ -142,6 +154,9 @@ pub(super) fn of(scenario: &Scenario) -> Vec<Aim> {
     let (Some(survive), Some(_)) = (scenario.must_survive(), &scenario.nemesis) else {
         return Vec::new();
     };
+    let extended = Extended::of(scenario);
+    let scenario = extended.as_ref().map_or(scenario, |it| &it.scenario);
+
     let calm = Aim { name: "no fault".to_owned(), ..Aim::default() };
     let clients = Clients { actors: scenario.actors(), from: scenario.faults_from(), scenario };
     let copies = copies::Copies::of(scenario, survive);
@@ -150,6 +165,7 @@ pub(super) fn of(scenario: &Scenario) -> Vec<Aim> {
     let all = [
         vec![Some(calm)],
         clients.at_commits(),
+        vec![offset_store::aim(&clients)],
         clients.at_retries(),
         copies.at_once(),
         copies.alone(),

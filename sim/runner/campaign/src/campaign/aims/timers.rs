@@ -361,7 +361,7 @@ fn spared_by(timers: &[Timer], clients: &Clients<'_>) -> Vec<String> {
 }
 
 /// Lists the topics that a workload reads.
-fn inputs(workload: &Workload) -> Vec<&str> {
+pub(super) fn inputs(workload: &Workload) -> Vec<&str> {
     match workload.pipeline() {
         Some(pipeline) => vec![pipeline.from],
         None if workload.is_enabled() && workload.producer().is_none() => workload.topics(),
