@@ -51,17 +51,17 @@ impl Design {
 #[test]
 fn a_promise_of_order_is_weakened_by_removing_idempotence() {
     let design = Design::new("order", &["promise = 'at-least-once, ordered'", CLUSTER]);
-    design.expect(&format!("{CAMPAIGN} 20"), 0, &["with no idempotence instead, it fails as it should"]);
+    design.expect(&format!("{CAMPAIGN} 20"), 0, &["with no idempotence, the same faults broke the guarantee"]);
 }
 
 #[test]
 fn a_sound_design_passes_and_shows_why_that_counts() {
     let design = Design::new("sound", &["name = '<b>'\npromise = 'exactly-once'", CLUSTER, PIPELINE]);
     let margins = [
-        "with acks=1 instead, it fails as it should",
-        "with no idempotence instead, it fails as it should",
-        "with no transaction instead, it fails as it should",
-        "with one replica instead, it fails as it should",
+        "with acks=1, the same faults broke the guarantee",
+        "with no idempotence, the same faults broke the guarantee",
+        "with no transaction, the same faults broke the guarantee",
+        "with one replica, the same faults broke the guarantee",
         "with 2 brokers down, the guarantee breaks",
     ];
     design.expect(&format!("{CAMPAIGN} 40 --strict --beyond"), 0, &margins);
@@ -209,7 +209,7 @@ fn services_account_for_their_records() {
     sql.expect(
         &format!("{CAMPAIGN} 2 --allow fault-skipped"),
         0,
-        &["with no transaction instead, it fails as it should"],
+        &["with no transaction, the same faults broke the guarantee"],
     );
     sql.expect(
         &format!("{CAMPAIGN} 2 --set processing.guarantee=at_least_once"),

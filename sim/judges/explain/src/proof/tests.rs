@@ -174,7 +174,7 @@ fn only_what_the_harm_needs_is_a_cause() {
     );
     assert_eq!(
         why.cures.unwrap()[0].what,
-        "Set acks=all. With that, no record is lost in 6 of 6 seeds. At its worst, nothing that was measured got much worse."
+        "Set acks=all. With that, no record is lost in 6 of 6 seeds. Trial measured no large side effect."
     );
 }
 
