@@ -62,24 +62,26 @@ const WAYS: [(&str, &str, &str); 13] = [
 /// Replaces clap's tips for a flag that `command` lacks.
 pub fn with_way(mut error: clap::Error, command: &Command) -> clap::Error {
     let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidArg) else { return error };
-    let Some(flag) = word.strip_prefix("--").map(str::to_owned) else { return error };
-    if error.kind() != ErrorKind::UnknownArgument {
+    if error.kind() != ErrorKind::UnknownArgument || !word.starts_with('-') {
         return error;
     }
 
-    if let Some(tip) = way(command, &flag) {
-        error.remove(ContextKind::SuggestedArg);
-        // Its usage line shows the similar flag too.
-        error.remove(ContextKind::Usage);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
-    } else if let Some(ContextValue::String(similar)) = error.get(ContextKind::SuggestedArg)
-        && !is_slip(&flag, similar.trim_start_matches('-'))
-    {
-        error.remove(ContextKind::SuggestedArg);
-        error.remove(ContextKind::Usage);
-        let tip = format!("'trial {} --help' lists its flags", command.get_name());
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
-    }
+    let flag = word.trim_start_matches('-');
+    let similar = error.get(ContextKind::SuggestedArg).map(ToString::to_string);
+    let tip = match way(command, flag) {
+        Some(way) => way,
+        None if similar.as_ref().is_some_and(|similar| is_slip(flag, similar.trim_start_matches('-'))) => {
+            return error;
+        }
+        // The flag may be one of the user's application, which clap's own tip covers.
+        None if similar.is_none() && command.get_name() == "test" => return error,
+        None => format!("'trial {} --help' lists its flags", command.get_name()),
+    };
+
+    // The usage line shows the similar flag too.
+    error.remove(ContextKind::Usage);
+    error.remove(ContextKind::SuggestedArg);
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     error
 }
 

@@ -99,6 +99,7 @@ fn a_flag_that_a_command_lacks_gets_the_way_and_no_other_flag() {
         ("serve --partitions 3", "--topic orders:6", false),
         ("bench --set acks=1", "--producer-config", false),
         ("run leader-crash --repeat 3", "trial run --help", false),
+        ("bench -j 1", "trial bench --help", false),
         ("run leader-crash --sede 3", "'--seed'", true),
     ] {
         let said = refusal(&folder, line);
