@@ -40,6 +40,9 @@ impl Cause {
 
 /// Explains why a run fell behind, or else its latency.
 pub(super) fn of(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
+    if let Some(cause) = skipped(record, run) {
+        return Some(cause);
+    }
     match run.state {
         RunState::Interrupted => return None,
         RunState::Failed => return Some(refusal(run)),
@@ -85,6 +88,17 @@ pub(super) fn refusal(run: &BenchRun) -> Cause {
         why.to_owned(),
         Some("Look for the error in the brokers' logs, and check the topic's and the producer's configs."),
     )
+}
+
+/// Explains records that were never read by consumers which start at the end of the log.
+fn skipped(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
+    let starts_at_end =
+        record.settings.iter().any(|it| it.name == "auto.offset.reset" && it.value == "latest");
+    if !starts_at_end || run.loads.iter().all(|load| load.unread == 0) {
+        return None;
+    }
+    let why = "With auto.offset.reset=latest, consumers skip the records from before they joined.";
+    Some(Cause::new(why.to_owned(), Some("Use --consumer-config auto.offset.reset=earliest.")))
 }
 
 /// Explains records that were sent with `acks=0` and never read.

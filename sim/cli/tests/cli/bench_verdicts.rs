@@ -167,3 +167,11 @@ fn records_from_before_the_join_are_not_owed_to_consumers_that_start_at_the_end(
         Verdict::Pass,
     );
 }
+
+#[test]
+fn a_backlog_that_consumers_jump_over_gets_its_cause() {
+    let flags =
+        "--rate 100/s --duration 1s --warmup 1s --backlog 3s --consumer-config auto.offset.reset=latest";
+    let (_, said) = judged(&folder("bench-skipped-backlog"), &format!("{SMALL} {flags}"), Verdict::Fail);
+    assert!(said.contains("auto.offset.reset=earliest"), "{said}");
+}

@@ -62,6 +62,23 @@ fn faults_must_take_as_much_as_the_user_wants_to_survive() {
 }
 
 #[test]
+fn a_fault_on_a_broker_without_a_replica_tests_nothing() {
+    let folder = design("untested-bystander");
+    let design = DESIGN.replace(
+        "replication_factor = 3",
+        "replication_factor = 2, assignments = [['broker-1', 'broker-2']]",
+    );
+    for (broker, code) in [("broker-3", 2), ("broker-2", 0)] {
+        fs::write(
+            folder.join("s.toml"),
+            format!("{design}fault = [{{ at = '8s', for = '1s', kill = '{broker}' }}]"),
+        )
+        .unwrap();
+        assert_eq!(trial(&folder, "run s.toml", code).contains("hold no replica"), code == 2);
+    }
+}
+
+#[test]
 fn a_recovery_that_no_record_waited_for_is_untested() {
     let folder = design("untested-recovery");
     let design = DESIGN.replace("at-least-once", "at-least-once, recover in 1s");

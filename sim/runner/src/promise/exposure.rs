@@ -4,9 +4,9 @@
 
 use trial_faults::{Fault, FaultEntry, Hosts};
 use trial_node::Span;
-use trial_run_record::Reservation;
 use trial_run_record::ReservationKind::{NoFault, NotJudged, Observation};
 use trial_run_record::promise::Survive;
+use trial_run_record::{Reservation, RunRecord};
 use trial_sorted::SortedSet;
 use trial_workloads::Workload;
 
@@ -15,7 +15,12 @@ use crate::view::ClusterView;
 
 impl AnyRun {
     /// Lists what the faults left untested. `times_recovery` is true if a guarantee bounds the time to recover.
-    pub(super) fn gaps_in_faults(&self, survive: Survive, times_recovery: bool) -> Vec<Reservation> {
+    pub(super) fn gaps_in_faults(
+        &self,
+        records: &[RunRecord],
+        survive: Survive,
+        times_recovery: bool,
+    ) -> Vec<Reservation> {
         // Before the load, there is nothing to lose.
         let during_load = self.spans.iter().filter(|span| span.to_ns >= self.scenario.warmup.0);
         let Some(first) = during_load.map(|span| Span(span.from_ns)).min() else {
@@ -33,7 +38,7 @@ impl AnyRun {
             .retain(|entry| self.hits_servers(&entry.fault) && lasts_until(entry, self.scenario.warmup));
 
         let mut gaps = Vec::from_iter(self.excess_over(survive));
-        gaps.extend(self.shortfall(&on_servers));
+        gaps.extend(self.shortfall(&on_servers).or_else(|| self.faults_on_bystanders(records)));
         gaps.extend(self.clusters().flat_map(|cluster| cluster.clients_gone_by(first)));
         if times_recovery {
             gaps.extend(
@@ -69,6 +74,27 @@ impl AnyRun {
                 "the guarantee must survive the loss of {most}, but no fault took that much"
             )),
         )
+    }
+
+    /// Says so if all faults hit brokers that hold none of the load's partitions, and no client waited for them.
+    fn faults_on_bystanders(&self, records: &[RunRecord]) -> Option<Reservation> {
+        let faults = self.faults_with_effect().entries;
+        let was_noticed = records.iter().any(|record| record.noticed_outages().next().is_some());
+        if faults.is_empty() || was_noticed {
+            return None;
+        }
+
+        let mut bystanders = self.clusters().map(|cluster| cluster.bystanders());
+        let hits_only = |hosts: Vec<String>| {
+            faults
+                .iter()
+                .map(|entry| entry.fault.hosts())
+                .all(|hit| !hit.names().is_empty() && hit.names().iter().all(|host| hosts.contains(host)))
+        };
+        if !bystanders.any(hits_only) {
+            return None;
+        }
+        Some(NoFault.because("the faults hit only brokers that hold no replica of your topics".to_owned()))
     }
 
     /// A recovery is timed by the records that wait, so it shows nothing once the load has ended.
@@ -109,6 +135,20 @@ impl ClusterView<'_> {
                 failed.len() >= scenario.failing_with(*broker, survive).into_iter().filter(is_broker).count()
             })
         })
+    }
+
+    /// Names the hosts of the brokers that hold no replica. After an admin step, they may have held one earlier.
+    fn bystanders(&self) -> Vec<String> {
+        let scenario = &self.watch.scenario;
+        let mut holders = SortedSet::new();
+        self.partitions(&mut |partition| holders.extend(partition.replicas.iter().copied()));
+        if holders.is_empty() || !scenario.admin.is_empty() {
+            return Vec::new();
+        }
+
+        let brokers = self.servers().take(scenario.cluster.nodes as usize);
+        let idle = brokers.filter(|(_, server)| !holders.contains(&server.node));
+        idle.map(|(host, _)| self.run.watch.hosts[host].name.clone()).collect()
     }
 
     /// Names the stages whose clients the scenario stops before the `first` fault.

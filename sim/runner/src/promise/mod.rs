@@ -60,7 +60,8 @@ impl AnyRun {
             .reservations
             .extend(unjudged.into_iter().map(|what| ReservationKind::NotJudged.because(what)));
         let times_recovery = ends.iter().any(|(_, terms)| terms.recovery_max.is_some());
-        records[0].tell(self.gaps_in_faults(survive, times_recovery));
+        let gaps = self.gaps_in_faults(records, survive, times_recovery);
+        records[0].tell(gaps);
 
         let may_read_again = Vec::from_iter(may_read_again);
         let promise =
