@@ -437,6 +437,7 @@ pub(crate) fn records(topic: &str, ids: &str) -> Vec<Entry> {
         id: Some(id.to_string()),
         key: Some(id.to_string().into()),
         value: Some("right".into()),
+        headers: Vec::new(),
         place: Some(Place { topic: topic.to_owned(), partition: 0, offset: id.to_digit(10).unwrap().into() }),
     };
     ids.chars().map(record).collect()

@@ -166,6 +166,7 @@ pub(crate) fn harm(plan: &TestPlan, harms: &[Harm]) -> String {
         let subject = match plan.comparison {
             _ if plan.drive() == Drive::Itself => "record",
             _ if plan.drive() == Drive::Requests => "request",
+            Comparison::Values if plan.drive() == Drive::Streams && harms[0].input.is_none() => "output",
             Comparison::Values | Comparison::Ids => "input",
             Comparison::Outputs | Comparison::Table => "output",
         };

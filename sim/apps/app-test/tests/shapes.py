@@ -123,6 +123,33 @@ def charges(way):
             file.write_text(f"{order['id']} {earlier + order['amount']} {time.time()}\n")
 
 
+def balances(place):
+    """Keeps a count in memory, and puts it into each output's key or header. Each output also has a random header."""
+    producer = Producer(SERVERS)
+    counts = {}
+    for batch in batches("in"):
+        for order in batch:
+            account = order["id"] % 12
+            counts[account] = counts.get(account, 0) + 1
+            parts = {"key": str(account), "header": str(account), place: str(counts[account])}
+            headers = {"count": parts["header"], "trace": os.urandom(8).hex()}
+            producer.produce("out", json.dumps(order), parts["key"], headers=headers)
+        producer.flush()
+
+
+def deletes(when):
+    """Follows each output with a tombstone, before or after the commit. Or it writes one for each batch."""
+    producer = Producer(SERVERS)
+    keys = []
+    for batch in batches("in"):
+        late, keys = keys, [str(order["id"] % 12) for order in batch]
+        for key, order in zip(keys, batch):
+            producer.produce("out", json.dumps(order), key)
+        for key in {"before": keys, "after": late, "batch": keys[:1]}[when]:
+            producer.produce("out", None, key)
+        producer.flush()
+
+
 def spool(expiry):
     """Sends the files of a folder, but drops those that it saw more than `expiry` seconds ago."""
     producer = Producer(SERVERS)

@@ -124,7 +124,7 @@ def test_times_and_instance_numbers_in_outputs_are_no_harm():
     result = verdict([*QUIRKY, "none"], only="kill-after:OffsetCommit", promise="exactly-once", scenario=["--strict"])
 
     assert (result["code"], result["reservations"]) == (0, [])
-    assert "that outputs have the same `amount` and `id` as without faults" in result["checked"]
+    assert "that outputs have the same `amount`, `id` and the key as without faults" in result["checked"]
 
 
 def test_an_application_that_does_not_come_back_is_stuck():

@@ -98,6 +98,30 @@ def test_only_a_dead_letter_topic_may_stay_empty(topic, expected, kinds):
     assert (result["verdict"], gaps) == (expected, kinds)
 
 
+@pytest.mark.parametrize(("place", "named"), [("key", "the key"), ("header", "the header `count`"), ("nowhere", None)])
+def test_keys_and_headers_are_compared_unless_they_are_unstable(place, named):
+    result = verdict("--in in --out out --only kill-after:OffsetCommit --min-downtime 75s", [*SHAPES, "balances", place])
+
+    examples = [example for each in failed(result) for harm in each["harms"] for example in harm["examples"]]
+    assert result["verdict"] == ("fail" if named else "pass")
+    assert all(named in example for example in examples)
+    assert any("the header `trace`" in line for line in result["not_checked"])
+
+
+def test_values_that_at_least_once_lets_change_are_counted():
+    flags = "--in in --out out --promise at-least-once --only kill-after:OffsetCommit --min-downtime 75s"
+    result = verdict(flags, [*SHAPES, "balances", "key"])
+
+    assert result["verdict"] == "pass" and "did differ" in result["not_checked"][0]
+
+
+@pytest.mark.parametrize(("when", "expected"), [("before", "pass"), ("after", "fail"), ("batch", "inconclusive")])
+def test_tombstones_are_counted(when, expected):
+    flags = "--in in --out out --promise at-least-once --only kill-after:OffsetCommit --min-downtime 75s"
+
+    assert json.loads(run(flags, [*SHAPES, "deletes", when]).stdout)["verdict"] == expected
+
+
 def test_the_gap_between_two_files_is_hit():
     result = verdict("--in in --result 'cat {dir}/rows' --only kill-after:file --fail-fast", [*SHAPES, "journal"])
 

@@ -23,11 +23,19 @@ enum Field {
     Named(String),
     /// A column of a row. The id is column 1.
     Column(usize),
+    Key,
+    Header(String),
 }
 
 /// The values of each field that two runs agree on. Times and host names drop out.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Contents(SortedMap<Field, Values>);
+pub(crate) struct Contents {
+    compared: SortedMap<Field, Values>,
+    /// The labels of the fields on which the runs disagree.
+    pub unstable: Vec<String>,
+    /// The labels of the fields on which they may agree only by chance.
+    pub doubtful: Vec<String>,
+}
 
 impl Contents {
     pub fn learn(inputs: &ById<'_>, first: &ById<'_>, second: &ById<'_>) -> Contents {
@@ -37,27 +45,35 @@ impl Contents {
             run.iter().map(|(id, outputs)| ((*id).to_owned(), values(outputs, name))).collect()
         };
 
-        let columns = names.into_iter().map(|name| (column(first, &name), name));
-        let stable = columns
-            .filter(|(values, name)| *values == column(second, name) && is_result(name, values, inputs));
-        Contents(stable.map(|(values, name)| (name, values)).collect())
+        let mut contents = Contents::default();
+        for name in names {
+            let values = column(first, &name);
+            if values != column(second, &name) {
+                contents.unstable.push(label(&name));
+            } else if is_result(&name, &values, inputs) {
+                contents.compared.insert(name, values);
+            } else {
+                contents.doubtful.push(label(&name));
+            }
+        }
+        contents
     }
 
     /// Names the fields that are compared.
     pub fn names(&self) -> Vec<String> {
-        self.0.keys().map(label).collect()
+        self.compared.keys().map(label).collect()
     }
 
     /// Describes the first field in which the outputs of `id` differ.
     pub fn difference(&self, id: &str, outputs: &[&Entry]) -> Option<String> {
-        self.0.iter().find_map(|(name, by_id)| {
+        self.compared.iter().find_map(|(name, by_id)| {
             let expected = by_id.get(id)?;
             let found = values(outputs, name);
             let list = |values: &[String]| excerpt(Some(values.join(", ").as_bytes()));
             (found != *expected).then(|| {
                 let now = match name {
                     Field::Column(_) => format!("{} in {}", list(&found), label(name)),
-                    Field::Whole | Field::Named(_) => format!("{} {}", label(name), list(&found)),
+                    _ => format!("{} {}", label(name), list(&found)),
                 };
                 format!("id {id} has {now}, and {} without faults", list(expected))
             })
@@ -101,6 +117,8 @@ fn label(name: &Field) -> String {
         Field::Whole => "the value".to_owned(),
         Field::Named(name) => format!("`{name}`"),
         Field::Column(number) => format!("column {number}"),
+        Field::Key => "the key".to_owned(),
+        Field::Header(name) => format!("the header `{name}`"),
     }
 }
 
@@ -112,6 +130,19 @@ fn values(outputs: &[&Entry], name: &Field) -> Vec<String> {
 }
 
 fn fields(output: &Entry) -> SortedMap<Field, String> {
+    let mut fields = value_fields(output);
+    // The key of a row is its id.
+    if let (Some(key), Some(_)) = (&output.key, &output.place) {
+        fields.insert(Field::Key, shown(key));
+    }
+    // The last header of a name counts, as in Kafka's `lastHeader`.
+    for (name, value) in &output.headers {
+        fields.insert(Field::Header(shown(name)), shown(value));
+    }
+    fields
+}
+
+fn value_fields(output: &Entry) -> SortedMap<Field, String> {
     let Some(value) = &output.value else { return SortedMap::new() };
     if output.place.is_none() {
         return columns(&String::from_utf8_lossy(value));

@@ -37,6 +37,8 @@ pub struct Entry {
     pub key: Option<Bytes>,
     /// The value; `None` is a tombstone.
     pub value: Option<Bytes>,
+    /// The names and values of the headers.
+    pub headers: Vec<(Bytes, Bytes)>,
     /// The position; `None` for a row.
     pub place: Option<Place>,
 }
@@ -103,7 +105,7 @@ impl Entry {
             id: Some(id.to_owned()),
             key: Some(Bytes::copy_from_slice(id.as_bytes())),
             value: Some(Bytes::copy_from_slice(rest.trim_start_matches(is_separator).as_bytes())),
-            place: None,
+            ..Entry::default()
         })
     }
 }

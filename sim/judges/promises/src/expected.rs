@@ -6,6 +6,7 @@ use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::contents::{ById, Contents};
 use crate::entry::excerpt;
+use crate::unmatched::Unmatched;
 use crate::{Delivered, Entry, Harm, HarmKind};
 
 /// The results that a run must have.
@@ -24,9 +25,10 @@ struct PerId {
     /// The topic of each output, sorted, by input id. Rows have no topic.
     topics: SortedMap<String, Vec<Option<String>>>,
     contents: Contents,
+    unmatched: Unmatched,
     /// See [`Delivered::unsettled`].
     unsettled: SortedSet<String>,
-    has_outputs_without_id: bool,
+    without_id: Vec<Entry>,
 }
 
 /// The relation of outputs to inputs without faults, which says what a verdict covers.
@@ -36,10 +38,16 @@ pub struct Shape {
     pub filtered: usize,
     /// The number of input ids with several records, or several rows.
     pub multiplied: usize,
-    /// True if some outputs have no id, and so are not compared.
+    /// True if some outputs have no id, and are not compared in full.
     pub has_outputs_without_id: bool,
+    /// True if the runs without faults disagree on the number of tombstones.
+    pub has_unstable_tombstones: bool,
     /// The fields that are compared.
     pub fields: Vec<String>,
+    /// The fields that differ between the runs without faults.
+    pub unstable_fields: Vec<String>,
+    /// The fields that are left out because they may be dates or row numbers.
+    pub doubtful_fields: Vec<String>,
 }
 
 /// The reason why runs without faults give nothing to compare with.
@@ -72,11 +80,12 @@ impl Expected {
             return Err(Unlearnable::Differ(difference.what));
         }
 
-        if let Results::PerId(PerId { contents, .. }) = &mut expected.0
+        if let Results::PerId(PerId { contents, unmatched, .. }) = &mut expected.0
             && comparison == Comparison::Values
         {
             *contents =
                 Contents::learn(&by_id(&first.inputs), &by_id(&first.outputs), &by_id(&second.outputs));
+            *unmatched = Unmatched::learn(&first.outputs, &second.outputs);
         }
         Ok(expected)
     }
@@ -106,8 +115,9 @@ impl Expected {
                 Results::PerId(PerId {
                     topics: inputs.keys().map(of_id).collect(),
                     contents: Contents::default(),
+                    unmatched: Unmatched::default(),
                     unsettled: run.unsettled.clone(),
-                    has_outputs_without_id: run.outputs.iter().any(|output| output.id.is_none()),
+                    without_id: run.outputs.iter().filter(|output| output.id.is_none()).cloned().collect(),
                 })
             }
         }))
@@ -123,8 +133,11 @@ impl Expected {
                 .values()
                 .filter(|topics| topics.iter().flatten().count() > 1 || count(topics, &None) > 1)
                 .count(),
-            has_outputs_without_id: expected.has_outputs_without_id,
+            has_outputs_without_id: expected.without_id.iter().any(|it| !expected.unmatched.covers(it)),
+            has_unstable_tombstones: expected.unmatched.has_unstable_tombstones,
             fields: expected.contents.names(),
+            unstable_fields: expected.contents.unstable.clone(),
+            doubtful_fields: expected.contents.doubtful.clone(),
         })
     }
 
@@ -151,14 +164,24 @@ impl PerId {
             let what = format!("id {id}{} belongs to no committed input", places(found));
             harms.push(Harm::new(HarmKind::Invented, what, None, found));
         }
-        for output in run.outputs.iter().filter(|output| output.id.is_none() && !self.has_outputs_without_id)
-        {
+        for output in run.outputs.iter().filter(|output| output.id.is_none() && self.without_id.is_empty()) {
             harms.push(Harm::new(
                 HarmKind::Invented,
                 format!("{output}{} has no id", places(&[output])),
                 None,
                 &[output],
             ));
+        }
+
+        // An input that the cluster lost, or that took another way, changes the outputs without an id too.
+        let is_usual = |(id, found): (&&str, &Vec<&Entry>)| {
+            self.topics.get(*id).is_some_and(|usual| topics(found).iter().all(|topic| usual.contains(topic)))
+        };
+        if seen.len() >= self.topics.len() && outputs.iter().all(is_usual) {
+            // Harm that an id shows would be counted twice.
+            let mut further = self.unmatched.judge(&run.outputs);
+            further.retain(|harm| harms.iter().all(|known| known.kind != harm.kind));
+            harms.extend(further);
         }
         harms
     }

@@ -16,6 +16,7 @@ mod order;
 mod recovery;
 #[cfg(test)]
 mod tests;
+mod unmatched;
 
 pub use accepted::{Offer, Spread};
 pub use entry::{Delivered, Entry, IdSource, Place, shown};

@@ -10,6 +10,7 @@ fn records(topic: &str, words: &str) -> Vec<Entry> {
             id: IdSource::Field("id".into()).find(None, Some(value.as_bytes()), &[]),
             key: Some(parts[0].to_owned().into()),
             value: Some(value.into()),
+            headers: Vec::new(),
             place: Some(Place { topic: topic.to_owned(), partition: 0, offset }),
         }
     };
@@ -74,7 +75,8 @@ fn a_field_that_is_the_same_in_all_outputs_is_not_compared() {
 #[test]
 fn a_field_that_differs_without_faults_is_not_compared() {
     let expected = Expected::learn(Comparison::Values, &run("a:1:5 b:2 a:3"), &run("a:1:6 b:2 a:3")).unwrap();
-    assert_eq!(expected.shape().unwrap().fields, ["`id`"]);
+    assert_eq!(expected.shape().unwrap().fields, ["`id`", "the key"]);
+    assert_eq!(expected.shape().unwrap().unstable_fields, ["`total`"]);
     assert_eq!(expected.judge(&run("a:1:7 b:2:7 a:3")), []);
     assert_eq!(judged(Comparison::Ids, "a:1 b:2 a:3", "a:1:7 b:2 a:3"), []);
 }

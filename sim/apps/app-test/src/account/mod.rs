@@ -118,6 +118,8 @@ fn damage_of_kind(evidence: &Evidence<'_>, harms: &[Harm]) -> String {
     let inputs = (findings.caught.delivered.inputs.len() + accepted) as u64;
     let subject = if harms.iter().all(|harm| harm.input.is_some()) && number <= inputs {
         format!("{} of {}", count(number), counted(inputs, noun(plan)))
+    } else if plan.drive() == Drive::Streams && harms.iter().all(|harm| harm.input.is_none()) {
+        counted(number, "output record")
     } else {
         counted(number, noun(plan))
     };

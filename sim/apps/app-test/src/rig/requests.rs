@@ -121,7 +121,7 @@ impl Rig<'_> {
     #[allow(clippy::disallowed_methods, reason = "the request goes to a real process")]
     fn send_request(&mut self, input: &Input, instance: u32, InputRecord { key, value, .. }: InputRecord) {
         let id = input.id.find(key.as_deref(), value.as_deref(), &[]);
-        let entry = Entry { id, key, value, place: None };
+        let entry = Entry { id, key, value, ..Entry::default() };
         let body = entry.value.clone().unwrap_or_default();
         let content = shown(&body);
 

@@ -52,14 +52,13 @@ impl Decoder {
             return None;
         }
 
-        let RawRecord { key, value, headers, place } = record;
-        let headers = Vec::from_iter(headers.iter().map(|(name, value)| (&name[..], &value[..])));
-        Some(Entry {
-            id: id.find(key.as_deref(), value.as_deref(), &headers),
-            key,
-            value,
-            place: Some(place),
-        })
+        let RawRecord { key, value, mut headers, place } = record;
+        // The id of a schema depends on the order of registration, which a fault may change.
+        headers.retain(|(name, _)| name != KEY_SCHEMA_HEADER && name != VALUE_SCHEMA_HEADER);
+
+        let borrowed = Vec::from_iter(headers.iter().map(|(name, value)| (&name[..], &value[..])));
+        let id = id.find(key.as_deref(), value.as_deref(), &borrowed);
+        Some(Entry { id, key, value, headers, place: Some(place) })
     }
 
     /// Describes a value that should have been decoded and was not.

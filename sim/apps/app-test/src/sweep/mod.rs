@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use trial_node::Span;
 use trial_process::WriteKind;
+use trial_promises::HarmKind;
 use trial_reports::app::{PlannedTry, TestRecord, TryOutcome, TryRecord};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::WorldConfig;
@@ -53,6 +54,8 @@ struct Sweep<'a> {
     failed_services: [bool; 3],
     /// See [`Coverage::written`].
     written: SortedSet<String>,
+    /// See [`Coverage::most_changed`].
+    most_changed: usize,
     /// The plan with which the first run asks to start again.
     adapted: Option<TestPlan>,
     began: Instant,
@@ -159,6 +162,7 @@ impl<'a> Sweep<'a> {
             blocked: None,
             failed_services: [false; 3],
             written: SortedSet::new(),
+            most_changed: 0,
             adapted: None,
             began: Instant::now(),
             has_forecast: false,
@@ -208,6 +212,7 @@ impl<'a> Sweep<'a> {
             left_out: all.iter().filter(|it| selected.iter().all(|chosen| chosen.name != it.name)).count(),
             failed_services: self.failed_services,
             written: &self.written,
+            most_changed: self.most_changed,
             oddities: &self.oddities,
             blocked: self.blocked.clone(),
             is_whole: is_whole && !(search.is_some() && self.brakes.stop.load(Ordering::Relaxed)),
@@ -405,6 +410,8 @@ impl<'a> Sweep<'a> {
             match news {
                 News::Done(index, result) => {
                     if let Ok(Attempt { seen, findings, .. }) = &result {
+                        let changed = findings.tolerated.iter().filter(|it| it.kind == HarmKind::Changed);
+                        self.most_changed = self.most_changed.max(changed.count());
                         self.written.extend(findings.conducts.iter().flat_map(|it| it.written().cloned()));
                         self.failed_services = std::array::from_fn(|kind| {
                             self.failed_services[kind] || seen.failed_services[kind]

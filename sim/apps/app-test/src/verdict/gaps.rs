@@ -241,6 +241,15 @@ fn unjudged_outputs(plan: &TestPlan, coverage: &Coverage<'_>) -> Vec<String> {
         ));
     }
 
+    let shape = baseline.expected.as_ref().and_then(trial_promises::Expected::shape);
+    if shape.is_some_and(|shape| shape.has_unstable_tombstones) {
+        all.push(
+            "the runs without faults wrote different numbers of tombstones, so Trial would not see one lost; use \
+             --compare table, or --compare ids to leave them out"
+                .to_owned(),
+        );
+    }
+
     // The dead letters of inputs without an id cannot have one.
     let lacks_ids = |topic: &&String| {
         let outputs = Vec::from_iter(baseline.outputs.iter().filter(|it| it.topic() == Some(topic)));
@@ -249,7 +258,7 @@ fn unjudged_outputs(plan: &TestPlan, coverage: &Coverage<'_>) -> Vec<String> {
     let anonymous = Vec::from_iter(plan.sink.topics.iter().filter(lacks_ids));
     if matches!(plan.comparison, Comparison::Values | Comparison::Ids) && !anonymous.is_empty() {
         all.push(format!(
-            "the outputs in {} have no id, so Trial would not see them lost or written twice; use --compare outputs, or \
+            "the outputs in {} have no id, so Trial might not see them lost or written twice; use --compare outputs, or \
              name that topic with --topic in place of --out",
             quoted(anonymous)
         ));

@@ -3,7 +3,7 @@
 //! Anything that leaves the user's own question open belongs in `gaps`.
 
 use trial_process::WriteKind;
-use trial_promises::{Comparison, Expected};
+use trial_promises::{Comparison, Expected, Promise};
 use trial_reports::app::TryRecord;
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
@@ -20,7 +20,36 @@ use crate::tries::WriteRates;
 use crate::words::seconds;
 
 pub(super) fn all(plan: &TestPlan, coverage: &Coverage<'_>, tries: &[TryRecord]) -> Vec<String> {
-    [limits(plan, coverage.baseline), never_failed(plan, coverage), left_out(coverage, tries)].concat()
+    let limits = limits(plan, coverage.baseline);
+    [values(plan, coverage), limits, never_failed(plan, coverage), left_out(coverage, tries)].concat()
+}
+
+/// Names the parts of outputs that may be wrong in a pass.
+fn values(plan: &TestPlan, coverage: &Coverage<'_>) -> Vec<String> {
+    let shape = coverage.baseline.expected.as_ref().and_then(Expected::shape);
+    let (Some(shape), Comparison::Values) = (shape, plan.comparison) else { return Vec::new() };
+
+    if plan.promise != Promise::ExactlyOnce {
+        let mut limit = format!("the values of outputs, which {} lets a fault change", plan.promise.name());
+        if coverage.most_changed > 0 {
+            let inputs = counted(coverage.most_changed as u64, "input");
+            limit += &format!(
+                "; those of up to {inputs} did differ in a test case, so check that its state survives"
+            );
+        }
+        return vec![limit];
+    }
+
+    let mut limits = Vec::new();
+    for (fields, reason) in [
+        (shape.unstable_fields, "different in each run without faults"),
+        (shape.doubtful_fields, "constant or consecutive, like a date or a row number"),
+    ] {
+        if !fields.is_empty() {
+            limits.push(format!("{} in the outputs: {reason}", listed(&fields, 12)));
+        }
+    }
+    limits
 }
 
 /// Lists what this way of testing cannot show.

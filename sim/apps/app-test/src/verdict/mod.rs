@@ -34,6 +34,8 @@ pub(crate) struct Coverage<'a> {
     pub failed_services: [bool; 3],
     /// The topics that the application wrote to in some try.
     pub written: &'a SortedSet<String>,
+    /// The most inputs in one try whose outputs changed, as a weaker guarantee allows.
+    pub most_changed: usize,
     pub search: Option<SearchRecord>,
 }
 

@@ -30,6 +30,7 @@ fn judge(cases: &str, change: impl FnOnce(&mut TestPlan, &mut Baseline)) -> (Ver
         is_whole: true,
         failed_services: [false; 3],
         written: &SortedSet::new(),
+        most_changed: 0,
         search: None,
     };
     let record = of(&plan, cases.split(' ').map(case).collect(), &coverage);
