@@ -388,14 +388,23 @@ impl<'a> Scope<'a> {
         calls.filter_map(|call| call.argument("topics", 0)).flat_map(|list| self.topics(list)).collect()
     }
 
-    /// Lists the topics that the file creates.
+    /// Lists the topics that the file creates. One whose name cannot be followed has an empty name.
     pub fn declared(self) -> Vec<DeclaredTopic> {
         self.source.calls("NewTopic name").filter_map(|call| self.declaration(&call)).collect()
     }
 
     fn declaration(self, call: &Call<'_>) -> Option<DeclaredTopic> {
         call.word.text.contains("Topic").then_some(())?;
-        let name = self.topics(call.argument("topic", 0)?).pop()?;
+        let name = self.topics(call.argument("topic", 0)?).pop().unwrap_or_default();
+        // Other brokers' libraries have such calls too.
+        let is_of_kafka = || {
+            ["NewTopic", "TopicBuilder"].iter().any(|it| call.word.text.contains(it))
+                && self.source.mention(&["kafka"]).is_some()
+        };
+        if name.is_empty() && !is_of_kafka() {
+            return None;
+        }
+
         let mut topic = DeclaredTopic::new(name, self.source.place(call.word));
         let count = |argument: Option<&[Token]>, key: &str| {
             let tokens = argument.filter(|it| it.first().is_some_and(|it| it.text != "Optional.empty"))?;

@@ -27,14 +27,12 @@ pub(super) enum Action {
 
 /// Lists the commands that could decide the guarantee, each with its line.
 pub(super) fn find(path: &Path, text: &str) -> Vec<(usize, Action)> {
-    let stem = path.file_stem().unwrap_or_default().to_string_lossy().to_lowercase();
-    let is_aside = stem.split(['-', '_', '.']).any(|word| is_among(OF_ASIDES, word));
-    if is_aside || stem == "health" || is_check(&stem) {
+    if is_aside(path) {
         return Vec::new();
     }
 
     // The readers follow `kafka-topics` in Compose files, and in the shell scripts that these may mount.
-    let is_compose = stem.contains("compose") || text.lines().any(|line| line.starts_with("services:"));
+    let is_compose = is_compose(path, text);
     let is_followed = matches!(&*extension(path), "sh" | "");
     let creates = !is_followed && text.contains("--create");
 
@@ -54,6 +52,20 @@ pub(super) fn find(path: &Path, text: &str) -> Vec<(usize, Action)> {
     found
 }
 
+fn stem(path: &Path) -> String {
+    path.file_stem().unwrap_or_default().to_string_lossy().to_lowercase()
+}
+
+/// Returns true if a file's name shows a check, or a script for people or for CI.
+pub(super) fn is_aside(path: &Path) -> bool {
+    let stem = stem(path);
+    stem.split(['-', '_', '.']).any(|word| is_among(OF_ASIDES, word)) || stem == "health" || is_check(&stem)
+}
+
+pub(super) fn is_compose(path: &Path, text: &str) -> bool {
+    stem(path).contains("compose") || text.lines().any(|line| line.starts_with("services:"))
+}
+
 fn is_among(names: &str, name: &str) -> bool {
     names.split(' ').any(|known| known == name)
 }
@@ -64,7 +76,7 @@ fn is_check(text: &str) -> bool {
 }
 
 /// Joins continued lines, and drops those that belong to a check or a help text.
-fn commands(text: &str) -> Vec<(usize, String)> {
+pub(super) fn commands(text: &str) -> Vec<(usize, String)> {
     let mut commands = Vec::new();
     // The indentation of the key, function or condition that opens a check.
     let mut check_depth = None;

@@ -16,13 +16,14 @@ use trial_scenarios::write::{DraftSection, Entry};
 use trial_sorted::{Sort, SortedSet};
 
 use super::client::{AT_RUN_TIME, Offsets, STORE};
+use super::creations::Durability;
 use super::{Client, Clients, DeclaredTopic, Setting};
 use crate::description::{Description, Topic, first_few, number};
 use crate::layout::Layout;
 use crate::notes::Gap;
 use crate::topics::{LOADED_MAX, durability};
 use crate::write::{KEYS, MEMBERS_MAX, typed};
-use crate::{shell, tools};
+use crate::{Place, shell, tools};
 
 /// The records per second of each producer.
 const RATE: u32 = 10;
@@ -43,7 +44,8 @@ const SAMPLE: &str = "sample";
 pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
     let mut clients = std::mem::take(&mut cluster.clients);
     clients.fit_to_brokers(&layout.config, cluster.is_assumed);
-    add_scripted(&clients, cluster);
+    let followed = add_scripted(&clients, cluster);
+    clients.creations.retain(|it| !followed.contains(&it.place.file));
     let sound = Some(layout.sound_replicas());
 
     // The first application to start creates the topic, and Trial takes one that asks for a number of replicas, or for configs.
@@ -91,6 +93,7 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
         }
     }
 
+    note_creations(&clients, &[&created[..], &made_up[..]].concat(), layout, cluster);
     if !created.is_empty() {
         cluster.notes.harmless().push(format!(
             "no file creates these topics, so they get the brokers' defaults: {}",
@@ -107,6 +110,32 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
     cluster.clients = clients;
 }
 
+/// Names the places that may create one of the `assumed` topics, and a weaker one than Trial's.
+fn note_creations(clients: &Clients, assumed: &[String], layout: &Layout, cluster: &mut Description) {
+    let default = number(&layout.config, "default.replication.factor").unwrap_or(1);
+    let mut files = SortedSet::new();
+    let mut places = Vec::new();
+    for creation in &clients.creations {
+        let is_sound = match creation.durability {
+            Durability::BrokersDefault => default >= layout.sound_replicas(),
+            Durability::Replicas(count) => count >= layout.sound_replicas(),
+            Durability::Unknown => false,
+        };
+        let file = &creation.place.file;
+        if !is_sound && files.insert(file) && !cluster.server_files.covers(file) {
+            places.push(creation.place.to_string());
+        }
+    }
+
+    if !assumed.is_empty() {
+        let why = format!(
+            "may create {} in a way that Trial does not read; write the real settings into the scenario from `trial import`, in place of this entry",
+            first_few(assumed)
+        );
+        cluster.leave_out(Gap::Files, &why, &places);
+    }
+}
+
 impl DeclaredTopic {
     pub(crate) fn topic(&self) -> Topic {
         let known = self.config.iter().filter(|it| it.setting.is_known());
@@ -121,7 +150,10 @@ impl DeclaredTopic {
 }
 
 /// Follows the scripts on paper. Those that a Compose file mounts have given their topics before.
-pub(crate) fn add_scripted(clients: &Clients, cluster: &mut Description) {
+///
+/// Returns the files whose topics are all taken, or named in a note.
+pub(crate) fn add_scripted(clients: &Clients, cluster: &mut Description) -> Vec<String> {
+    let mut followed = Vec::new();
     let shell = shell::Container {
         environment: &Configs::new(),
         read: &|_| None,
@@ -133,12 +165,17 @@ pub(crate) fn add_scripted(clients: &Clients, cluster: &mut Description) {
         let trace = shell.follow(&["bash", "-c", text].map(str::to_owned));
         tools::apply(&crate::files::shown(path), &trace, &[], &mut found);
 
+        let is_whole = !found.topics.is_empty() && found.notes.unknown().is_empty();
         found.topics.retain(|new| cluster.topics.iter().all(|known| known.name != new.name));
+        if is_whole || !found.topics.is_empty() {
+            followed.push(Place::new(&crate::files::shown(path), 1).file);
+        }
         if !found.topics.is_empty() {
             cluster.notes.append(found.notes);
         }
         cluster.topics.append(&mut found.topics);
     }
+    followed
 }
 
 /// Gives each client without a topic one that lacks its kind of client.

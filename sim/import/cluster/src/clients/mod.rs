@@ -8,7 +8,7 @@
 //!    -> spring, stream, quarkus, plain: clients, whose topics and own settings come from `code` and `factories`
 //!       (sections: the clients that share one file)
 //!    -> rules: the settings that Kafka refuses
-//!    -> unread, commands, resources: the signs of clients, settings, topics and brokers that all these have missed
+//!    -> unread, commands, resources, creations: the signs of clients, settings, topics and brokers that all these have missed
 //!    -> load: their topics and workloads, and stand-ins for the missing ends
 //! ```
 //!
@@ -23,6 +23,7 @@ mod client;
 mod code;
 mod commands;
 mod containers;
+mod creations;
 mod dockerfile;
 mod environments;
 mod factories;
@@ -49,6 +50,7 @@ use trial_text::folded;
 use trial_text::format::counted;
 
 use self::code::{Scope, Source};
+use self::creations::Creation;
 use self::profiles::Profiled;
 use self::settings::Settings;
 use self::tree::{Module, SettingsFile, Tree};
@@ -109,6 +111,8 @@ pub(crate) struct Clients {
     pub made_up: SortedMap<String, Gap>,
     pub notes: Notes,
     pub unread_servers: UnreadServers,
+    /// The places that may create topics under names which Trial does not know.
+    creations: Vec<Creation>,
     pub not_obeyed: SortedSet<String>,
     pub defects: Vec<Defect>,
     /// The profiles that Trial could have taken in place of its choice, each with its application.
@@ -166,10 +170,27 @@ impl Clients {
         }
         clients.note_stray_values(&tree.texts);
         clients.notes.append(tree.notes);
-        if !options.clients_only {
+        if options.clients_only {
+            clients.creations.clear();
+        } else {
+            clients.add_creations(tree.creations);
+            clients.creations.retain(|it| !tree.asides.contains(&it.place.file));
             clients.unread_servers = tree.unread_servers;
         }
         Ok(clients)
+    }
+
+    /// Adds the signs in the files that have given no client's settings and no declaration.
+    fn add_creations(&mut self, mut signs: Vec<Creation>) {
+        let mut read = SortedSet::from_iter(self.files.keys().map(|it| Place::new(&shown(it), 1).file));
+        read.extend(self.creations.iter().map(|it| it.place.file.clone()));
+        for topic in &self.topics {
+            read.insert(topic.place.file.clone());
+            read.extend(topic.replicas.iter().map(|it| it.place.file.clone()));
+        }
+
+        signs.retain(|it| !read.contains(&it.place.file));
+        self.creations.append(&mut signs);
     }
 
     /// Reads the clients under the `chosen` profiles, or else under those that each application takes.
@@ -309,7 +330,13 @@ impl Clients {
         plain::read(app, has_framework, self);
         self.note_unread_code(app.module, app.sources, before);
         self.note_offsets_outside_transactions(app.module, before);
-        self.topics.extend(app.scopes().flat_map(Scope::declared));
+        for topic in app.scopes().flat_map(Scope::declared) {
+            if topic.name.is_empty() {
+                self.creations.push(Creation::of_nameless(topic));
+            } else {
+                self.topics.push(topic);
+            }
+        }
         self.has_application |= has_framework || (self.all.len() > before && !app.module.sources.is_empty());
         has_framework
     }
@@ -325,8 +352,20 @@ impl Clients {
             return;
         }
 
+        let is_written = |topic: &String| {
+            own()
+                .any(|it| it.kind == ClientKind::Producer && it.is_transactional && it.topics.contains(topic))
+        };
+        let is_downstream = own()
+            .filter(|it| it.kind == ClientKind::Consumer)
+            .all(|it| !it.topics.is_empty() && it.topics.iter().all(is_written));
+
         // Spring Boot's own containers put them into the transaction.
         let builds = |it: &Source| {
+            if is_downstream && stands_apart(it, module) {
+                return None;
+            }
+
             let container =
                 it.calls("ConcurrentKafkaListenerContainerFactory").next().map(|call| it.place(call.word));
             container.or_else(|| plain::constructs(it, ClientKind::Consumer))
@@ -389,6 +428,20 @@ impl Clients {
         self.notes.harmless().push(format!("{place}: left out {key}: {why}"));
         self.not_obeyed.insert(key.clone());
     }
+}
+
+/// Returns true for a file that writes no record, and that no name ties to a file which does.
+fn stands_apart(source: &Source, module: &Module) -> bool {
+    let writes = |it: &Source| {
+        it.mention(&["roduce", "ransaction"]).is_some()
+            || it.calls("send Send publish Publish").next().is_some()
+    };
+    let names = |one: &Source, other: &Source| {
+        let [own, stem] = [one, other].map(|it| Path::new(&it.file).file_stem().unwrap_or_default());
+        own != stem && one.tokens.iter().any(|it| it.text.split(['.', '/']).any(|part| stem == part))
+    };
+    let is_tied = |writer: &Source| names(source, writer) || names(writer, source);
+    !writes(source) && !module.sources.iter().any(|it| writes(it) && is_tied(it))
 }
 
 /// Finds the settings for a library's code: those of the nearest module that has any for Kafka.

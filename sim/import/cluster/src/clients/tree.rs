@@ -2,11 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use trial_sorted::SortedSet;
 use walkdir::WalkDir;
 
 use super::code::Source;
 use super::commands::{self, Action};
 use super::containers::{self, Services};
+use super::creations::{self, Creation};
 use super::folders::{BUILDS, is_foreign, is_other_source_set, is_test};
 use super::settings::{self, Setting};
 use super::{resources, unread};
@@ -124,8 +126,7 @@ struct Signs {
 
 impl Signs {
     fn of(path: &Path, root: &Path, text: &str) -> Signs {
-        let inner = path.strip_prefix(root).unwrap_or(path);
-        if inner.iter().any(|folder| ASIDE.split(' ').any(|it| folder == it)) {
+        if is_aside(path, root) {
             return Signs::default();
         }
 
@@ -161,6 +162,9 @@ pub(super) struct Tree {
     /// The notes on what was skipped.
     pub notes: Notes,
     pub unread_servers: UnreadServers,
+    pub creations: Vec<Creation>,
+    /// The files for readers, CI or developers. They create none of production's topics.
+    pub asides: SortedSet<String>,
 }
 
 impl Tree {
@@ -264,7 +268,13 @@ impl Tree {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_build =
             BUILDS.contains(&&*name) || ["gradle.properties", "libs.versions.toml"].contains(&&*name);
-        if !(is_build || is_searched(path)) || is_data(path) || (!is_named && is_test(path)) {
+        if is_data(path) || (!is_named && is_test(path)) {
+            return Ok(());
+        }
+        if !(is_build || is_searched(path)) {
+            if creations::is_searched(path) {
+                self.add_creations(path, root, &peek(path).unwrap_or_default());
+            }
             return Ok(());
         }
 
@@ -284,6 +294,7 @@ impl Tree {
 
         let lower = text.to_lowercase();
         let mentions = |words: &[&str]| words.iter().any(|word| lower.contains(word));
+        self.add_creations(path, root, &text);
         if is_build {
             self.builds.push((path.with_file_name(""), text));
             return Ok(());
@@ -310,6 +321,16 @@ impl Tree {
         self.add_signs(path, &Signs::of(path, root, &text));
         self.keep_text(path, root, &text);
         Ok(())
+    }
+
+    fn add_creations(&mut self, path: &Path, root: &Path, text: &str) {
+        let text = clients_part(path, root, text);
+        if text.is_empty() || is_aside(path, root) || commands::is_aside(path) {
+            self.asides.insert(Place::new(&shown(path), 1).file);
+        } else {
+            let inner = path.strip_prefix(root).unwrap_or(path);
+            self.creations.extend(creations::find(path, inner, &text));
+        }
     }
 
     fn add_signs(&mut self, path: &Path, signs: &Signs) {
@@ -389,6 +410,11 @@ impl Tree {
             module.environment = containers::settings(module, &self.services);
         }
     }
+}
+
+fn is_aside(path: &Path, root: &Path) -> bool {
+    let inner = path.strip_prefix(root).unwrap_or(path);
+    inner.iter().any(|folder| ASIDE.split(' ').any(|it| folder == it))
 }
 
 /// Reads a file that is only searched. Unlike an input, it may be overwritten: it can be the result of an earlier import.

@@ -82,6 +82,16 @@ impl ServerFiles {
         }
     }
 
+    /// Returns true for a file that a reader of the cluster took, or a shell script that such a file runs.
+    pub fn covers(&self, file: &str) -> bool {
+        let name = file.rsplit('/').next().unwrap_or(file);
+        let runs =
+            |part: &Part| name.ends_with(".sh") && part.lines.iter().any(|(_, line)| line.contains(name));
+        let mut parts =
+            self.scripts.iter().chain(&self.servers).chain(self.topics.iter().map(|(_, part)| part));
+        parts.any(|part| Place::new(&part.file, 1).file == file || runs(part))
+    }
+
     /// Says where the brokers set a config, if they do.
     pub fn locate(&self, name: &str) -> Vec<Advice> {
         let Some(value) = self.config.get(name) else { return Vec::new() };

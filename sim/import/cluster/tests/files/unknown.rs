@@ -426,3 +426,63 @@ fn a_command_line_client_counts_unless_it_only_checks_or_shows() {
     ]);
     assert_has(&scenario, &[NOTHING]);
 }
+
+const CREATE: &str = "kafka-topics.sh --create --topic orders --replication-factor 1";
+const ADMIN: &str = "from confluent_kafka.admin import NewTopic";
+
+#[test]
+fn an_assumed_topic_is_in_doubt_beside_an_unread_creation() {
+    let clients_only = ImportOptions { clients_only: true, ..ImportOptions::default() };
+    for (name, text) in [
+        ("tool/create.py", &*format!("{ADMIN}\n[NewTopic(t, 3, 1) for t in names()]")),
+        ("tool/create.py", &format!("{ADMIN}\nNewTopic(name(), 3, 3, config={{'retention.ms': '1'}})")),
+        ("Makefile", &format!("topics:\n\t{CREATE}")),
+        ("justfile", &format!("topics:\n  {}", CREATE.replace('1', "{{factor}}"))),
+        ("create.sh", &format!("while read t; do\n{}\ndone < names", CREATE.replace("orders", "$t"))),
+        ("topics.json", r#"[{"name":"a","replicationFactor":3},{"name":"orders","replicationFactor":1}]"#),
+        ("topics/orders.yaml", "meta:\n  name: orders\nspec:\n  replicationFactor: 1"),
+        ("topics.yaml", "orders:\n  partitions: 3\n  replication: 1"),
+        ("topics.yaml", "orders:\n  replicationFactor: 3\n  min.insync.replicas: 1"),
+    ] {
+        assert_has(&beside_sound(&[(name, text)]), &[FILES, "may create", &format!("{name}:")]);
+        assert_has(&flat(&[&SOUND[..], &[(name, text)]].concat(), &clients_only), &[NOTHING]);
+    }
+}
+
+#[test]
+fn a_creation_that_is_read_or_sound_or_only_told_of_decides_nothing() {
+    let scenario = beside_sound(&[
+        ("README", CREATE),
+        ("README.md", CREATE),
+        ("docs/Makefile", CREATE),
+        ("docs/create.py", &format!("{ADMIN}\nNewTopic(name(), 3, 1)")),
+        ("trial.toml", "[[topic]]\nname = 'orders'\nreplication_factor = 1"),
+        ("tests/Makefile", CREATE),
+        ("dev/Makefile", CREATE),
+        ("justfile", &format!("# {CREATE}\nhelp:\n  @echo '{CREATE}'")),
+        ("Makefile", &format!("{} --config min.insync.replicas=2", CREATE.replace('1', "3"))),
+        ("audit.sh", &CREATE.replace("orders", "audit")),
+        ("tool/audit.py", &format!("{ADMIN}\nNewTopic('log', 3, replication_factor=1)")),
+        ("tool/create.py", &format!("{ADMIN}\n[NewTopic(t, 3, 3) for t in names()]")),
+        ("broker.yaml", "offsets.topic.replication.factor: 1\nKAFKA_DEFAULT_REPLICATION_FACTOR: 1"),
+        ("loki.yaml", "common:\n  replication_factor: 1"),
+    ]);
+    assert_has(&scenario, &["name = orders", NOTHING]);
+
+    let all = format!("{ADMIN}\nNewTopic('orders', 3, 3)\nNewTopic('bills', 3, 3)");
+    assert_has(&beside_sound(&[("tool/create.py", &all), ("Makefile", CREATE)]), &[NOTHING]);
+}
+
+#[test]
+fn a_separate_consumer_downstream_needs_no_transaction() {
+    let writer = "from confluent_kafka import Producer
+p = Producer({'bootstrap.servers': 'k', 'transactional.id': 'shop'})\np.produce('orders', b)";
+    let reader = "from confluent_kafka import Consumer
+c = Consumer({'bootstrap.servers': 'k', 'group.id': 'g'})\nc.subscribe(['orders'])";
+    let with = |reader: &str| plain(&[("shop.py", writer), ("billing.py", reader)]);
+
+    assert_has(&with(reader), &[NOTHING]);
+    assert_has(&with(&reader.replace("orders", "carts")), &[SETTING, "producer's transaction"]);
+    assert_has(&with(&format!("import shop\n{reader}")), &[SETTING, "producer's transaction"]);
+    assert_has(&plain(&[("a.py", &format!("{writer}\n{reader}"))]), &[SETTING, "producer's transaction"]);
+}
