@@ -114,23 +114,6 @@ fn the_audit_repeats_work_at_the_time_of_the_original() {
 }
 
 #[test]
-fn only_a_query_that_reads_the_clock_gets_a_note_on_it() {
-    trial_parts::install();
-    for (sql, is_noted) in [
-        ("CREATE STREAM s AS SELECT who, unix_date ( ) AS d FROM clicks;", true),
-        ("DEFINE now = 'UNIX_TIMESTAMP()'; CREATE STREAM s AS SELECT * FROM clicks WHERE n < ${now};", true),
-        (
-            "CREATE STREAM s AS SELECT who, UNIX_TIMESTAMP(FROM_UNIXTIME(n)) AS t, 'UNIX_DATE()' AS d FROM clicks;",
-            false,
-        ),
-        ("INSERT INTO clicks (who, n) VALUES ('a', UNIX_DATE());", false),
-    ] {
-        let notes = Scenario::from_toml("count.toml", &COUNT.replace("-- more", sql)).unwrap().notes();
-        assert_eq!(notes.concat().contains("0.2.0 gave the record's time"), is_noted, "{sql}");
-    }
-}
-
-#[test]
 fn settings_without_effect_get_a_note() {
     trial_parts::install();
     let sql = "SET 'commit.interval.ms' = '5'; SET 'linger.ms' = '1';";

@@ -74,7 +74,6 @@ fn queries_read_the_clock_and_warn_of_what_they_cannot_do() {
         WAS_OLD,IS_OLDER,ID
         true,true,
         warning: ksql.timestamp.throw.on.invalid has no effect in Trial
-        note: UNIX_TIMESTAMP() reads the clock, as in ksqlDB; Trial 0.2.0 gave the record's time, which is in ROWTIME
         warning: query CSAS_AGES_0 cannot compute 1 / 0: division by zero; such results are null, or their rows are missing
         warning: the SELECT cannot compute CAST('a' AS INTEGER): the value does not fit the type; such results are null, or their rows are missing
         error: line 6: config ksql.no.such.thing: queries have no such config; remove it

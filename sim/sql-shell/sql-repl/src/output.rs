@@ -57,10 +57,6 @@ impl ResultWriter {
         if self.format == OutputFormat::Table { self.terminal.print(text) } else { self.terminal.note(text) }
     }
 
-    pub fn note(&mut self, text: &str) {
-        self.terminal.note(&format!("note: {text}"));
-    }
-
     pub fn warn(&mut self, text: &str) {
         self.terminal.note(&format!("warning: {text}"));
     }

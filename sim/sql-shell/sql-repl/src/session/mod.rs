@@ -71,7 +71,6 @@ pub struct SqlSession {
     script_depth: usize,
     /// True once the first statement has looked for a command topic.
     has_begun: bool,
-    has_noted_clock: bool,
     is_attended: bool,
     idle: Option<Span>,
     duration: Option<Span>,
@@ -122,7 +121,6 @@ impl SqlSession {
             read_script,
             script_depth: 0,
             has_begun: false,
-            has_noted_clock: false,
             is_attended,
             idle,
             duration,
@@ -215,24 +213,8 @@ impl SqlSession {
         self.prepare_test_catalog();
 
         let before = self.catalog.clone();
-        let result = self.compile(text).and_then(|statement| {
-            self.note_clock(text, &statement);
-            self.apply(statement, previous)
-        });
+        let result = self.compile(text).and_then(|statement| self.apply(statement, previous));
         result.inspect_err(|_| self.roll_back(before))
-    }
-
-    /// Gives the note on reading the clock, once in a session.
-    fn note_clock(&mut self, text: &StatementText<'_>, statement: &Statement) {
-        let is_query =
-            matches!(statement, Statement::Persistent { .. } | Statement::Push(_) | Statement::Pull(_));
-        if is_query
-            && !self.has_noted_clock
-            && let Some(note) = self.catalog.clock_note(text)
-        {
-            self.output.note(&note);
-            self.has_noted_clock = true;
-        }
     }
 
     /// Executes a statement in the catalog, with the registry's answers to its requests.

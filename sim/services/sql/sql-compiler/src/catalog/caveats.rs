@@ -6,18 +6,9 @@ use super::Catalog;
 use crate::expr::Op;
 use crate::functions::AggregateKind;
 use crate::planner::QueryAnalysis;
-use crate::{Caveat, Query, Source, SourceKind, StatementText, syntax};
+use crate::{Caveat, Query, Source, SourceKind};
 
 impl Catalog {
-    /// Returns a note for a query that reads the clock, since its author may count on the result of 0.2.0.
-    pub fn clock_note(&self, statement: &StatementText) -> Option<String> {
-        let sql = statement.expand(&self.variables);
-        let function = syntax::bare_call_in_select(&sql, &["UNIX_TIMESTAMP", "UNIX_DATE"])?;
-        Some(format!(
-            "{function}() reads the clock, as in ksqlDB; Trial 0.2.0 gave the record's time, which is in ROWTIME"
-        ))
-    }
-
     pub(super) fn caveat(&self, analysis: &QueryAnalysis) -> Option<Caveat> {
         analysis.grouping()?;
         let ranks = analysis.items.iter().flat_map(|item| item.expr.parts()).any(|part| {

@@ -52,17 +52,6 @@ pub fn parse_with<T>(
     Ok(parsed)
 }
 
-/// Returns the first of `functions` that a `SELECT` in `text` calls without arguments.
-pub fn bare_call_in_select(text: &str, functions: &[&'static str]) -> Option<&'static str> {
-    let is_word = |it: &TokenWithSpan, wanted: &str| matches!(&it.token, Token::Word(word) if word.value.eq_ignore_ascii_case(wanted));
-    let tokens = tokenize(&Ksql::new(text, &SortedMap::new()), text).ok()?;
-    let select = tokens.iter().position(|it| is_word(it, "SELECT"))?;
-
-    let mut calls =
-        tokens[select..].windows(3).filter(|it| it[1].token == Token::LParen && it[2].token == Token::RParen);
-    calls.find_map(|call| functions.iter().copied().find(|name| is_word(&call[0], name)))
-}
-
 /// Lists the tokens without white space. The column of each is its byte offset.
 fn tokenize(dialect: &Ksql, text: &str) -> Result<Vec<TokenWithSpan>> {
     let mut chars = text.chars();

@@ -65,17 +65,12 @@ impl Compiler<'_> {
             })?;
         }
 
-        let mut clock_note = None;
         for text in trial_sql_compiler::split(&self.entry.sql.text.clone()) {
             let statement =
                 self.catalog.execute_with(&text, |request| self.subjects.answer(request, self.scenario));
             let statement = statement
                 .map_err(|it| self.at_line(it.line, &format!("{}\n{}", it.message, it.excerpt())))?;
             self.add(statement, text.line())?;
-            clock_note = clock_note.or_else(|| self.catalog.clock_note(&text));
-        }
-        if let Some(note) = clock_note {
-            self.note(&note);
         }
 
         if let Some(plan) = plans.iter().find(|plan| plan.application_id() == self.entry.name) {
