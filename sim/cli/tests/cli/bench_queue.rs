@@ -83,7 +83,7 @@ fn bad_flags_are_refused() {
         ("--queue --failures 101", "from 0 to 100"),
         ("--queue --attempts 6", "1..=5"),
         ("--queue --workers 0", "1..=500"),
-        ("--queue --job-time 0ms", "longer than zero"),
+        ("--queue --processing-time 0ms", "longer than zero"),
         ("--queue --rate 1000M/s --duration 365d", "lower --rate or --duration"),
         ("--queue --consumer-config share.acknowledgement.mode=implicit", "remove this config"),
         ("--queue --consumer-config share.acquire.mode=all", "share.acquire.mode"),

@@ -171,7 +171,7 @@ fn merged_shards_equal_the_whole_and_a_gap_is_inconclusive() {
     assert!(trial(&folder, "campaign merge a", 2).contains("shard 2-of-2 is missing"));
     assert_eq!(junit(&folder.join("trial-report/merged/junit.xml")).1, 3);
 
-    trial(&folder, &format!("{line} --shard 5/5 --mend all --report c"), 0);
+    trial(&folder, &format!("{line} --shard 5/5 --fix-bugs all --report c"), 0);
     fs::create_dir(folder.join("mine")).unwrap();
     fs::write(folder.join("mine/setup.json"), "{}").unwrap();
     let refusals = [
@@ -324,7 +324,7 @@ fn a_campaign_keeps_limits_on_reading_again_and_shows_what_expired() {
     fs::write(folder.join("again.toml"), format!("{scenario}expect.read_again_max = 1000")).unwrap();
     trial(
         &folder,
-        "campaign again.toml --seeds 1 --no-shrink --allow power-loss,kafka-faults --report again",
+        "campaign again.toml --seeds 1 --no-shrink --allow power-loss,kafka-bugs --report again",
         0,
     );
     assert!(fs::read_to_string(folder.join("again/plans/seed-1.toml")).unwrap().contains("read_again_max"));

@@ -149,7 +149,7 @@ fn only_dedicated_controllers_vote() {
     assert!(run("kill = { zone = 'x' }", "", 1).contains("the metadata quorum has no leader"));
     assert!(run("kill = { rack = 'z' }", "", 2).contains("there is no rack \"z\""));
     run("restart = 'all_controllers'", " --engine turmoil", 0);
-    run("restart = 'controller'", " --nemesis --allow power-loss,kafka-faults,bound-dropped", 0);
+    run("restart = 'controller'", " --nemesis --allow power-loss,kafka-bugs,bound-dropped", 0);
 }
 
 #[test]

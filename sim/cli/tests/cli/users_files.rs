@@ -24,7 +24,7 @@ const COMMANDS: [&str; 18] = [
     "run ../green.toml --report . --junit named.xml --history named.edn --metrics named.txt",
     "run ../green.toml --nemesis --no-reruns --report .",
     "run ../green.toml --real --broker ../broker.toml --report .",
-    "confirm ../small.toml --broker ../broker.toml --no-cure --report .",
+    "confirm ../small.toml --broker ../broker.toml --no-fix --report .",
     "why ../green.toml --report .",
     "serve ../node.toml --listen 127.0.0.1:0 --exit-after 100ms --record named.trial --report .",
     "replay ../session.trial --report .",

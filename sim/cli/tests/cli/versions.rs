@@ -70,7 +70,7 @@ fn workers_need_a_version_with_share_groups_which_the_flag_can_give() {
     assert!(trial(&folder, "run s.toml", 2).1.contains("4.2"));
 
     trial(&folder, "run s.toml --kafka 4.4", 0);
-    trial(&folder, "campaign s.toml --kafka 4.4 --seeds 1-2 --allow kafka-faults,power-loss", 0);
+    trial(&folder, "campaign s.toml --kafka 4.4 --seeds 1-2 --allow kafka-bugs,power-loss", 0);
     // The report keeps the version, or its scenario could not be read again.
     trial(&folder, "inspect trial-report/s-1-kafka4.4 --at 7s", 0);
 }

@@ -33,7 +33,7 @@ fn the_loss_of_every_copy_is_a_cause_of_its_own() {
     for files in ["file = '*'", "file = '*', partition = 'orders-0'", "file = 'log', partition = 'orders-0'"]
     {
         let faults = replace("power_off", "'all_brokers'", files);
-        let others = "expect.allow=['power-loss', 'unclean-election', 'kafka-faults']";
+        let others = "expect.allow=['power-loss', 'unclean-election', 'kafka-bugs']";
         let record = run(&faults, &["cluster.controllers=1", others]);
         assert_eq!((record.verdict, causes(&record)), (Verdict::Fail, vec!["disks-destroyed"]), "{files}");
         assert!(

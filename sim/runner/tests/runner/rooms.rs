@@ -49,14 +49,8 @@ const FROZEN: &[&str] = &[
 const TOPS: &[&str] = &["sim/cli"];
 
 /// A service sees its surroundings only through `ScenarioView` and `RunView`, so it imports only from these.
-const OPEN_TO_SERVICES: &[&str] = &[
-    "sim/base",
-    "sim/kafka",
-    "reports/run-record",
-    "reports/histogram",
-    "sim/load",
-    "sim/services",
-];
+const OPEN_TO_SERVICES: &[&str] =
+    &["sim/base", "sim/kafka", "reports/run-record", "reports/histogram", "sim/load", "sim/services"];
 
 /// The lists of a manifest that a crate is built with.
 const BUILT_WITH: &[&str] = &["dependencies", "build-dependencies"];
