@@ -51,13 +51,7 @@ pub struct Calibrate {
     #[arg(long, value_name = "NAME", default_value = "calibrated")]
     name: String,
     /// The machines file to create.
-    #[arg(
-        long = "output",
-        short,
-        visible_alias = "out",
-        value_name = "FILE",
-        default_value = "calibrated.csv"
-    )]
+    #[arg(long = "output", short, value_name = "FILE", default_value = "calibrated.csv")]
     out: PathBuf,
     #[command(flatten)]
     hardware: MachineFlags,

@@ -45,7 +45,7 @@ pub struct ConfirmArgs {
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u16).range(1..))]
     tries: u16,
     /// Do not try a fix.
-    #[arg(long, visible_alias = "no-cure")]
+    #[arg(long)]
     no_fix: bool,
     /// The folder for the reports of the real runs. [default: trial-report/NAME-SEED-confirm]
     #[arg(long, value_name = "DIR")]

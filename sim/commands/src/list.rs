@@ -20,10 +20,10 @@ pub struct ListArgs {
     #[arg(long, conflicts_with_all = ["scenario", "checkers"])]
     pub configs: bool,
     /// List the known bugs of Apache Kafka that Trial reproduces instead.
-    #[arg(long = "kafka-bugs", visible_alias = "kafka-faults", conflicts_with_all = ["scenario", "checkers", "configs"])]
+    #[arg(long = "kafka-bugs",  conflicts_with_all = ["scenario", "checkers", "configs"])]
     pub kafka_faults: bool,
     /// List the fixed bugs of Apache Kafka that a special build can put back instead.
-    #[arg(long = "fixed-bugs", visible_alias = "bugs", conflicts_with_all = ["scenario", "checkers", "configs", "kafka_faults"])]
+    #[arg(long = "fixed-bugs",  conflicts_with_all = ["scenario", "checkers", "configs", "kafka_faults"])]
     pub bugs: bool,
 }
 

@@ -211,7 +211,7 @@ pub struct Bench {
     pub kubernetes: KubernetesArgs,
     /// Run one part of the load while other machines run the rest; `auto` is as for `trial campaign`. Without --leader,
     /// it needs --topic, and `trial bench merge PART...` combines the reports.
-    #[arg(long = "shard", visible_alias = "share", value_name = "K/N", value_parser = share, conflicts_with_all = ["on", "serve"], help_heading = HEADING)]
+    #[arg(long = "shard",  value_name = "K/N", value_parser = share, conflicts_with_all = ["on", "serve"], help_heading = HEADING)]
     pub share: Option<Shard>,
     /// With --shard: the address at which part 1 listens for the others. It then starts them together, makes the
     /// topics and writes the only report.

@@ -46,7 +46,7 @@ pub struct QueueFlags {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=500), help_heading = "Queues")]
     workers: Option<u32>,
     /// Mean time of a usual job; each takes from half to one and a half times as long. [default: 20ms]
-    #[arg(long = "processing-time", visible_alias = "job-time", value_name = "TIME", value_parser = amounts::span, help_heading = "Queues")]
+    #[arg(long = "processing-time",  value_name = "TIME", value_parser = amounts::span, help_heading = "Queues")]
     job_time: Option<Span>,
     /// Percentage of jobs that are slow. [default: 0.5]
     #[arg(long, value_name = "PERCENT", help_heading = "Queues")]
