@@ -53,7 +53,7 @@ impl Allowances {
                 self.causes.extend(CauseKind::OTHERS);
                 self.lost_records = true;
             }
-            "kafka-bugs" | "kafka-faults" => self.causes.push(CauseKind::LateEndTxn),
+            "kafka-bugs" => self.causes.push(CauseKind::LateEndTxn),
             _ => {}
         }
         Ok(())

@@ -12,7 +12,7 @@ use trial_text::dashed;
 /// [`UnknownKafkaFault`].
 pub fn kafka_faults(name: &str) -> Result<Vec<KafkaFault>, UnknownKafkaFault> {
     match dashed(name).as_str() {
-        "all" | "kafka-bugs" | "kafka-faults" => Ok(KafkaFault::ALL.to_vec()),
+        "all" | "kafka-bugs" => Ok(KafkaFault::ALL.to_vec()),
         _ => Ok(vec![name.parse()?]),
     }
 }

@@ -68,8 +68,7 @@ impl Scenario {
     pub fn selected_properties(&self) -> Vec<Property> {
         let mut all = Vec::from_iter(self.known_services.linked_properties().map(|info| info.property));
 
-        // The contracts know only today's behavior.
-        let has_contracts = self.has_probe() && !self.legacy;
+        let has_contracts = self.has_probe();
         all.retain(|property| has_contracts || !trial_checkers::needs_probe(*property));
         all.retain(|property| {
             self.can_have_share_groups() || !trial_checkers::is_about_share_groups(*property)

@@ -54,7 +54,6 @@ impl Scenario {
         let mut clusters = Vec::from_iter(self.each_cluster().cloned());
         for other in &mut clusters {
             other.variant = self.variant;
-            other.legacy = self.legacy;
             other.strict = self.strict;
             other.removed_faults.clone_from(&self.removed_faults);
             other.cluster.mend.clone_from(&self.cluster.mend);

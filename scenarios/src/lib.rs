@@ -51,7 +51,7 @@ pub use clusters::own_lists;
 pub use corpus::CorpusError;
 pub use machines::Machine;
 pub use plan::OUTSIDE;
-pub use read::{Purpose, RENAMED, ScenarioError, read_schema};
+pub use read::{Purpose, ScenarioError, migrate_link_option, read_schema};
 pub use scenario::Scenario;
 pub use sealed::{NeedsFile, without_files};
 pub use services::{DeployedService, HttpService, Services};

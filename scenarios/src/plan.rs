@@ -135,7 +135,6 @@ pub fn client_workload(
         first_consumer: numbers.consumer,
         start_at: Time::ZERO + scenario.warmup,
         corpus,
-        legacy: scenario.legacy,
         registry: scenario.registry_ports(),
         login: scenario.login(workload.user()),
         group_protocol: scenario.variant().group_protocol.map(|protocol| protocol.of_client(client)),

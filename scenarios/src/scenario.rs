@@ -138,12 +138,6 @@ pub struct Scenario {
     /// inconclusive. Delete it once the scenario has the real value or client.
     #[serde(default)]
     pub unknown: Vec<Reservation>,
-    /// Models Kafka 3.9 as Trial 0.3.0 did. Trial sets this to replay a session of that release; leave it out of your own files.
-    #[serde(default)]
-    pub early_3_9: bool,
-    /// True when replaying a session that the first release recorded.
-    #[serde(skip)]
-    pub legacy: bool,
     /// True with `--strict`.
     #[serde(skip)]
     pub strict: bool,
@@ -170,8 +164,7 @@ pub struct Scenario {
 impl Scenario {
     /// The behavior of the scenario's brokers and clients.
     pub fn behavior(&self) -> Behavior {
-        let base = if self.legacy { Behavior::legacy() } else { Behavior::default() };
-        let base = base.with_kafka(self.cluster.kafka.unwrap_or_default()).with_early_3_9(self.early_3_9);
+        let base = Behavior::default().with_kafka(self.cluster.kafka.unwrap_or_default());
         base.mending(self.cluster.mend.iter().copied()).with_bug(self.cluster.bug)
     }
 
@@ -205,7 +198,7 @@ impl Scenario {
             .flat_map(|config| TIMEOUTS.map(|key| number(config, key)))
             .max()
             .flatten();
-        let longest_ms = if self.legacy { 0 } else { longest_ms.unwrap_or(0).clamp(305_000, 3_600_000) };
+        let longest_ms = longest_ms.unwrap_or(0).clamp(305_000, 3_600_000);
         let of_services = self.inventories().map(|inventory| inventory.recovery.min(Span::from_secs(3_600)));
         let longest = of_services.fold(Span::from_millis(longest_ms), Span::max);
         let restart = self.cluster.recovery.map_or(Span::ZERO, |recovery| recovery.longest());

@@ -24,9 +24,9 @@ AREAS = {
 }
 # What no broker runs: tests, the accessors of observers, and the code of `trial log dump`.
 LEFT_OUT = re.compile(r"tests(/|\.rs$)|(testing|inspect)\.rs$|/dump(/|\.rs$)")
-OTHER_BEHAVIOR = re.compile(r"has_bug\(|legacy|behavior(\(\))?\s*\.has\(")
+OTHER_BEHAVIOR = re.compile(r"has_bug\(|behavior(\(\))?\s*\.has\(")
 # An operand that is false in every run of an ordinary build.
-NEVER = re.compile(r"[\w.\s]*(has_bug\([\w:]*\)|is_legacy\(\))")
+NEVER = re.compile(r"[\w.\s]*has_bug\([\w:]*\)")
 BOUNDARIES = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 EXITS = ("return_expression", "continue_expression", "break_expression")
 

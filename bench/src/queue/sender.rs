@@ -34,7 +34,7 @@ impl WorkloadConfig for SenderConfig {
         _io: &mut Io<'_>,
     ) -> Result<Box<dyn App>, OpenError> {
         let mut config = ProducerConfig::from_properties(&self.load.producer)?;
-        config.network.set_behavior(process.behavior);
+        config.network.behavior = process.behavior;
         let mut producer = Producer::new(config, process.client_id.clone(), process.bootstrap.clone())?;
         let topic = producer.topic(&topic_name(&self.load.topics[0].name));
 

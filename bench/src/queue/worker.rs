@@ -58,11 +58,11 @@ impl WorkloadConfig for WorkerConfig {
 
         let member = if self.is_shared {
             let mut config = ShareConsumerConfig::from_properties(&self.config)?;
-            config.network.set_behavior(process.behavior);
+            config.network.behavior = process.behavior;
             Member::Share(Box::new(ShareConsumer::new(config, client_id, bootstrap, topics, io.rng)?))
         } else {
             let mut config = ConsumerConfig::from_properties(&self.config)?;
-            config.network.set_behavior(process.behavior);
+            config.network.behavior = process.behavior;
             let mut consumer = Box::new(Consumer::new(config, client_id, bootstrap)?);
             consumer.subscribe(topics);
             Member::Consumer { consumer, is_revoking: false }

@@ -6,7 +6,7 @@ use trial_service_api::ScenarioView;
 use super::{ChangeError, Setting};
 use crate::Scenario;
 use crate::clusters::{entries, own_lists};
-use crate::read::{renamed, spelled};
+use crate::read::spelled;
 use crate::tables::region::unknown_place;
 
 /// The fields of `[cluster]`, which `cluster.NAME.FIELD` sets.
@@ -34,10 +34,6 @@ const CLUSTER_FIELDS: [&str; 19] = [
 
 impl Setting {
     pub(super) fn apply_to_clusters(&self, scenario: &Scenario, file: &mut Table) -> Result<(), ChangeError> {
-        if let Some(setting) = self.with_present_name() {
-            return setting.apply_to_clusters(scenario, file);
-        }
-
         if let Some((cluster, setting)) =
             self.of_named_cluster(scenario).or_else(|| self.of_entry(scenario, file))
         {
@@ -50,19 +46,6 @@ impl Setting {
 
         let apply = |cluster: &Scenario| cluster.edit_own_part(file, |part| self.apply(cluster, part));
         scenario.each_cluster().map(apply).reduce(Result::or).unwrap_or(Ok(()))
-    }
-
-    /// Replaces the earlier name of a key, which the file no longer has once it is read.
-    fn with_present_name(&self) -> Option<Setting> {
-        // The keys of other tables can be the names of users' groups or variables.
-        const TABLES: [&str; 6] =
-            ["", "cluster.", "expect.mirrors.", "expect.queries.", "expect.rest.", "expect.tables."];
-
-        let (table, field) = self.key.split_at(self.key.rfind('.').map_or(0, |dot| dot + 1));
-        if !TABLES.contains(&table) {
-            return None;
-        }
-        Some(self.with_key(format!("{table}{}", renamed(field)?)))
     }
 
     /// Splits `cluster.NAME.KEY` into the cluster and the setting as it would be in a file with only that one.

@@ -182,7 +182,7 @@ impl Scenario {
     }
 
     pub(crate) fn reread(&self, text: &str) -> Result<Scenario, ChangeError> {
-        let read = self.read_edited(text, self.legacy).map_err(|error| ChangeError::Invalid(error.what))?;
+        let read = self.read_edited(text).map_err(|error| ChangeError::Invalid(error.what))?;
         let variant = if read.all_variants().contains(&self.variant) { self.variant } else { read.variant };
         Ok(Scenario { variant, removed_faults: self.removed_faults.clone(), ..read })
     }

@@ -150,7 +150,7 @@ impl Setting {
             || scenario.topics.iter().any(|topic| topic.get_ref().config.contains_key(key));
         let clients: Vec<&str> = CLIENTS.into_iter().filter(|client| is_client_config(client, key)).collect();
         if (!is_set_on_servers && self.set_on_clients(scenario, file, &clients, key))
-            || self.set_on_servers(scenario, file)
+            || self.set_on_servers(file)
         {
             return Ok(());
         }
@@ -254,7 +254,7 @@ impl Setting {
 
     /// Sets a broker or topic config, so that it holds for every topic: also for internal ones and those that
     /// clients create, which follow the brokers' default.
-    fn set_on_servers(&self, scenario: &Scenario, file: &mut Table) -> bool {
+    fn set_on_servers(&self, file: &mut Table) -> bool {
         let key = self.key.as_str();
         let of_topics = TOPIC_CONFIGS
             .iter()
@@ -274,7 +274,6 @@ impl Setting {
         let cluster = section(file, "cluster");
         let covers_topics = topics > 0 && changed == topics && of_topics.is_some_and(|def| def.name == key);
         let default = match of_topics.map(|def| def.link) {
-            _ if covers_topics && scenario.legacy && !has_config(cluster, key) => return true,
             _ if of_brokers => key,
             Some(ConfigLink::Broker(default)) => default,
             _ => return covers_topics,

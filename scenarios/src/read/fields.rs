@@ -38,27 +38,9 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("value_bytes", "value_size record_size record_bytes message_size size"),
 ];
 
-/// Keys, and the names that they had up to release 0.4.0. Serde's `alias` would not do: this reader would take it for
-/// a field of its own, and leave both spellings in the text that `--set` edits.
-pub const RENAMED: [(&str, &str); 6] = [
-    ("different_max", "differences_max"),
-    ("duplicated_max", "duplicates_max"),
-    ("duplicated_min", "duplicates_min"),
-    ("fix_bugs", "mend"),
-    ("read_again_max", "received_again_max"),
-    ("unsupported", "not_obeyed"),
-];
-
-/// Returns the present name of a key that has been renamed.
-pub(crate) fn renamed(written: &str) -> Option<&'static str> {
-    let found = RENAMED.into_iter().find(|&(_, old)| trial_text::spelled(written, &[old], &[]).is_some());
-    found.map(|(name, _)| name)
-}
-
 /// Finds the name that `written` stands for: in another case, in the singular or plural, or as a synonym.
 pub(crate) fn spelled(written: &str, known: &[&'static str]) -> Option<&'static str> {
     trial_text::spelled(written, known, SYNONYMS)
-        .or_else(|| renamed(written).filter(|name| known.contains(name)))
 }
 
 /// Words the error as serde does, which cannot take a list of fields that is made at run time.
@@ -79,13 +61,13 @@ pub(super) fn standardize(
     entries: &mut Vec<Node>,
     findings: &mut Findings,
 ) {
+    super::migrate::table(table, known, entries, findings);
+
     let mut seen = Vec::new();
     for entry in entries.iter_mut().filter(|entry| !entry.rejected) {
         match spelled(&entry.key, known) {
             Some(name) if seen.contains(&name) => {
-                let old = RENAMED.into_iter().find(|&(new, _)| new == name);
-                let hint = old.map_or(String::new(), |(_, old)| format!(" ({old} means the same)"));
-                findings.reject(entry, format!("{name} is set twice{hint}; remove one of them"))
+                findings.reject(entry, format!("{name} is set twice; remove one of them"))
             }
             Some(name) => {
                 seen.push(name);

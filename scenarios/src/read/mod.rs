@@ -10,6 +10,7 @@ mod files;
 mod findings;
 mod jobs;
 mod lenient;
+mod migrate;
 mod references;
 mod services;
 mod syntax;
@@ -25,7 +26,7 @@ use trial_run_record::promise::Terms;
 use trial_service_api::ServiceKind;
 use trial_sorted::Sort;
 
-pub use self::fields::RENAMED;
+pub use self::migrate::migrate_link_option;
 pub use self::references::read_schema;
 use crate::check::{Basis, CheckError, Mistake};
 use crate::server_properties::{self, LeftOut};
@@ -34,7 +35,7 @@ use crate::write::{Draft, document};
 use crate::{AppEntry, Scenario};
 
 use doubts::Doubts;
-pub(crate) use fields::{renamed, spelled};
+pub(crate) use fields::spelled;
 use findings::{Findings, is_unread};
 pub(crate) use lenient::ReadError;
 use lenient::Reader;
@@ -107,8 +108,6 @@ pub enum Purpose<'a> {
     Test(&'a dyn Fn(&mut AppEntry)),
     /// A saved run, which has to be repeated as it was read then.
     Replay,
-    /// The same with [`Scenario::legacy`] behavior.
-    LegacyReplay,
 }
 
 impl Services {
@@ -175,9 +174,8 @@ impl Services {
 
 impl Scenario {
     /// Parses an edited copy of the scenario's text.
-    pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        let purpose = if legacy { Purpose::LegacyReplay } else { Purpose::Serve };
-        let read = self.known_services.read_for(purpose, None, &self.name, text)?;
+    pub(crate) fn read_edited(&self, text: &str) -> Result<Scenario, ScenarioError> {
+        let read = self.known_services.read_for(Purpose::Serve, None, &self.name, text)?;
         Ok(Scenario { strict: self.strict, judges_design: self.judges_design, ..read })
     }
 }
@@ -235,7 +233,6 @@ fn read_tree(
         scenario.source = text.to_owned();
         scenario.known_services = known.clone();
         scenario.has_kafka_from_flag = kafka.is_some();
-        scenario.legacy = matches!(purpose, Purpose::LegacyReplay);
         scenario.cluster.adopt_properties(scenario.behavior(), left_out.next().unwrap_or_default());
         scenario.fit_variants();
         if promises_anything(&root) {

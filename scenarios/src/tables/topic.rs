@@ -163,7 +163,7 @@ impl Scenario {
             let default = self.cluster.config.get(&format!("log.cleaner.{name}"));
             topic.config.get(name).or(default)?.text().trim().parse::<i64>().ok()
         });
-        if max.is_some() && min > max && !self.legacy {
+        if max.is_some() && min > max {
             let what = "min.compaction.lag.ms must not exceed max.compaction.lag.ms";
             problems.add("compaction.lag.ms", format!("topic {:?}: {what}", topic.name));
         }

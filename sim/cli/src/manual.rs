@@ -160,7 +160,7 @@ fn configs(table: &[ConfigDef], link: &str) {
         let link = match def.link {
             ConfigLink::Broker(name) => name,
             ConfigLink::Dynamic => "yes",
-            ConfigLink::ReadOnly | ConfigLink::TopicOnly | ConfigLink::Fixed => "",
+            ConfigLink::ReadOnly | ConfigLink::TopicOnly => "",
         };
         row(&[&format!("`{}`", def.name), def.default, &def.kind.to_string(), link, def.doc]);
     }

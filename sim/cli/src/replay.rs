@@ -65,7 +65,7 @@ pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
     let capture = Capture { detail: Detail::Samples, history: args.history.is_some(), ..Capture::default() };
     let changes = Changes { allow: args.options.changes.allow.clone(), ..recorded.changes.clone() };
     let prepared = PreparedRun::new(&RunSpec { changes, ..recorded.clone() }, Preloaded::default(), capture)
-        .with_context(|| args.session.display().to_string())?;
+        .with_context(|| unreplayable(&args.session, &recorded))?;
     let spec = rerun::of_session(&args.session, &recorded)?;
     let spec = rerun::changed(spec, args.options.changes.clone())?;
 
@@ -90,6 +90,19 @@ pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
         return Ok(results.publish(rerun::run(&spec, Detail::Samples)?)?.verdict);
     }
     replay_as_recorded(session, prepared, &results)
+}
+
+/// Names a session that cannot be replayed. If today's checks refuse its scenario, its records can still be read.
+fn unreplayable(session: &Path, recorded: &RunSpec) -> String {
+    let file = session.display().to_string();
+    if recorded.scenario().is_ok() {
+        return file;
+    }
+    format!(
+        "{file} cannot be replayed, but `{} log dump {}` prints its records and commits",
+        program(),
+        shell_word(&file)
+    )
 }
 
 /// Names the command that takes an input which is no session.
@@ -150,6 +163,11 @@ fn replay_as_recorded(
     };
     record.reservations.extend(damage(&replayed));
     record.reservations.extend(difference.as_ref().map(|it| divergence(it, &recorded_by)));
+    // In a replay that repeats its recording, the clients met the same refusals.
+    let refusals = if difference.is_some() { replayed.writes.refused_in(record) } else { None };
+    if let Some(refusals) = refusals {
+        record.reservations.push(ReservationKind::ReplayRefused.because(refusals.to_string()));
+    }
     let record = results.publish(finished)?;
 
     match difference {
@@ -157,6 +175,11 @@ fn replay_as_recorded(
         None => say!("  replayed      {}", agreement(&replayed)),
         Some(_) if recorded_by != *BUILD => say!("  today         {}", verdict_of_today(&replayed, &record)),
         Some(_) => {}
+    }
+    if let Some(refusals) = refusals
+        && !results.args.json
+    {
+        say!("  refused       {refusals}");
     }
     Ok(record.verdict)
 }

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use trial_runner::spec::Build;
 
 /// The running build.
-pub static BUILD: LazyLock<Build> = LazyLock::new(|| Build::new(env!("CARGO_PKG_VERSION"), COMMIT, true));
+pub static BUILD: LazyLock<Build> = LazyLock::new(|| Build::new(env!("CARGO_PKG_VERSION"), COMMIT));
 
 /// The commit that it was built from.
 pub const COMMIT: &str = env!("TRIAL_COMMIT");

@@ -53,19 +53,14 @@ pub trait ReadScenario {
         services().read_for(Purpose::Test(amend), kafka, file, text)
     }
 
-    /// Reads the scenario of a recorded session, which may have [`Scenario::legacy`] behavior.
-    fn recorded(file: &str, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        Self::recorded_as(None, file, text, legacy)
+    /// Reads the scenario of a recorded session.
+    fn recorded(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
+        Self::recorded_as(None, file, text)
     }
 
     /// Reads the scenario of a recorded session, for a version of Kafka.
-    fn recorded_as(
-        kafka: Option<KafkaVersion>,
-        file: &str,
-        text: &str,
-        legacy: bool,
-    ) -> Result<Scenario, ScenarioError> {
-        services().read_for(if legacy { Purpose::LegacyReplay } else { Purpose::Replay }, kafka, file, text)
+    fn recorded_as(kafka: Option<KafkaVersion>, file: &str, text: &str) -> Result<Scenario, ScenarioError> {
+        services().read_for(Purpose::Replay, kafka, file, text)
     }
 }
 

@@ -45,8 +45,6 @@ pub struct RunSpec {
     /// The format of messages on the world engine.
     #[serde(with = "StoredWire")]
     pub wire: Wire,
-    /// True for [`trial_node::Behavior::legacy`].
-    pub legacy: bool,
     /// The alert rules to evaluate.
     pub alerts: AlertSpec,
     /// The file with the text for record values, if it is not the built-in one.
@@ -204,7 +202,6 @@ impl RunSpec {
             variant: Variant::default(),
             engine: EngineKind::World,
             wire: Wire::Typed,
-            legacy: false,
             alerts: AlertSpec::default(),
             corpus: None,
             session: None,
@@ -264,7 +261,6 @@ impl RunSpec {
         RunSpec {
             variant: scenario.variant(),
             engine: self.engine.clone(),
-            legacy: scenario.legacy,
             corpus: self.corpus.clone(),
             session: self.session.clone(),
             strict: self.strict,
@@ -306,11 +302,11 @@ impl ScenarioSource {
         matches!(self, ScenarioSource::Stored { .. })
     }
 
-    /// Parses the text, for a version of `kafka` if one is given. Only a stored text may need `legacy` to be understood.
+    /// Parses the text, for a version of `kafka` if one is given.
     ///
     /// # Errors
     /// [`SpecError::NotInCatalog`], [`SpecError::Scenario`].
-    pub fn parse(&self, kafka: Option<KafkaVersion>, legacy: bool) -> Result<Scenario, SpecError> {
+    pub fn parse(&self, kafka: Option<KafkaVersion>) -> Result<Scenario, SpecError> {
         let file = self.file_name();
         match self {
             ScenarioSource::Catalog(name) => {
@@ -319,7 +315,7 @@ impl ScenarioSource {
             }
             ScenarioSource::File { text, .. } => Ok(Scenario::from_toml_as(kafka, &file, text)?),
             ScenarioSource::Stored { text, removed_faults, .. } => {
-                let mut scenario = Scenario::recorded_as(kafka, &file, text, legacy)?;
+                let mut scenario = Scenario::recorded_as(kafka, &file, text)?;
                 scenario.removed_faults = removed_faults.clone();
                 Ok(scenario)
             }

@@ -127,6 +127,8 @@ kinds! {
     EndedEarly "ended-early" Inconclusive "Keep your clients running for longer, or give the fault an earlier time.",
     /// A replay did not repeat its recording, so its verdict is about another run.
     ReplayDiverged "replay-diverged" Inconclusive "Replay it with the build that recorded it, or record it again.",
+    /// A replay that diverged did not store all records and commits of its session.
+    ReplayRefused "replay-refused" Inconclusive "`trial log dump` prints all records and commits of a session.",
     /// A recording is cut short or damaged, so only a part of the session was replayed.
     RecordingIncomplete "recording-incomplete" Inconclusive "Record the session again.",
 

@@ -191,8 +191,8 @@ impl Scenario {
         if text == self.source {
             return self.clone();
         }
-        match self.read_edited(&text, false) {
-            Ok(edited) => Scenario { variant: self.variant, legacy: self.legacy, ..edited },
+        match self.read_edited(&text) {
+            Ok(edited) => Scenario { variant: self.variant, ..edited },
             Err(_) => self.clone(),
         }
     }

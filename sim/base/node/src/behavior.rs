@@ -2,7 +2,7 @@
 
 use trial_wire::KafkaVersion;
 
-use crate::kafka_fault::{KafkaFault, Legacy, Presence};
+use crate::kafka_fault::{KafkaFault, Presence};
 use crate::known_bug::KnownBug;
 
 /// The number of words that hold one bit per fault. It grows with the list of faults.
@@ -14,19 +14,10 @@ pub struct Behavior {
     kafka: KafkaVersion,
     /// The numbers of the mended faults.
     mended: NumberSet<FAULT_WORDS>,
-    legacy: bool,
-    early_3_9: bool,
     bug: Option<KnownBug>,
 }
 
 impl Behavior {
-    /// The behavior of Trial's first release. A recorded session only replays against the behavior that it
-    /// was recorded with, because its requests depend on the responses and their timing.
-    pub fn legacy() -> Behavior {
-        let mended = KafkaFault::ALL.iter().copied().filter(|fault| fault.legacy() == Legacy::Mended);
-        Behavior { legacy: true, ..Behavior::default() }.mending(mended)
-    }
-
     /// Returns this behavior for another version of Kafka.
     #[must_use]
     pub fn with_kafka(self, kafka: KafkaVersion) -> Behavior {
@@ -37,19 +28,6 @@ impl Behavior {
     #[inline]
     pub fn kafka(self) -> KafkaVersion {
         self.kafka
-    }
-
-    /// Returns this behavior with or without the model of Kafka 3.9 that Trial 0.3.0 had, which its sessions need.
-    #[must_use]
-    pub fn with_early_3_9(self, early_3_9: bool) -> Behavior {
-        Behavior { early_3_9, ..self }
-    }
-
-    /// Returns true where nodes follow Kafka 3.9 in a point in which the [early model](Behavior::with_early_3_9)
-    /// followed Kafka 4.
-    #[inline]
-    pub fn is_faithful_3_9(self) -> bool {
-        self.kafka == KafkaVersion::V3_9 && !self.early_3_9
     }
 
     /// Returns this behavior without the given faults.
@@ -77,12 +55,6 @@ impl Behavior {
     #[inline]
     pub fn has_bug(self, bug: KnownBug) -> bool {
         KnownBug::ARE_BUILT_IN && self.bug == Some(bug)
-    }
-
-    /// Returns true for [`Behavior::legacy`].
-    #[inline]
-    pub fn is_legacy(self) -> bool {
-        self.legacy
     }
 }
 

@@ -59,13 +59,6 @@ const STALE_COMMIT: &[Property] = &[ExactlyOnce, StaleCommit, GroupPosition];
 /// The properties that can fail when part of the cluster never recovers.
 const OUTAGE: &[Property] = &[Liveness, UnseenAfterHeal, ExactlyOnce, Conservation];
 
-/// The state of a fault in [legacy](crate::Behavior::legacy) behavior.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Legacy {
-    Present,
-    Mended,
-}
-
 /// The state of a fault in one version of Kafka.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
@@ -85,7 +78,7 @@ impl Presence {
 }
 
 macro_rules! kafka_faults {
-    ($(#[doc = $title:literal] $variant:ident = $number:literal, $name:literal, legacy: $legacy:ident, breaks: $breaks:expr;)*) => {
+    ($(#[doc = $title:literal] $variant:ident = $number:literal, $name:literal, breaks: $breaks:expr;)*) => {
         /// A known fault of Apache Kafka. The discriminant is its number in the manual.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum KafkaFault {
@@ -110,155 +103,151 @@ macro_rules! kafka_faults {
             pub fn breaks(self) -> &'static [Property] {
                 match self { $(KafkaFault::$variant => $breaks,)* }
             }
-
-            pub(crate) fn legacy(self) -> Legacy {
-                match self { $(KafkaFault::$variant => Legacy::$legacy,)* }
-            }
         }
     };
 }
 
 kafka_faults! {
     /// Replacing one disk can wipe a topic that has an intact replica.
-    EmptyReplicaElected = 1, "empty-replica-elected", legacy: Mended, breaks: LOSS;
+    EmptyReplicaElected = 1, "empty-replica-elected", breaks: LOSS;
 
     /// An unmounted disk wipes the healthy replicas on other brokers.
-    UnmountedDisk = 2, "unmounted-disk", legacy: Mended, breaks: LOSS;
+    UnmountedDisk = 2, "unmounted-disk", breaks: LOSS;
 
     /// One broker's wrong clock empties topics on all brokers.
-    ClockAhead = 3, "clock-ahead", legacy: Present, breaks: LOSS;
+    ClockAhead = 3, "clock-ahead", breaks: LOSS;
 
     /// Raising `min.insync.replicas` at the wrong moment loses acknowledged records.
-    MinIsrRaised = 4, "min-isr-raised", legacy: Present, breaks: LOSS;
+    MinIsrRaised = 4, "min-isr-raised", breaks: LOSS;
 
     /// An abandoned delete request removes a re-created topic.
-    LateDelete = 7, "late-delete", legacy: Present, breaks: &[LostWrite];
+    LateDelete = 7, "late-delete", breaks: &[LostWrite];
 
     /// Running consumers skip the first records of a re-created topic.
-    RecreatedTopic = 8, "recreated-topic", legacy: Present, breaks: &[ConsumerSkip, UnseenAfterHeal];
+    RecreatedTopic = 8, "recreated-topic", breaks: &[ConsumerSkip, UnseenAfterHeal];
 
     /// A producer that starts at the wrong moment drops its first records.
-    FirstBatchOvertaken = 10, "first-batch-overtaken", legacy: Mended, breaks: DUPLICATES;
+    FirstBatchOvertaken = 10, "first-batch-overtaken", breaks: DUPLICATES;
 
     /// A broker whose clock is an hour slow rejects all records.
-    ClockBehind = 11, "clock-behind", legacy: Present, breaks: &[];
+    ClockBehind = 11, "clock-behind", breaks: &[];
 
     /// Deleted records come back after a crash.
-    DeletedRecordsReturn = 12, "deleted-records-return", legacy: Mended, breaks: &[];
+    DeletedRecordsReturn = 12, "deleted-records-return", breaks: &[];
 
     /// A zombie breaks exactly-once with the new group protocol.
-    ZombieRejoins = 13, "zombie-rejoins", legacy: Mended, breaks: STALE_COMMIT;
+    ZombieRejoins = 13, "zombie-rejoins", breaks: STALE_COMMIT;
 
     /// Starting a second member duplicates the first one's work.
-    BackgroundRevocation = 14, "background-revocation", legacy: Mended, breaks: STALE_COMMIT;
+    BackgroundRevocation = 14, "background-revocation", breaks: STALE_COMMIT;
 
     /// A late marker aborts part of a committed transaction.
-    LateMarker = 15, "late-marker", legacy: Mended, breaks: &[
+    LateMarker = 15, "late-marker", breaks: &[
         TransactionMarker, TornTransaction, AbortedRead, ReadBeforeCommit, WriteReadCycle,
         LostWrite, UnseenAfterHeal, ConsumerSkip, GroupPosition, ExactlyOnce, Conservation,
     ];
 
     /// A clean restart can duplicate an idempotent producer's records.
-    RestartDuplicates = 16, "restart-duplicates", legacy: Present, breaks: DUPLICATES;
+    RestartDuplicates = 16, "restart-duplicates", breaks: DUPLICATES;
 
     /// Producing old timestamps defeats idempotence.
-    ProducerForgotten = 17, "producer-forgotten", legacy: Present, breaks: DUPLICATES;
+    ProducerForgotten = 17, "producer-forgotten", breaks: DUPLICATES;
 
     /// A fenced member can rewind its group with the new protocol.
-    FencedCommit = 18, "fenced-commit", legacy: Mended, breaks: STALE_COMMIT;
+    FencedCommit = 18, "fenced-commit", breaks: STALE_COMMIT;
 
     /// A broker that restarts twice in quick succession may never serve again.
-    LateRegistration = 19, "late-registration", legacy: Present, breaks: OUTAGE;
+    LateRegistration = 19, "late-registration", breaks: OUTAGE;
 
     /// One unlucky transaction permanently stops others from timing out.
-    LastEpoch = 20, "last-epoch", legacy: Mended, breaks: OUTAGE;
+    LastEpoch = 20, "last-epoch", breaks: OUTAGE;
 
     /// A briefly wrong topic config blocks transactions until a broker restart.
-    MarkerDropped = 21, "marker-dropped", legacy: Mended, breaks: OUTAGE;
+    MarkerDropped = 21, "marker-dropped", breaks: OUTAGE;
 
     /// Lowering `min.insync.replicas` during an outage makes it permanent.
-    ElrCleared = 23, "elr-cleared", legacy: Present, breaks: OUTAGE;
+    ElrCleared = 23, "elr-cleared", breaks: OUTAGE;
 
     /// Deleting a topic can stall all transactions for 30 seconds.
-    MarkerUnanswered = 24, "marker-unanswered", legacy: Mended, breaks: &[];
+    MarkerUnanswered = 24, "marker-unanswered", breaks: &[];
 
     /// Adding partitions to `__transaction_state` breaks coordinator failover.
-    TransactionLogExpanded = 25, "transaction-log-expanded", legacy: Mended, breaks: OUTAGE;
+    TransactionLogExpanded = 25, "transaction-log-expanded", breaks: OUTAGE;
 
     /// One follower's failed disk stalls writes for 30 seconds.
-    FailedDiskStall = 26, "failed-disk-stall", legacy: Mended, breaks: &[];
+    FailedDiskStall = 26, "failed-disk-stall", breaks: &[];
 
     /// Lowering `segment.bytes` can stop replication.
-    SmallSegments = 27, "small-segments", legacy: Mended, breaks: OUTAGE;
+    SmallSegments = 27, "small-segments", breaks: OUTAGE;
 
     /// One lagging broker blocks every other broker's shutdown for five minutes.
-    ShutdownBlocked = 28, "shutdown-blocked", legacy: Present, breaks: &[];
+    ShutdownBlocked = 28, "shutdown-blocked", breaks: &[];
 
     /// `kafka-cluster unregister` takes a running broker out of service.
-    UnregisteredAlive = 29, "unregistered-alive", legacy: Present, breaks: OUTAGE;
+    UnregisteredAlive = 29, "unregistered-alive", breaks: OUTAGE;
 
     /// Consumers stall for five minutes when their coordinator's machine disappears.
-    SilentCoordinator = 30, "silent-coordinator", legacy: Present, breaks: &[];
+    SilentCoordinator = 30, "silent-coordinator", breaks: &[];
 
     /// A dead producer fences its successor.
-    LateInit = 31, "late-init", legacy: Present, breaks: &[];
+    LateInit = 31, "late-init", breaks: &[];
 
     /// A dead static member fences its successor.
-    LateJoin = 32, "late-join", legacy: Present, breaks: &[];
+    LateJoin = 32, "late-join", breaks: &[];
 
     /// A static member fences itself with the new group protocol.
-    StaticSelfFence = 33, "static-self-fence", legacy: Mended, breaks: &[];
+    StaticSelfFence = 33, "static-self-fence", breaks: &[];
 
     /// A pause during group protocol migration kills a consumer.
-    MigrationPause = 34, "migration-pause", legacy: Mended, breaks: &[];
+    MigrationPause = 34, "migration-pause", breaks: &[];
 
     /// A cancelled reassignment leaves extra replicas.
-    CancelledMove = 35, "cancelled-move", legacy: Present, breaks: &[Liveness];
+    CancelledMove = 35, "cancelled-move", breaks: &[Liveness];
 
     /// A partition that was moved gets no leader after its broker crashes.
-    MovedReplicaStaysEligible = 37, "moved-replica-stays-eligible", legacy: Mended, breaks: OUTAGE;
+    MovedReplicaStaysEligible = 37, "moved-replica-stays-eligible", breaks: OUTAGE;
 
     /// A coordinator change after a protocol downgrade leaves partitions unread.
-    DowngradeForgetsPartitions = 38, "downgrade-forgets-partitions", legacy: Mended, breaks: &[Liveness, UnseenAfterHeal];
+    DowngradeForgetsPartitions = 38, "downgrade-forgets-partitions", breaks: &[Liveness, UnseenAfterHeal];
 
     /// Starting consumers of both group protocols together kills the upgraded ones.
-    EarlyUpgradeKillsConsumer = 39, "early-upgrade-kills-consumer", legacy: Mended, breaks: &[Liveness, UnseenAfterHeal];
+    EarlyUpgradeKillsConsumer = 39, "early-upgrade-kills-consumer", breaks: &[Liveness, UnseenAfterHeal];
 
     /// A changed reassignment deletes a replica that it was told to keep.
-    ReassignmentDropsKeptReplica = 40, "reassignment-drops-kept-replica", legacy: Mended, breaks: &[Liveness];
+    ReassignmentDropsKeptReplica = 40, "reassignment-drops-kept-replica", breaks: &[Liveness];
 
     /// Compaction lets a retry bring back a key's old value.
-    CompactionDuplicates = 41, "compaction-duplicates", legacy: Present, breaks: DUPLICATES;
+    CompactionDuplicates = 41, "compaction-duplicates", breaks: DUPLICATES;
 
     /// A leader change lets an idempotent producer exceed five batches in flight.
-    SixthBatch = 42, "sixth-batch", legacy: Present, breaks: DUPLICATES;
+    SixthBatch = 42, "sixth-batch", breaks: DUPLICATES;
 
     /// A static member that restarts when a rebalance is due leaves partitions unread.
-    RestartSkipsRebalance = 43, "restart-skips-rebalance", legacy: Present, breaks: &[UnseenAfterHeal];
+    RestartSkipsRebalance = 43, "restart-skips-rebalance", breaks: &[UnseenAfterHeal];
 
     /// One large aborted transaction stops a share group.
-    AbortedRecordsStall = 44, "aborted-records-stall", legacy: Present, breaks: &[Liveness];
+    AbortedRecordsStall = 44, "aborted-records-stall", breaks: &[Liveness];
 
     /// A new share group skips the records that arrive while its consumers restart.
-    LatestNotStored = 45, "latest-not-stored", legacy: Present, breaks: &[ShareSkip, ShareOutcome, Liveness];
+    LatestNotStored = 45, "latest-not-stored", breaks: &[ShareSkip, ShareOutcome, Liveness];
 
     /// A quota makes a share group drop records that it never delivered.
-    ThrottledRecordsDropped = 46, "throttled-records-dropped", legacy: Present, breaks: &[ShareSkip, ShareOutcome, Liveness];
+    ThrottledRecordsDropped = 46, "throttled-records-dropped", breaks: &[ShareSkip, ShareOutcome, Liveness];
 
     /// One lost heartbeat response leaves the tasks of a streams group without a thread.
-    LostTaskAssignment = 48, "lost-task-assignment", legacy: Present, breaks: OUTAGE;
+    LostTaskAssignment = 48, "lost-task-assignment", breaks: OUTAGE;
 
     /// A streams group kills an application that has an endpoint instead of telling it what is wrong.
-    EndpointHidesStatus = 50, "endpoint-hides-status", legacy: Present, breaks: &[];
+    EndpointHidesStatus = 50, "endpoint-hides-status", breaks: &[];
 
     /// A coordinator change makes a new share group read its topics from the start.
-    LatestReadsAll = 51, "latest-reads-all", legacy: Mended, breaks: &[];
+    LatestReadsAll = 51, "latest-reads-all", breaks: &[];
 
     /// A share group stops for good in a partition after its leader has died.
-    FilledHoleStall = 52, "filled-hole-stall", legacy: Present, breaks: &[Liveness];
+    FilledHoleStall = 52, "filled-hole-stall", breaks: &[Liveness];
 
     /// Deleting records while a replica is away can leave it with a transaction that never ends.
-    DivergenceDeleted = 53, "divergence-deleted", legacy: Present, breaks: &[
+    DivergenceDeleted = 53, "divergence-deleted", breaks: &[
         Liveness, UnseenAfterHeal, ExactlyOnce, Conservation,
         LeaderCompleteness, LogMatching, LastStableOffset, ProducerSequence, TwoValuesAtOneOffset,
     ];

@@ -17,7 +17,7 @@
 //! # Architecture invariants
 //!
 //! - The version of Kafka is part of `Behavior`. APIs, features, configs and faults each have one table, with
-//!   a column per version. *Legacy* is the behavior of the first release, kept to replay its sessions.
+//!   a column per version.
 //! - Bugs that Kafka has fixed exist only with the feature `known-bugs`. No checker knows which one is on.
 //! - A `Decision` or an `ErrorNote` is not hashed, so a new one changes no run. The `Display` of `Fault`, `Time`
 //!   and `Span` is hashed, so text for people comes from their `in_words`.

@@ -5,7 +5,6 @@
 use schemars::Schema;
 use schemars::transform::transform_subschemas;
 use serde_json::{Value, json};
-use trial_scenarios::RENAMED;
 
 use crate::part;
 
@@ -78,18 +77,5 @@ fn one_item_for_a_list(schema: &mut Schema) {
         let item = list.remove("items");
         list.remove("type");
         list.insert("anyOf".to_owned(), json!([{ "type": "array", "items": item }, item]));
-    }
-}
-
-/// Adds the names that keys had in earlier releases, which still work.
-pub(crate) fn add_earlier_names(schema: &mut Schema) {
-    transform_subschemas(&mut add_earlier_names, schema);
-
-    let Some(Value::Object(keys)) = schema.get_mut("properties") else { return };
-    for (name, earlier) in RENAMED {
-        let Some(mut key) = keys.get(name).cloned() else { continue };
-        key["deprecated"] = true.into();
-        key["description"] = format!("The earlier name of `{name}`.").into();
-        keys.insert(earlier.to_owned(), key);
     }
 }

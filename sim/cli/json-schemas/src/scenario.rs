@@ -69,7 +69,6 @@ pub(crate) fn schema() -> Schema {
     forms::for_toml(&mut schema);
     names::suggest(&mut schema);
     forms::add_short_forms(&mut schema);
-    forms::add_earlier_names(&mut schema);
     RemoveRefSiblings::default().transform(&mut schema);
     schema
 }

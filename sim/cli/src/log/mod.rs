@@ -1,6 +1,7 @@
-//! `trial log`: prints and verifies Kafka log files.
+//! `trial log`: prints and verifies Kafka log files, and prints the records in recorded sessions.
 
 mod schemas;
+mod session;
 mod store;
 
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -11,16 +12,18 @@ use bytes::Bytes;
 use clap::{Args, Subcommand};
 use trial_commands::out::complain;
 use trial_commands::out::status::Status;
-use trial_log::dump::{Decoder, DumpError, DumpOptions};
+use trial_log::dump::{Decoder, Dump, DumpError, DumpOptions};
 use trial_remote_cluster::{ClientProperties, RemoteRegistry};
 
 use self::schemas::SchemaDecoder;
+use self::session::SessionDump;
 use crate::remote::checked_registry;
 
 /// `trial log`.
 #[derive(Debug, Subcommand)]
 pub enum LogCommand {
-    /// Print partition files written by Trial or Apache Kafka, like kafka-dump-log.
+    /// Print partition files written by Trial or Apache Kafka, like kafka-dump-log, or the records and commits in a
+    /// recorded session.
     Dump(DumpArgs),
 }
 
@@ -32,11 +35,12 @@ Examples:
   trial log dump --print-data-log orders-0/*.log                   plus one per record, with key and value
   trial log dump --print-data-log --registry http://host:8081 orders-0/*.log
   trial log dump --verify-index-only orders-0/*.index orders-0/*.timeindex
+  trial log dump session.trial                                     every record and commit that clients sent
 
-Exit codes: 0 no problems, 1 a file is corrupt, 2 a file is unreadable or not a Kafka log file.")]
+Exit codes: 0 no problems, 1 a file is corrupt, 2 a file is unreadable or of no known kind.")]
 pub struct DumpArgs {
     /// Segments (.log), metadata snapshots (.checkpoint), indexes (.index, .timeindex, .txnindex), producer
-    /// snapshots (.snapshot) or leader-epoch-checkpoint.
+    /// snapshots (.snapshot), leader-epoch-checkpoint, or sessions that `trial serve --record` wrote.
     #[arg(required_unless_present = "listed", value_name = "FILE")]
     pub files: Vec<String>,
     /// Files separated by commas, as for kafka-dump-log.
@@ -90,13 +94,17 @@ pub fn dump(args: &DumpArgs) -> Result<bool> {
     ];
     let decoder = decoders.into_iter().find_map(|(chosen, decoder)| chosen.then_some(decoder));
     let registry = registry(args)?;
-    let mut dump = trial_log::dump::Dump::new(DumpOptions {
+    let options = DumpOptions {
         print_data: args.print_data_log || decoder.is_some() || registry.is_some(),
         decoder: decoder.unwrap_or_default(),
         deep: args.deep_iteration,
         skip_record_metadata: args.skip_record_metadata,
         verify_index_only: args.verify_index_only,
-    });
+    };
+    let mut dump = Dump::new(options);
+    // A session is opened for its records, so they need no flag.
+    let mut session_dump =
+        Dump::new(DumpOptions { print_data: options.print_data || !options.deep, ..options });
 
     let is_to_file = std::fs::metadata("/dev/stdout").is_ok_and(|stdout| stdout.is_file());
     let mut out = BufWriter::new(io::stdout().lock());
@@ -106,7 +114,9 @@ pub fn dump(args: &DumpArgs) -> Result<bool> {
     for file in args.listed.iter().chain(&args.files) {
         // A terminal or a pager shows the dump as it grows.
         let _status = is_to_file.then(|| Status::logged(&format!("reading {file}")));
-        let dumped = if decoder.is_none() && !is_internal(Path::new(file)) {
+        let dumped = if is_session(Path::new(file)) {
+            SessionDump { path: file, dump: &mut session_dump, schemas: &mut schemas, out: &mut out }.print()
+        } else if decoder.is_none() && !is_internal(Path::new(file)) {
             schemas.turn_to(Path::new(file));
             dump.file_with(file, &mut load, &mut |record| schemas.decode(record), &mut out)
         } else {
@@ -128,7 +138,7 @@ pub fn dump(args: &DumpArgs) -> Result<bool> {
     for warning in schemas.warnings() {
         complain!("warning: {warning}");
     }
-    for (heading, lines) in dump.problems() {
+    for (heading, lines) in dump.problems().chain(session_dump.problems()) {
         well = false;
         complain!("{heading}");
         for line in lines {
@@ -152,6 +162,10 @@ fn registry(args: &DumpArgs) -> Result<Option<RemoteRegistry>> {
     let file = args.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
     let registry = checked_registry(args.registry.as_deref(), &file.registry)?;
     registry.map(Some).context("--command-config: the file has no schema.registry.url; add --registry URL")
+}
+
+fn is_session(file: &Path) -> bool {
+    file.extension().is_some_and(|ending| ending == "trial") || trial_runner::session::is_at(file)
 }
 
 /// The records of Kafka's own topics often start with a zero byte, as those with a schema id do.

@@ -69,6 +69,14 @@ impl SchemaDecoder {
         self.has_looked = false;
     }
 
+    /// Turns to a topic's records in a session, where `topic` is empty if the request has only its id.
+    pub fn turn_to_topic(&mut self, session: &Path, topic: &str) {
+        if self.file != session {
+            self.turn_to(session);
+        }
+        self.topic = (!topic.is_empty()).then(|| topic.to_owned());
+    }
+
     /// Returns the key and the value as JSON, if they have a schema.
     pub fn decode(&mut self, record: &RecordRef<'_>) -> [Option<String>; 2] {
         let parts = [("key", record.key, KEY_SCHEMA_HEADER), ("value", record.value, VALUE_SCHEMA_HEADER)];

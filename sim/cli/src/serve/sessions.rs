@@ -16,7 +16,6 @@ use trial_serve::session::{SessionEnding, SessionFile, list_inputs};
 pub const SESSIONS: Sessions = Sessions {
     spec: |file| Ok(SessionFile::open(file)?.spec()?),
     inputs: |file| Ok(list_inputs(SessionFile::open(file)?.entries)),
-    complete: |file, scenario| Some(SessionFile::open(file).ok()?.header.completed(scenario)),
     replay,
 };
 
@@ -39,7 +38,12 @@ fn replay(spec: &RunSpec, file: &Path, prepared: PreparedRun) -> Result<Finished
         // The memory budget stopped the session here.
         SessionEnding::Whole(outcome) if outcome.hash == hash_at_end => {}
         SessionEnding::Whole(outcome) if format!("{:032x}", outcome.hash) == finished.record.trace_hash => {}
-        SessionEnding::Whole(_) => complain!("note: {name}: this build does not repeat the session exactly"),
+        SessionEnding::Whole(_) => {
+            complain!("note: {name}: this build does not repeat the session exactly");
+            if let Some(refusals) = replayed.writes.refused_in(&finished.record) {
+                complain!("note: {name}: {refusals}");
+            }
+        }
         _ => complain!("note: {name}: only the first {} inputs can be read", replayed.inputs),
     }
     Ok(finished)

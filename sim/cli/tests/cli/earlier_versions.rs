@@ -47,6 +47,20 @@ fn a_session_that_meets_a_correction_gets_todays_verdict() {
 }
 
 #[test]
+fn a_session_whose_scenario_is_now_refused_can_still_be_read() {
+    let folder = folder("earlier-refused");
+    let header = r#"{"version":"0.1.0","commit":"03d19e2","file":"s.toml","seed":1,"wall_start_ms":0,
+        "scenario":"duration = '2s'\ncluster = { nodes = 1, config = { 'compression.gzip.level' = 0 } }"}"#;
+    Journal::create(&folder.join("s.trial"), header.to_owned()).unwrap().close().unwrap();
+
+    let said = trial(&folder, "replay s.trial", 2);
+    assert!(said.contains("log dump s.trial` prints its records") && said.contains("gzip.level"), "{said}");
+    let dump =
+        "Dumping s.trial\nSession recorded by trial 0.1.0 (03d19e2)\nClients sent 0 records and 0 commits\n";
+    assert_eq!(trial(&folder, "log dump s.trial", 0), dump);
+}
+
+#[test]
 fn a_campaign_says_which_version_made_which_runs() {
     let folder = folder("earlier-campaign");
     let scenario = r#"name = "lone"
@@ -77,25 +91,28 @@ nemesis = { kinds = ["power_off", "pause"], lasts_max = "1s", vary = [] }"#;
 
 /// In each session, kcat writes and reads in a group, and a broker stops cleanly and starts again.
 #[test]
-fn sessions_under_kafka_3_9_replay_exactly() {
+fn sessions_under_kafka_3_9_keep_their_records() {
     let folder = folder("earlier-3.9");
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/sessions-kafka-3.9.tar.gz");
     assert!(Command::new("tar").args(["-xzf", archive]).current_dir(&folder).status().unwrap().success());
 
     for release in ["0.3.0", "0.4.0"] {
-        let said = trial(&folder, &format!("replay {release}.trial --report {release}"), 0);
-        assert!(said.contains("identical to the recording"), "{said}");
+        let dump = trial(&folder, &format!("log dump {release}.trial"), 0);
+        assert_eq!(dump.lines().last(), Some("Clients sent 5 records and 1 commit"));
     }
+    assert!(trial(&folder, "replay 0.4.0.trial", 0).contains("identical to the recording"));
 
-    // The recipes that 0.3.0 wrote lack the key.
-    let file = folder.join("0.3.0/recipe.json");
-    let recipe = fs::read_to_string(&file).unwrap();
-    let (before, after) = recipe.split_once(r"early_3_9 = true\n").unwrap();
-    for recipe in [&recipe, &[before, after].concat()] {
-        fs::write(&file, recipe).unwrap();
-        let said = trial(&folder, "inspect 0.3.0", 0);
-        assert!(!said.contains("note:"), "{said}");
-    }
+    // Release 0.4.0 corrected the model of Kafka 3.9. The run is another, but the brokers refuse nothing.
+    assert!(trial(&folder, "replay 0.3.0.trial", 2).contains("DIVERGED"));
+    trial(&folder, "replay 0.3.0.trial --allow replay-diverged --report old", 0);
+
+    // Releases up to 0.6.0 wrote these keys into the recipe of such a replay.
+    let file = folder.join("old/recipe.json");
+    let mut recipe: serde_json::Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    recipe["scenario"] = format!("early_3_9 = true\n{}", recipe["scenario"].as_str().unwrap()).into();
+    recipe["legacy"] = true.into();
+    fs::write(&file, recipe.to_string()).unwrap();
+    trial(&folder, "inspect old", 0);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Checks that the flags and keys of earlier releases mean what their new names mean.
+//! Checks that the keys in the files of earlier releases mean what their new names mean.
 
 use std::path::Path;
 
@@ -10,25 +10,6 @@ use crate::harness::{folder, text, trial_in};
 fn printed(folder: &Path, line: &str) -> String {
     let output = trial_in(folder).args(line.split(' ')).output().unwrap();
     text(&output.stdout) + &text(&output.stderr)
-}
-
-#[test]
-fn a_flag_works_under_both_names() {
-    let folder = folder("renamed-flags");
-    for (line, names, answer) in [
-        ("list FLAG", ["--kafka-bugs", "--kafka-faults"], "sixth-batch"),
-        ("list FLAG", ["--fixed-bugs", "--bugs"], "vote-forgotten"),
-        ("run leader-crash FLAG none.txt", ["--payload", "--corpus"], "--payload none.txt: cannot be read"),
-        ("bench FLAG x", ["--shard", "--share"], "for '--shard"),
-        ("bench FLAG x", ["--processing-time", "--job-time"], "for '--processing-time"),
-        ("calibrate FLAG", ["--output", "--out"], "required for '--output"),
-        ("confirm FLAG=x", ["--no-fix", "--no-cure"], "for '--no-fix"),
-    ] {
-        for name in names {
-            let printed = printed(&folder, &line.replace("FLAG", name));
-            assert!(printed.contains(answer), "{name}: {printed}");
-        }
-    }
 }
 
 #[test]
@@ -54,7 +35,7 @@ fn a_key_is_read_and_stored_under_its_new_name() {
 }
 
 #[test]
-fn a_file_and_a_flag_may_differ_in_their_spellings() {
+fn todays_flags_change_a_file_with_old_keys() {
     let folder = folder("renamed-keys");
     let run = |keys: &str, flags: &str| {
         let rest = "duration = '6s'\ncluster.nodes = 1\n\
@@ -64,20 +45,15 @@ fn a_file_and_a_flag_may_differ_in_their_spellings() {
         printed(&folder, &format!("run s.toml --json {flags}")).replace([' ', '\n'], "")
     };
 
-    for (key, flag) in [
-        ("mend", "--set cluster.fix_bugs"),
-        ("mend", "--set mend"),
-        ("fix_bugs", "--set cluster.mend"),
-        ("mend", "--fix-bugs"),
-        ("fix_bugs", "--mend"),
-    ] {
-        let record = run(&format!("cluster.{key} = 'sixth-batch'"), &format!("{flag}=all"));
-        assert!(record.contains(r#""mended":["all"]"#), "{key} with {flag}: {record}");
+    for flag in ["--set cluster.fix_bugs", "--fix-bugs"] {
+        let record = run("cluster.mend = 'sixth-batch'", &format!("{flag}=all"));
+        assert!(record.contains(r#""mended":["all"]"#), "{flag}:  {record}");
     }
 
-    for (key, causes) in [("unsupported", "kafka-bugs"), ("not_obeyed", "kafka-faults")] {
-        let record = run(&format!("{key} = ['my.setting']"), &format!("--allow {causes}"));
-        assert!(record.contains(r#""reservations":"#) && record.contains("my.setting"), "{record}");
+    let old = "not_obeyed = ['my.setting']\ncluster.mend = 'kafka-faults'\nexpect.allow = ['kafka-faults']\nearly_3_9 = true";
+    let record = run(old, "--seed 1");
+    for part in [r#""reservations":"#, "my.setting", r#""mended":["all"]"#] {
+        assert!(record.contains(part), "{part}: {record}");
     }
 
     std::fs::write(folder.join("both.toml"), "cluster = { mend = 'all', fix_bugs = 'all' }").unwrap();

@@ -163,7 +163,7 @@ fn a_power_failure_names_the_unflushed_topic_and_the_setting() {
         "{cause:?}"
     );
     assert_eq!(run(&scenario("[expect]\nallow = 'Power_Loss'")).verdict, Verdict::Pass);
-    assert_eq!(run(&scenario("[expect]\nallow = 'kafka-faults'")).verdict, Verdict::Fail);
+    assert_eq!(run(&scenario("[expect]\nallow = 'kafka-bugs'")).verdict, Verdict::Fail);
     assert_eq!(run(&scenario("'log.flush.interval.messages' = 1")).violations, []);
 }
 
@@ -189,11 +189,11 @@ fn a_known_fault_is_red_by_name_until_it_is_mended_or_allowed() {
     };
     assert_eq!(outcome(&["--allow", "late-registration"]), (1, true));
     assert_eq!(outcome(&["--allow", "elr-cleared"]), (0, true));
-    assert_eq!(outcome(&["--mend", "ELR_Cleared"]), (0, false));
+    assert_eq!(outcome(&["--fix-bugs", "ELR_Cleared"]), (0, false));
 }
 
 #[test]
-fn old_sessions_run_with_configs_that_are_now_refused() {
+fn configs_that_kafka_refuses_are_errors() {
     trial_parts::install();
     let six = "[[workload]]\nkind = 'produce'\ntopic = 'out'\nrate = '5/s'\n\
                config = { 'max.in.flight.requests.per.connection' = 6 }";
@@ -205,10 +205,7 @@ fn old_sessions_run_with_configs_that_are_now_refused() {
         ("", "[[admin]]\nat = '6s'\nbroker_config = { 'compression.gzip.level' = 0 }"),
     ] {
         let text = one_broker("7s", topic, rest);
-        assert!(Scenario::from_toml("old.toml", &text).is_err(), "{text}");
-        let record = run_seed(Scenario::recorded("old.toml", &text, true).unwrap(), 1);
-        assert!(record.verdict == Verdict::Pass && record.acked_records > 0, "{text}");
-        assert!(record.timeline.events.iter().all(|event| !event.what.contains("operator asked")), "{text}");
+        assert!(Scenario::from_toml("s.toml", &text).is_err(), "{text}");
     }
 }
 

@@ -59,7 +59,7 @@ pub fn check(form: &str, base: &str) -> Result<String, Refusal> {
     let checked = json!({
         "notes": notes,
         "variants": Vec::from_iter(variants),
-        "kafka": spec.source.parse(None, false).ok().map(|written| written.behavior().kafka().name()),
+        "kafka": spec.source.parse(None).ok().map(|written| written.behavior().kafka().name()),
         "command": command(&spec, base),
     });
     Ok(checked.to_string())

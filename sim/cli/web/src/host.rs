@@ -38,6 +38,6 @@ pub(crate) fn reached(now: Time, planned: Time) {
 
 /// Completes the record of a run that began at this reading of [`now_ms`].
 pub(crate) fn stamp(record: &mut RunRecord, began_ms: f64) {
-    let build = Build::new(env!("CARGO_PKG_VERSION"), option_env!("TRIAL_COMMIT").unwrap_or("unknown"), true);
+    let build = Build::new(env!("CARGO_PKG_VERSION"), option_env!("TRIAL_COMMIT").unwrap_or("unknown"));
     build.stamp(record, Duration::from_micros(((now_ms() - began_ms) * 1e3) as u64));
 }

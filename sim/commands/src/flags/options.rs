@@ -85,9 +85,7 @@ fn id(option: &RunOption) -> &'static str {
 }
 
 fn flag(option: &RunOption) -> Arg {
-    let flag = Arg::new(id(option)).long(id(option)).help(option.help).hide(option.help.is_empty());
-    // Its name up to release 0.4.0.
-    let flag = if option.flag == MEND.flag { flag.visible_alias("mend") } else { flag };
+    let flag = Arg::new(id(option)).long(id(option)).help(option.help);
     let set = option.set;
     let name = option.flag;
     let checked = move |text: &str| match set(&mut RunSpec::default(), beside_real(name, text)) {
@@ -147,14 +145,14 @@ mod tests {
     #[test]
     fn a_command_gives_back_the_flags_that_were_read() {
         let flags = "--kafka 4.4 --group-protocol mixed --transaction-version 2 --engine tcp --fix-bugs a --fix-bugs b \
-                     --allow c --nemesis --legacy --set d=[1,2] --without-fault 3 --wire bytes --strict";
+                     --allow c --nemesis --set d=[1,2] --without-fault 3 --wire bytes --strict";
         assert_eq!(flags_of(&spec_of(flags)), flags);
         assert_eq!(spec_of("--engine world --wire typed"), RunSpec::default());
     }
 
     #[test]
     fn later_options_replace_single_values_and_extend_lists() {
-        let mut spec = spec_of("--kafka 4.0 --nemesis --mend a,b");
+        let mut spec = spec_of("--kafka 4.0 --nemesis --fix-bugs a,b");
         spec.add_options(&spec_of("--kafka 4.4 --fix-bugs c")).unwrap();
         assert_eq!(flags_of(&spec), "--kafka 4.4 --fix-bugs a --fix-bugs b --fix-bugs c --nemesis");
     }

@@ -75,7 +75,7 @@ pub fn parse_with_notes(
     kafka: Option<KafkaVersion>,
     set: &[Setting],
 ) -> Result<Scenario> {
-    let scenario = source.parse(kafka, false)?;
+    let scenario = source.parse(kafka)?;
     if !matches!(source, ScenarioSource::Catalog(_)) {
         // A setting that does not fit is reported when it is applied, and so are the notes that it brings.
         let changed = (!set.is_empty()).then(|| scenario.with_settings(set).ok()).flatten();

@@ -10,8 +10,6 @@ use trial_runner::RunSpec;
 use trial_runner::spec::{EngineKind, ScenarioSource};
 use trial_scenarios::{RemovedFaults, Scenario};
 
-use super::session::SESSIONS;
-
 /// The main file of a run's report.
 pub const RECORD: &str = "record.json";
 /// The recipe's name in a report folder.
@@ -23,7 +21,6 @@ pub struct Recipe {
     /// The scenario's text, after all changes and without secrets.
     scenario: String,
     variant: String,
-    legacy: bool,
     removed_faults: RemovedFaults,
     seed: u64,
     turmoil: bool,
@@ -48,7 +45,6 @@ pub fn to_json(spec: &RunSpec) -> Result<String> {
     let recipe = Recipe {
         scenario: text.clone(),
         variant: spec.variant.to_string(),
-        legacy: spec.legacy,
         removed_faults: removed_faults.clone(),
         seed: spec.seed,
         turmoil: spec.engine == EngineKind::Turmoil,
@@ -67,15 +63,12 @@ impl Recipe {
 
     /// Describes the run. A variant that the scenario lacks stands for the default one.
     pub fn into_spec(self) -> Result<RunSpec> {
-        let Recipe { scenario, variant, legacy, removed_faults, seed, turmoil, corpus, session } = self;
-        // The replay reports a session that cannot be opened.
-        let completed = session.as_deref().and_then(|file| (SESSIONS.get().complete)(file, &scenario));
-        let scenario = completed.unwrap_or(scenario);
+        let Recipe { scenario, variant, removed_faults, seed, turmoil, corpus, session } = self;
         let source = ScenarioSource::Stored { path: FILE.to_owned(), text: scenario, removed_faults };
-        let variants = source.parse(None, legacy)?.all_variants();
+        let variants = source.parse(None)?.all_variants();
         let variant = variants.iter().find(|known| known.to_string() == variant).unwrap_or(&variants[0]);
 
         let engine = if turmoil { EngineKind::Turmoil } else { EngineKind::World };
-        Ok(RunSpec { variant: *variant, engine, legacy, corpus, session, ..RunSpec::new(source, seed) })
+        Ok(RunSpec { variant: *variant, engine, corpus, session, ..RunSpec::new(source, seed) })
     }
 }

@@ -16,8 +16,6 @@ pub struct Sessions {
     pub spec: fn(&Path) -> Result<RunSpec>,
     /// Lists the inputs.
     pub inputs: fn(&Path) -> Result<Vec<InputRef>>,
-    /// Adds to a scenario's text what an earlier release left out, unless the file cannot be opened.
-    pub complete: fn(&Path, &str) -> Option<String>,
     /// Carries out a run with the session's inputs.
     pub replay: fn(&RunSpec, &Path, PreparedRun) -> Result<Finished>,
 }

@@ -40,7 +40,7 @@ fn piped(spec: &RunSpec, path: &Path) -> Option<Bytes> {
     if !matches!(&spec.source, ScenarioSource::File { path: scenario, .. } if path == scenario) {
         return Some(bytes);
     }
-    let scenario = spec.source.parse(spec.changes.kafka, false).ok()?;
+    let scenario = spec.source.parse(spec.changes.kafka).ok()?;
     Some(scenario.masked_text(&scenario.mask()).into())
 }
 

@@ -131,18 +131,14 @@ impl Node for Broker {
 
         let client_id = StrBytes::from(config.node_id.to_string());
         // KAFKA-14392: give up on a controller early enough to try another before the session ends.
-        let lifecycle_timeout = match config.behavior.is_legacy() {
-            true => Span(effective.broker_session_timeout.0 / 2),
-            false => effective.broker_heartbeat_interval,
-        };
-        let connections = Connections::new(config.behavior);
+        let lifecycle_timeout = effective.broker_heartbeat_interval;
         let mut broker = Broker {
             config,
             static_config,
             features,
             effective,
             security,
-            connections,
+            connections: Connections::default(),
             quotas,
             channels: Channels::new(client_id),
             store: StoreClient::default(),

@@ -91,11 +91,9 @@ impl BrokerConfig {
             key: match &error {
                 ConfigError::Unknown { name, .. } => name.clone(),
                 ConfigError::Invalid { name, .. }
-                | ConfigError::Fixed { name, .. }
                 | ConfigError::TooLarge { name, .. }
                 | ConfigError::Refused { name, .. }
-                | ConfigError::Unsupported { name }
-                | ConfigError::ReadOnly { name } => (*name).to_owned(),
+                | ConfigError::Unsupported { name } => (*name).to_owned(),
             },
             what: error.to_string(),
         })

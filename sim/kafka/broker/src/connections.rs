@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use trial_node::{Behavior, ConnId, Io, Reason, Request, Response, Time};
+use trial_node::{ConnId, Io, Reason, Request, Response, Time};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::for_each_address;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};
@@ -65,14 +65,9 @@ pub struct Connections {
     muted: SortedSet<(Time, ConnId)>,
     /// Watched connections that have ended.
     ended: VecDeque<ConnId>,
-    behavior: Behavior,
 }
 
 impl Connections {
-    pub(crate) fn new(behavior: Behavior) -> Connections {
-        Connections { behavior, ..Connections::default() }
-    }
-
     /// Registers a connection accepted on `port`.
     pub(crate) fn accepted(&mut self, conn: ConnId, port: u16, session: Option<SaslSession>) {
         let session = session.map(Box::new);
@@ -262,7 +257,7 @@ impl Connections {
             connection.reasons.report(io, &body, principal);
         }
 
-        conventions::apply(self.behavior, token.api_version, &mut body);
+        conventions::apply(token.api_version, &mut body);
         if connection.session.is_some() {
             advertise(connection.port, &mut body);
         }

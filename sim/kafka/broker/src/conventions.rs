@@ -3,20 +3,17 @@
 //! Kafka's APIs disagree on how to say nothing: with null, with an empty string, or with the error's standard
 //! sentence. Clients can tell these apart, so the rules are kept here instead of in every handler.
 
-use trial_node::Behavior;
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 /// Completes a response that is about to be sent in `version`.
-pub(crate) fn apply(behavior: Behavior, version: i16, response: &mut ResponseKind) {
+pub(crate) fn apply(version: i16, response: &mut ResponseKind) {
     match response {
         // Only the partitions have error codes in version 0.
         ResponseKind::ElectLeaders(elected) if version == 0 => elected.error_code = 0,
         _ => {}
     }
-    if !behavior.is_legacy() {
-        placeholders(version, response);
-        messages(response);
-    }
+    placeholders(version, response);
+    messages(response);
 }
 
 fn placeholders(version: i16, response: &mut ResponseKind) {
@@ -192,7 +189,7 @@ mod tests {
         for version in 0..=2 {
             let code = ErrorCode::ClusterAuthorizationFailed.code();
             let mut response = ElectLeadersResponse::default().with_error_code(code).into();
-            apply(Behavior::default(), version, &mut response);
+            apply(version, &mut response);
             assert!(encode_response(&response, version, &mut bytes::BytesMut::new()).is_ok(), "{version}");
         }
     }
@@ -205,13 +202,9 @@ mod tests {
                 .with_error_message(message.map(StrBytes::from_static_str));
             DeleteTopicsResponse::default().with_responses(vec![result]).into()
         };
-        for (behavior, before, after) in [
-            (Behavior::default(), None, Some("Topic authorization failed.")),
-            (Behavior::default(), Some("No."), Some("No.")),
-            (Behavior::legacy(), None, None),
-        ] {
+        for (before, after) in [(None, Some("Topic authorization failed.")), (Some("No."), Some("No."))] {
             let mut sent = response(before);
-            apply(behavior, 6, &mut sent);
+            apply(6, &mut sent);
             assert_eq!(sent, response(after));
         }
     }

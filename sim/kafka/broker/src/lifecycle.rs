@@ -7,10 +7,6 @@ use trial_wire::messages::broker_registration_request::{Feature, Listener};
 use trial_wire::messages::{BrokerHeartbeatRequest, BrokerId, BrokerRegistrationRequest};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, Uuid};
 
-use crate::channel::backoff;
-
-/// The initial retry backoff in legacy behavior.
-const RESEND_BACKOFF: Span = Span::from_millis(100);
 /// The heartbeat interval while catching up with the metadata log.
 const CATCH_UP_INTERVAL: Span = Span::from_millis(10);
 /// The wait before the second heartbeat of a controlled shutdown.
@@ -73,7 +69,7 @@ pub struct LifecycleConfig {
     pub behavior: Behavior,
     /// `broker.heartbeat.interval.ms`.
     pub heartbeat_interval: Span,
-    /// `broker.session.timeout.ms`: the longest backoff in legacy behavior.
+    /// `broker.session.timeout.ms`.
     pub session_timeout: Span,
     /// `initial.broker.registration.timeout.ms`.
     pub registration_timeout: Span,
@@ -96,7 +92,6 @@ pub struct BrokerLifecycle {
     in_flight: bool,
     next_communication: Time,
     communicate_at_once: bool,
-    failed_attempts: u32,
     /// The error in the last answer to a registration, unless a later attempt got none.
     refusal: Option<ErrorCode>,
     got_shutdown_response: bool,
@@ -132,7 +127,6 @@ impl BrokerLifecycle {
             in_flight: false,
             next_communication: now.mono,
             communicate_at_once: false,
-            failed_attempts: 0,
             refusal: None,
             got_shutdown_response: false,
             registration_deadline: now.mono + config.registration_timeout,
@@ -221,7 +215,6 @@ impl BrokerLifecycle {
         self.in_flight = false;
         match response {
             Some(ResponseKind::BrokerRegistration(response)) if response.error_code == 0 => {
-                self.failed_attempts = 0;
                 self.broker_epoch = response.broker_epoch;
                 self.registered = true;
                 self.registration_deadline = Time::MAX;
@@ -229,7 +222,6 @@ impl BrokerLifecycle {
                 Some(LifecycleEvent::Registered { broker_epoch: self.broker_epoch })
             }
             Some(ResponseKind::BrokerHeartbeat(response)) if response.error_code == 0 => {
-                self.failed_attempts = 0;
                 self.offline_acked = self.offline_sent;
                 if self.offline_acked == self.offline_log_dirs.len() {
                     self.directory_failure_deadline = Time::MAX;
@@ -243,13 +235,8 @@ impl BrokerLifecycle {
             }
             failure => {
                 self.note_failure(now, io, failure.as_ref());
-                let wait = match self.config.behavior.is_legacy() {
-                    true => backoff(RESEND_BACKOFF, self.config.session_timeout, self.failed_attempts, io),
-                    false => self.config.heartbeat_interval,
-                };
-                self.failed_attempts = self.failed_attempts.saturating_add(1);
                 self.communicate_at_once = false;
-                self.schedule(now, wait);
+                self.schedule(now, self.config.heartbeat_interval);
 
                 let Some(ResponseKind::BrokerHeartbeat(response)) = failure else { return None };
                 (response.error_code == ErrorCode::StaleBrokerEpoch.code())

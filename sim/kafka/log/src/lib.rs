@@ -41,6 +41,6 @@ pub use paged::{FixedSize, PagedIter, PagedList};
 pub use producer_state::inspect::{CachedBatch, ProducerView, WrittenView};
 pub use remote_indexes::RemoteIndexes;
 pub use segment::inspect::{IndexedAbort, SegmentView};
-pub use uuid_text::decode as parse_uuid;
+pub use uuid_text::{decode as parse_uuid, encode as uuid_text};
 pub use verification::{FirstWrite, VerificationGuard, VerificationView};
 pub use views::{batch_view, record_views};

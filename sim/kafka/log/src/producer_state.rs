@@ -236,13 +236,11 @@ impl ProducerStateManager {
         }
 
         // A producer can recover from a stale epoch, so that error comes first (KAFKA-19690).
-        let fenced = entry.is_some_and(|entry| epoch < entry.epoch) && !config.behavior.is_legacy();
+        let fenced = entry.is_some_and(|entry| epoch < entry.epoch);
         if config.transaction_partition_verification && header.is_transactional() && !fenced {
             let goes_on =
                 entry.is_some_and(|entry| entry.current_txn_first_offset.is_some() && entry.epoch == epoch);
-            let overtaken =
-                || config.behavior.is_legacy() && self.verifications.has_tried_above(producer_id, epoch);
-            if !goes_on && (!self.verifications.is_verified(producer_id, epoch) || overtaken()) {
+            if !goes_on && !self.verifications.is_verified(producer_id, epoch) {
                 return Err(AppendError::InvalidTxnState { producer_id });
             }
         }

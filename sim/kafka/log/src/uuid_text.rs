@@ -8,7 +8,8 @@ use trial_wire::Uuid;
 /// Like Java's decoder, it ignores the four spare bits of the last character.
 const BASE64: GeneralPurpose = GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
-pub(crate) fn encode(id: Uuid) -> String {
+/// Writes an id as Kafka does, in URL-safe Base64.
+pub fn encode(id: Uuid) -> String {
     BASE64.encode(id.as_bytes())
 }
 

@@ -105,11 +105,6 @@ impl Verifications {
         self.by_producer.get(&producer_id).is_some_and(|entry| entry.verified == Some(epoch))
     }
 
-    /// Returns true if the producer has tried to start with a higher epoch.
-    pub(crate) fn has_tried_above(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
-        self.by_producer.get(&producer_id).is_some_and(|entry| entry.epoch > epoch)
-    }
-
     /// Returns the lowest sequence the producer has tried to start with, or `None` if it is not being
     /// verified.
     pub(crate) fn lowest_sequence(&self, producer_id: ProducerId) -> Option<i32> {

@@ -30,8 +30,6 @@ pub const METADATA_VERSION: i16 = 27;
 pub(crate) const RECORD_CHANGES: [i16; 5] = [17, 23, 30, 32, 33];
 /// The lowest level at which one of Trial's clusters starts.
 const OLDEST_METADATA_VERSION: PerVersion<i16> = [17, 23, 23, 23, 23, 23];
-/// The only level of `metadata.version` in old sessions.
-const LEGACY_METADATA_VERSION: i16 = 25;
 /// Controls the quorum's protocol. A quorum with fixed voters starts at level 0 (KIP-853).
 pub const KRAFT_VERSION_FEATURE: &str = "kraft.version";
 /// Level 1 enables share groups (KIP-932), and level 2 their dead letter queues (KIP-1191).
@@ -79,14 +77,7 @@ impl FeatureRow {
 
 /// Returns all features, sorted by name. One that the version of Kafka lacks has only level 0.
 pub fn features(behavior: Behavior) -> impl Iterator<Item = FeatureDef> {
-    let level = LEGACY_METADATA_VERSION;
-    FEATURES.iter().map(move |row| row.def(behavior.kafka())).filter_map(move |def| match def.name {
-        _ if !behavior.is_legacy() => Some(def),
-        KRAFT_VERSION_FEATURE | SHARE_VERSION_FEATURE | STREAMS_VERSION_FEATURE => None,
-        METADATA_VERSION_FEATURE => Some(FeatureDef { min: level, max: level, default: level, ..def }),
-        ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE => Some(FeatureDef { default: 0, ..def }),
-        _ => Some(def),
-    })
+    FEATURES.iter().map(move |row| row.def(behavior.kafka()))
 }
 
 /// The initial feature levels of a new cluster.

@@ -85,7 +85,7 @@ pub trait ScenarioView {
 
         let read = NetworkConfig::read(&mut Properties::new(&self.login(user)));
         let mut network = read.map_err(|error| Problem::new(from, "user", error.to_string()))?;
-        network.set_behavior(self.behavior());
+        network.behavior = self.behavior();
         Ok(network)
     }
 

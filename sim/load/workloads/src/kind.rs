@@ -366,8 +366,6 @@ pub struct ClientContext<'a> {
     pub registry: Vec<Endpoint>,
     /// The default `group.protocol`.
     pub group_protocol: Option<&'static str>,
-    /// See [`trial_node::Behavior::legacy`].
-    pub legacy: bool,
 }
 
 impl ClientContext<'_> {
@@ -375,10 +373,6 @@ impl ClientContext<'_> {
     pub fn properties(&self, config: &SortedMap<String, Value>) -> SortedMap<String, String> {
         let mut properties_of_client = self.login.clone();
         properties_of_client.extend(properties(config));
-        let in_flight = properties_of_client.get("max.in.flight.requests.per.connection");
-        if self.legacy && in_flight.is_some_and(|max| max.trim().parse().is_ok_and(|max: u32| max > 5)) {
-            properties_of_client.entry("enable.idempotence".to_owned()).or_insert("false".to_owned());
-        }
         properties_of_client
     }
 

@@ -87,7 +87,7 @@ impl Operator {
         calls.stable_sort_by_key(|call| call.at);
         let client_id = StrBytes::from_string(format!("{}-admin", process.client_id.as_str()));
         let mut config = plan.admin_config()?;
-        config.network.set_behavior(process.behavior);
+        config.network.behavior = process.behavior;
         Ok(Operator {
             config,
             client_id,

@@ -320,7 +320,7 @@ impl ProduceApp {
     ) -> Result<ProduceApp, OpenError> {
         let client_id = StrBytes::from_string(format!("{}-producer-{number}", process.client_id.as_str()));
         let mut config = plan.producer_config()?;
-        config.network.set_behavior(process.behavior);
+        config.network.behavior = process.behavior;
         let mut producer = Producer::new(config, client_id, process.bootstrap.clone())?;
         let topic = producer.topic(&plan.topic);
         let schedule = Schedule::new(plan.start_at, plan.rate, &plan.rate_changes, (index, plan.share.of));

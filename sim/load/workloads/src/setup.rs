@@ -74,7 +74,7 @@ impl Setup {
     pub fn new(process: &ClientConfig, plan: SetupWorkload) -> Result<Setup, OpenError> {
         let client_id = StrBytes::from_string(format!("{}-admin", process.client_id.as_str()));
         let mut config = plan.admin_config()?;
-        config.network.set_behavior(process.behavior);
+        config.network.behavior = process.behavior;
         let admin = Admin::new(config, client_id, process.bootstrap.clone())?;
         Ok(Setup { plan, admin, stage: SetupProgress::AwaitBrokers, created: 0, asked: 0 })
     }

@@ -217,7 +217,7 @@ impl WorkloadConfig for ShareWorkload {
         io: &mut Io<'_>,
     ) -> Result<Box<dyn App>, OpenError> {
         let mut config = self.consumer_config()?;
-        config.network.set_behavior(process.behavior);
+        config.network.behavior = process.behavior;
         let is_explicit = config.acknowledgement_mode == AcknowledgementMode::Explicit;
         let max_poll_records = config.max_poll_records;
         let acquire_mode = config.acquire_mode;

@@ -82,8 +82,6 @@ pub(super) struct Source {
     poisoned: Vec<PoisonRecord>,
     /// The application closes its consumer once it has processed the records in hand.
     wants_to_close: bool,
-    /// A supervisor restarts the consumer after a fatal error.
-    supervised: bool,
     /// The end of the delay before a restart.
     restart_at: Option<Time>,
     /// The last error of the consumers that this one replaced.
@@ -124,7 +122,7 @@ impl Source {
         number: u32,
         topic: &TopicName,
     ) -> Result<Source, OpenError> {
-        config.network.set_behavior(process.behavior);
+        config.network.behavior = process.behavior;
         if let Some(group) = &mut config.group {
             group.rebalance_listener = poll_loop.rebalance_listener;
             group.callback_times = poll_loop.callback.times();
@@ -154,7 +152,6 @@ impl Source {
             in_hand: commits_meanwhile.then(VecDeque::new),
             poisoned: Vec::new(),
             wants_to_close: false,
-            supervised: !process.behavior.is_legacy(),
             restart_at: None,
             earlier_error: None,
             consumer,
@@ -653,9 +650,8 @@ impl Source {
                 ConsumerEvent::GroupFailed { error } => {
                     let what = format!("consumer {consumer}: {}", errors::name(error));
                     io.trace(TraceEvent::ClientError { what });
-                    if self.supervised {
-                        self.crash(now, RESTART_DELAY);
-                    }
+                    // A supervisor restarts the consumer after a fatal error.
+                    self.crash(now, RESTART_DELAY);
                     signals.push(Signal::Failed(error));
                 }
             }

@@ -279,7 +279,7 @@ impl Stream {
         from: Time,
     ) -> Result<Stream, OpenError> {
         let mut config = workload.producer_config(index)?;
-        config.network.set_behavior(process.behavior);
+        config.network.behavior = process.behavior;
         let client_id = StrBytes::from_string(format!("{}-producer-{number}", process.client_id.as_str()));
         let bootstrap = process.bootstrap.clone();
         let mut producer = Producer::new(config.clone(), client_id.clone(), bootstrap.clone())?;

@@ -72,7 +72,6 @@ impl ClientSettings {
 
             for client in 0..workload.clients() {
                 let told = workload.client(&ClientContext {
-                    legacy: false,
                     client,
                     first_producer: numbers.producer,
                     first_consumer: numbers.consumer,

@@ -17,11 +17,11 @@ pub struct Finding {
     pub proof: Vec<String>,
     /// The fixes, each followed by its command.
     pub cures: Vec<String>,
-    /// What went wrong in this run, in a sentence. Releases before 0.6.0 stored none.
+    /// What went wrong in this run, in a sentence.
     pub happened: String,
-    /// Its causes alone, likewise.
+    /// Its causes alone.
     pub cause: String,
-    /// The best fix, with its result and its cost, likewise.
+    /// The best fix, with its result and its cost.
     pub fix: Option<String>,
     /// The command that tries it.
     pub fix_command: Option<String>,
@@ -61,24 +61,6 @@ impl Finding {
 
     /// Returns the best fix and its command, if one was sought.
     pub fn fix(&self) -> Option<(&str, Option<&str>)> {
-        if let Some(fix) = &self.fix {
-            return Some((fix, self.fix_command.as_deref()));
-        }
-        // Earlier releases stored only a numbered list, with each command indented below its fix.
-        let command = self.cures.get(1).and_then(|line| line.strip_prefix("   "));
-        Some((self.cures.first()?.trim_start_matches("1. "), command))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_finding_of_an_earlier_release_has_a_cause_and_a_fix() {
-        let stored = r#"{"why": ["Lost because of acks=1.", "A step."], "cures": ["1. With acks=all.", "   trial run a"]}"#;
-        let finding: Finding = serde_json::from_str(stored).unwrap();
-        assert_eq!(finding.cause(), Some("Lost because of acks=1."));
-        assert_eq!(finding.fix(), Some(("With acks=all.", Some("trial run a"))));
+        Some((self.fix.as_deref()?, self.fix_command.as_deref()))
     }
 }

@@ -23,6 +23,7 @@ mod finding;
 mod job;
 mod json;
 mod junit;
+pub mod migrate;
 mod pool;
 pub mod proof;
 mod real;

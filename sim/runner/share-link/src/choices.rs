@@ -6,7 +6,7 @@ use trial_faults::Fault;
 use trial_runner::RunSpec;
 use trial_runner::spec::options::{ALL, InLink, RunOption, Takes};
 use trial_runner::spec::{ScenarioSource, SpecError};
-use trial_scenarios::{Scenario, Variant, without_files};
+use trial_scenarios::{Scenario, Variant, migrate_link_option, without_files};
 
 use crate::LinkError;
 use crate::address::UNPACKED_BYTES_MAX;
@@ -49,7 +49,8 @@ impl Choices {
     pub(crate) fn values(&self) -> Result<Vec<(&'static RunOption, Vec<String>)>, LinkError> {
         let read = |(key, json): (&String, &Value)| {
             let option = ALL.iter().find(|it| matches!(it.in_link, InLink::Key(known) if known == key))?;
-            Some((option, from_json(option.takes, json)?))
+            let values = from_json(option.takes, json)?.into_iter();
+            Some((option, values.map(|value| migrate_link_option(key, value)).collect()))
         };
         self.options.iter().map(read).collect::<Option<_>>().ok_or(LinkError::Damaged("scenario"))
     }

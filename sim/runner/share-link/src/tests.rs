@@ -164,8 +164,20 @@ fn options_keep_the_form_of_released_links() {
 
 #[test]
 fn a_link_has_no_other_options() {
-    for json in [r#"{"engine": "tcp"}"#, r#"{"legacy": true}"#, r#"{"set": "a=1"}"#, r#"{"nemesis": 1}"#] {
+    for json in
+        [r#"{"engine": "tcp"}"#, r#"{"bug": "vote-forgotten"}"#, r#"{"set": "a=1"}"#, r#"{"nemesis": 1}"#]
+    {
         let link = forged(&json.parse().unwrap()).parse::<Link>();
         assert!(matches!(link, Err(LinkError::Damaged("scenario"))), "{json}");
     }
+}
+
+#[test]
+fn a_link_of_an_earlier_release_has_todays_names() {
+    let old = r#"{"allow": ["kafka-faults"], "mend": ["kafka-faults"], "set": ["cluster.mend=sixth-batch"]}"#;
+    let choices: Choices = serde_json::from_str(old).unwrap();
+    let changes = choices.spec("leader-crash", 1).unwrap().changes;
+
+    assert_eq!([changes.allow, changes.mend], [["kafka-bugs"], ["kafka-bugs"]]);
+    assert_eq!(changes.set, ["cluster.fix_bugs=sixth-batch".parse().unwrap()]);
 }

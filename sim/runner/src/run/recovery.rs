@@ -73,7 +73,7 @@ impl AnyRun {
             cluster.checkers.healed(last_heal);
 
             // Real clients may outlast the plan, and leave transactions and members that have yet to time out.
-            let is_served = !self.outside.is_empty() && !cluster.scenario.legacy;
+            let is_served = !self.outside.is_empty();
             let quiet = if is_served { self.world.now() + cluster.outside.longest_timeout() } else { end };
             deadline = deadline.max(quiet + cluster.scenario.settle());
         }

@@ -15,11 +15,8 @@ pub struct Build {
 }
 
 impl Build {
-    /// Describes a build by the release that it belongs to. Release 0.2.0 still called itself 0.1.0, so its commit
-    /// tells, or else the caller, who may know from a file's format that it `is_after_first_release`.
-    pub fn new(version: &str, commit: &str, is_after_first_release: bool) -> Build {
-        let is_second = version == "0.1.0" && (is_after_first_release || commit.starts_with("86d774b"));
-        let version = if is_second { "0.2.0" } else { version };
+    /// Describes a build.
+    pub fn new(version: &str, commit: &str) -> Build {
         Build { version: version.to_owned(), commit: commit.to_owned() }
     }
 

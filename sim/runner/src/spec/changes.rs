@@ -101,16 +101,15 @@ impl RunSpec {
     /// # Errors
     /// [`SpecError`].
     pub fn unedited_scenario(&self) -> Result<Scenario, SpecError> {
-        if self.changes.kafka.is_some() && (self.session.is_some() || self.legacy) {
+        if self.changes.kafka.is_some() && self.session.is_some() {
             return Err(SpecError::SessionHasVersion);
         }
 
-        let mut scenario = self.source.parse(self.changes.kafka, self.legacy)?;
+        let mut scenario = self.source.parse(self.changes.kafka)?;
         self.changes.apply_promise(&mut scenario)?;
         if self.changes.nemesis {
             scenario = scenario.under_nemesis();
         }
-        scenario.legacy = self.legacy;
         self.changes.apply_causes(&mut scenario)?;
 
         if self.engine.is_real() {

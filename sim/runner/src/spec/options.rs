@@ -72,7 +72,6 @@ pub const ALL: &[RunOption] = &[
     ALLOW,
     BUG,
     NEMESIS,
-    LEGACY,
     SET,
     WITHOUT_FAULT,
     WIRE,
@@ -221,16 +220,6 @@ pub const NEMESIS: RunOption = RunOption {
     in_link: InLink::Key("nemesis"),
     set: |spec, text| parsed(text).map(|is_on| spec.changes.nemesis = is_on),
     values: |spec| only_if(spec.changes.nemesis, "true"),
-};
-
-/// Behaves like the first release, to find out why one of its sessions diverges.
-const LEGACY: RunOption = RunOption {
-    flag: "--legacy",
-    help: "",
-    takes: Takes::Nothing,
-    in_link: InLink::Refused,
-    set: |spec, text| parsed(text).map(|is_on| spec.legacy = is_on),
-    values: |spec| only_if(spec.legacy, "true"),
 };
 
 /// The configs and fields to change.

@@ -39,7 +39,6 @@ fn with_everything() -> RunSpec {
         variant: Variant { group_protocol: Some(ProtocolChoice::Mixed), transaction_version: Some(1) },
         engine: EngineKind::Turmoil,
         wire: Wire::Bytes,
-        legacy: true,
         strict: true,
         judges_design: false,
         corpus: Some("words.txt".into()),
@@ -57,7 +56,7 @@ fn every_choice_is_in_the_command() {
     assert_eq!(
         command(&with_everything()),
         "run /in/a.toml --seed 7 --group-protocol mixed --transaction-version 1 --engine turmoil --fix-bugs all \
-         --allow power-loss --nemesis --legacy --set acks=1 --without-fault 2 --wire bytes --strict --alerts /in/rules.yml \
+         --allow power-loss --nemesis --set acks=1 --without-fault 2 --wire bytes --strict --alerts /in/rules.yml \
          --exporter strimzi,0.20 --scrape-interval 5s --metrics-label env=prod --kubernetes=kafka/mine \
          --payload /in/words.txt"
     );
@@ -90,12 +89,9 @@ fn a_stored_spec_keeps_its_changes_and_the_numbers_of_its_faults() {
 }
 
 #[test]
-fn builds_are_ordered_by_the_release_they_belong_to() {
-    let first = Build::new("0.1.0", "03d19e2", false);
-    let second = Build::new("0.1.0", "86d774b", true);
-    let tenth = Build::new("0.10.0", "abc", true);
+fn builds_are_ordered_by_the_numbers_of_their_versions() {
+    let [first, second, tenth] = ["0.1.0", "0.2.0", "0.10.0"].map(|version| Build::new(version, "abc"));
 
-    assert_eq!([first.to_string(), second.to_string()], ["0.1.0 (03d19e2)", "0.2.0 (86d774b)"]);
     assert!(second.is_newer_than(&first) && tenth.is_newer_than(&second));
     assert!(!second.is_newer_than(&tenth) && !second.is_newer_than(&second));
 }

@@ -76,7 +76,6 @@ impl StoreTable {
                 REMOTE_STORAGE_ENABLE,
                 "must be true for tiered storage",
             ),
-            (scenario.behavior().is_legacy(), "legacy", "has no tiered storage"),
         ];
         rules
             .into_iter()

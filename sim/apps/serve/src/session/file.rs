@@ -118,7 +118,7 @@ fault = [{ at = '1s', kill = 'outside', for = '1s' }]
             text: SCENARIO.to_owned(),
             removed_faults: RemovedFaults::default(),
         };
-        let header = SessionHeader::new(&RunSpec::new(source, 1), &Build::new("0.2.0", "abc", true), 0);
+        let header = SessionHeader::new(&RunSpec::new(source, 1), &Build::new("0.2.0", "abc"), 0);
         let client = |ms: u64, id| {
             let at = Time(ms * 1_000_000);
             let conn = ConnId(id);
@@ -145,7 +145,7 @@ fault = [{ at = '1s', kill = 'outside', for = '1s' }]
 
     #[test]
     fn a_session_of_another_build_is_replayed_past_the_inputs_that_no_longer_fit() {
-        let (replayed, served) = replay_by(&Build::new("0.3.0", "abc", true));
+        let (replayed, served) = replay_by(&Build::new("0.3.0", "abc"));
         let replayed = replayed.unwrap();
         let record = served.run.finish(&mut |_| ()).unwrap().record;
 
@@ -158,7 +158,7 @@ fault = [{ at = '1s', kill = 'outside', for = '1s' }]
 
     #[test]
     fn a_session_of_this_build_stops_at_the_first_of_them() {
-        let (replayed, _) = replay_by(&Build::new("0.2.0", "abc", true));
+        let (replayed, _) = replay_by(&Build::new("0.2.0", "abc"));
         assert!(matches!(replayed, Err(ReplayError::Diverged(first)) if first.input == 1));
     }
 }

@@ -1,13 +1,13 @@
 //! The first entry of a session file: the stored form of its [`RunSpec`].
 
 use serde::{Deserialize, Serialize};
-use trial_node::KafkaVersion;
+use trial_campaign::migrate;
+use trial_runner::RunSpec;
 use trial_runner::spec::{Build, ScenarioSource};
-use trial_runner::{ReadScenario, RunSpec};
-use trial_scenarios::{ProtocolChoice, RemovedFaults, Scenario, Variant};
+use trial_scenarios::{ProtocolChoice, RemovedFaults, Variant};
 
-/// Tells the sessions with today's behavior from those with [`trial_node::Behavior::legacy`], which have no
-/// revision. A correction does not raise it: a replay reports where it changes a run.
+/// The latest revision of the header that this version can follow. A correction does not raise it: a replay reports
+/// where it changes a run.
 const REVISION: u32 = 2;
 
 /// The header of a recording. Together with the external input, it fully determines the session.
@@ -54,7 +54,7 @@ impl SessionHeader {
             scenario: text.clone(),
             group_protocol: spec.variant.group_protocol.map(|protocol| protocol.name().to_owned()),
             transaction_version: spec.variant.transaction_version,
-            revision: (!spec.legacy).then_some(REVISION),
+            revision: Some(REVISION),
             seed: spec.seed,
             wall_start_ms,
         }
@@ -62,7 +62,7 @@ impl SessionHeader {
 
     /// The build that recorded the session.
     pub fn build(&self) -> Build {
-        Build::new(&self.version, &self.commit, self.revision.is_some())
+        migrate::session_build(&self.version, &self.commit, self.revision)
     }
 
     /// Returns the header as a file has it.
@@ -71,19 +71,6 @@ impl SessionHeader {
     /// Never: it is plain data.
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("a header is plain data")
-    }
-
-    /// Adds to the text of this session's scenario what its release took for granted. As a part of the text, that
-    /// reaches every recipe, edited copy and shrunken recording.
-    pub fn completed(&self, text: &str) -> String {
-        let needs_key = |scenario: Scenario| {
-            !scenario.early_3_9
-                && scenario.each_cluster().any(|it| it.behavior().kafka() == KafkaVersion::V3_9)
-        };
-        if self.version == "0.3.0" && Scenario::recorded(&self.file, text, false).is_ok_and(needs_key) {
-            return format!("early_3_9 = true\n{text}");
-        }
-        text.to_owned()
     }
 
     /// Describes the run, apart from its external input.
@@ -103,9 +90,9 @@ impl SessionHeader {
 
         let source = ScenarioSource::Stored {
             path: self.file.clone(),
-            text: self.completed(&self.scenario),
+            text: self.scenario.clone(),
             removed_faults: RemovedFaults::default(),
         };
-        Ok(RunSpec { variant, legacy: self.revision.is_none(), ..RunSpec::new(source, self.seed) })
+        Ok(RunSpec { variant, ..RunSpec::new(source, self.seed) })
     }
 }

@@ -3,6 +3,7 @@
 //!
 //! - To record, wrap the cluster in [`Recorded`], which masks secrets and writes to a [`Journal`].
 //! - To replay, open a [`SessionFile`] and [`SessionFile::replay`] it into a new run. [`replay`] takes any cluster.
+//! - To read what clients wrote without a cluster, decode each request with [`RecordedRequest::decode`].
 //!
 //! # File format
 //!
@@ -30,6 +31,7 @@
 //! Inputs of the same instant stay together in a replay, because a run does not advance within an instant
 //! that it has already reached.
 
+mod contents;
 mod difference;
 mod entry;
 mod excerpt;
@@ -46,6 +48,7 @@ mod writer;
 
 use trial_runner::BatchHashing;
 
+pub use contents::{RecordedRequest, Refusals, Writes};
 pub use difference::ReplayDifference;
 pub use entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
 pub use excerpt::{list_inputs, replay_excerpt};

@@ -1,13 +1,14 @@
 //! Replays a recorded session against a new cluster.
 
+use std::fmt::Display;
 use std::io::Read;
 
+use bytes::Bytes;
 use trial_node::{ConnId, Endpoint, Time};
 use trial_runner::OutsideHost;
-use trial_sockets::edge;
 use trial_sorted::SortedMap;
-use trial_wire::http::HttpRequest;
 
+use super::contents::{RecordedRequest, Writes};
 use super::entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
 use super::reader::{SessionReadError, SessionReader};
 use crate::cluster::ServedCluster;
@@ -19,6 +20,8 @@ pub struct Replayed {
     pub inputs: u64,
     /// The number of those that the cluster could not take, with [`OnMismatch::Skip`].
     pub skipped: u64,
+    /// The records and commits in the inputs, whether or not the cluster took them.
+    pub writes: Writes,
     /// The first input that the cluster did not take as it did in the recording.
     pub mismatch: Option<Mismatch>,
     /// The way the file ended.
@@ -97,6 +100,7 @@ pub fn replay<R: Read, C: ServedCluster>(
     let mut replayed = Replayed {
         inputs: 0,
         skipped: 0,
+        writes: Writes::default(),
         mismatch: None,
         ending: SessionEnding::Early,
         checkpoints: Vec::new(),
@@ -122,7 +126,7 @@ pub fn replay<R: Read, C: ServedCluster>(
             return Err(ReplayError::Diverged(mismatch));
         }
     }
-    Ok(replayed)
+    Ok(Replayed { writes: clients.writes, ..replayed })
 }
 
 impl Replayed {
@@ -192,11 +196,12 @@ pub(super) struct RecordedClients<'a> {
     /// The cluster's id for each recorded connection, or `None` if it could not be opened. A cluster numbers
     /// connections in the order of opening, so one that is missing shifts all later ids.
     opened: SortedMap<ConnId, Option<ConnId>>,
+    writes: Writes,
 }
 
 impl RecordedClients<'_> {
     pub(super) fn new(brokers: &[Endpoint]) -> RecordedClients<'_> {
-        RecordedClients { brokers, opened: SortedMap::new() }
+        RecordedClients { brokers, opened: SortedMap::new(), writes: Writes::default() }
     }
 
     /// Returns true if the recorded connection has been opened in this replay.
@@ -209,17 +214,7 @@ impl RecordedClients<'_> {
             SessionEntry::Connect { conn, broker, port, .. } => {
                 return self.connect(conn, broker, port, cluster);
             }
-            SessionEntry::Request { conn, frame, .. } => self.id_of(conn).and_then(|conn| {
-                let refused =
-                    |error: &dyn std::fmt::Display| format!("a recorded request was rejected: {error}");
-                // A Kafka request starts with the high byte of its API key, which is 0.
-                if frame.first().is_some_and(u8::is_ascii_graphic) {
-                    let request = HttpRequest::decode(&frame).map_err(|error| refused(&error))?;
-                    return cluster.http_request(conn, request).map_err(|error| refused(&error));
-                }
-                let request = edge::request(frame.clone()).map_err(|error| refused(&error))?;
-                cluster.request(conn, request, frame).map_err(|error| refused(&error))
-            }),
+            SessionEntry::Request { conn, frame, .. } => self.send(conn, frame, cluster),
             SessionEntry::Close { conn, .. } => self.id_of(conn).map(|conn| cluster.close(conn)),
             SessionEntry::ControlCommand { order, .. } => cluster
                 .execute(&order)
@@ -231,6 +226,24 @@ impl RecordedClients<'_> {
             }
         };
         done.map_or_else(Applied::Refused, |()| Applied::AsRecorded)
+    }
+
+    fn send(
+        &mut self,
+        recorded: ConnId,
+        frame: Bytes,
+        cluster: &mut impl ServedCluster,
+    ) -> Result<(), String> {
+        let refused = |error: &dyn Display| format!("a recorded request was rejected: {error}");
+        match RecordedRequest::decode(&frame).map_err(|error| refused(&error))? {
+            RecordedRequest::Http(request) => {
+                cluster.http_request(self.id_of(recorded)?, *request).map_err(|error| refused(&error))
+            }
+            RecordedRequest::Kafka(request) => {
+                self.writes.add(&request.body);
+                cluster.request(self.id_of(recorded)?, request, frame).map_err(|error| refused(&error))
+            }
+        }
     }
 
     fn connect(

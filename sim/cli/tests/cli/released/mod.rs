@@ -1,11 +1,13 @@
-//! Checks that what earlier releases read, wrote and offered still works.
+//! Checks that what earlier releases read and wrote still opens.
 //!
 //! Each archive in `golden` holds the output of its release. Never change one.
 
 mod files;
 mod outputs;
 mod promises;
+mod repositories;
 mod services;
+mod sessions;
 mod stored;
 
 use std::fs::read_to_string;
@@ -15,7 +17,7 @@ use std::process::Command;
 use serde_json::Value;
 use trial_runner::ReadScenario;
 use trial_scenarios::{Scenario, catalog};
-use trial_sorted::{SortedMap, SortedSet};
+use trial_sorted::SortedSet;
 
 use crate::data_dir::records;
 use crate::harness::{Cluster, folder, text, trial_in};
@@ -23,20 +25,22 @@ use crate::harness::{Cluster, folder, text, trial_in};
 struct Release {
     commit: &'static str,
     scenarios: usize,
-    session_hash: &'static str,
+    /// The hash of its session, unless a correction has changed that run.
+    session_hash: Option<&'static str>,
 }
 
-const V0_1: Release =
-    Release { commit: "03d19e2", scenarios: 52, session_hash: "681d50bef35c51dbaf100bdecbc635e5" };
+const V0_1: Release = Release { commit: "03d19e2", scenarios: 52, session_hash: None };
 const V0_2: Release =
-    Release { commit: "86d774b", scenarios: 96, session_hash: "8aac2aeb4eb653380bb847dbf26e75d8" };
+    Release { commit: "86d774b", scenarios: 96, session_hash: Some("8aac2aeb4eb653380bb847dbf26e75d8") };
 const V0_3: Release =
-    Release { commit: "0cf8a149", scenarios: 126, session_hash: "0ebfd7fcbc70a25b14f979b23bd100d6" };
+    Release { commit: "0cf8a149", scenarios: 126, session_hash: Some("0ebfd7fcbc70a25b14f979b23bd100d6") };
 const V0_4: Release =
-    Release { commit: "b3a5d959", scenarios: 130, session_hash: "c100d38489f7f9f06a675bd66a3c67a4" };
+    Release { commit: "b3a5d959", scenarios: 130, session_hash: Some("c100d38489f7f9f06a675bd66a3c67a4") };
 const V0_5: Release =
-    Release { commit: "075f0025", scenarios: 130, session_hash: "93d207e064fb1b88ca8860fcde4508ea" };
-const RELEASES: [Release; 5] = [V0_1, V0_2, V0_3, V0_4, V0_5];
+    Release { commit: "075f0025", scenarios: 130, session_hash: Some("93d207e064fb1b88ca8860fcde4508ea") };
+const V0_6: Release =
+    Release { commit: "cc8c1c0b", scenarios: 130, session_hash: Some("785f068ed086d716c158642dda338e7c") };
+const RELEASES: [Release; 6] = [V0_1, V0_2, V0_3, V0_4, V0_5, V0_6];
 
 impl Release {
     /// Unpacks the release's files into a folder for one test.
@@ -98,9 +102,9 @@ fn scenario_files_load_and_run_as_they_expect() {
             };
             if !catalog::FILES.iter().any(is_same) {
                 let mut arguments = vec!["run", path.as_str(), "--seeds", "1-1"];
-                // Since 0.2.0, this file's faults stall writes for longer than it expects.
+                // Its bound holds only without a bug of Kafka that stalls writes.
                 if release.commit == V0_1.commit && path.ends_with("/log-dir-failure.toml") {
-                    arguments.push("--legacy");
+                    arguments.extend(["--fix-bugs", "failed-disk-stall"]);
                 }
                 // Its pass was wrong: real Kafka loses records here.
                 if path.ends_with("/log-dir-replaced.toml") {
@@ -122,25 +126,6 @@ fn scenario_files_load_and_run_as_they_expect() {
                 }
                 printed(&folder, &arguments);
             }
-        }
-    }
-}
-
-#[test]
-fn flags_exist() {
-    let mut helps = SortedMap::new();
-    for release in RELEASES {
-        let folder = release.unpack("flags");
-        for line in read_to_string(folder.join("flags.txt")).unwrap().lines() {
-            let (command, flag) = line.rsplit_once(' ').unwrap();
-            let arguments: Vec<_> = command.split_whitespace().chain(["--help"]).collect();
-            let help = helps.entry(command.to_owned()).or_insert_with(|| printed(&folder, &arguments));
-
-            let declares = |line: &str| line.trim_start().split([' ', ',', '[']).take(3).any(|it| it == flag);
-            // A renamed flag stands among the aliases of its new name.
-            let aliases = help.split("[alias").skip(1).filter_map(|rest| rest.split(']').next());
-            let is_alias = aliases.flat_map(|list| list.split([' ', ',', '\n'])).any(|it| it == flag);
-            assert!(help.lines().any(declares) || is_alias, "{}: {line}", release.commit);
         }
     }
 }
@@ -173,14 +158,6 @@ fn json_keys_exist() {
         let keys = read_to_string(folder.join("json-keys.txt")).unwrap();
         let missing: Vec<_> = keys.lines().filter(|key| !paths.contains(*key)).collect();
         assert_eq!(missing, [""; 0], "{}", release.commit);
-    }
-}
-
-#[test]
-fn sessions_replay_to_their_hashes() {
-    for release in RELEASES {
-        let record = answer(&release.unpack("session"), "replay session.trial");
-        assert_eq!(record["trace_hash"], release.session_hash);
     }
 }
 

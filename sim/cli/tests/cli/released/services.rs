@@ -1,12 +1,12 @@
-//! Checks that the links of 0.3.0 to 0.5.0, and the data of their services, still open.
+//! Checks that the links of 0.3.0 to 0.6.0, and the data of their services, still open.
 
 use std::fs::read_to_string;
 
-use super::{Release, V0_3, V0_4, V0_5, answer};
+use super::{Release, V0_3, V0_4, V0_5, V0_6, answer};
 use crate::data_dir::{ask, numbers_in, records, stop};
 use crate::harness::Cluster;
 
-const RELEASES: [Release; 3] = [V0_3, V0_4, V0_5];
+const RELEASES: [Release; 4] = [V0_3, V0_4, V0_5, V0_6];
 
 #[test]
 fn a_link_gives_the_run_that_its_author_saw() {

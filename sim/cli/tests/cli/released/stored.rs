@@ -1,4 +1,4 @@
-//! Checks that the results which 0.2.0 to 0.5.0 stored still open, and that their input files mean the same.
+//! Checks that the results which 0.2.0 to 0.6.0 stored still open, and that their input files mean the same.
 
 use std::fs::read_to_string;
 use std::path::Path;
@@ -7,10 +7,11 @@ use serde_json::Value;
 use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 
-use super::{Release, V0_2, V0_3, V0_4, V0_5, answer, fields, printed};
+use super::{Release, V0_2, V0_3, V0_4, V0_5, V0_6, answer, fields, printed};
 use crate::harness::trial_in;
 
-const RELEASES: [(Release, &str); 4] = [(V0_2, "0.2.0"), (V0_3, "0.3.0"), (V0_4, "0.4.0"), (V0_5, "0.5.0")];
+const RELEASES: [(Release, &str); 5] =
+    [(V0_2, "0.2.0"), (V0_3, "0.3.0"), (V0_4, "0.4.0"), (V0_5, "0.5.0"), (V0_6, "0.6.0")];
 
 fn stored(folder: &Path, file: &str) -> String {
     read_to_string(folder.join("stored").join(file)).unwrap()

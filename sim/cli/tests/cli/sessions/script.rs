@@ -109,7 +109,7 @@ impl Script {
             removed_faults: RemovedFaults::default(),
         };
         let spec = RunSpec::new(source, 1);
-        let header = SessionHeader::new(&spec, &Build::new("0.0.0", "script", true), 1_700_000_000_000);
+        let header = SessionHeader::new(&spec, &Build::new("0.0.0", "script"), 1_700_000_000_000);
         let journal = Journal::create(&folder.join(FILE), header.to_json()).unwrap();
 
         let mut prepared = PreparedRun::new(&spec, Preloaded::default(), Capture::default()).unwrap();

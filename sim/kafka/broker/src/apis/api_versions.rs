@@ -1,7 +1,7 @@
 //! ApiVersions (KIP-35): lists the APIs and versions this listener supports.
 
 use trial_metadata::supported_features;
-use trial_node::Reason;
+use trial_node::{KafkaVersion, Reason};
 use trial_sorted::Sort;
 use trial_wire::api::{APIS, Api, Listener, lookup};
 use trial_wire::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
@@ -51,7 +51,7 @@ pub(super) fn serve(call: &mut Call<'_, '_>, request: &ApiVersionsRequest) {
             let image = &call.broker.published.image;
             let behavior = call.broker.effective.behavior;
             let mut supported = supported_features(behavior);
-            if version < 4 && !behavior.is_legacy() {
+            if version < 4 {
                 // Clients that send this version cannot parse a minimum of 0 (KAFKA-17492).
                 supported.retain(|feature| feature.min_supported_version > 0);
             }
@@ -72,7 +72,8 @@ pub(super) fn serve(call: &mut Call<'_, '_>, request: &ApiVersionsRequest) {
                 .with_supported_features(supported.collect())
                 .with_finalized_features(finalized.collect())
                 .with_finalized_features_epoch(call.broker.published.next_offset.0 - 1);
-        } else if call.broker.effective.behavior.is_faithful_3_9() && listener(call.port) == Listener::Broker
+        } else if call.broker.effective.behavior.kafka() == KafkaVersion::V3_9
+            && listener(call.port) == Listener::Broker
         {
             let lacking = LACKING_IN_3_9
                 .map(|(key, max)| ApiVersion::default().with_api_key(key as i16).with_max_version(max));

@@ -70,7 +70,6 @@ pub(super) fn serve_acls<R: ControllerRequest>(call: &mut Call<'_, '_>, request:
         let mut refusal = request.refuse(ErrorCode::SecurityDisabled).into();
         let why = || Some(StrBytes::from_static_str("No Authorizer is configured."));
         match &mut refusal {
-            _ if call.broker.effective.behavior.is_legacy() => {}
             ResponseKind::CreateAcls(all) => {
                 for one in &mut all.results {
                     one.error_message = why();

@@ -23,8 +23,7 @@ pub(super) fn serve(call: &mut Call<'_, '_>, request: &DescribeConfigsRequest) {
         let result = match describe(call.broker, resource) {
             Ok(entries) => {
                 let wanted = entries.into_iter().filter(|entry| wants(resource, &entry.name));
-                let configs =
-                    wanted.map(|entry| shown(entry, request, call.broker.effective.behavior.is_legacy()));
+                let configs = wanted.map(|entry| shown(entry, request));
                 DescribeConfigsResult::default().with_configs(configs.collect())
             }
             Err((error, message)) => DescribeConfigsResult::default()
@@ -48,9 +47,7 @@ fn describe(
     let why = match (ConfigResource::from_wire(wanted.resource_type, name), wanted.resource_type) {
         (Some(ConfigResource::Topic(topic)), _) if image.topic_named(&topic).is_none() => {
             trial_metadata::check_topic_name(name).map_err(|why| (ErrorCode::InvalidTopicException, why))?;
-            let legacy = broker.effective.behavior.is_legacy();
-            let why = if legacy { format!("there is no topic {name}") } else { String::new() };
-            return Err((ErrorCode::UnknownTopicOrPartition, why));
+            return Err((ErrorCode::UnknownTopicOrPartition, String::new()));
         }
         (Some(resource), _) if !matches!(resource, ConfigResource::Broker(node) if node != me) => {
             return Ok(config::describe(&broker.static_config, image, me, &resource, &identity(broker)));
@@ -91,16 +88,14 @@ fn identity(broker: &Broker) -> SortedMap<&'static str, String> {
     if let Some(rack) = &config.rack {
         identity.insert("broker.rack", rack.to_string());
     }
-    if !config.behavior.is_legacy() {
-        let roles = match config.roles {
-            ProcessRoles::Combined => "broker,controller",
-            ProcessRoles::Broker { .. } => "broker",
-            ProcessRoles::Controller => "controller",
-        };
-        identity.insert("process.roles", roles.to_owned());
-        identity.insert("controller.listener.names", "CONTROLLER".to_owned());
-        identity.insert("log.dirs", broker.effective.log_dirs.join(","));
-    }
+    let roles = match config.roles {
+        ProcessRoles::Combined => "broker,controller",
+        ProcessRoles::Broker { .. } => "broker",
+        ProcessRoles::Controller => "controller",
+    };
+    identity.insert("process.roles", roles.to_owned());
+    identity.insert("controller.listener.names", "CONTROLLER".to_owned());
+    identity.insert("log.dirs", broker.effective.log_dirs.join(","));
     identity
 }
 
@@ -110,11 +105,7 @@ fn wants(resource: &DescribeConfigsResource, name: &str) -> bool {
     keys.is_empty() || keys.iter().any(|key| key.as_str() == name)
 }
 
-fn shown(
-    entry: ConfigEntry,
-    request: &DescribeConfigsRequest,
-    legacy: bool,
-) -> DescribeConfigsResourceResult {
+fn shown(entry: ConfigEntry, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
     let source = entry.source();
     let synonyms = entry.synonyms.into_iter().filter(|_| request.include_synonyms).map(|synonym| {
         DescribeConfigsSynonym::default()
@@ -122,7 +113,7 @@ fn shown(
             .with_value(synonym.value.map(StrBytes::from))
             .with_source(synonym.source as i8)
     });
-    let doc = entry.doc.filter(|_| request.include_documentation).or(legacy.then_some(""));
+    let doc = entry.doc.filter(|_| request.include_documentation);
     // Kafka 3.9 never sets version 0's `is_default`.
     DescribeConfigsResourceResult::default()
         .with_name(StrBytes::from(entry.name))

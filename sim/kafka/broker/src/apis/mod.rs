@@ -67,7 +67,7 @@ mod unregister_broker;
 mod update_features;
 mod write_txn_markers;
 
-use trial_node::{Io, Now, Reason};
+use trial_node::{Io, KafkaVersion, Now, Reason};
 use trial_wire::api::{Api, Listener, lookup};
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};
@@ -115,13 +115,10 @@ fn listener(port: u16) -> Listener {
 fn offered(broker: &Broker, api: &Api) -> Option<Api> {
     let config = &broker.effective;
     let kafka = config.behavior.kafka();
-    let mut offer = if config.unstable_api_versions_enable || config.behavior.is_legacy() {
-        api.built_into(kafka)?
-    } else {
-        api.released_in(kafka)?
-    };
+    let mut offer =
+        if config.unstable_api_versions_enable { api.built_into(kafka)? } else { api.released_in(kafka)? };
 
-    if !config.behavior.is_faithful_3_9() {
+    if kafka != KafkaVersion::V3_9 {
         offer.versions.min = api.versions.min;
         offer.advertised.min = api.advertised.min;
     }

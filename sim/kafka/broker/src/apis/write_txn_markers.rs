@@ -87,8 +87,7 @@ pub(super) fn serve(call: &mut Call<'_, '_>, request: &WriteTxnMarkersRequest) {
 /// Returns true if the sender is a broker that has replaced this connection, and so sends the markers again.
 fn is_abandoned(broker: &mut Broker, now: Now, conn: ConnId, client_id: &str) -> bool {
     let Some(serial) = broker.connections.serial(conn) else { return false };
-    !broker.effective.behavior.is_legacy()
-        && client_id.parse().is_ok_and(|id| broker.published.image.broker(NodeId(id)).is_some())
+    client_id.parse().is_ok_and(|id| broker.published.image.broker(NodeId(id)).is_some())
         && broker.coordinators.marker_senders.is_overtaken(now.mono, client_id, serial)
 }
 
@@ -119,7 +118,7 @@ fn append(
 ) -> Result<(Waiter, bool), ErrorCode> {
     let topic_id = broker.published.image.topic_ids().get(topic);
     let tp = TopicIdPartition { topic_id: *topic_id.ok_or(ErrorCode::UnknownTopicOrPartition)?, partition };
-    if broker.replicas.log_bounds(tp).is_none() && !broker.config.behavior.is_legacy() {
+    if broker.replicas.log_bounds(tp).is_none() {
         return Err(ErrorCode::UnknownTopicOrPartition);
     }
 

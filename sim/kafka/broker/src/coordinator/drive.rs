@@ -79,11 +79,7 @@ impl Coordinators {
             topic: CONSUMER_OFFSETS,
             load_buffer_size: positive(config.offsets_load_buffer_size),
             append_timeout: config.offsets_commit_timeout,
-            append_linger: if config.behavior.is_legacy() {
-                Span::ZERO
-            } else {
-                config.group_coordinator_append_linger
-            },
+            append_linger: config.group_coordinator_append_linger,
         };
 
         let transactions = Settings {
@@ -227,10 +223,8 @@ impl Broker {
 
     /// Reads the partition counts of the internal topics once and for all, as Kafka does at startup.
     pub(crate) fn start_coordinators(&mut self) {
-        if !self.effective.behavior.is_legacy() {
-            self.coordinators.group_partitions = Some(self.internal_partitions(CoordinatorKind::Group));
-            self.coordinators.share_partitions = Some(self.internal_partitions(CoordinatorKind::Share));
-        }
+        self.coordinators.group_partitions = Some(self.internal_partitions(CoordinatorKind::Group));
+        self.coordinators.share_partitions = Some(self.internal_partitions(CoordinatorKind::Share));
         if self.effective.behavior.has(KafkaFault::TransactionLogExpanded) {
             let count = self.internal_partitions(CoordinatorKind::Transaction);
             self.coordinators.transactions.pinned_partitions = Some(count);
@@ -244,7 +238,7 @@ impl Broker {
             count = self.coordinators.group_partitions.unwrap_or(count);
         } else if kind == CoordinatorKind::Share {
             count = self.coordinators.share_partitions.unwrap_or(count);
-        } else if !self.effective.behavior.is_legacy() {
+        } else {
             // Unless the count is pinned, added partitions stay unused, so that no id ever moves.
             let configured = configured_partitions(&self.effective, kind);
             count = self.coordinators.transactions.pinned_partitions.unwrap_or(count.min(configured));

@@ -238,7 +238,7 @@ impl ReplicaManager {
             // Appends (`flush.messages`) and the cleaner move the recovery point too.
             let point = partition.log.recovery_point();
             let moved = std::mem::replace(&mut partition.checkpointed_recovery_point, point) != point;
-            any |= moved && !self.config.behavior.is_legacy();
+            any |= moved;
         }
         if any { self.write_recovery_points(ctx.disk, directory) } else { Ok(()) }
     }

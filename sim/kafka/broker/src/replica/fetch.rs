@@ -6,15 +6,14 @@ use std::mem;
 
 use trial_node::view::AbortedTransactionView;
 use trial_node::{
-    Behavior, Decision, KnownBug, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition,
-    TraceEvent,
+    Decision, KnownBug, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition, TraceEvent,
 };
 use trial_security::acl::AclOperation;
 use trial_wire::messages::fetch_response::{
     AbortedTransaction, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
 };
 use trial_wire::messages::{BrokerId, FetchRequest, FetchResponse, ProducerId};
-use trial_wire::{Compression, ErrorCode, ResponseKind};
+use trial_wire::{ErrorCode, ResponseKind};
 
 use bytes::Bytes;
 
@@ -42,8 +41,6 @@ const FETCH_FROM_FOLLOWER_VERSION: i16 = 11;
 const TOPIC_ID_VERSION: i16 = 13;
 /// The first version with `replica_state` instead of `replica_id` (KIP-903).
 const REPLICA_STATE_VERSION: i16 = 15;
-/// The first version with zstd (KIP-110).
-const ZSTD_VERSION: i16 = 10;
 /// The first version whose responses include the current leader (KIP-951).
 const CURRENT_LEADER_VERSION: i16 = 16;
 
@@ -162,9 +159,8 @@ impl ReplicaManager {
         let replica = (replica >= 0).then_some(NodeId(replica));
         let wanted = usize::try_from(request.max_bytes).unwrap_or(0);
         let most = usize::try_from(self.config.fetch_max_bytes).unwrap_or(0);
-        let legacy = self.config.behavior.is_legacy();
-        let max_bytes = if legacy && replica.is_some() { wanted } else { wanted.min(most) };
-        let reachable = if legacy { i32::MAX } else { request.max_bytes.min(self.config.fetch_max_bytes) };
+        let max_bytes = wanted.min(most);
+        let reachable = request.max_bytes.min(self.config.fetch_max_bytes);
         FetchParams {
             replica,
             broker_epoch,
@@ -201,9 +197,7 @@ impl ReplicaManager {
 
         let Some(session) = self.sessions.get_mut(key) else { return };
         let nothing_wanted = session.partitions.is_empty() && session.unknown.is_empty();
-        if !is_remote
-            && (max_wait_ms <= 0 || nothing_wanted || is_satisfied(session, &reads, self.config.behavior))
-        {
+        if !is_remote && (max_wait_ms <= 0 || nothing_wanted || is_satisfied(session, &reads)) {
             self.answer_fetch(ctx, token, version, key, &mut reads);
         } else {
             let asked = Span::from_millis(u64::from(max_wait_ms.unsigned_abs()));
@@ -231,7 +225,7 @@ impl ReplicaManager {
         if let Some(session) = self.sessions.get_mut(key)
             && let Some(waiting) = session.waiting
         {
-            if expired || is_satisfied(session, &reads, self.config.behavior) {
+            if expired || is_satisfied(session, &reads) {
                 session.waiting = None;
                 self.fetch_waits.clear(waiting.deadline, key);
                 self.answer_fetch(ctx, waiting.token, waiting.version, key, &mut reads);
@@ -452,20 +446,11 @@ impl ReplicaManager {
                 self.leader_throttle.record(ctx.now.mono, read.len());
             }
 
-            // Kafka 4 sends zstd even to clients that predate it.
-            let legacy = self.config.behavior.is_legacy();
-            let in_zstd = legacy
-                && version < ZSTD_VERSION
-                && self.partitions.get(&tp).is_some_and(|partition| {
-                    matches!(partition.log.config().compression, Some((Compression::Zstd, _)))
-                });
-            let mut data = match in_zstd {
-                true => error_data(tp.partition, ErrorCode::UnsupportedCompressionType),
+            let mut data = if version < BATCH_VERSION && self.partitions.get(&tp).is_some() {
                 // As in Kafka 3.9 with `message.downconversion.enable=false` (KIP-283).
-                false if version < BATCH_VERSION && self.partitions.get(&tp).is_some() => {
-                    error_data(tp.partition, ErrorCode::UnsupportedVersion)
-                }
-                false => partition_data(read, &session.params),
+                error_data(tp.partition, ErrorCode::UnsupportedVersion)
+            } else {
+                partition_data(read, &session.params)
             };
             if data.error_code == ErrorCode::OffsetOutOfRange.code()
                 && let Some(partition) = self.partitions.get(&tp)
@@ -476,7 +461,7 @@ impl ReplicaManager {
             if version >= CURRENT_LEADER_VERSION && data.error_code != 0 {
                 add_current_leader(ctx, tp, &mut data, &mut response.node_endpoints);
                 // Followers know the brokers from their own metadata.
-                if session.params.replica.is_some() && !legacy {
+                if session.params.replica.is_some() {
                     response.node_endpoints.clear();
                 }
             }
@@ -640,8 +625,8 @@ fn aborted_transaction(txn: AbortedTransactionView) -> AbortedTransaction {
         .with_first_offset(txn.first_offset.0)
 }
 
-fn is_satisfied(session: &FetchSession, reads: &[PartitionRead], behavior: Behavior) -> bool {
-    let counted = |read: &Read| read.records.len() + if behavior.is_legacy() { 0 } else { read.unfilled };
+fn is_satisfied(session: &FetchSession, reads: &[PartitionRead]) -> bool {
+    let counted = |read: &Read| read.records.len() + read.unfilled;
     let bytes: usize = reads.iter().flat_map(|read| &read.outcome).map(counted).sum();
     !session.unknown.is_empty()
         || i64::try_from(bytes).unwrap_or(i64::MAX) >= session.params.min_bytes

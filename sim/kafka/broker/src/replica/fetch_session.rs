@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::mem;
 
-use trial_node::{Behavior, NodeId, Offset, Rng, Span, Time, TopicIdPartition};
+use trial_node::{NodeId, Offset, Rng, Span, Time, TopicIdPartition};
 use trial_sorted::SortedMap;
 use trial_wire::messages::fetch_request::FetchPartition;
 use trial_wire::messages::{FetchRequest, FetchResponse};
@@ -215,7 +215,6 @@ pub(super) struct FetchSessions {
     least_used: Time,
     /// No cached session of a consumer has fewer partitions.
     least_partitions: usize,
-    behavior: Behavior,
 }
 
 impl FetchSessions {
@@ -225,7 +224,7 @@ impl FetchSessions {
     }
 
     /// Creates a cache for up to `slots` sessions, not counting temporary ones.
-    pub fn new(slots: usize, behavior: Behavior) -> FetchSessions {
+    pub fn new(slots: usize) -> FetchSessions {
         FetchSessions {
             sessions: SortedMap::new(),
             slots,
@@ -233,7 +232,6 @@ impl FetchSessions {
             last_temporary: 0,
             least_used: Time::ZERO,
             least_partitions: 0,
-            behavior,
         }
     }
 
@@ -407,9 +405,6 @@ impl FetchSessions {
         let rank = |session: &FetchSession| (session.params.replica.is_some(), session.partitions.len());
         let evictable = |session: &&FetchSession| {
             let of_consumer = session.params.replica.is_none();
-            if self.behavior.is_legacy() {
-                return of_consumer;
-            }
             (of_consumer && replica.is_some()) || session.last_used.since(session.created) > EVICTION_AGE
         };
         let victim = stale.or_else(|| {
@@ -517,7 +512,7 @@ mod tests {
 
     #[test]
     fn a_full_cache_evicts_stale_and_smaller_consumer_sessions() {
-        let mut sessions = FetchSessions::new(2, Behavior::default());
+        let mut sessions = FetchSessions::new(2);
         let (small, _) = begin(&mut sessions, None, 2, 1);
         let (large, _) = begin(&mut sessions, None, 5, 2);
         assert_eq!(begin(&mut sessions, None, 9, 3), (None, vec![]), "both are young");
@@ -534,7 +529,7 @@ mod tests {
 
     #[test]
     fn a_session_that_shrinks_after_a_refusal_can_be_evicted() {
-        let mut sessions = FetchSessions::new(1, Behavior::default());
+        let mut sessions = FetchSessions::new(1);
         let key = begin(&mut sessions, None, 2, 0).0.unwrap();
         assert_eq!(begin(&mut sessions, None, 2, 100), (None, vec![]));
         let fetch = |sessions: &mut FetchSessions, epoch, forgotten| {
@@ -554,7 +549,7 @@ mod tests {
 
     #[test]
     fn a_followers_new_session_ends_its_old_one() {
-        let mut sessions = FetchSessions::new(10, Behavior::default());
+        let mut sessions = FetchSessions::new(10);
         let (first, _) = begin(&mut sessions, Some(NodeId(1)), 1, 1);
         let (other, _) = begin(&mut sessions, Some(NodeId(2)), 1, 2);
         let (_, ended) = begin(&mut sessions, Some(NodeId(1)), 1, 3);
@@ -564,7 +559,7 @@ mod tests {
 
     #[test]
     fn the_epoch_wraps_to_one() {
-        let mut sessions = FetchSessions::new(10, Behavior::default());
+        let mut sessions = FetchSessions::new(10);
         let key = begin(&mut sessions, None, 1, 1).0.unwrap();
         sessions.get_mut(key).unwrap().next_epoch = i32::MAX;
         let id = sessions.get_mut(key).unwrap().id();

@@ -777,7 +777,7 @@ fn has_unverifiable_tail(partition: &super::Partition, leader_start: Offset) -> 
 fn batch_around_start(log: &UnifiedLog, records: &[u8]) -> Option<Offset> {
     let start = log.log_start_offset();
     let behavior = log.config().behavior;
-    if start != log.log_end_offset() || behavior.is_legacy() || behavior.has_bug(KnownBug::StartWithinBatch) {
+    if start != log.log_end_offset() || behavior.has_bug(KnownBug::StartWithinBatch) {
         return None;
     }
     let first = Batch::check(records, 0).ok()?;

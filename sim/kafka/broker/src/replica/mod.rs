@@ -416,7 +416,7 @@ impl ReplicaManager {
         }
 
         let mut replicas = ReplicaManager {
-            sessions: FetchSessions::new(config.max_incremental_fetch_session_cache_slots, config.behavior),
+            sessions: FetchSessions::new(config.max_incremental_fetch_session_cache_slots),
             node_id,
             config,
             broker_epoch: -1,

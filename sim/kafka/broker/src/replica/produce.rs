@@ -338,8 +338,7 @@ impl ReplicaManager {
             }
             Err(LeaderAppendError::NotLeader) => Err(ErrorCode::NotLeaderOrFollower.into()),
             Err(LeaderAppendError::NotEnoughReplicas) => {
-                let legacy = self.config.behavior.is_legacy();
-                let log_start_offset = if legacy { -1 } else { partition.log.earliest_offset().0 };
+                let log_start_offset = partition.log.earliest_offset().0;
                 let code = ErrorCode::NotEnoughReplicas;
                 let reason = partition.why_not_committed(Offset::ZERO, code);
                 Err(Rejection { log_start_offset, ..code.into() }.because(reason))
@@ -348,17 +347,9 @@ impl ReplicaManager {
                 self.after.directory_failed(partition.directory, error);
                 Err(ErrorCode::KafkaStorageError.into())
             }
-            Err(LeaderAppendError::Log(error)) if !self.config.behavior.is_legacy() => {
+            Err(LeaderAppendError::Log(error)) => {
                 let reason = partition.why_refused(ctx.now, &error, append_error_code(&error));
                 Err(log_rejection(partition, tp.partition, batch, &error).because(reason))
-            }
-            Err(LeaderAppendError::Log(error)) => {
-                let mut rejection = Rejection::new(append_error_code(&error), error.to_string());
-                if let AppendError::Records { errors } = error {
-                    let records = errors.iter().map(|error| (error.index, error.fault.to_string()));
-                    rejection.records = records.collect();
-                }
-                Err(rejection)
             }
         }
     }

@@ -63,11 +63,9 @@ impl ReplicaManager {
             self.fail_on_error(directory, written);
         }
 
-        if !self.config.behavior.is_legacy() {
-            // A failed cleaning leaves its log unusable.
-            self.take_failed_offline(ctx);
-            self.enforce_retention(ctx, |config| config.compact);
-        }
+        // A failed cleaning leaves its log unusable.
+        self.take_failed_offline(ctx);
+        self.enforce_retention(ctx, |config| config.compact);
 
         // Cleaning takes no time, so a backoff of 0 would stop the clock.
         let backoff = self.config.log_cleaner_backoff.max(Span::from_millis(1));
@@ -76,7 +74,7 @@ impl ReplicaManager {
 
     /// Enforces retention on the logs that the cleaner does not look after.
     pub(super) fn delete_old_segments(&mut self, ctx: &mut ReplicaContext<'_>) {
-        self.enforce_retention(ctx, |config| !config.compact || config.behavior.is_legacy());
+        self.enforce_retention(ctx, |config| !config.compact);
         self.timers.set(ctx.now.mono + self.config.log_retention_check_interval, Timer::DeleteOldSegments);
     }
 

@@ -91,7 +91,7 @@ impl ReplicaManager {
             return Some((ErrorCode::InvalidTopicException.code(), Some(message.into())));
         }
         let code = ErrorCode::UnknownTopicOrPartition.code();
-        let message = sentence(code).filter(|_| !self.config.behavior.is_legacy());
+        let message = sentence(code);
         ctx.metadata.topic_id(topic).is_none().then_some((code, message))
     }
 

@@ -6,7 +6,7 @@
 pub(super) mod inspect;
 
 use trial_log::{FirstWrite, VerificationGuard};
-use trial_node::{Behavior, KnownBug, ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition};
+use trial_node::{KnownBug, ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_wire::messages::ProduceRequest;
 use trial_wire::{Batch, ErrorCode, StrBytes};
@@ -34,6 +34,11 @@ pub enum TransactionSupport {
 }
 
 impl TransactionSupport {
+    /// Returns true if the leader may rely on each of the client's transactions having its own epoch.
+    fn bumps_epoch(self) -> bool {
+        self == TransactionSupport::AddPartition
+    }
+
     fn of_produce(version: i16) -> TransactionSupport {
         match version {
             ..=10 => TransactionSupport::DefaultError,
@@ -119,7 +124,7 @@ impl ReplicaManager {
         }
 
         // Offset commits have no sequence numbers.
-        let write = FirstWrite { sequence: -1, bumps_epoch: self.bumps_epoch(support) };
+        let write = FirstWrite { sequence: -1, bumps_epoch: support.bumps_epoch() };
         let Some(partition) = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader()) else {
             let result = Err(ErrorCode::NotCoordinator);
             return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result });
@@ -189,10 +194,10 @@ impl ReplicaManager {
             }
             Requester::Produce(unverified) => {
                 let UnverifiedProduce { token, version, request, .. } = *unverified;
-                let bumps_epoch = self.bumps_epoch(verification.support);
+                let bumps_epoch = verification.support.bumps_epoch();
                 let producer = (verification.producer_id, verification.producer_epoch);
                 let refused = refused.into_iter().map(|(tp, name, code)| {
-                    let rejection = produce_rejection(code, bumps_epoch, self.config.behavior);
+                    let rejection = produce_rejection(code, bumps_epoch);
                     (tp, rejection.because(why_unverified(name, producer, code)))
                 });
                 self.append_produce(ctx, token, version, request, refused.collect());
@@ -260,8 +265,7 @@ impl ReplicaManager {
                     continue;
                 }
 
-                let write =
-                    FirstWrite { sequence: header.base_sequence, bumps_epoch: self.bumps_epoch(support) };
+                let write = FirstWrite { sequence: header.base_sequence, bumps_epoch: support.bumps_epoch() };
                 let partition = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader());
                 let Some(partition) = partition else { continue };
                 if let Some(guard) =
@@ -291,15 +295,9 @@ impl ReplicaManager {
             || support == TransactionSupport::AddPartition
     }
 
-    /// Returns true if the leader may rely on each of the client's transactions having its own epoch.
-    fn bumps_epoch(&self, support: TransactionSupport) -> bool {
-        support == TransactionSupport::AddPartition && !self.config.behavior.is_legacy()
-    }
-
     /// Returns true if the log shows that an epoch is stale, so that the coordinator need not be asked.
     fn is_fenced(&self, tp: TopicIdPartition, (id, epoch): (ProducerId, ProducerEpoch)) -> bool {
-        !self.config.behavior.is_legacy()
-            && self.partitions.get(&tp).is_some_and(|partition| partition.log.is_fenced(id, epoch))
+        self.partitions.get(&tp).is_some_and(|partition| partition.log.is_fenced(id, epoch))
     }
 
     fn ask(&mut self, transactional_id: StrBytes, verification: PendingVerification) {
@@ -336,15 +334,12 @@ impl ReplicaManager {
 
 /// Maps a verification error for a producer. Transient errors become NOT_ENOUGH_REPLICAS, which every client
 /// retries.
-fn produce_rejection(code: ErrorCode, bumps_epoch: bool, behavior: Behavior) -> Rejection {
+fn produce_rejection(code: ErrorCode, bumps_epoch: bool) -> Rejection {
     match code {
         // This is routine in transaction version 2, whose clients retry it (KAFKA-18662).
         ErrorCode::ConcurrentTransactions if bumps_epoch => code.into(),
-        ErrorCode::InvalidTxnState if !behavior.is_legacy() => {
-            Rejection::new(code, "Partition was not added to the transaction".to_owned())
-        }
         ErrorCode::InvalidTxnState => {
-            Rejection::new(code, "the partition is not in the transaction".to_owned())
+            Rejection::new(code, "Partition was not added to the transaction".to_owned())
         }
         ErrorCode::ConcurrentTransactions
         | ErrorCode::NetworkException

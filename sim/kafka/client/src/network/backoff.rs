@@ -9,21 +9,17 @@ pub struct ExponentialBackoff {
     pub initial: Span,
     /// The maximum delay.
     pub max: Span,
-    /// Applies the jitter before the cap, as sessions recorded by earlier versions did.
-    pub legacy: bool,
 }
 
 impl ExponentialBackoff {
     /// Returns `min(initial × 2^attempts, max) × (0.8 to 1.2)`, capped at `max`. `attempts` counts earlier
     /// failures. As in Kafka, a delay that has no room to grow has no jitter either.
     pub fn wait(self, attempts: u32, rng: &mut Rng) -> Span {
-        let mut doubled = self.initial.times(1u64 << attempts.min(32));
-        if !self.legacy {
-            if self.max <= self.initial {
-                return self.max;
-            }
-            doubled = doubled.min(self.max);
+        if self.max <= self.initial {
+            return self.max;
         }
+
+        let doubled = self.initial.times(1u64 << attempts.min(32)).min(self.max);
         let jittered = u128::from(doubled.0) * u128::from(rng.between(800, 1_200)) / 1_000;
         Span(u64::try_from(jittered).unwrap_or(u64::MAX)).min(self.max)
     }
@@ -35,8 +31,7 @@ mod tests {
 
     #[test]
     fn backoff_doubles_with_jitter_up_to_the_maximum() {
-        let backoff =
-            ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1), legacy: false };
+        let backoff = ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1) };
         let mut rng = Rng::named(1, "backoff");
         assert!((0..100).any(|_| backoff.wait(9, &mut rng) < backoff.max));
         let constant = ExponentialBackoff { initial: backoff.max, ..backoff };

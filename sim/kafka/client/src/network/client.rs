@@ -1,8 +1,8 @@
 //! Manages broker connections, matches responses to requests, and keeps metadata up to date.
 
 use trial_node::{
-    CloseReason, ConnId, Decision, DecisionPace, Endpoint, ErrorNote, Input, Io, Name, NodeId, Now, Reason,
-    Request, Response, Span, Time, TraceEvent,
+    CloseReason, ConnId, Decision, DecisionPace, Endpoint, ErrorNote, Input, Io, KafkaVersion, Name, NodeId,
+    Now, Reason, Request, Response, Span, Time, TraceEvent,
 };
 use trial_sorted::SortedMap;
 use trial_wire::messages::ApiVersionsRequest;
@@ -417,7 +417,7 @@ impl<C> NetworkClient<C> {
                 }
 
                 // Clients of 3.9 ignore the features, and lack the requests for `transaction.version` 2.
-                let reads_features = !self.config.behavior.is_faithful_3_9();
+                let reads_features = self.config.behavior.kafka() != KafkaVersion::V3_9;
                 if reads_features && response.finalized_features_epoch > self.features_epoch {
                     self.features_epoch = response.finalized_features_epoch;
                     let mut features = response.finalized_features.iter();
@@ -590,11 +590,9 @@ impl<C> NetworkClient<C> {
 
     /// Closes the connections to all known brokers and returns to the bootstrap list (KAFKA-18085).
     fn rebootstrap(&mut self, now: Now, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
-        if !self.config.behavior.is_legacy() {
-            for node in self.metadata.nodes().keys().copied().collect::<Vec<_>>() {
-                if self.connections.get(node).and_then(Connection::conn).is_some() {
-                    self.disconnect(now, node, DisconnectReason::Rebootstrap, io, done);
-                }
+        for node in self.metadata.nodes().keys().copied().collect::<Vec<_>>() {
+            if self.connections.get(node).and_then(Connection::conn).is_some() {
+                self.disconnect(now, node, DisconnectReason::Rebootstrap, io, done);
             }
         }
         self.metadata.rebootstrap();

@@ -33,7 +33,7 @@ pub struct NetworkConfig {
     pub max_in_flight: usize,
     /// SASL credentials, if `security.protocol` requires them.
     pub login: Option<SaslLogin>,
-    /// The faults of Kafka that the client has. Change it with [`NetworkConfig::set_behavior`].
+    /// The faults of Kafka that the client has.
     pub behavior: Behavior,
 }
 
@@ -42,7 +42,6 @@ impl Default for NetworkConfig {
         let backoff = |initial, max| ExponentialBackoff {
             initial: Span::from_millis(initial),
             max: Span::from_millis(max),
-            legacy: false,
         };
         NetworkConfig {
             client_id: None,
@@ -70,14 +69,6 @@ impl NetworkConfig {
     /// Returns a note on a backoff between connections that lasts `until` then, if it is long.
     pub(crate) fn reconnect_decision(&self, until: Time, now: Time) -> Option<Decision> {
         long_backoff(self.reconnect, ["reconnect.backoff.ms", "reconnect.backoff.max.ms"], until, now)
-    }
-
-    /// Adopts the behavior of the client's process.
-    pub fn set_behavior(&mut self, behavior: Behavior) {
-        self.behavior = behavior;
-        for backoff in [&mut self.connection_setup, &mut self.reconnect, &mut self.retry] {
-            backoff.legacy = behavior.is_legacy();
-        }
     }
 
     /// Reads the shared settings from `properties`.

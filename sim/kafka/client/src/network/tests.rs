@@ -197,8 +197,7 @@ fn out_of_order_response_disconnects() {
 
 fn metadata() -> (Cluster, Metadata, TopicSlot, Rng) {
     let cluster = Cluster::new(3, "orders", 2);
-    let backoff =
-        ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1), legacy: false };
+    let backoff = ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1) };
     let mut metadata = Metadata::new(cluster.bootstrap(), Span::from_secs(300), backoff);
     let slot = metadata.add_topic(&topic_name("orders"));
     metadata.request();

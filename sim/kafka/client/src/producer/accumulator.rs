@@ -178,7 +178,7 @@ impl Accumulator {
         rng: &mut Rng,
     ) -> usize {
         let uniform = self.config.partitioner == Partitioner::UniformSticky;
-        let adaptive = self.config.adaptive_partitioning && !self.config.network.behavior.is_legacy();
+        let adaptive = self.config.adaptive_partitioning;
         let rack_aware = self.config.rack_aware;
         let TopicQueues { queues, sticky, .. } = self.topic_mut(topic, partitions);
         if let Some(current) = sticky.current().filter(|current| *current < partitions) {
@@ -217,9 +217,6 @@ impl Accumulator {
             Partitioner::BuiltIn | Partitioner::RoundRobin => sticky.about_to_leave(batch_size),
         };
         let Some(partition) = leaving else { return false };
-        if self.config.network.behavior.is_legacy() {
-            return false;
-        }
         if let Some(last) = queues[partition].waiting.back().and_then(|id| self.batches.get_mut(*id)) {
             if last.has_room(last.estimated_size(ratio), bound(last, &self.templates), batch_size) {
                 return false;

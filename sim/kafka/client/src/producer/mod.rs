@@ -126,10 +126,7 @@ impl Producer {
             idempotence: config
                 .idempotence
                 .then(|| Idempotence::new(config.transactional_id.is_none(), config.network.behavior)),
-            transactions: config
-                .transactional_id
-                .clone()
-                .map(|id| Transactions::new(id, config.network.behavior)),
+            transactions: config.transactional_id.clone().map(Transactions::new),
             config,
             fatal: None,
             flushing: false,

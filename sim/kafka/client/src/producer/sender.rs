@@ -107,9 +107,7 @@ impl Producer {
             ),
             Some(error) if error.is_retriable() => idempotence.init = retry,
             // The permission may be granted later, so only the waiting records fail.
-            Some(error @ ErrorCode::ClusterAuthorizationFailed)
-                if !self.config.network.behavior.is_legacy() =>
-            {
+            Some(error @ ErrorCode::ClusterAuthorizationFailed) => {
                 idempotence.init = retry;
                 self.give_up_all(error);
             }

@@ -33,7 +33,7 @@ fn bench_with(behavior: Behavior, partitions: i32, config: &[(&str, &str)]) -> B
     let cluster = Cluster::new(2, "orders", partitions);
     let bootstrap = cluster.bootstrap();
     let mut config = ProducerConfig::from_properties(&properties(config)).unwrap();
-    config.network.set_behavior(behavior);
+    config.network.behavior = behavior;
     let mut bench = Bench::new(cluster, |_, _| {
         let mut producer = Producer::new(config, StrBytes::from_static_str("p"), bootstrap).unwrap();
         producer.topic(&topic_name("orders"));

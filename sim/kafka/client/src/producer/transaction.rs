@@ -5,7 +5,7 @@
 //! AddOffsetsToTxn), and the epoch changes only after an error (KIP-360). Under version 2 (KIP-890), a write
 //! adds its partition implicitly, and every EndTxn bumps the epoch.
 
-use trial_node::{Behavior, NodeId, Offset, Time, TopicPartition};
+use trial_node::{NodeId, Offset, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ApiKey, ErrorCode, StrBytes};
 
@@ -100,7 +100,6 @@ enum ErrorAction {
 #[derive(Clone, Debug)]
 pub(super) struct Transactions {
     pub id: StrBytes,
-    behavior: Behavior,
     pub state: ProducerTransactionState,
     /// The current transaction uses transaction version 2 or later.
     pub implicit: bool,
@@ -128,10 +127,9 @@ pub(super) struct Transactions {
 }
 
 impl Transactions {
-    pub fn new(id: StrBytes, behavior: Behavior) -> Transactions {
+    pub fn new(id: StrBytes) -> Transactions {
         Transactions {
             id,
-            behavior,
             state: ProducerTransactionState::Uninitialized,
             implicit: false,
             started: false,
@@ -364,7 +362,7 @@ impl Transactions {
             self.commit_in_doubt = true;
         }
 
-        let verdict = verdict(txn_request, error, self.behavior);
+        let verdict = verdict(txn_request, error);
         match verdict {
             ErrorAction::Retry | ErrorAction::Moved => self.retry_at = retry_at,
             ErrorAction::Abortable | ErrorAction::AbortableBump => {
@@ -415,10 +413,8 @@ impl Transactions {
             ErrorCode::ProducerFenced
             | ErrorCode::TransactionalIdAuthorizationFailed
             | ErrorCode::ClusterAuthorizationFailed
+            | ErrorCode::InvalidProducerIdMapping
             | ErrorCode::UnsupportedVersion => self.state = ProducerTransactionState::FatalError(error),
-            ErrorCode::InvalidProducerIdMapping if !self.behavior.is_legacy() => {
-                self.state = ProducerTransactionState::FatalError(error)
-            }
             _ => {
                 // Only a new epoch can close the sequence gap (KIP-360).
                 self.bump |= numbered && !self.implicit;
@@ -476,21 +472,19 @@ fn refuses_commit(error: ErrorCode) -> bool {
     )
 }
 
-fn verdict(txn_request: &TxnRequest, error: ErrorCode, behavior: Behavior) -> ErrorAction {
+fn verdict(txn_request: &TxnRequest, error: ErrorCode) -> ErrorAction {
     match (error, txn_request) {
         (ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable, _) => ErrorAction::Moved,
         (ErrorCode::RequestTimedOut, TxnRequest::CommitOffsets) => ErrorAction::Moved,
         (error, _) if is_retriable(error) => ErrorAction::Retry,
         (ErrorCode::TransactionAbortable, _) => ErrorAction::Abortable,
         // A new producer id would let a fenced producer return (KAFKA-18019).
-        (ErrorCode::InvalidProducerIdMapping, _) if !behavior.is_legacy() => ErrorAction::Fatal,
+        (ErrorCode::InvalidProducerIdMapping, _) => ErrorAction::Fatal,
         (
             ErrorCode::TransactionalIdAuthorizationFailed | ErrorCode::ClusterAuthorizationFailed,
             TxnRequest::InitProducerId,
-        ) if !behavior.is_legacy() => ErrorAction::Uninitialize,
-        (ErrorCode::UnknownProducerId | ErrorCode::InvalidProducerIdMapping, txn_request)
-            if *txn_request != TxnRequest::InitProducerId =>
-        {
+        ) => ErrorAction::Uninitialize,
+        (ErrorCode::UnknownProducerId, txn_request) if *txn_request != TxnRequest::InitProducerId => {
             ErrorAction::AbortableBump
         }
         (

@@ -431,7 +431,7 @@ fn heartbeat(
 
                 let id = body.group_id.as_str();
                 let obstacle = ConsumerGroup::upgrade_obstacle(group, ctx.config);
-                let message = match obstacle.filter(|_| joins && !ctx.config.behavior.is_legacy()) {
+                let message = match obstacle.filter(|_| joins) {
                     Some(why) => {
                         format!("Cannot upgrade classic group {id} to consumer group because {why}.")
                     }

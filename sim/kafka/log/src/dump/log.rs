@@ -4,7 +4,7 @@ use std::io::Write;
 
 use bytes::Bytes;
 use trial_wire::batch::{HEADER_LEN, RECORDS_MAX};
-use trial_wire::{Batch, ControlError, ControlRecord, Header, RecordRef};
+use trial_wire::{Batch, Batches, ControlError, ControlRecord, Header, RecordRef};
 
 use super::text::{self, Optional};
 use super::{Dump, DumpError, DumpOptions, InputFile, OwnDecoder};
@@ -87,6 +87,35 @@ impl Dump {
         Ok(())
     }
 
+    /// Prints the batches that a Produce request has for one partition, each on a line that starts with `heading`.
+    /// Offsets count from the start of a batch, since no broker has assigned any.
+    ///
+    /// # Errors
+    /// [`DumpError::Io`]. A batch that cannot be read is among the [`Dump::problems`] of the file at `path`.
+    pub fn produced(
+        &mut self,
+        path: &str,
+        heading: &str,
+        batches: Bytes,
+        decode: &mut OwnDecoder<'_>,
+        out: &mut dyn Write,
+    ) -> Result<(), DumpError> {
+        let file = InputFile { path, name: path, content: Bytes::new() };
+        for batch in Batches::new(batches) {
+            let printed = batch.map_err(|error| file.invalid(error)).and_then(|batch| {
+                produced_line(heading, batch.header(), out)?;
+                self.records(&file, &batch, &mut None, decode, out)
+            });
+            match printed {
+                Err(DumpError::Invalid { what, .. }) => {
+                    self.problem(format!("Malformed batch in {path}"), format!("  {heading}: {what}"))
+                }
+                other => other?,
+            }
+        }
+        Ok(())
+    }
+
     fn records(
         &mut self,
         file: &InputFile<'_>,
@@ -132,6 +161,20 @@ fn batch_line(batch: &Batch, position: usize, valid: bool, out: &mut dyn Write) 
         header.size,
         header.compression().name(),
         header.crc,
+    )?;
+    Ok(())
+}
+
+fn produced_line(heading: &str, header: &Header, out: &mut dyn Write) -> Result<(), DumpError> {
+    writeln!(
+        out,
+        "{heading} count: {} baseSequence: {} producerId: {} producerEpoch: {} isTransactional: {} compresscodec: {}",
+        header.record_count,
+        header.base_sequence,
+        header.producer_id,
+        header.producer_epoch,
+        header.is_transactional(),
+        header.compression().name(),
     )?;
     Ok(())
 }

@@ -25,7 +25,7 @@ impl UnifiedLog {
         let header = batch.header();
         let limited = matches!(origin, AppendOrigin::Client | AppendOrigin::Coordinator);
         let is_marker = matches!(origin, AppendOrigin::Marker { .. });
-        if limited || (is_marker && !self.config.behavior.is_legacy()) {
+        if limited || is_marker {
             check_size(header.size, self.config.max_message_bytes)?;
         }
         if origin == AppendOrigin::Client {
@@ -42,11 +42,8 @@ impl UnifiedLog {
         if header.producer_id >= 0
             && let Some(original) = self.check_producer(disk, batch, origin, now_ms)?
         {
-            let log_append_time_ms = match self.config.message_timestamp_type {
-                TimestampType::CreateTime if self.config.behavior.is_legacy() => -1,
-                // Kafka reports the original's timestamp, whatever its type.
-                _ => original.timestamp,
-            };
+            // Kafka reports the original's timestamp, whatever its type.
+            let log_append_time_ms = original.timestamp;
             return Ok(AppendInfo {
                 first_offset: original.first_offset(),
                 last_offset: original.last_offset,

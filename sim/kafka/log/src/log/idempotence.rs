@@ -50,9 +50,7 @@ impl UnifiedLog {
                 self.fault_met = self.config.behavior.has(fault).then(|| Box::new((fault, what)));
             }
             Err(AppendError::OutOfOrderSequence { .. }) => {
-                // Reading the log takes disk time, which the first release did not spend.
                 let compacted_away = self.config.compact
-                    && !self.config.behavior.is_legacy()
                     && self.producers.is_earlier(header)
                     && self.find_original(disk, header)?.is_none();
                 let fault = compacted_away.then_some(KafkaFault::CompactionDuplicates);

@@ -161,9 +161,9 @@ impl UnifiedLog {
         let loaded = LeaderEpochCache::load(disk, &self.folder)?;
         // The epochs are trimmed as soon as the log start offset moves, which may be before its checkpoint.
         let first = loaded.as_ref().ok().and_then(|epochs| epochs.entries().first());
-        let trimmed_to = first.map(|entry| entry.start_offset).filter(|start| {
-            *start > self.log_start_offset && self.config.delete && !self.config.behavior.is_legacy()
-        });
+        let trimmed_to = first
+            .map(|entry| entry.start_offset)
+            .filter(|start| *start > self.log_start_offset && self.config.delete);
 
         let replay_from = match &loaded {
             Ok(_) if options.clean_shutdown => self.log_end_offset + 1,
@@ -338,7 +338,7 @@ impl UnifiedLog {
     /// Looks for markers in a log that knows no producers, because they may all have expired. Usually there
     /// were none, so an unreadable range is left for whoever needs its records to report.
     pub(super) fn has_markers_of_expired(&self, disk: &mut dyn Disk, from: Offset, to: Offset) -> bool {
-        !self.config.behavior.is_legacy() && self.has_markers(disk, from, to) == Ok(true)
+        self.has_markers(disk, from, to) == Ok(true)
     }
 
     /// Saves the aborted transaction indexes that were rebuilt from the log.

@@ -5,7 +5,7 @@ use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::resolve::Layers;
 use super::schema::{ConfigKey, UpdateMode, listener_config};
-use super::{ConfigScope, ConfigSource, ConfigType, StaticConfig, legacy};
+use super::{ConfigScope, ConfigSource, ConfigType, StaticConfig};
 use crate::image::{MetadataImage, Overrides};
 use crate::record::ConfigResource;
 
@@ -77,9 +77,6 @@ pub fn describe(
 
     let only_defaults = *resource == ConfigResource::BrokerDefault;
     let wanted = |source| !only_defaults || source == ConfigSource::BrokerDefault;
-    if static_config.behavior.is_legacy() {
-        return legacy::describe(scope, &layers, identity, wanted);
-    }
     if scope != ConfigScope::Broker {
         return own_entries(scope, &layers);
     }
@@ -105,10 +102,6 @@ pub(crate) fn describe_new_topic(
     overrides: &Overrides,
 ) -> Vec<ConfigEntry> {
     let layers = Layers::new(static_config, image, node, Some(overrides));
-    if static_config.behavior.is_legacy() {
-        let entries = legacy::describe(ConfigScope::Topic, &layers, &SortedMap::new(), |_| true);
-        return entries.into_iter().filter(|entry| !entry.read_only).collect();
-    }
     own_entries(ConfigScope::Topic, &layers)
 }
 

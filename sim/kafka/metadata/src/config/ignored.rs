@@ -74,8 +74,7 @@ impl ConfigScope {
             return def.map(|def| def.name).ok_or_else(unknown);
         };
         // Small segments let a short run reach retention and compaction.
-        let own_range = key.is_segment_size() || (behavior.is_legacy() && def.is_some());
-        if !own_range {
+        if !key.is_segment_size() {
             key.check(value).map_err(|why| ConfigError::Refused { name: key.name, why })?;
         }
         let has_any = |parts: &[&str]| parts.iter().any(|part| name.contains(part));

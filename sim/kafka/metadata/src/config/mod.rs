@@ -11,7 +11,6 @@ mod describe;
 mod double;
 mod group;
 mod ignored;
-mod legacy;
 mod parse;
 mod resolve;
 #[cfg(test)]

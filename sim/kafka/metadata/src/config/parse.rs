@@ -33,8 +33,6 @@ pub enum ConfigLink {
     Dynamic,
     /// A broker config that can only be set in the static properties.
     ReadOnly,
-    /// A topic config that accepts only its default.
-    Fixed,
 }
 
 /// The type and range of a config's values. Ranges include both ends.
@@ -48,8 +46,6 @@ pub enum ConfigKind {
     Long(i64, i64),
     /// A decimal fraction from 0 to 1.
     Ratio,
-    /// A decimal number above 0.
-    Double,
     /// One of the given values.
     OneOf(&'static [&'static str]),
     /// A non-empty, comma-separated list of the given values.
@@ -123,20 +119,6 @@ pub enum ConfigError {
         /// That config's value.
         at_most: u64,
     },
-    /// The config accepts only its default.
-    #[error("config {name} only supports its default value, {default}")]
-    Fixed {
-        /// The config.
-        name: &'static str,
-        /// The default value.
-        default: &'static str,
-    },
-    /// The config cannot be changed while the broker runs.
-    #[error("config {name} cannot be changed while the broker runs: set it in the broker's properties")]
-    ReadOnly {
-        /// The config.
-        name: &'static str,
-    },
 }
 
 impl ConfigDef {
@@ -161,7 +143,7 @@ impl ConfigDef {
     /// Checks that `value` is of the config's type and in its range.
     ///
     /// # Errors
-    /// [`ConfigError::Invalid`], or [`ConfigError::Fixed`].
+    /// [`ConfigError::Invalid`].
     pub fn validate(&self, value: &str) -> Result<(), ConfigError> {
         let text = value.trim();
         let valid = match self.kind {
@@ -179,7 +161,6 @@ impl ConfigDef {
                 let number = |text: &str| text.parse().is_ok_and(|number: i32| number >= 0);
                 pair.trim().split_once(':').is_some_and(|(index, id)| number(index) && number(id))
             }),
-            ConfigKind::Double => parse_double(text).is_some_and(|number| number > 0.0),
             ConfigKind::Selectors(_) if text.is_empty() => true,
             ConfigKind::Selectors(words) => text.split(',').all(|pair| {
                 let parts = pair.split_once('=').map(|(word, regex)| (word.trim(), regex.trim()));
@@ -193,9 +174,6 @@ impl ConfigDef {
             ConfigKind::Words | ConfigKind::Text => true,
         };
 
-        if valid && self.link == ConfigLink::Fixed && !text.eq_ignore_ascii_case(self.default) {
-            return Err(ConfigError::Fixed { name: self.name, default: self.default });
-        }
         if valid {
             return Ok(());
         }
@@ -273,7 +251,6 @@ impl fmt::Display for ConfigKind {
             ConfigKind::Replicas => {
                 f.write_str("a list of replicas by partition and broker, as in 0:1,1:2, or *, or none")
             }
-            ConfigKind::Double => f.write_str("a decimal number above 0"),
             ConfigKind::Words => f.write_str("a list"),
             ConfigKind::Selectors(words) => {
                 write!(f, "a list of regular expressions, as in name=expression, of {}", words.join(", "))

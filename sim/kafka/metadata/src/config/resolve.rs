@@ -276,7 +276,7 @@ impl<'a> Layers<'a> {
     ) -> impl Iterator<Item = (&'static str, &'a str, ConfigSource)> {
         let (topic_key, broker_key, dynamic) = match def.link {
             ConfigLink::Broker(synonym) => (Some(def.name), synonym, true),
-            ConfigLink::TopicOnly | ConfigLink::Fixed => (Some(def.name), def.name, false),
+            ConfigLink::TopicOnly => (Some(def.name), def.name, false),
             ConfigLink::Dynamic => (None, def.name, true),
             ConfigLink::ReadOnly => (None, def.name, false),
         };

@@ -7,7 +7,7 @@ use super::parse::FromConfig;
 use super::resolve::Layers;
 use super::schema::{ConfigKey, UpdateMode, listener_config};
 use super::{
-    ConfigKind, ConfigLink, ConfigScope, MIN_SEGMENT_BYTES_CONFIG, StaticConfig, TopicConfig, group, legacy,
+    ConfigKind, ConfigLink, ConfigScope, MIN_SEGMENT_BYTES_CONFIG, StaticConfig, TopicConfig, group,
 };
 use crate::image::{MetadataImage, Overrides};
 use crate::record::ConfigResource;
@@ -46,15 +46,10 @@ pub(crate) fn validate(
     resource: &ConfigResource,
     new: &Overrides,
 ) -> Result<(), Refusal> {
-    let scope = ConfigScope::of(resource);
     let node = if let ConfigResource::Broker(broker) = resource { *broker } else { node };
     let before = Layers::new(static_config, image, node, image.config(resource));
     let values = new.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let changes: Vec<_> = values.filter(|(name, value)| before.own_value(name) != Some(*value)).collect();
-
-    if static_config.behavior.is_legacy() {
-        return changes.iter().try_for_each(|(name, value)| legacy::validate(scope, name, value));
-    }
 
     let invalid_config = |message| Refusal { code: ErrorCode::InvalidConfig, message };
     // Kafka keeps this code for broker configs, although the request is well-formed (KAFKA-13609).

@@ -2,7 +2,7 @@
 //!
 //! Corresponds to Kafka's `ClusterControlManager` and parts of `ReplicationControlManager`.
 
-use trial_node::{KafkaFault, NodeId, Offset, Time};
+use trial_node::{KafkaFault, KafkaVersion, NodeId, Offset, Time};
 use trial_sorted::Sort;
 use trial_wire::messages::broker_registration_request::Feature;
 use trial_wire::messages::{
@@ -68,7 +68,7 @@ impl QuorumController {
         let existing = self.image.broker(broker_id);
         let same = existing.filter(|broker| broker.incarnation_id == request.incarnation_id);
         // From Kafka 4.0 the session outlasts even a clean shutdown, so a restarted broker waits for it (KAFKA-17793).
-        let fencing_ends_session = self.behavior().is_faithful_3_9() || self.behavior().is_legacy();
+        let fencing_ends_session = self.behavior().kafka() == KafkaVersion::V3_9;
         let has_session = existing.is_some_and(|broker| !(broker.fenced && fencing_ends_session))
             && self.sessions.is_valid(broker_id, now);
         if has_session && same.is_none() {

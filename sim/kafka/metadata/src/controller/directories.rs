@@ -133,7 +133,7 @@ impl QuorumController {
         if clears_eligible {
             change.elr = Some(Vec::new());
         }
-        if protects_copies && has_lost_last_leader && !self.behavior().is_legacy() {
+        if protects_copies && has_lost_last_leader {
             // If the eligible replicas all turn out to have crashed, one of them is still the better leader.
             let heir = partition.elr.iter().find(|id| **id != broker.broker_id);
             change.last_known_elr = change.last_known_elr.or(heir.map(|id| vec![*id]));

@@ -96,19 +96,19 @@ impl QuorumController {
         }
 
         let behavior = self.config.static_config.behavior;
-        let id = if behavior.is_legacy() { String::new() } else { format!(" {}", self.config.node_id) };
+        let id = self.config.node_id;
         let known = match features(behavior).find(|feature| feature.name == name.as_str()) {
             Some(known) if (known.min..=known.max).contains(&level) => known,
             Some(known) if known.max > 0 => {
                 return refuse(format!(
-                    "Local controller{id} only supports versions {}-{}",
+                    "Local controller {id} only supports versions {}-{}",
                     known.min, known.max
                 ));
             }
-            None if level == 0 && !behavior.is_legacy() => {
+            None if level == 0 => {
                 return refuse(format!("Feature {name} not found."));
             }
-            _ => return refuse(format!("Local controller{id} does not support this feature.")),
+            _ => return refuse(format!("Local controller {id} does not support this feature.")),
         };
 
         for broker in self.image.brokers().values() {

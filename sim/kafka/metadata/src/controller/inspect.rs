@@ -40,7 +40,7 @@ impl QuorumController {
 
     /// The times of the next periodic elections.
     pub fn elections_due(&self) -> Elections {
-        Elections { preferred: self.balance_due, unclean: self.unclean_check_due }
+        Elections { preferred: self.balance_due, unclean: Some(self.unclean_check_due) }
     }
 
     /// The configs as of the activation.

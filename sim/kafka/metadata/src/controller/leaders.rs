@@ -197,12 +197,10 @@ impl QuorumController {
         elected: Result<(), ErrorCode>,
     ) -> PartitionResult {
         let result = PartitionResult::default().with_partition_id(partition);
-        let legacy = self.behavior().is_legacy();
         let Err(error) = elected else {
-            return if legacy { result } else { result.with_error_message(None) };
+            return result.with_error_message(None);
         };
         let message = match error {
-            _ if legacy => error.to_string(),
             ErrorCode::ElectionNotNeeded => "Leader election not needed for topic partition.".to_owned(),
             ErrorCode::PreferredLeaderNotAvailable => "The preferred leader was not available.".to_owned(),
             ErrorCode::EligibleLeadersNotAvailable => {

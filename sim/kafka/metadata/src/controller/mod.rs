@@ -100,7 +100,7 @@ pub struct QuorumController {
     /// The time of the next leader balancing.
     balance_due: Option<Time>,
     /// The time of the next check for newly allowed unclean elections.
-    unclean_check_due: Option<Time>,
+    unclean_check_due: Time,
     signatures: FaultSignatures,
     /// Reports of Kafka's faults that no record shows.
     faults_met: Vec<TraceEvent>,
@@ -171,9 +171,8 @@ impl QuorumController {
         image: MetadataImage,
     ) -> (QuorumController, Vec<MetadataRecord>) {
         let broker_config = BrokerConfig::resolve(&config.static_config, &image, config.node_id);
-        let behavior = broker_config.behavior;
         let unclean_interval = broker_config.unclean_leader_election_interval;
-        let sessions = Sessions::new(now, broker_config.broker_session_timeout, behavior, &image);
+        let sessions = Sessions::new(now, broker_config.broker_session_timeout, &image);
 
         let mut bootstrap = Vec::new();
         if image.features().is_empty() {
@@ -194,7 +193,7 @@ impl QuorumController {
             entering_shutdown: None,
             no_op_due: None,
             balance_due: None,
-            unclean_check_due: Some(if behavior.is_legacy() { Time::ZERO } else { now + unclean_interval }),
+            unclean_check_due: now + unclean_interval,
             signatures: FaultSignatures::default(),
             faults_met: Vec::new(),
             decisions: Vec::new(),
@@ -233,16 +232,10 @@ impl QuorumController {
         for (record, index) in records.iter().zip(0..) {
             events.extend(self.signatures.observe(self.behavior(), &self.image, base_offset + index, record));
             trace::describe(&self.image, record, &mut events);
-            brokers_changed |= self.update_sessions(now, record);
+            brokers_changed |= self.update_sessions(record);
             self.image
                 .replay(record, &mut MetadataDelta::default())
                 .expect("controller records are consistent with its image");
-            if let MetadataRecord::Config { name, .. } = record
-                && self.behavior().is_legacy()
-                && name.as_str() == "unclean.leader.election.enable"
-            {
-                self.unclean_check_due = Some(Time::ZERO);
-            }
         }
         if let Some(broker) = self.entering_shutdown.take() {
             let records = i64::try_from(records.len()).expect("a batch has few records");
@@ -257,13 +250,13 @@ impl QuorumController {
     }
 
     /// Updates the sessions for a record that the image does not have yet. Returns true if it is about a broker.
-    fn update_sessions(&mut self, now: Time, record: &MetadataRecord) -> bool {
+    fn update_sessions(&mut self, record: &MetadataRecord) -> bool {
         match record {
             MetadataRecord::RegisterBroker(registration) => {
                 let id = registration.broker_id;
                 let amended = self.check_broker_epoch(id, registration.broker_epoch).ok();
                 let last_contact = amended.and_then(|_| self.sessions.get(id).last_contact);
-                self.sessions.start(id, if self.behavior().is_legacy() { Some(now) } else { last_contact });
+                self.sessions.start(id, last_contact);
             }
             MetadataRecord::UnregisterBroker { broker_id, .. } => self.sessions.remove(*broker_id),
             MetadataRecord::BrokerRegistrationChange(change) => {
@@ -280,7 +273,10 @@ impl QuorumController {
     /// immediately.
     pub fn poll_timeout(&self) -> Option<Time> {
         let session_end = self.sessions.next_end().map(|(end, _)| end);
-        [session_end, self.unclean_check_due, self.no_op_due, self.balance_due].into_iter().flatten().min()
+        [session_end, Some(self.unclean_check_due), self.no_op_due, self.balance_due]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Runs one due task: fencing an expired broker, holding unclean elections, balancing leaders, or writing
@@ -299,9 +295,9 @@ impl QuorumController {
                     self.fence(other.broker_id, &mut records);
                 }
             }
-        } else if self.unclean_check_due.is_some_and(|due| due <= now) {
+        } else if self.unclean_check_due <= now {
             let unclean_interval = self.broker_config.unclean_leader_election_interval;
-            self.unclean_check_due = (!self.behavior().is_legacy()).then(|| now + unclean_interval);
+            self.unclean_check_due = now + unclean_interval;
             records = self.elect_where_unclean_is_allowed();
             if !records.is_empty() {
                 self.decisions.push(Decision::waited(

@@ -129,9 +129,6 @@ impl QuorumController {
     fn adding_replicas(&self, partition: &PartitionRegistration, target: &[NodeId]) -> Vec<NodeId> {
         let is_new = |id: &NodeId| !partition.replicas.contains(id);
         let earlier = &partition.adding_replicas;
-        if self.behavior().is_legacy() {
-            return target.iter().copied().filter(|id| is_new(id) || earlier.contains(id)).collect();
-        }
         let mut adding: SortedSet<NodeId> = target.iter().copied().filter(is_new).collect();
         if adding.is_empty() || !self.behavior().has(KafkaFault::CancelledMove) {
             adding.extend(earlier);
@@ -148,9 +145,7 @@ impl QuorumController {
     ) -> Result<Option<PartitionChange>, ApiError> {
         if !partition.is_reassigning() {
             // Kafka leaves out an error's standard message.
-            let message =
-                self.behavior().is_legacy().then(|| "No partition reassignment is in progress.".to_owned());
-            return Err(ApiError { error: ErrorCode::NoReassignmentInProgress, message });
+            return Err(ApiError { error: ErrorCode::NoReassignmentInProgress, message: None });
         }
 
         let stays = |id: &&NodeId| !partition.adding_replicas.contains(id);

@@ -2,7 +2,7 @@
 //!
 //! Sessions are not persisted, so a new controller starts with fresh ones.
 
-use trial_node::{Behavior, NodeId, Offset, Span, Time};
+use trial_node::{NodeId, Offset, Span, Time};
 use trial_sorted::SortedMap;
 
 use crate::image::MetadataImage;
@@ -40,17 +40,17 @@ pub(super) struct Sessions {
     timeout: Span,
     /// Sessions are checked at multiples of `check_interval` after this time.
     activated: Time,
-    check_interval: Option<Span>,
+    check_interval: Span,
     next_end: Option<(Time, NodeId)>,
 }
 
 impl Sessions {
     /// A fresh session for every unfenced broker.
-    pub(super) fn new(now: Time, timeout: Span, behavior: Behavior, image: &MetadataImage) -> Sessions {
+    pub(super) fn new(now: Time, timeout: Span, image: &MetadataImage) -> Sessions {
         let brokers = image.brokers().iter();
         let sessions =
             brokers.map(|(id, broker)| (*id, BrokerSession::new((!broker.fenced).then_some(now)))).collect();
-        let check_interval = (!behavior.is_legacy()).then(|| Span(timeout.0 / 8).max(Span::from_millis(1)));
+        let check_interval = Span(timeout.0 / 8).max(Span::from_millis(1));
         let mut sessions = Sessions { sessions, timeout, activated: now, check_interval, next_end: None };
         sessions.refresh(image);
         sessions
@@ -84,9 +84,7 @@ impl Sessions {
     /// The time of the first check that finds the broker's session expired.
     fn end(&self, broker: NodeId) -> Time {
         let expiry = self.get(broker).last_contact.unwrap_or(self.activated) + self.timeout;
-        self.check_interval.map_or(expiry, |interval| {
-            self.activated + interval.times(expiry.since(self.activated).0 / interval.0 + 1)
-        })
+        self.activated + self.check_interval.times(expiry.since(self.activated).0 / self.check_interval.0 + 1)
     }
 
     /// The next time to fence a broker, and that broker.

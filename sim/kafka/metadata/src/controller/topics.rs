@@ -412,7 +412,7 @@ impl QuorumController {
     ) -> Result<(), ApiError> {
         let topic = self.image.topic_named(&request.name).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let current = i32::try_from(topic.partitions.len()).expect("partitions are numbered by an i32");
-        if request.count == current && !self.behavior().is_legacy() {
+        if request.count == current {
             let what = format!("Topic already has {current} partition(s).");
             return Err(ApiError::new(ErrorCode::InvalidPartitions, what));
         }

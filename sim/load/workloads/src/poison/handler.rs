@@ -54,7 +54,7 @@ impl ErrorHandler {
         let mut dead_letters = None;
         if let (PoisonHandling::DeadLetter, Some(topic)) = (poison.handling, &poison.dead_letter_topic) {
             let mut config = ProducerConfig::from_properties(&poison.login)?;
-            config.network.set_behavior(process.behavior);
+            config.network.behavior = process.behavior;
             let id = StrBytes::from_string(format!("{}-dead-letters", process.client_id.as_str()));
             let mut producer = Producer::new(config, id, process.bootstrap.clone())?;
             let slot = producer.topic(&topic_name(topic));

@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use toml::{Table, Value};
+use toml::Table;
 use trial_faults::FaultPlan;
 use trial_runner::ReadScenario;
 use trial_runner::monitoring::MonitorSettings;
@@ -14,6 +14,7 @@ use trial_scenarios::Allowances;
 use trial_scenarios::{Scenario, Variant};
 
 use super::{ImportFacts, RealSetup, stored};
+use crate::migrate;
 use trial_scenarios::write::{pin_variant, render, section};
 
 /// Everything that decides a campaign's results. A folder can only be continued with the same setup, but
@@ -72,19 +73,6 @@ pub fn alerts_digest(monitoring: Option<&dyn MonitorSettings>) -> u64 {
     digest.finish()
 }
 
-/// Returns true if `whole` has all that `part` has.
-fn includes(whole: &Value, part: &Value) -> bool {
-    match (whole, part) {
-        (Value::Table(whole), Value::Table(part)) => {
-            part.iter().all(|(key, part)| whole.get(key).is_some_and(|it| includes(it, part)))
-        }
-        (Value::Array(whole), Value::Array(part)) if part.iter().all(Value::is_table) => {
-            part.iter().all(|part| whole.iter().any(|it| includes(it, part)))
-        }
-        _ => whole == part,
-    }
-}
-
 impl CampaignSetup {
     /// Returns the seed of this shard's run number `position`, counted from 0.
     pub(super) fn seed_at(&self, position: u64) -> Option<u64> {
@@ -103,8 +91,8 @@ impl CampaignSetup {
         // Another build may lay out the same scenario in another way, and digest the lack of rules differently.
         let has_same_scenario = self.scenario.parse::<Table>().ok() == other.scenario.parse::<Table>().ok()
             || self.masked().is_some_and(|own| Some(own) == other.masked())
-            || self.only_lacks_bounds_of(other)
-            || other.only_lacks_bounds_of(self);
+            || migrate::only_lacks_bounds(self, other)
+            || migrate::only_lacks_bounds(other, self);
         let has_rules = !self.alerts.rules.is_empty() || !other.alerts.rules.is_empty();
 
         let jars = |setup: &CampaignSetup| setup.real.as_ref().map(|real| real.checksum);
@@ -117,26 +105,8 @@ impl CampaignSetup {
         differences.into_iter().find_map(|(differs, what)| differs.then_some(what))
     }
 
-    /// Releases before 0.5.0 kept fewer bounds of the same file, and did not list the others.
-    fn only_lacks_bounds_of(&self, later: &CampaignSetup) -> bool {
-        let apart = |setup: &CampaignSetup| {
-            let mut file = setup.masked()?;
-            section(&mut file, "nemesis").remove("dropped");
-            let expect = section(&mut file, "expect");
-            let mut bounds = expect.clone();
-            expect.retain(|key, _| key == "allow" || key == "checkers");
-            bounds.retain(|key, _| !expect.contains_key(key));
-            Some((file, Value::Table(bounds)))
-        };
-        let is_old = ["0.2.", "0.3.", "0.4."].iter().any(|release| self.build.version.starts_with(release));
-        is_old
-            && apart(self)
-                .zip(apart(later))
-                .is_some_and(|((own, few), (other, more))| own == other && includes(&more, &few))
-    }
-
-    /// Returns the scenario without the values that an earlier release kept though they have no effect.
-    fn masked(&self) -> Option<Table> {
+    /// Returns the scenario without the values that change no run.
+    pub(crate) fn masked(&self) -> Option<Table> {
         let scenario = Scenario::from_toml("scenario", &self.scenario).ok()?;
         let mut file = scenario.masked_file(&scenario.mask());
 

@@ -12,8 +12,7 @@ pub(super) mod build {
     pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Build, D::Error> {
         let text = String::deserialize(deserializer)?;
         let (version, commit) = text.split_once(' ').unwrap_or((&text, ""));
-        // The first release had no campaigns.
-        Ok(Build::new(version, commit, true))
+        Ok(crate::migrate::campaign_build(version, commit))
     }
 }
 

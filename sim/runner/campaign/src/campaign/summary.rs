@@ -179,7 +179,7 @@ pub struct ProvedRun {
     /// The command that repeats it.
     pub repeat: String,
     /// Its causes and fixes.
-    #[serde(flatten)]
+    #[serde(flatten, deserialize_with = "crate::migrate::finding")]
     pub finding: crate::Finding,
 }
 

@@ -20,7 +20,7 @@ fn old_folder() -> TempDir {
 }
 
 fn build(version: &str) -> Build {
-    Build::new(version, "abc", true)
+    Build::new(version, "abc")
 }
 
 /// The same campaign, as another version lays it out.

@@ -1,12 +1,13 @@
 //! The labels by which journals, `--json` and folder names tell symptoms and crashes apart.
 //!
-//! They are a stored format: changing one splits a group in a campaign that is continued or merged. Release 0.2.0
-//! made them from the first six words of a message that have no digit, which is why some read oddly.
+//! They are a stored format: changing one splits a group in a campaign that is continued or merged.  That is why
+//! some read oddly.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use trial_node::Symptom;
 
 use super::AbortKind;
+use crate::migrate;
 
 macro_rules! symptom_labels {
     ($($symptom:ident = $label:literal,)*) => {
@@ -85,52 +86,10 @@ pub(super) fn write_symptom<S: Serializer>(symptom: &Option<Symptom>, to: S) -> 
 
 pub(super) fn read_symptom<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Symptom>, D::Error> {
     let label = Option::<String>::deserialize(from)?;
-    Ok(label.map(|label| symptom_with(&label).unwrap_or_else(|| release_0_2::symptom(&label))))
+    Ok(label.map(|label| symptom_with(&label).unwrap_or_else(|| migrate::symptom(&label))))
 }
 
 pub(super) fn read_crash<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     let label = String::deserialize(from)?;
-    Ok(release_0_2::abort(&label).map_or(label, |kind| of_abort(&kind)))
-}
-
-/// Reads the labels of release 0.2.0 that have a name or a part of an error in them. Its messages are frozen.
-mod release_0_2 {
-    use super::{AbortKind, Symptom};
-
-    /// The start of a label, a phrase in it, and their meaning. The first match counts.
-    const SYMPTOMS: &[(&str, &str, Symptom)] = &[
-        ("client ", "is not running", Symptom::ClientDown),
-        ("", "is not running", Symptom::BrokerDown),
-        ("is not in quorum epoch", "", Symptom::OldQuorumEpoch),
-        ("has metadata up to", "", Symptom::MetadataBehind),
-        ("the transaction of ", "", Symptom::TransactionOpenAtCoordinator),
-        ("group ", "", Symptom::GroupRebalancing),
-        ("producer has unacknowledged", "", Symptom::ProducerWaiting),
-        ("", " failed on", Symptom::ServiceFailed),
-        ("", " is still looking up", Symptom::ServiceStarting),
-        ("", " is still rebalancing", Symptom::ServiceRebalancing),
-        ("", " has uncommitted work", Symptom::ServiceUncommitted),
-        ("", " is behind in", Symptom::ServiceBehind),
-        ("", " has no active task", Symptom::ServiceUnassigned),
-    ];
-
-    pub(super) fn symptom(label: &str) -> Symptom {
-        let found =
-            SYMPTOMS.iter().find(|(start, phrase, _)| label.starts_with(start) && label.contains(phrase));
-        found.map_or(Symptom::Other, |(.., symptom)| *symptom)
-    }
-
-    /// Returns `None` for a label that is still written the same way.
-    pub(super) fn abort(label: &str) -> Option<AbortKind> {
-        let is_unchanged =
-            |rest: &str| [" sent a", " steps without", " reading a log"].iter().any(|it| rest.contains(it));
-
-        if label.starts_with("fault at") {
-            Some(AbortKind::UnfitFault)
-        } else if label.starts_with("the worker's record") {
-            Some(AbortKind::UnreadableRecord)
-        } else {
-            (label.starts_with("seed ") && !is_unchanged(label)).then_some(AbortKind::Sockets)
-        }
-    }
+    Ok(migrate::abort(&label).map_or(label, |kind| of_abort(&kind)))
 }

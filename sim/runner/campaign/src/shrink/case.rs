@@ -35,7 +35,6 @@ pub struct Case {
     pub(super) warmup: Span,
     pub(super) seed: u64,
     pub(super) session: Option<CaseSession>,
-    legacy: bool,
     alerts: AlertSpec,
     pub(super) real: Option<RealJob>,
 }
@@ -93,7 +92,6 @@ impl Case {
             warmup: scenario.warmup,
             seed,
             session: None,
-            legacy: scenario.legacy,
             alerts: alerts.clone(),
             real: None,
         }
@@ -114,7 +112,7 @@ impl Case {
 
     pub(super) fn scenario(&self) -> Result<Scenario, ScenarioError> {
         match self.session {
-            Some(_) => Scenario::recorded(super::SCENARIO, &self.text(), self.legacy),
+            Some(_) => Scenario::recorded(super::SCENARIO, &self.text()),
             None => Scenario::from_toml(super::SCENARIO, &self.text()),
         }
     }
@@ -134,7 +132,6 @@ impl Case {
             tables(&self.file, "expect").flat_map(Table::keys).any(|key| key.starts_with("alerts"));
 
         RunSpec {
-            legacy: self.legacy,
             alerts: if expects_alerts { self.alerts.clone() } else { AlertSpec::default() },
             session: self.session.as_ref().map(|session| session.file.clone()),
             ..RunSpec::new(source, self.seed)
@@ -230,14 +227,14 @@ impl Case {
         let end = Span::from_secs(self.inputs().last()?.at.0 / Span::from_secs(1).0 + 1);
         let mut case = Case { duration: self.duration.max(end), faults: Vec::new(), ..self.clone() };
         let text = format!("{}\n{}", case.text(), record.fault_plan);
-        case.faults = Scenario::recorded(super::SCENARIO, &text, self.legacy).ok()?.plan().entries;
+        case.faults = Scenario::recorded(super::SCENARIO, &text).ok()?.plan().entries;
         case.retain_inputs(|input| input.connection.is_some());
         Some(case)
     }
 
     /// Replaces a session's clients with one of Trial's producers for each of its topics.
     pub(super) fn with_stand_ins(&self, topics: &[TopicShape]) -> Case {
-        let mut case = Case { session: None, legacy: false, ..self.clone() };
+        let mut case = Case { session: None, ..self.clone() };
         for TopicShape { name, replicas } in topics {
             let name = Value::from(name.as_str());
             if !tables(&self.file, "topic").any(|topic| topic.get("name") == Some(&name)) {

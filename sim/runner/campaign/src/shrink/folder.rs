@@ -32,7 +32,7 @@ pub struct Saved {
     /// The failure that was kept.
     pub failure: RunFailure,
     /// Its causes and fixes, as far as they are known.
-    #[serde(flatten)]
+    #[serde(flatten, deserialize_with = "crate::migrate::finding")]
     pub finding: Finding,
     /// The size of the original.
     pub before: CaseSize,

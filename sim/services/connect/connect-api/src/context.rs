@@ -83,7 +83,7 @@ impl Environment {
         given: &Properties,
     ) -> Result<ProducerConfig, ConnectError> {
         let mut config = ProducerConfig::from_properties(&translated(ClientKind::Producer, cluster, given)?)?;
-        config.network.set_behavior(self.behavior);
+        config.network.behavior = self.behavior;
         Ok(config)
     }
 
@@ -94,7 +94,7 @@ impl Environment {
         given: &Properties,
     ) -> Result<ConsumerConfig, ConnectError> {
         let mut config = ConsumerConfig::from_properties(&translated(ClientKind::Consumer, cluster, given)?)?;
-        config.network.set_behavior(self.behavior);
+        config.network.behavior = self.behavior;
         Ok(config)
     }
 

@@ -143,7 +143,7 @@ impl WorkerConfig {
         let environment = &self.tasks.environment;
         let mut login = trial_client::properties::Properties::new(&environment.cluster.login);
         let mut network = NetworkConfig::read(&mut login)?;
-        network.set_behavior(environment.behavior);
+        network.behavior = environment.behavior;
         Ok(network)
     }
 

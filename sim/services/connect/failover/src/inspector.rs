@@ -58,7 +58,7 @@ pub(crate) struct Record {
 impl Inspector {
     pub fn new(access: &Access) -> Result<Inspector, OpenError> {
         let mut admin = AdminConfig::from_properties(&access.login)?;
-        admin.network.set_behavior(access.behavior);
+        admin.network.behavior = access.behavior;
         let network = admin.network.clone();
         let consumer = ConsumerConfig { network, reset_policy: ResetPolicy::Earliest, ..Default::default() };
 

@@ -56,7 +56,7 @@ pub struct Cluster {
 impl Cluster {
     pub(crate) fn new(config: &ExecutorConfig) -> Result<Cluster, OpenError> {
         let mut admin = AdminConfig::from_properties(&config.access.login)?;
-        admin.network.set_behavior(config.behavior);
+        admin.network.behavior = config.behavior;
         admin.api_timeout = config.patience;
 
         Ok(Cluster {

@@ -58,7 +58,7 @@ impl Writer {
             ("request.timeout.ms", &(patience_ms / 2).to_string()),
             ("delivery.timeout.ms", &patience_ms.to_string()),
         ]))?;
-        producer.network.set_behavior(config.behavior);
+        producer.network.behavior = config.behavior;
 
         Ok(Writer {
             fresh: Producer::new(producer, config.writer_id.clone().into(), config.access.bootstrap.clone())?,

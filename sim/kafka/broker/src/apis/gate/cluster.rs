@@ -46,10 +46,7 @@ impl Gate<'_> {
             let error = configs(of.resource_type, &of.resource_name).err();
             DescribeConfigsResult::default()
                 .with_error_code(error.map_or(0, |error| error.code()))
-                .with_error_message(error.and_then(|error| match self.behavior.is_legacy() {
-                    true => Some(StrBytes::from(error.to_string())),
-                    false => sentence(error.code()),
-                }))
+                .with_error_message(error.and_then(|error| sentence(error.code())))
                 .with_resource_type(of.resource_type)
                 .with_resource_name(of.resource_name)
         });
@@ -111,7 +108,7 @@ impl Gate<'_> {
             DescribeUserScramCredentialsResult::default().with_error_code(code).with_error_message(None)
         });
         let refusal = DescribeUserScramCredentialsResponse::default().with_error_code(code);
-        (!self.access.cluster(Describe)).then(|| refusal.with_results(self.echo(results)).into())
+        (!self.access.cluster(Describe)).then(|| refusal.with_results(results.collect()).into())
     }
 
     pub fn alter_partition_reassignments(&self, request: &AlterPartitionReassignmentsRequest) -> Refusal {
@@ -126,7 +123,7 @@ impl Gate<'_> {
                 .with_partitions(partitions.collect())
         });
         (!self.access.cluster(Alter))
-            .then(|| request.refuse(CLUSTER_REFUSED).with_responses(self.echo(topics)).into())
+            .then(|| request.refuse(CLUSTER_REFUSED).with_responses(topics.collect()).into())
     }
 
     pub fn list_partition_reassignments(&self, request: &ListPartitionReassignmentsRequest) -> Refusal {
@@ -140,12 +137,7 @@ impl Gate<'_> {
                 .with_partitions(partitions.collect())
         });
         (!self.access.cluster(Describe))
-            .then(|| request.refuse(CLUSTER_REFUSED).with_topics(self.echo(topics)).into())
-    }
-
-    /// Collects the entries by which a refusal of the whole request repeats its parts.
-    fn echo<T>(&self, entries: impl Iterator<Item = T>) -> Vec<T> {
-        if self.behavior.is_legacy() { Vec::new() } else { entries.collect() }
+            .then(|| request.refuse(CLUSTER_REFUSED).with_topics(topics.collect()).into())
     }
 
     pub fn describe_quorum(&self) -> Refusal {

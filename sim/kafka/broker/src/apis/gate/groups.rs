@@ -179,7 +179,7 @@ impl Gate<'_> {
         });
         let refused = OffsetDeleteResponse::default().with_topics(topics.collect());
         // The coordinator is asked even if no topic is left, because the group's own error comes first.
-        self.refuse_parts(Some(refused.into()), request.topics.is_empty() && self.behavior.is_legacy())
+        self.refuse_parts(Some(refused.into()), false)
     }
 
     pub fn describe_groups(&mut self, request: &mut DescribeGroupsRequest) -> Refusal {

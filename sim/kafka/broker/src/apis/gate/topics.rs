@@ -208,10 +208,9 @@ impl Gate<'_> {
             (topic.name.or(known.filter(|name| self.access.topic(Describe, name))), topic.topic_id)
         });
         let refused = by_name.chain(others).map(|(name, topic_id)| {
-            let visibly_missing = !self.behavior.is_legacy()
-                && name.as_ref().is_some_and(|name| {
-                    image.topic_named(name).is_none() && self.access.topic(Describe, name)
-                });
+            let visibly_missing = name
+                .as_ref()
+                .is_some_and(|name| image.topic_named(name).is_none() && self.access.topic(Describe, name));
             let error = if visibly_missing { ErrorCode::UnknownTopicOrPartition } else { REFUSED };
             DeletableTopicResult::default()
                 .with_name(name)

@@ -27,7 +27,7 @@ fn ready_with(behavior: Behavior, transaction_version: i16) -> Bench<Producer> {
     let bootstrap = cluster.bootstrap();
     let config = [("linger.ms", "0"), ("transactional.id", "t"), ("batch.size", "0")];
     let mut config = ProducerConfig::from_properties(&properties(&config)).unwrap();
-    config.network.set_behavior(behavior);
+    config.network.behavior = behavior;
     let mut bench = Bench::new(cluster, |_, _| {
         let mut producer = Producer::new(config, StrBytes::from_static_str("p"), bootstrap).unwrap();
         producer.topic(&topic_name("orders"));

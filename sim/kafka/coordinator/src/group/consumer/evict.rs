@@ -21,16 +21,12 @@ impl ConsumerGroup {
         members: Vec<MemberIdentity>,
     ) -> (Vec<LeaveResult>, Vec<CoordinatorRecord>) {
         let mut out: Vec<StrBytes> = Vec::new();
-        let legacy = ctx.config.behavior.is_legacy();
         let left = members
             .into_iter()
-            .map(|mut member| {
-                let error = match self.evicted(&member, legacy) {
+            .map(|member| {
+                let error = match self.evicted(&member) {
                     Ok(id) if out.contains(&id) => Some(ctx.out.refuse(reasons::unknown_member(&id))),
                     Ok(id) => {
-                        if legacy {
-                            member.member_id.clone_from(&id);
-                        }
                         out.push(id);
                         None
                     }
@@ -43,11 +39,9 @@ impl ConsumerGroup {
         (left, records)
     }
 
-    fn evicted(&self, member: &MemberIdentity, legacy: bool) -> Result<StrBytes, Reason> {
+    fn evicted(&self, member: &MemberIdentity) -> Result<StrBytes, Reason> {
         let Some(instance_id) = &member.group_instance_id else {
-            let known = self.members.get(&member.member_id);
-            let may = known.is_some_and(|known| !legacy || known.metadata.classic.is_some());
-            return if may {
+            return if self.members.contains_key(&member.member_id) {
                 Ok(member.member_id.clone())
             } else {
                 Err(reasons::unknown_member(&member.member_id))

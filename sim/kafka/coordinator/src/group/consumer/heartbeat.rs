@@ -38,16 +38,10 @@ pub(in crate::group) struct Heartbeat<'a> {
 struct HeartbeatError {
     error: ErrorCode,
     message: String,
-    /// The message under legacy behavior, if it is another.
-    legacy_message: Option<String>,
 }
 
 fn refused<T>(error: ErrorCode, message: impl Into<String>) -> Result<T, HeartbeatError> {
-    Err(HeartbeatError { error, message: message.into(), legacy_message: None })
-}
-
-fn reworded<T>(error: ErrorCode, message: String, legacy: impl Into<String>) -> Result<T, HeartbeatError> {
-    Err(HeartbeatError { error, message, legacy_message: Some(legacy.into()) })
+    Err(HeartbeatError { error, message: message.into() })
 }
 
 /// The result of updating and reconciling a member.
@@ -87,12 +81,11 @@ pub(in crate::group) fn heartbeat(
             ctx.out.append(all, AfterAppend::Respond { call, body: response.into() });
             true
         }
-        Err(HeartbeatError { error, message, legacy_message }) => {
+        Err(HeartbeatError { error, message }) => {
             if error == ErrorCode::UnknownMemberId {
                 ctx.out.refuse(reasons::unknown_member(&request.body.member_id));
             }
 
-            let message = legacy_message.filter(|_| ctx.config.behavior.is_legacy()).unwrap_or(message);
             let response = ConsumerGroupHeartbeatResponse::default()
                 .with_error_code(error.code())
                 .with_error_message(Some(StrBytes::from_string(message)));
@@ -126,11 +119,7 @@ fn decide(
         None => {
             let id = body.group_id.as_str();
             let kind = if body.member_epoch < JOIN_EPOCH { "Group" } else { "Consumer group" };
-            reworded(
-                ErrorCode::GroupIdNotFound,
-                format!("{kind} {id} not found."),
-                format!("Group {id} not found."),
-            )
+            refused(ErrorCode::GroupIdNotFound, format!("{kind} {id} not found."))
         }
     }
 }
@@ -184,10 +173,13 @@ fn validate(
 
     let supports = |name: &StrBytes| config.consumer_assignors.iter().any(|a| a.name() == name.as_str());
     if let Some(name) = body.server_assignor.as_ref().filter(|name| !supports(name)) {
-        let message = format!("ServerAssignor {} is not supported.", name.as_str());
         let names: Vec<_> = config.consumer_assignors.iter().map(|assignor| assignor.name()).collect();
-        let full = format!("{message} Supported assignors: {}.", names.join(", "));
-        return reworded(ErrorCode::UnsupportedAssignor, full, message);
+        let message = format!(
+            "ServerAssignor {} is not supported. Supported assignors: {}.",
+            name.as_str(),
+            names.join(", ")
+        );
+        return refused(ErrorCode::UnsupportedAssignor, message);
     }
 
     Ok(())
@@ -225,7 +217,6 @@ impl ConsumerGroup {
             .map_err(|InvalidRegex(message)| HeartbeatError {
                 error: ErrorCode::InvalidRegularExpression,
                 message,
-                legacy_message: None,
             })?;
         if now.state == MemberState::UnrevokedPartitions && now != sender.assignment {
             self.expect_revocation(ctx, &id, metadata.rebalance_timeout_ms);
@@ -308,11 +299,7 @@ impl ConsumerGroup {
                     Ok(Sender::known(member))
                 }
                 None if joins => Ok(Sender::new()),
-                None => reworded(
-                    ErrorCode::UnknownMemberId,
-                    self.not_a_member(id),
-                    format!("Member {id} is not a member of the group."),
-                ),
+                None => refused(ErrorCode::UnknownMemberId, self.not_a_member(id)),
             };
         };
 
@@ -327,8 +314,7 @@ impl ConsumerGroup {
 
                 // The owner of the instance id is retrying after a lost response.
                 if old == id {
-                    let behavior = ctx.config.behavior;
-                    if behavior.has(KafkaFault::StaticSelfFence) {
+                    if ctx.config.behavior.has(KafkaFault::StaticSelfFence) {
                         let instance = instance_id.as_str();
                         let group = self.group_id.as_str();
                         let what = format!(
@@ -336,20 +322,16 @@ impl ConsumerGroup {
                              UNRELEASED_INSTANCE_ID, although it holds that id itself"
                         );
                         ctx.out.trace(KafkaFault::StaticSelfFence.met(None, what));
-                    } else if !behavior.is_legacy()
-                        || validate_epoch(&member.assignment, JOIN_EPOCH, owned).is_ok()
-                    {
+                    } else {
                         return Ok(Sender::known(member));
                     }
                 }
 
-                let message =
-                    format!("Instance id {} is owned by member {}.", instance_id.as_str(), old.as_str());
-                let full = format!(
+                let message = format!(
                     "Static member {id} with instance id {instance_id} cannot join the group because the \
                      instance id is owned by {old} member."
                 );
-                reworded(ErrorCode::UnreleasedInstanceId, full, message)
+                refused(ErrorCode::UnreleasedInstanceId, message)
             }
             Some((old, member)) => {
                 validate_instance(old, body)?;
@@ -377,7 +359,7 @@ impl ConsumerGroup {
                 None => self.not_a_member(&body.member_id),
                 Some(instance_id) => format!("Instance id {instance_id} is unknown."),
             };
-            return reworded(ErrorCode::UnknownMemberId, message, "The member is not a member of the group.");
+            return refused(ErrorCode::UnknownMemberId, message);
         };
         validate_instance(id, body)?;
 
@@ -417,15 +399,13 @@ fn validate_epoch(
     if epoch == known.epoch || (epoch < known.epoch && is_behind) {
         return Ok(());
     }
-    let message =
-        format!("The member is known to be in epoch {}, not in {epoch}; it must rejoin.", known.epoch);
-    let full = format!(
+    let message = format!(
         "The consumer group member has a {} member epoch ({epoch}) than the one known by the group \
          coordinator ({}). The member must abandon all its partitions and rejoin.",
         if epoch > known.epoch { "greater" } else { "smaller" },
         known.epoch
     );
-    reworded(ErrorCode::FencedMemberEpoch, full, message)
+    refused(ErrorCode::FencedMemberEpoch, message)
 }
 
 /// Checks that the sender owns its instance id.
@@ -436,7 +416,7 @@ fn validate_instance(owner: &StrBytes, body: &ConsumerGroupHeartbeatRequest) -> 
         return Ok(());
     }
     let message = format!("Static member {member} with instance id {instance} was fenced by member {owner}.");
-    reworded(ErrorCode::FencedInstanceId, message, format!("The instance id belongs to member {owner}."))
+    refused(ErrorCode::FencedInstanceId, message)
 }
 
 fn assignment(partitions: &Partitions) -> Assignment {

@@ -175,7 +175,7 @@ fn validate_in_transaction(
             group.validate_offset_commit(&body.member_id, instance_id, body.generation_id, true)
         }
         // A producer may know only the group's id, as all did before KIP-447.
-        Some(Group::Streams(_) | Group::Consumer(_)) if anonymous && !behavior.is_legacy() => Ok(()),
+        Some(Group::Streams(_) | Group::Consumer(_)) if anonymous => Ok(()),
         Some(Group::Streams(group)) => group.validate_offset_commit(sender, true, partitions),
         Some(Group::Consumer(group)) => group.validate_offset_commit(ctx, sender, true, partitions),
     }

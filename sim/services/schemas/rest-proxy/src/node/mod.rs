@@ -234,8 +234,8 @@ impl Backend {
         let client_id = |client| StrBytes::from_string(format!("{}-{client}", config.host));
         let mut network = NetworkConfig::read(&mut Properties::new(&config.login))?;
         let mut producing = ProducerConfig::from_properties(&config.producer)?;
-        network.set_behavior(config.behavior);
-        producing.network.set_behavior(config.behavior);
+        network.behavior = config.behavior;
+        producing.network.behavior = config.behavior;
 
         let administering = AdminConfig { network, api_timeout: ADMIN_TIMEOUT, via: None };
         Ok(Backend {

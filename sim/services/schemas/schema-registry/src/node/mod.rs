@@ -53,7 +53,7 @@ pub(crate) struct InstanceConfig {
 impl InstanceConfig {
     fn network(&self) -> Result<NetworkConfig, OpenError> {
         let mut network = NetworkConfig::read(&mut Properties::new(&self.login))?;
-        network.set_behavior(self.behavior);
+        network.behavior = self.behavior;
         Ok(network)
     }
 

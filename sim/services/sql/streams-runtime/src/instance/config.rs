@@ -43,7 +43,7 @@ impl InstanceConfig {
         let given = &self.settings.admin;
         let mut config =
             AdminConfig { network: given.network.clone(), api_timeout: given.default_api_timeout, via: None };
-        config.network.set_behavior(self.behavior);
+        config.network.behavior = self.behavior;
         let mut admin = Admin::new(config, self.client_id("admin"), self.bootstrap.clone())?;
         for name in topics::names(&self.plan) {
             admin.metadata_mut().add_topic(&name);
@@ -53,7 +53,7 @@ impl InstanceConfig {
 
     pub(super) fn producer(&self) -> Result<Producer, OpenError> {
         let mut config = self.settings.producer.clone();
-        config.network.set_behavior(self.behavior);
+        config.network.behavior = self.behavior;
         config.transactional_id =
             self.settings.exactly_once.then(|| transactional_id(&self.plan, &self.name).into());
         Producer::new(config, self.client_id("producer"), self.bootstrap.clone())
@@ -61,7 +61,7 @@ impl InstanceConfig {
 
     pub(super) fn main_consumer(&self) -> Result<Consumer, OpenError> {
         let mut config = self.settings.consumer.clone();
-        config.network.set_behavior(self.behavior);
+        config.network.behavior = self.behavior;
         if let Some(group) = &mut config.group {
             group.group_id = StrBytes::from_string(self.plan.application_id().to_owned());
             group.instance_id = group.instance_id.as_ref().map(|id| self.client_id(id));
@@ -71,7 +71,7 @@ impl InstanceConfig {
 
     pub(super) fn restore_consumer(&self) -> Result<Consumer, OpenError> {
         let mut config = self.settings.restore_consumer.clone();
-        config.network.set_behavior(self.behavior);
+        config.network.behavior = self.behavior;
         Consumer::new(config, self.client_id("restore-consumer"), self.bootstrap.clone())
     }
 }

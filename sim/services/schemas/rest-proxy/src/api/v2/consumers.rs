@@ -75,7 +75,7 @@ fn options(call: &Call<'_>, new: NewInstance) -> Result<InstanceOptions, String>
         );
     }
     let mut config = ConsumerConfig::from_properties(&properties).map_err(|error| error.to_string())?;
-    config.network.set_behavior(call.backend.config.behavior);
+    config.network.behavior = call.backend.config.behavior;
 
     let format = new.format.map_or(Format::Binary, |Loose(format)| format);
     let read_timeout_ms = new.read_timeout_ms.map_or(READ_TIMEOUT_MS, |Loose(millis)| millis);
