@@ -39,7 +39,7 @@ fn the_schema_and_the_reader_refuse_the_same_mistakes() {
     trial_parts::install();
     let sound = r#"
         duration = "30s"
-        cluster = { nodes = 3, mend = "all" }
+        cluster = { nodes = 3, fix_bugs = "all" }
         registry = { instances = 1 }
         topic = [{ name = "orders", partitions = 3, replication_factor = 3, config = { retention.ms = "7d" } }]
         workload = [{ kind = "produce", topic = "orders", rate = "5/s", clients = 2 }]
