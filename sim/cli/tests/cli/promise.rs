@@ -51,7 +51,11 @@ impl Design {
 #[test]
 fn a_promise_of_order_is_weakened_by_removing_idempotence() {
     let design = Design::new("order", &["promise = 'at-least-once, ordered'", CLUSTER]);
-    design.expect(&format!("{CAMPAIGN} 20"), 0, &["with no idempotence, the same faults broke the guarantee"]);
+    design.expect(
+        &format!("{CAMPAIGN} 20"),
+        0,
+        &["with no idempotence, the same faults broke the guarantee"],
+    );
 }
 
 #[test]
