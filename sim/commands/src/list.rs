@@ -1,5 +1,7 @@
 //! `trial list`: prints the built-in scenarios, checkers or configs.
 
+use std::io::IsTerminal;
+
 use anyhow::{Result, bail};
 use clap::Args;
 use trial_reports::layout::wrap;
@@ -91,15 +93,17 @@ fn print_file(name: &str) -> Result<()> {
 }
 
 fn scenarios() -> Result<()> {
+    // A script gets one line for each scenario, which starts with its name.
+    let width = if std::io::stdout().is_terminal() { help::width() } else { usize::MAX };
     for (subject, names) in catalog::SUBJECTS {
         say!("{subject}:");
-        let column = names.iter().map(|name| name.len()).max().unwrap_or(0) + 4;
+        let column = names.iter().map(|name| name.len()).max().unwrap_or(0) + 2;
         for (name, text) in catalog::FILES.iter().filter(|(name, _)| names.contains(name)) {
             // Reading the whole scenario would need its services.
             let file: toml::Table = text.parse()?;
             let about = file.get("about").and_then(toml::Value::as_str).unwrap_or_default();
-            let lines = wrap(about, help::width().saturating_sub(column).max(ABOUT_WIDTH_MIN));
-            say!("{:<column$}{}", format!("  {name}"), lines.join(&format!("\n{:column$}", "")));
+            let lines = wrap(about, width.saturating_sub(column).max(ABOUT_WIDTH_MIN));
+            say!("{name:<column$}{}", lines.join(&format!("\n{:column$}", "")));
         }
         say!("");
     }
