@@ -439,7 +439,9 @@ fn backlog(
     let began =
         intervals().filter(|interval| interval.read_records > 0).map(|interval| interval.from_ns).min();
     let ended = intervals().map(|interval| interval.from_ns + interval.length_ns).max();
-    let has_caught_up = lag < piled / 10 || run.measured_ns < most.0;
+    // Consumers that jump to the end of the log have no lag either.
+    let unread: u64 = run.loads.iter().map(|load| load.unread).sum();
+    let has_caught_up = (lag < piled / 10 || run.measured_ns < most.0) && unread <= piled / 2;
     let took = if has_caught_up { began.zip(ended).map(|(began, ended)| Span(ended - began)) } else { None };
     if took.is_none() {
         run.state = worse(run.state, RunState::Overloaded);

@@ -40,9 +40,6 @@ impl Cause {
 
 /// Explains why a run fell behind, or else its latency.
 pub(super) fn of(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
-    if let Some(cause) = skipped(record, run) {
-        return Some(cause);
-    }
     match run.state {
         RunState::Interrupted => return None,
         RunState::Failed => return Some(refusal(run)),
@@ -91,7 +88,7 @@ pub(super) fn refusal(run: &BenchRun) -> Cause {
 }
 
 /// Explains records that were never read by consumers which start at the end of the log.
-fn skipped(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
+pub(super) fn skipped(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
     let starts_at_end =
         record.settings.iter().any(|it| it.name == "auto.offset.reset" && it.value == "latest");
     if !starts_at_end || run.loads.iter().all(|load| load.unread == 0) {

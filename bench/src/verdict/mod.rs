@@ -80,6 +80,9 @@ pub fn verdict(
     if !record.failed_records().is_empty() || record.unread_records() > 0 {
         headline.clone_from(&record.answer);
     }
+    if let Some(skipped) = record.runs.iter().find_map(|run| cause::skipped(record, run)) {
+        cause = Some(skipped);
+    }
     if let Some(run) = record.runs.iter().find(|run| run.state == RunState::Failed) {
         cause = Some(cause::refusal(run));
     }

@@ -124,7 +124,7 @@ def charges(way):
 
 
 def balances(place):
-    """Keeps a count in memory, and puts it into each output's key or header. Each output also has a random header."""
+    """Keeps a count in memory, and puts it into each output's key or header. Its other headers are random, or count from the start."""
     producer = Producer(SERVERS)
     counts = {}
     for batch in batches("in"):
@@ -132,7 +132,7 @@ def balances(place):
             account = order["id"] % 12
             counts[account] = counts.get(account, 0) + 1
             parts = {"key": str(account), "header": str(account), place: str(counts[account])}
-            headers = {"count": parts["header"], "trace": os.urandom(8).hex()}
+            headers = {"count": parts["header"], "trace": os.urandom(8).hex(), "seq": str(sum(counts.values()))}
             producer.produce("out", json.dumps(order), parts["key"], headers=headers)
         producer.flush()
 

@@ -104,7 +104,7 @@ def test_keys_and_headers_are_compared_unless_they_are_unstable(place, named):
 
     examples = [example for each in failed(result) for harm in each["harms"] for example in harm["examples"]]
     assert result["verdict"] == ("fail" if named else "pass")
-    assert all(named in example for example in examples)
+    assert bool(examples) == bool(named) and all(named in example for example in examples)
     assert any("the header `trace`" in line for line in result["not_checked"])
 
 

@@ -173,5 +173,5 @@ fn a_backlog_that_consumers_jump_over_gets_its_cause() {
     let flags =
         "--rate 100/s --duration 1s --warmup 1s --backlog 3s --consumer-config auto.offset.reset=latest";
     let (_, said) = judged(&folder("bench-skipped-backlog"), &format!("{SMALL} {flags}"), Verdict::Fail);
-    assert!(said.contains("auto.offset.reset=earliest"), "{said}");
+    assert!(said.contains("auto.offset.reset=earliest") && !said.contains("catch up within"), "{said}");
 }

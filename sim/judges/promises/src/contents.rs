@@ -86,13 +86,21 @@ fn is_result(name: &Field, values: &Values, inputs: &ById<'_>) -> bool {
     // A field that is the same in all outputs may be a date or an hour, which would agree only for now.
     let distinct = SortedSet::from_iter(values.values().flatten());
     let varies = distinct.len() > 1;
-    if !matches!(name, Field::Column(_)) {
-        return varies;
+    match name {
+        Field::Column(_) => {}
+        Field::Header(name) => return varies && !tells_of_delivery(name) && !is_numbering(values),
+        Field::Whole | Field::Named(_) | Field::Key => return varies,
     }
 
     // A row that is written twice shows it only in a sum or a count, which may well be the same in all rows.
     let is_count = |value: &&String| value.parse::<f64>().is_ok_and(|number| number < DATE_MIN);
     is_copied(values, inputs) || if varies { !is_numbering(values) } else { distinct.iter().all(is_count) }
+}
+
+/// Returns true for a header that says where or how often an input was read, which a fault rightly changes.
+fn tells_of_delivery(header: &str) -> bool {
+    let header = header.to_lowercase();
+    ["attempt", "offset", "partition", "retr", "seq"].iter().any(|word| header.contains(word))
 }
 
 /// Returns true if each value is a field of its input.

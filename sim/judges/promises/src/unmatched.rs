@@ -1,4 +1,7 @@
-//! Counts the outputs without an id, such as tombstones, by topic and key.
+//! Counts tombstones, which have no id, by topic and key.
+//!
+//! Other outputs without an id are not counted. They may be heartbeats or summaries of batches, whose number a fault
+//! rightly changes.
 
 use bytes::Bytes;
 use trial_sorted::SortedMap;
@@ -7,15 +10,14 @@ use crate::entry::excerpt;
 use crate::expected::twice;
 use crate::{Entry, Harm, HarmKind};
 
-/// The outputs without an id that are counted together.
+/// The tombstones that are counted together.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Group {
     topic: String,
     key: Option<Bytes>,
-    is_tombstone: bool,
 }
 
-/// The numbers of outputs without an id that two runs agree on.
+/// The numbers of tombstones that two runs agree on.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Unmatched {
     counts: SortedMap<Group, usize>,
@@ -32,16 +34,16 @@ impl Unmatched {
         let mut counts = SortedMap::new();
         for (group, outputs) in &first {
             // If one key's number depends on timing, the others may agree only by chance.
-            if !unstable.iter().any(|it| it.topic == group.topic && it.is_tombstone == group.is_tombstone) {
+            if unstable.iter().all(|other| other.topic != group.topic) {
                 counts.insert(group.clone(), outputs.len());
             }
         }
-        Unmatched { counts, has_unstable_tombstones: unstable.iter().any(|group| group.is_tombstone) }
+        Unmatched { counts, has_unstable_tombstones: !unstable.is_empty() }
     }
 
     /// Returns true if both the loss and a copy of this output would show.
     pub fn covers(&self, output: &Entry) -> bool {
-        group(output).is_some_and(|group| group.is_tombstone && self.counts.contains_key(&group))
+        group(output).is_some_and(|group| self.counts.contains_key(&group))
     }
 
     pub fn judge(&self, outputs: &[Entry]) -> Vec<Harm> {
@@ -49,17 +51,21 @@ impl Unmatched {
         let mut harms = Vec::new();
         for (group, &expected) in &self.counts {
             let found = groups.get(group).map_or(&[][..], Vec::as_slice);
-            let noun = if group.is_tombstone { "tombstones" } else { "outputs without an id" };
             let key = excerpt(group.key.as_deref());
 
             for number in found.len() + 1..=expected {
-                let what =
-                    format!("key {key} lacks number {number} of its {expected} {noun} in `{}`", group.topic);
+                let what = format!(
+                    "key {key} lacks number {number} of its {expected} tombstones in `{}`",
+                    group.topic
+                );
                 harms.push(Harm::new(HarmKind::Lost, what, None, &[]));
             }
-            // Any other record may be a heartbeat or the sign of a start, and a fault rightly adds to those.
-            if group.is_tombstone && found.len() > expected {
-                harms.push(twice(&format!("key {key}, which should have {expected} {noun},"), None, found));
+            if found.len() > expected {
+                harms.push(twice(
+                    &format!("key {key}, which should have {expected} tombstones,"),
+                    None,
+                    found,
+                ));
             }
         }
         harms
@@ -77,6 +83,6 @@ fn groups(outputs: &[Entry]) -> SortedMap<Group, Vec<&Entry>> {
 }
 
 fn group(output: &Entry) -> Option<Group> {
-    let (None, Some(topic)) = (&output.id, output.topic()) else { return None };
-    Some(Group { topic: topic.to_owned(), key: output.key.clone(), is_tombstone: output.value.is_none() })
+    let (None, None, Some(topic)) = (&output.id, &output.value, output.topic()) else { return None };
+    Some(Group { topic: topic.to_owned(), key: output.key.clone() })
 }

@@ -19,8 +19,21 @@ use crate::{TestPlan, stall_limit};
 /// The most doubts of a search that are told.
 const UNCONFIRMED_MAX: usize = 3;
 /// Parts of the usual names of topics for records that could not be processed.
-const FAILURE_WORDS: [&str; 11] =
-    ["dead", "dlq", "dlt", "error", "fail", "invalid", "parking", "poison", "quarantine", "reject", "retry"];
+const FAILURE_WORDS: [&str; 13] = [
+    "dead",
+    "dlq",
+    "dlt",
+    "error",
+    "fail",
+    "invalid",
+    "parking",
+    "poison",
+    "quarantine",
+    "reject",
+    "retry",
+    "skip",
+    "unprocess",
+];
 
 pub(super) fn all(plan: &TestPlan, coverage: &Coverage<'_>, tries: &[TryRecord]) -> Vec<Reservation> {
     let baseline = coverage.baseline;

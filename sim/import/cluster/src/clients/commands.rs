@@ -13,7 +13,7 @@ const OF_CHECKS: &str = "smoke healthcheck liveness readiness probe: waitfor des
 /// The words in a file's name that show a script for people or for CI.
 const OF_ASIDES: &str = "ci debug demo example pipelines probe sample";
 /// The programs after which a consumer's records are only looked at.
-const VIEWERS: &str = "grep head jq less more tail wc";
+const VIEWERS: &str = "cat grep head jq less more sort tail tee uniq wc";
 /// The clients whose subcommands are `produce` and `consume`.
 const WITH_SUBCOMMANDS: &str = "confluent kaf kafkactl kcl rpk";
 

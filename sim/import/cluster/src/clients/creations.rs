@@ -22,7 +22,8 @@ const PREFIXES: [&str; 4] = ["", "kafka", "kafkatopic", "topic"];
 /// The parts of the names with which code creates topics.
 const OF_CODE: [&str; 4] = ["createtopic", "kafkatopics", "newtopic", "topicspecification"];
 /// The parts of the names of the other configs with which a topic can lose records.
-const RISKY: [&str; 3] = ["cleanup", "retention", "unclean"];
+const RISKY: [&str; 6] =
+    ["cleanuppolicy", "retentionbytes", "retentionhours", "retentionminutes", "retentionms", "uncleanleader"];
 /// The most lines between a topic's `partitions` and a key such as `replicas`.
 const NEARBY: usize = 3;
 

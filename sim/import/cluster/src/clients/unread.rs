@@ -107,10 +107,16 @@ pub(super) fn shows_client(path: &Path, code: &str) -> bool {
 
     let has = |words: &str| words.split(' ').any(|it| code.contains(it));
     let has_traffic = has("produce consume publish subscribe deliver listener template writestream");
-    let has_other_name = code
-        .split(|it: char| !it.is_alphanumeric())
-        .any(|word| OTHER_NAMES.split_whitespace().any(|it| it == word));
+    let has_other_name = code.lines().any(names_other_library);
     (has("kafka karafka sarama franz-go") && has_traffic) || (has_other_name && (has_traffic || has("topic")))
+}
+
+/// Returns true if a line imports or calls one of [`OTHER_NAMES`]. Several of those are also the names of people.
+fn names_other_library(line: &str) -> bool {
+    let words = Vec::from_iter(line.split(|it: char| !it.is_alphanumeric()));
+    let imports = words.iter().any(|word| ["from", "import", "require", "use"].contains(word));
+    let is_called = |name: &str| line.contains(&format!("{name}.")) || line.contains(&format!("{name}:"));
+    OTHER_NAMES.split_whitespace().any(|name| words.contains(&name) && (imports || is_called(name)))
 }
 
 /// Returns the code of a notebook, without its prose and its output. One that cannot be parsed counts as a whole.

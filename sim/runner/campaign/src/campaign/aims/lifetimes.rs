@@ -155,7 +155,8 @@ pub fn gaps(scenario: &Scenario) -> Vec<Reservation> {
     for reader in workloads(scenario).filter(|it| !has_successor(scenario, it)) {
         if let (Some(group), Some(stop)) = (group(reader), reader.lifetime().stop) {
             gaps.push(format!(
-                "group {group} stops for good at {}, so a member that was killed may never have resumed; remove its `stop`",
+                "group {group} stops for good at {}, so a member that was killed may never have resumed; remove its `stop`, \
+                 and any admin step that needs it",
                 stop.in_words()
             ));
         }
