@@ -42,6 +42,8 @@ pub mod proof;
 
 pub mod schema;
 
+pub mod help;
+
 // One module per command.
 pub mod bench;
 pub mod campaign;
@@ -58,8 +60,6 @@ pub mod verify;
 pub mod why;
 
 // The command line as a whole.
-pub mod help;
-
 pub mod args;
 
 pub mod start;
