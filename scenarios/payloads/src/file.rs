@@ -5,13 +5,11 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use trial_text::nearest;
+use trial_text::{decode_text, nearest};
 use trial_workloads::Corpus;
 use walkdir::{DirEntry, WalkDir};
 
-use super::encoding::{
-    BUFFER, Source, decoded, decoded_if_marked, decompressed, peek, text_in_utf8, to_utf8,
-};
+use super::encoding::{BUFFER, Source, decoded, decompressed, peek, text_in_utf8};
 use super::json::{JsonDetector, json_records};
 use super::sample::Sample;
 use super::{Contents, CorpusError};
@@ -50,7 +48,7 @@ pub fn records(file: &str, contents: &Bytes, binary_bytes: u32) -> Result<Corpus
     const BYTES_MAX: u64 = 1 << 30;
     let path = Path::new(file);
     let mut text = Vec::new();
-    let source = decompressed(Box::new(io::Cursor::new(contents.clone()))).and_then(decoded);
+    let source = decompressed(Box::new(io::Cursor::new(contents.clone()))).map(decoded);
     let read = source.and_then(|source| source.take(BYTES_MAX + 1).read_to_end(&mut text));
     if read.map_err(|error| unreadable(path, &error))? as u64 > BYTES_MAX {
         return Err(wrong(path, "holds more than 1 GiB; use a part of it"));
@@ -90,8 +88,7 @@ pub fn read_whole(path: &Path) -> Result<Contents, CorpusError> {
     Ok(Contents { corpus: Corpus::new(vec![record.into()]), about, made_up: false })
 }
 
-/// Reads a text file of up to 1 MB, such as a config file. Accepts UTF-8 and UTF-16, with or without a byte
-/// order mark.
+/// Reads a text file of up to 1 MB, such as a config file.
 ///
 /// # Errors
 /// [`CorpusError`] if the file is unreadable, too large or not text.
@@ -104,11 +101,11 @@ pub fn read_text(path: &Path) -> Result<String, CorpusError> {
     if read.map_err(|error| unreadable(path, &error))? as u64 > RECORD_BYTES_MAX {
         return Err(wrong(path, "is larger than 1 MB, the limit for config files; check the path"));
     }
-    String::from_utf8(to_utf8(text)).map_err(|error| {
-        let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-        wrong(path, format!("line {line} is not valid UTF-8; save the file as UTF-8"))
-    })
+    let text = decode_text(&text);
+    if text.contains('\0') {
+        return Err(wrong(path, "contains NUL bytes; save it as UTF-8"));
+    }
+    Ok(text)
 }
 
 fn read_within(path: &Path, value_bytes: Option<u32>, memory_max: usize) -> Result<Contents, CorpusError> {
@@ -180,7 +177,7 @@ impl Values {
 /// Reads every non-empty line. Returns the noun that describes the records.
 fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> {
     let cannot = |error| unreadable(path, &error);
-    let text = decompressed(open(path)?).and_then(decoded).and_then(peek);
+    let text = decompressed(open(path)?).map(decoded).and_then(peek);
     let (head, mut text) = text.map_err(cannot)?;
     if head.is_empty() {
         return Err(wrong(path, "is empty; expected one record per line"));
@@ -261,7 +258,7 @@ fn files(folder: &Path, values: &mut Values) -> Result<&'static str, CorpusError
         values.records += 1;
         if let Some(size) = values.size {
             // Stream the file, which may exceed the record size limit.
-            let source = decompressed(open(&path)?).and_then(decoded_if_marked);
+            let source = decompressed(open(&path)?).map(decoded);
             let cut = source.and_then(|source| pieces(source, |piece| values.cut(piece, size)));
             cut.map_err(|error| unreadable(&path, &error))?;
         } else if values.sample.wants_next() {

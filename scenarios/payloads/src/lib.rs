@@ -4,7 +4,7 @@
 //! - [`records`] splits the contents of a file into its records.
 //! - [`read`] reads records from a file or folder.
 //! - [`read_whole`] reads a file as a single record.
-//! - [`read_text`] reads a small config file in UTF-8 or UTF-16.
+//! - [`read_text`] reads a small config file.
 //! - [`random`] generates values with a given share of random bytes.
 
 mod encoding;

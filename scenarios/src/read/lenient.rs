@@ -7,7 +7,7 @@
 //! Serde's methods are compiled once for each type that is read, so they leave their work to plain functions.
 //!
 //! The JSON Schema knows only the manual's spelling of each key, so an editor marks the others. Scenarios, payloads,
-//! properties and PEM files may be UTF-8 or UTF-16, with or without a byte order mark or Windows line ends. In a file,
+//! properties and PEM files may have Windows line ends, and any encoding that `trial_text::decode_text` reads. In a file,
 //! a quantity such as `"1.500/s"` or `"2.500MB"` is read with a decimal point, and a note says so.
 //!
 //! - Common synonyms work, such as `processing`, `create_partitions`, `replicas`, `record_size` and `end`.

@@ -1,10 +1,11 @@
 //! `trial debug`: steps through a run, forwards and backwards.
 
-use std::io::{BufRead, IsTerminal, Write};
+use std::io::{BufRead, BufReader, IsTerminal, Read, Write};
 
 use anyhow::{Context, Result};
 use clap::Args;
 use trial_explain::Debugger;
+use trial_text::{decode_text, utf8_stream};
 
 use crate::flags::PastRunArgs;
 use crate::out::{complain, say};
@@ -38,8 +39,11 @@ pub fn debug(args: &DebugArgs) -> Result<bool> {
         debugger.goto(at).context("--at")?;
     }
 
-    let mut input = std::io::stdin().lock();
-    let is_typed = input.is_terminal();
+    let is_typed = std::io::stdin().is_terminal();
+    // The search for a byte order mark waits for three bytes, and a typed line may be shorter.
+    let source: Box<dyn Read> =
+        if is_typed { Box::new(std::io::stdin()) } else { Box::new(utf8_stream(std::io::stdin())) };
+    let mut input = BufReader::new(source);
     if is_typed {
         say!(
             "{}, seed {}, ends at {}. Type `help` for the commands.",
@@ -59,8 +63,7 @@ pub fn debug(args: &DebugArgs) -> Result<bool> {
             return Ok(true);
         }
 
-        // This leaves the ASCII of a script with a byte order mark, or in UTF-16.
-        let line = String::from_utf8_lossy(&bytes).replace(['\u{feff}', '\u{fffd}', '\0'], "");
+        let line = decode_text(&bytes);
         if !(is_typed && line.trim().is_empty()) {
             last = line;
         }

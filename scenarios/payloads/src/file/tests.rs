@@ -133,15 +133,21 @@ fn read_whole_returns_the_file_verbatim() {
 }
 
 #[test]
-fn read_text_accepts_utf8_and_utf16() {
+fn read_text_accepts_what_editors_save() {
     let utf16: Vec<u8> = "\u{feff}name: é\r\n".encode_utf16().flat_map(u16::to_be_bytes).collect();
-    let files: [(&str, &[u8]); 4] =
-        [("utf16", &utf16), ("latin1", b"a\n\xe9"), ("empty", b""), ("large", &vec![b' '; 1_000_001])];
+    let files: [(&str, &[u8]); 5] = [
+        ("utf16", &utf16),
+        ("unmarked", &utf16[2..]),
+        ("latin1", b"a\ncaf\xe9"),
+        ("empty", b""),
+        ("large", &vec![b' '; 1_000_001]),
+    ];
     let folder = folder(&files);
     let read = |name| read_text(&folder.path().join(name)).map_err(|error| error.what);
     assert_eq!(read("utf16").as_deref(), Ok("name: é\r\n"));
     assert_eq!(read("empty").as_deref(), Ok(""));
-    assert_eq!(read("latin1").unwrap_err(), "line 2 is not valid UTF-8; save the file as UTF-8");
+    assert_eq!(read("latin1").as_deref(), Ok("a\ncafé"));
+    assert_eq!(read("unmarked").unwrap_err(), "contains NUL bytes; save it as UTF-8");
     assert!(read("large").unwrap_err().starts_with("is larger than 1 MB"));
     assert_eq!(read("").unwrap_err(), "is a folder; expected a file");
 }

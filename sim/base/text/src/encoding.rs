@@ -1,36 +1,90 @@
 //! Decodes text files as editors and shells save them.
+//!
+//! UTF-16 needs its byte order mark, which Notepad and PowerShell write.
 
-/// Decodes UTF-8 or UTF-16, with or without a byte order mark. Bytes that are not UTF-8 count as Latin-1.
+use std::io::Read;
+
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+
+/// The detector is slow, and ASCII tells it nothing. So it sees only those blocks of this size that hold more.
+const BLOCK_BYTES: usize = 1024;
+
+/// Decodes a file as a browser does: by its byte order mark, or else as UTF-8 or the likeliest older encoding.
 /// Marks at the start of later lines, left by joining files, are dropped too.
 pub fn decode_text(bytes: &[u8]) -> String {
-    let utf16 = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-        String::from_utf16_lossy(&units)
-    };
-    let text = match bytes {
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => utf16(u16::from_le_bytes),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => utf16(u16::from_be_bytes),
-        _ => bytes.utf8_chunks().fold(String::new(), |mut text, chunk| {
-            text.push_str(chunk.valid());
-            text.extend(chunk.invalid().iter().copied().map(char::from));
-            text
-        }),
-    };
-    text.trim_start_matches('\u{feff}').replace("\n\u{feff}", "\n")
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    for block in bytes.chunks(BLOCK_BYTES).filter(|block| !block.is_ascii()) {
+        detector.feed(block, false);
+    }
+    detector.feed(&[], true);
+
+    // A Western domain decides close calls for Latin-1, which Java assumes for properties.
+    let (text, ..) = detector.guess(Some(b"de"), Utf8Detection::Allow).decode(bytes);
+    text.replace("\n\u{feff}", "\n")
+}
+
+/// Turns a stream with a byte order mark into UTF-8 without it, so that it can be cut at line breaks. Any other stream
+/// passes unchanged.
+pub fn utf8_stream(source: impl Read) -> impl Read {
+    DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(source)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn marked_forms(text: &str) -> [Vec<u8>; 3] {
+        let marked = format!("\u{feff}{text}");
+        let wide = |order: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(order).collect();
+        [wide(u16::to_le_bytes), wide(u16::to_be_bytes), marked.clone().into_bytes()]
+    }
+
     #[test]
-    fn every_encoding_gives_the_same_text() {
-        for text in ["a\nö", "\u{feff}a\nö", "\u{feff}a\n\u{feff}ö"] {
-            assert_eq!(decode_text(text.as_bytes()), "a\nö");
-            for order in [u16::to_le_bytes, u16::to_be_bytes] {
-                assert_eq!(decode_text(&text.encode_utf16().flat_map(order).collect::<Vec<_>>()), "a\nö");
-            }
+    fn a_byte_order_mark_decides() {
+        for bytes in marked_forms("a\n\u{feff}ö🚲") {
+            assert_eq!(decode_text(&bytes), "a\nö🚲");
         }
-        assert_eq!(decode_text(b"a\n\xf6"), "a\nö");
+    }
+
+    #[test]
+    fn a_character_may_span_two_blocks() {
+        for padding in BLOCK_BYTES - 4..=BLOCK_BYTES {
+            let text = format!("{}🚲{}µ", "a".repeat(padding), "b".repeat(3 * BLOCK_BYTES));
+            assert!(decode_text(text.as_bytes()) == text, "{padding}");
+        }
+    }
+
+    #[test]
+    fn short_texts_in_latin_1_keep_their_letters() {
+        for text in [
+            "a\nö",
+            "café",
+            "password=Zürich",
+            "# Größe\nacks=all",
+            "año;señal",
+            "5 µs",
+            "25 °C",
+            "pw=§£x",
+            "Malmö,Århus",
+        ] {
+            let bytes = Vec::from_iter(text.chars().map(|letter| letter as u8));
+            assert_eq!(decode_text(&bytes), text);
+        }
+    }
+
+    #[test]
+    fn a_stream_changes_only_after_a_mark() {
+        let read = |bytes: &[u8]| {
+            let mut all = Vec::new();
+            utf8_stream(bytes).read_to_end(&mut all).unwrap();
+            all
+        };
+        let text = "{\"city\":\"Malmö\",\"note\":\"x🚲🚲\"}\r\n".repeat(2_000);
+        for bytes in marked_forms(&text) {
+            assert!(read(&bytes) == text.as_bytes());
+        }
+        assert_eq!(read(b"a\0\xf6\xff"), b"a\0\xf6\xff");
+        assert_eq!(read(b"\xff\xfe"), b"");
     }
 }

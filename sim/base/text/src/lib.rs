@@ -14,6 +14,6 @@ pub mod version;
 pub mod wildcard;
 pub mod yaml;
 
-pub use encoding::decode_text;
+pub use encoding::{decode_text, utf8_stream};
 pub use nearest::{dashed, folded, nearest, spelled};
 pub use span::Span;

@@ -1,7 +1,9 @@
 //! Parses `.properties` files with the syntax of `java.util.Properties`.
 //!
-//! Java assumes Latin-1. Editors often save other encodings, so this parser also honors a byte order mark and
-//! detects UTF-8.
+//! Java assumes Latin-1, but editors save other encodings too, so the bytes are decoded like any text file's. The crate
+//! `java-properties` cannot replace this parser: it refuses the escaped surrogate pairs that Java itself writes.
+
+use crate::decode_text;
 
 /// One property, which may span several continued lines.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,9 +28,14 @@ pub struct Malformed {
 /// Parses a file, keeping the order of its properties.
 ///
 /// # Errors
-/// [`Malformed`] for an invalid escape or encoding.
+/// [`Malformed`] for an invalid escape, or a file that is not text.
 pub fn parse(bytes: &[u8]) -> Result<Vec<Entry>, Malformed> {
-    let text = decode(bytes)?;
+    let text = decode_text(bytes);
+    // Such a file would parse, as settings that nobody knows.
+    if text.contains('\0') {
+        return Err(Malformed { line: 1, what: "the file contains NUL bytes; save it as UTF-8".to_owned() });
+    }
+
     let mut lines = natural_lines(&text).zip(1..);
     let mut entries = Vec::new();
     while let Some((first, line)) = lines.next() {
@@ -51,33 +58,6 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<Entry>, Malformed> {
 
 /// The whitespace that Java skips around keys.
 const BLANKS: [char; 3] = [' ', '\t', '\x0c'];
-
-fn decode(bytes: &[u8]) -> Result<String, Malformed> {
-    let wide = |unit: fn([u8; 2]) -> u16, bytes: &[u8]| {
-        let units = bytes.chunks(2).map(|pair| unit([pair[0], pair.get(1).copied().unwrap_or(0)]));
-        let text: Result<String, _> = char::decode_utf16(units).collect();
-        text.map_err(|_| Malformed {
-            line: 1,
-            what: "the file contains invalid UTF-16; save it as UTF-8".to_owned(),
-        })
-    };
-    match bytes {
-        [0xef, 0xbb, 0xbf, rest @ ..] => Ok(narrow(rest)),
-        [0xff, 0xfe, rest @ ..] => wide(u16::from_le_bytes, rest),
-        [0xfe, 0xff, rest @ ..] => wide(u16::from_be_bytes, rest),
-        // UTF-16 without a byte order mark: assume the first character is ASCII.
-        [1..=0x7f, 0, ..] => wide(u16::from_le_bytes, bytes),
-        [0, 1..=0x7f, ..] => wide(u16::from_be_bytes, bytes),
-        _ => Ok(narrow(bytes)),
-    }
-}
-
-fn narrow(bytes: &[u8]) -> String {
-    match std::str::from_utf8(bytes) {
-        Ok(text) => text.to_owned(),
-        Err(_) => bytes.iter().copied().map(char::from).collect(),
-    }
-}
 
 /// Splits on LF, CR or CRLF.
 fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
@@ -209,19 +189,18 @@ mod tests {
         let latin1: Vec<u8> = text.chars().map(|c| c as u8).collect();
         let marked = format!("\u{feff}{text}");
         let wide = |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
-        let files: [Vec<u8>; 7] = [
+        let files: [Vec<u8>; 5] = [
             text.into(),
             latin1,
             marked.clone().into(),
             wide(&marked, u16::to_le_bytes),
             wide(&marked, u16::to_be_bytes),
-            wide(text, u16::to_le_bytes),
-            wide(text, u16::to_be_bytes),
         ];
         for file in files {
             assert_eq!(pairs(&file), expected, "{file:x?}");
         }
-        assert!(parse(&[0xff, 0xfe, 0, 0xd8, b'a', 0]).is_err());
+        let unmarked: Vec<u8> = wide(text, u16::to_le_bytes);
+        assert_eq!(parse(&unmarked).unwrap_err().what, "the file contains NUL bytes; save it as UTF-8");
     }
 
     proptest! {

@@ -2,56 +2,30 @@
 
 use std::ops::Range;
 
+use aho_corasick::{AhoCorasick, AhoCorasickKind};
+use trial_sorted::SortedSet;
+
 /// A set of phrases that are searched for in one pass.
-pub struct Sieve {
-    phrases: Vec<&'static str>,
-    /// The indexes of the phrases, by the hash of their first four bytes.
-    buckets: Vec<Vec<usize>>,
-}
-
-const BUCKET_BITS: u32 = 12;
-
-fn bucket(start: &[u8]) -> usize {
-    let word = u32::from_le_bytes([start[0], start[1], start[2], start[3]]);
-    (word.wrapping_mul(0x9e37_79b1) >> (32 - BUCKET_BITS)) as usize
-}
+pub struct Sieve(AhoCorasick);
 
 impl Sieve {
-    /// Takes phrases of at least four bytes.
-    pub fn new(phrases: Vec<&'static str>) -> Sieve {
-        let mut buckets = vec![Vec::new(); 1 << BUCKET_BITS];
-        for (index, phrase) in phrases.iter().enumerate() {
-            buckets[bucket(phrase.as_bytes())].push(index);
-        }
-        Sieve { phrases, buckets }
+    /// Takes phrases, none of which is empty.
+    pub fn new(phrases: Vec<&str>) -> Sieve {
+        let automaton = AhoCorasick::builder().kind(Some(AhoCorasickKind::DFA)).build(phrases);
+        Sieve(automaton.expect("only millions of phrases are too many"))
     }
 
     /// Returns the first line from the position `from` on that holds a phrase.
     pub fn next_line(&self, text: &str, from: usize) -> Option<Range<usize>> {
-        let hit = self.find(text.as_bytes(), from)?;
+        let hit = from + self.0.find(text.as_bytes().get(from..)?)?.start();
         let start = text[from..hit].rfind(['\n', '\r']).map_or(from, |end| from + end + 1);
         Some(start..line_end(text, hit))
     }
 
-    /// Lists the phrases in a line, each as its position and its index.
+    /// Lists the phrases in a line from left to right, each as its position and its index.
     pub fn hits(&self, line: &str) -> Vec<(usize, usize)> {
-        let mut hits = Vec::new();
-        let mut from = 0;
-        while let Some(at) = self.find(line.as_bytes(), from) {
-            hits.extend(self.opening(&line.as_bytes()[at..]).map(|index| (at, index)));
-            from = at + 1;
-        }
-        hits
-    }
-
-    fn find(&self, text: &[u8], from: usize) -> Option<usize> {
-        (from..text.len().saturating_sub(3)).find(|at| self.opening(&text[*at..]).next().is_some())
-    }
-
-    #[inline(always)]
-    fn opening(&self, text: &[u8]) -> impl Iterator<Item = usize> {
-        let candidates = self.buckets[bucket(text)].iter().copied();
-        candidates.filter(move |index| text.starts_with(self.phrases[*index].as_bytes()))
+        let found = self.0.find_overlapping_iter(line);
+        SortedSet::from_iter(found.map(|hit| (hit.start(), hit.pattern().as_usize()))).into_iter().collect()
     }
 }
 

@@ -1,14 +1,13 @@
 //! Reads whole statements from a terminal or a pipe, on a thread of its own.
 
-use std::io::{self, BufRead, Read};
-use std::path::Path;
+use std::io::{self, BufRead, BufReader, Read};
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use anyhow::{Result, ensure};
 use rustyline::DefaultEditor;
 use rustyline::error::ReadlineError;
 use trial_sql_repl::is_complete;
-use trial_text::decode_text;
+use trial_text::{decode_text, utf8_stream};
 
 const STATEMENT_MIB_MAX: usize = 16;
 
@@ -32,9 +31,10 @@ impl Lines {
         let ((prompts, asked), (answers, typed)) = (channel::<String>(), channel());
         std::thread::Builder::new().spawn(move || {
             let mut lines = 0;
+            let mut pipe = BufReader::new(utf8_stream(io::stdin()));
             let mut inputs = asked.iter().map_while(|prompt| match &mut editor {
                 Some(editor) => edit(editor, &prompt).transpose(),
-                None => read(&mut lines).transpose(),
+                None => read(&mut pipe, &mut lines).transpose(),
             });
             inputs.try_for_each(|input| answers.send(input)).ok();
         })?;
@@ -63,14 +63,9 @@ fn edit(editor: &mut DefaultEditor, prompt: &str) -> Result<Option<Typed>> {
     }
 }
 
-fn read(lines: &mut usize) -> Result<Option<Typed>> {
+fn read(pipe: &mut dyn BufRead, lines: &mut usize) -> Result<Option<Typed>> {
     let (mut text, lines_before) = (String::new(), *lines);
-    // UTF-16 cannot be cut at newline bytes.
-    if *lines == 0 && io::stdin().lock().fill_buf()?.iter().take(4).any(|byte| *byte == 0) {
-        *lines += 1;
-        return Ok(Some(Typed { text: trial_commands::input::files::script(Path::new("-"))?, lines_before }));
-    }
-    let mut input = io::stdin().lock().take((STATEMENT_MIB_MAX << 20) as u64);
+    let mut input = pipe.take((STATEMENT_MIB_MAX << 20) as u64);
     let mut line = Vec::new();
     while input.read_until(b'\n', &mut line)? > 0 {
         let may_end = text.is_empty() || line.contains(&b';');

@@ -33,7 +33,7 @@ pub fn any_text(file: &Path) -> Result<String> {
 
 /// Returns the text of a file in any encoding that may be as large as a corpus.
 pub fn long_text(file: &Path) -> Result<String> {
-    Ok(decode_text(&read(file, CORPUS_MIB_MAX)?).to_string())
+    Ok(decode_text(&read(file, CORPUS_MIB_MAX)?))
 }
 
 /// Reads a file, a pipe or standard input. A pipe gives the same bytes every time.

@@ -2,12 +2,7 @@
 
 use std::path::Path;
 
-pub(crate) fn matches(pattern: &str, name: &str) -> bool {
-    match pattern.split_once('*') {
-        Some((start, end)) => name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end)),
-        None => name == pattern,
-    }
-}
+use trial_text::wildcard::matches;
 
 /// Lists the names of all that exists in `folder` and matches, links included.
 pub(crate) fn expand(folder: &Path, pattern: &str) -> Vec<String> {

@@ -112,7 +112,7 @@ pub(crate) fn has_other_report(folder: &Path, has_recorded: &dyn Fn(&str) -> boo
 
 /// Returns true if the file starts as Trial's files of this name do.
 pub(crate) fn starts_right(path: &Path, name: &str) -> bool {
-    FILES.iter().any(|(pattern, sign, _)| pattern::matches(pattern, name) && sign.is_in(path))
+    FILES.iter().any(|(pattern, sign, _)| trial_text::wildcard::matches(pattern, name) && sign.is_in(path))
 }
 
 impl Sign {
