@@ -71,9 +71,7 @@ impl Measurements {
 /// The middle one of the rounds after the warm-up.
 fn median<T: Copy>(rounds: &[T], figure: fn(&T) -> u64) -> T {
     let warm = &rounds[usize::from(rounds.len() > 1)..];
-    let below = |one: &T| warm.iter().filter(|other| figure(other) < figure(one)).count();
-    let lower_half = warm.iter().copied().filter(|one| below(one) <= warm.len() / 2);
-    lower_half.max_by_key(figure).expect("there is a round")
+    trial_reports::median(warm.to_vec(), |a, b| figure(a).cmp(&figure(b))).expect("there is a round")
 }
 
 #[cfg(test)]

@@ -13,8 +13,8 @@ use std::time::{Duration, Instant};
 use trial_bench::question::BenchAnswer;
 use trial_bench::session::{BenchStage, Phase, ProgressListener};
 use trial_remote_cluster::{BrokerInfo, ClusterAddress, ClusterAdmin};
-use trial_reports::{BenchInterval, LimitProbe, RunState};
-use trial_sorted::{Sort, SortedMap};
+use trial_reports::{BenchInterval, LimitProbe, RunState, median};
+use trial_sorted::SortedMap;
 use trial_workloads::Pace;
 
 use crate::split::waiting_ns;
@@ -122,11 +122,10 @@ fn sample(
     let mut admin = admin?;
     let mut idle = SortedMap::new();
     let mut probes = SortedMap::<String, LimitProbe>::new();
-    for ((stage, broker), Samples { requests, mut connects }) in samples {
+    for ((stage, broker), Samples { requests, connects }) in samples {
         let quickest = || (0..IDLE_REQUESTS).map_while(|_| timed(|| admin.ping(broker).ok())).min();
         let idle_ns = *idle.entry(broker).or_insert_with(quickest);
-        connects.stable_sort();
-        let (Some(idle_ns), Some(&connect_ns)) = (idle_ns, connects.get(connects.len() / 2)) else {
+        let (Some(idle_ns), Some(connect_ns)) = (idle_ns, median(connects, u64::cmp)) else {
             continue;
         };
 

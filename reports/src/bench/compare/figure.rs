@@ -4,7 +4,7 @@ use super::noise::{Measured, WINDOWS};
 use crate::bench::combine::merged;
 use crate::bench::figures::{bytes_rate, rate, total};
 use crate::bench::{BenchInterval, BenchRun, Histogram, LoadResult, PackedHistogram, Spread, Windows};
-use trial_sorted::Sort;
+use trial_run_record::median;
 use trial_text::format::precise_span;
 
 /// The 100th percentile (the maximum), in millionths.
@@ -223,9 +223,8 @@ fn quantile(
         990_000 => p99,
         _ => return None,
     };
-    let mut values: Vec<u64> = window.iter().filter_map(|at| ns(at)).collect();
-    values.stable_sort();
-    values.get(values.len() / 2).map(|ns| *ns as f64)
+    let values = window.iter().filter_map(|at| ns(at)).collect();
+    median(values, u64::cmp).map(|ns| ns as f64)
 }
 
 /// Formats a quantile in millionths: 999,000 becomes `p99.9`.

@@ -10,8 +10,8 @@
 
 use serde::{Serialize, Serializer};
 use trial_node::KafkaVersion;
-use trial_reports::{Reservation, RunRecord, TaskFigures, Verdict};
-use trial_sorted::{Sort, SortedMap, SortedSet};
+use trial_reports::{Reservation, RunRecord, TaskFigures, Verdict, median};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::{count, span};
 
 /// A time differs only if the longer one exceeds the shorter by a fifth, and by this much.
@@ -191,7 +191,7 @@ impl Outcome {
 
 /// Compares the median runs of a time or a lag, unless neither has any.
 fn level(figure: &str, by_seed: [&BySeed; 2], is_time: bool, is_random: bool) -> Option<Difference> {
-    let medians = by_seed.map(median);
+    let medians = by_seed.map(|by_seed| median(by_seed.values().copied().collect(), u64::cmp));
     let least = if is_time { TIME_DIFFERENCE_MIN_NS } else { 1 };
     let differs = match medians {
         [Some(one), Some(other)] => {
@@ -237,12 +237,6 @@ fn seeds_agree(
 
 fn sum(by_seed: &BySeed) -> u64 {
     by_seed.values().sum()
-}
-
-fn median(by_seed: &BySeed) -> Option<u64> {
-    let mut values = Vec::from_iter(by_seed.values().copied());
-    values.stable_sort();
-    values.get(values.len() / 2).copied()
 }
 
 fn as_sums<S: Serializer>(figures: &SortedMap<String, BySeed>, serializer: S) -> Result<S::Ok, S::Error> {

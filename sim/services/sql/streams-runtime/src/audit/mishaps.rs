@@ -1,7 +1,8 @@
 //! Finds the input records behind an application's dropped records and its failure.
 
 use trial_node::{Offset, Span, Time};
-use trial_sorted::{Sort, SortedMap};
+use trial_run_record::median;
+use trial_sorted::SortedMap;
 use trial_streams_operators::{Emitted, RecordError, Task, TopicId, TopicKind};
 use trial_wire::ErrorCode;
 
@@ -268,9 +269,8 @@ impl<'a> Fold<'a> {
 
     /// Finds the first of the source records whose event time is furthest from that of most.
     fn oddest_time(&self) -> Option<Processed<'a>> {
-        let mut times = Vec::from_iter(self.source_records().map(|(_, event_ms)| event_ms));
-        times.stable_sort();
-        let median = *times.get(times.len() / 2)?;
+        let times = Vec::from_iter(self.source_records().map(|(_, event_ms)| event_ms));
+        let median = median(times.clone(), i64::cmp)?;
 
         let furthest = times.iter().map(|time| time.abs_diff(median)).max()?;
         let odd = self.source_records().find(|(_, time)| time.abs_diff(median) > furthest / 2);
