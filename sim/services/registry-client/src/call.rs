@@ -9,7 +9,7 @@ use serde_json::json;
 use trial_schema_formats::{SchemaId, SchemaType};
 use trial_wire::http::{HeaderValue, HttpRequest, HttpResponse, Method, header};
 
-use crate::{Compatibility, NewSchema, Reference, RegistryError};
+use crate::{NewSchema, Reference, RegistryError};
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
@@ -27,9 +27,6 @@ pub(crate) enum Call {
     Referenced(String, u32),
     Register(String, NewSchema),
     LookUp(String, NewSchema),
-    Check(String, NewSchema),
-    /// For a registry that can only check against one version.
-    CheckLatest(String, NewSchema),
     Delete(String, bool),
 }
 
@@ -43,8 +40,6 @@ pub(crate) struct Reply {
     #[serde(rename = "schemaType")]
     schema_type: Option<String>,
     references: Option<Vec<Reference>>,
-    is_compatible: Option<bool>,
-    messages: Option<Vec<String>>,
 }
 
 #[derive(Deserialize)]
@@ -62,15 +57,13 @@ impl Call {
             | Call::Referenced(subject, _)
             | Call::Register(subject, _)
             | Call::LookUp(subject, _)
-            | Call::Check(subject, _)
-            | Call::CheckLatest(subject, _)
             | Call::Delete(subject, _) => Some(subject),
         }
     }
 
     /// Tells whether a successful answer stays true.
     pub fn is_lasting(&self) -> bool {
-        !matches!(self, Call::Latest(_) | Call::Check(..) | Call::CheckLatest(..) | Call::Delete(..))
+        !matches!(self, Call::Latest(_) | Call::Delete(..))
     }
 
     pub fn request(&self) -> HttpRequest {
@@ -90,14 +83,8 @@ impl Call {
             Call::Referenced(_, version) => {
                 bare(Method::GET, format!("{subject}/versions/{version}?deleted=true"))
             }
-            Call::Register(_, schema) => post(&format!("{subject}/versions?"), schema),
-            Call::LookUp(_, schema) => post(&format!("{subject}?"), schema),
-            Call::Check(_, schema) => {
-                post(&format!("/compatibility{subject}/versions?verbose=true&"), schema)
-            }
-            Call::CheckLatest(_, schema) => {
-                post(&format!("/compatibility{subject}/versions/latest?verbose=true&"), schema)
-            }
+            Call::Register(_, schema) => post(&format!("{subject}/versions"), schema),
+            Call::LookUp(_, schema) => post(&subject, schema),
             Call::Delete(_, is_permanent) => {
                 bare(Method::DELETE, format!("{subject}?permanent={is_permanent}"))
             }
@@ -126,7 +113,7 @@ fn post(path: &str, schema: &NewSchema) -> HttpRequest {
     }
 
     let mut request =
-        HttpRequest::new(Method::POST, format!("{path}normalize={}", schema.normalize), body.to_string());
+        HttpRequest::new(Method::POST, format!("{path}?normalize={}", schema.normalize), body.to_string());
     request.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));
     request
 }
@@ -163,11 +150,6 @@ impl Reply {
 
     pub fn references(&self) -> &[Reference] {
         self.references.as_deref().unwrap_or_default()
-    }
-
-    pub fn compatibility(&self) -> Result<Compatibility, RegistryError> {
-        let is_compatible = needed(self.is_compatible, "is_compatible")?;
-        Ok(Compatibility { is_compatible, messages: self.messages.clone().unwrap_or_default() })
     }
 }
 

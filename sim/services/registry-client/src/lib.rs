@@ -42,7 +42,7 @@ pub struct Registered {
     pub schema: Schema,
 }
 
-/// A schema to register, look up or check.
+/// A schema to register or look up.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NewSchema {
     /// Its format.
@@ -76,13 +76,4 @@ pub struct Reference {
     pub subject: String,
     /// Its version, or -1 for the latest.
     pub version: i32,
-}
-
-/// A registry's verdict on a schema that is not registered yet.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Compatibility {
-    /// True if the subject's level allows it.
-    pub is_compatible: bool,
-    /// The registry's reasons against it.
-    pub messages: Vec<String>,
 }

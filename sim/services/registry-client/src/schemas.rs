@@ -9,7 +9,7 @@ use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::http::{HttpRequest, HttpResponse};
 
 use crate::call::{Call, Reply, needed};
-use crate::{Answer, Compatibility, NewSchema, Registered, RegistryError};
+use crate::{Answer, NewSchema, Registered, RegistryError};
 
 /// The longest chain of references.
 const MAX_DEPTH: usize = 100;
@@ -21,7 +21,7 @@ const MAX_DEPTH: usize = 100;
 /// | answer | kept |
 /// |---|---|
 /// | a schema, an id, a numbered version | until the subject is deleted through this client |
-/// | the latest version, a check, a deletion, a refusal | until [`Schemas::refresh`] |
+/// | the latest version, a deletion, a refusal | until [`Schemas::refresh`] |
 /// | a [transient](RegistryError::is_transient) error, an unknown id | until it has been returned once |
 #[derive(Clone, Debug, Default)]
 pub struct Schemas {
@@ -82,21 +82,6 @@ impl Schemas {
     /// Finds the version of a subject that has this schema.
     pub fn look_up(&mut self, subject: &str, schema: &NewSchema) -> Answer<Registered> {
         self.registered(&Call::LookUp(subject.to_owned(), schema.clone()))
-    }
-
-    /// Asks whether a subject would accept a schema. One without versions accepts any.
-    pub fn check(&mut self, subject: &str, schema: &NewSchema) -> Answer<Compatibility> {
-        let mut reply = ready!(self.reply(&Call::Check(subject.to_owned(), schema.clone())));
-        if let Err(RegistryError::Refused { status: 404 | 405, .. }) = reply {
-            reply = ready!(self.reply(&Call::CheckLatest(subject.to_owned(), schema.clone())));
-        }
-
-        Poll::Ready(match reply {
-            Err(RegistryError::NotFound { code: 40401 | 40402, .. }) => {
-                Ok(Compatibility { is_compatible: true, messages: Vec::new() })
-            }
-            reply => reply.and_then(|reply| reply.compatibility()),
-        })
     }
 
     /// Deletes all versions of a subject. A permanent deletion must follow a soft one.

@@ -164,7 +164,6 @@ impl Task {
             return;
         }
 
-        self.status.begin_step(now);
         let (progress, wake_at) = match &mut self.run {
             Some(Run::Source(source)) => source.step(now, input, io, &mut self.status),
             Some(Run::Sink(sink)) => sink.step(now, input, io, &mut self.status),
@@ -281,11 +280,6 @@ impl Task {
     /// Returns the error that ends it. The state follows once it has closed its clients.
     pub fn failure(&self) -> Option<&Failure> {
         self.status.failure.as_ref()
-    }
-
-    /// Lists the errors that it tolerated at the instant of its last step.
-    pub fn skipped(&self) -> &[Failure] {
-        &self.status.skipped
     }
 
     /// Returns the connector's own task, once a source has its offsets.

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use trial_node::{Now, Time};
+use trial_node::Now;
 use trial_sorted::SortedSet;
 use trial_wire::TopicName;
 
@@ -26,22 +26,14 @@ pub(super) struct Status {
     pub is_paused: bool,
     pub is_stopping: bool,
     pub failure: Option<Failure>,
-    pub skipped: Vec<Failure>,
     pub figures: TaskFigures,
     pub events: VecDeque<TaskEvent>,
     used_topics: SortedSet<TopicName>,
-    last_step: Time,
 }
 
 impl Status {
     pub fn new(is_paused: bool) -> Status {
         Status { is_paused, ..Status::default() }
-    }
-
-    pub fn begin_step(&mut self, now: Now) {
-        if std::mem::replace(&mut self.last_step, now.mono) != now.mono {
-            self.skipped.clear();
-        }
     }
 
     pub fn is_ending(&self) -> bool {
@@ -60,12 +52,10 @@ impl Status {
         self.figures.errors_logged += u64::from(is_logged);
         self.figures.last_error_ms = now.wall_ms;
 
-        let failure = Failure { tolerable: true, ..failure };
         if is_tolerated {
             self.figures.records_skipped += 1;
-            self.skipped.push(failure);
         } else {
-            self.fail(failure);
+            self.fail(Failure { tolerable: true, ..failure });
         }
     }
 

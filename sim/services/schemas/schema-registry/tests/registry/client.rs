@@ -36,17 +36,14 @@ pub fn new_order(fields: &str) -> NewSchema {
 }
 
 #[test]
-fn a_subject_is_registered_read_checked_and_deleted() {
+fn a_subject_is_registered_read_and_deleted() {
     let mut session = Session::new();
     let subject = "é/x y?-value";
     let (first, breaking) = (new_order("a"), new_order("a b"));
-    assert!(session.ask(|it| it.check(subject, &breaking)).unwrap().is_compatible);
     assert_eq!(session.ask(|it| it.register(subject, &first)), Ok(1));
     assert_eq!(session.registry.ask("GET /subjects"), json!([subject]));
 
     session.schemas.refresh();
-    let verdict = session.ask(|it| it.check(subject, &breaking)).unwrap();
-    assert!(!verdict.is_compatible && verdict.messages.concat().contains("Order.b"), "{verdict:?}");
     let refusal = session.ask(|it| it.register(subject, &breaking));
     assert!(
         matches!(&refusal, Err(RegistryError::Incompatible { message }) if message.contains("Order.b")),
@@ -110,24 +107,6 @@ fn normalizing_makes_two_spellings_one_schema() {
             .ask(|it| it.register("s", &NewSchema { normalize: true, ..new_schema(SchemaType::Json, text) }))
     });
     assert_eq!(ids, [Ok(1), Ok(1)]);
-}
-
-#[test]
-fn a_registry_without_the_check_of_all_versions_checks_the_latest() {
-    let mut registry = Registry::new();
-    registry.register("s", order("a"));
-    let verdict = Schemas::default().wait(
-        |it| it.check("s", &new_order("b")),
-        |request| {
-            let is_unknown = request.target.contains("/versions?");
-            Ok(if is_unknown {
-                HttpResponse::new(StatusCode::NOT_FOUND, "")
-            } else {
-                registry.respond(&request)
-            })
-        },
-    );
-    assert!(!verdict.unwrap().is_compatible);
 }
 
 #[test]
