@@ -90,7 +90,7 @@ fn its_commits_are_refused_while_the_group_has_members() {
         let record = finished.record;
         assert!(record.timeline.events.iter().any(|event| event.what.contains("UNKNOWN_MEMBER_ID")));
         assert!(!format!("{record:?}").contains("an operator reset"), "{protocol}");
-        assert!(record.groups[0].join_ns < Some(5_000_000_000), "{:?}", record.groups);
+        assert!(record.groups[0].join_ns.is_some_and(|ns| ns < 5_000_000_000), "{:?}", record.groups);
     }
 }
 
@@ -108,7 +108,11 @@ fn a_member_that_is_told_it_is_unknown_does_not_wait_for_its_old_session() {
 fn a_slow_one_moves_the_offset_back() {
     let slow = "assign = true, processing_time = '200ms', config = { 'max.poll.records' = 1 }, stop = '30s'";
     let finished = pass(&[slow, "assign = true, stop = '28s'", "start = '32s'"], "");
-    assert!(starts(&finished, 2).iter().map(|it| it.0).sum::<i64>() < 160);
+
+    // The member starts in both partitions at the slow one's commits, and neither at the quick one's nor at 0.
+    let starts = starts(&finished, 2);
+    let [first, second] = starts[..] else { panic!("{starts:?}") };
+    assert!((100..160).contains(&(first.0 + second.0)), "{starts:?}");
 }
 
 #[test]
