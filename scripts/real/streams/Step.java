@@ -48,15 +48,13 @@ final class Step {
             case "selectKey" -> from.stream.selectKey(f::key);
             case "map" -> from.stream.map(f::pair);
             case "flatMap" -> from.stream.flatMap((k, v) -> f.several(k, v, g -> g.pair(k, v)));
-            case "repartition" -> from.stream.repartition(Repartitioned.with(keys, LONG));
-            case "merge" -> from.stream.merge(with.stream);
+            case "repartition" -> from.stream.repartition(Repartitioned.with(keys, LONG).withName("step-" + index));
             case "toTable" -> from.stream.toTable(store());
             case "toStream" -> from.table.toStream();
             case "filterTable" -> named() ? from.table.filter(f::test, store()) : from.table.filter(f::test);
             case "mapTable" -> named() ? from.table.mapValues(f::value, store()) : from.table.mapValues(f::value);
             case "aggregateTable" -> from.table.groupBy(f::pair).aggregate(f::salt, f::add, f::subtractOrMerge, store());
-            case "suppress" -> from.table.suppress(Suppressed.untilTimeLimit(time("wait"), buffer()));
-            case "suppressFinal" -> from.table.suppress((Suppressed) Suppressed.untilWindowCloses(Suppressed.BufferConfig.unbounded()));
+            case "suppress" -> from.table.suppress((Suppressed) Suppressed.untilWindowCloses(Suppressed.BufferConfig.unbounded()));
             case "aggregate" -> aggregate();
             case "tumblingWindows" -> aggregate(grouped().windowedBy(timeWindows()));
             case "hoppingWindows" -> aggregate(grouped().windowedBy(timeWindows().advanceBy(time("advance"))));
@@ -64,7 +62,6 @@ final class Step {
             case "sessionWindows" -> aggregate(grouped().windowedBy(SessionWindows.ofInactivityGapAndGrace(time("size"), time("grace"))));
             case "joinStreams" -> joinStreams();
             case "joinTable" -> joinTable();
-            case "joinGlobal" -> joinGlobal(builder.globalTable("in-" + index));
             case "joinTables" -> joinTables(from.table, with.table);
             case "joinForeignKey" -> joinForeignKey(f::key);
             default -> throw new IllegalArgumentException("unknown operator " + operator);
@@ -74,7 +71,6 @@ final class Step {
     private Object aggregate() {
         return switch (number("fold")) {
             case 0 -> named() ? grouped().count(store()) : grouped().count();
-            case 1 -> grouped().reduce(f::combine, store());
             default -> grouped().aggregate(f::salt, f::add, store());
         };
     }
@@ -83,7 +79,6 @@ final class Step {
     private Object aggregate(TimeWindowedKStream<Object, Long> grouped) {
         Object result = switch (number("fold")) {
             case 0 -> named() ? grouped.count(store()) : grouped.aggregate(() -> 0L, (k, v, n) -> n + 1, store());
-            case 1 -> grouped.reduce(f::combine, store());
             default -> grouped.aggregate(f::salt, f::add, store());
         };
         keys = (Serde) WindowedSerdes.timeWindowedSerdeFrom(String.class, number("size"));
@@ -93,7 +88,6 @@ final class Step {
     private Object aggregate(SessionWindowedKStream<Object, Long> grouped) {
         Object result = switch (number("fold")) {
             case 0 -> named() ? grouped.count(store()) : grouped.aggregate(() -> 0L, (k, v, n) -> n + 1, (k, m, n) -> m + n, store());
-            case 1 -> grouped.reduce(f::combine, store());
             default -> grouped.aggregate(f::salt, f::add, f::subtractOrMerge, store());
         };
         keys = (Serde) WindowedSerdes.sessionWindowedSerdeFrom(String.class);
@@ -114,10 +108,6 @@ final class Step {
     private Object joinTable() {
         var serdes = Joined.with(keys, LONG, LONG);
         return inner() ? from.stream.join(with.table, f::combine, serdes) : from.stream.leftJoin(with.table, f::combine, serdes);
-    }
-
-    private Object joinGlobal(GlobalKTable<Object, Long> global) {
-        return inner() ? from.stream.join(global, f::key, f::combine) : from.stream.leftJoin(global, f::key, f::combine);
     }
 
     private Object joinTables(KTable<Object, Long> left, KTable<Object, Long> right) {
@@ -141,10 +131,6 @@ final class Step {
         Materialized<Object, Long, S> store = named() ? Materialized.as("store-" + index) : Materialized.with(keys, LONG);
         if (has("retention")) store.withRetention(time("retention"));
         return store.withKeySerde(keys).withValueSerde(LONG);
-    }
-
-    private Suppressed.BufferConfig<?> buffer() {
-        return number("limit") == 0 ? Suppressed.BufferConfig.unbounded() : Suppressed.BufferConfig.maxRecords(number("limit"));
     }
 
     private TimeWindows timeWindows() {

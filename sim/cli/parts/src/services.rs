@@ -13,7 +13,7 @@ use trial_service_api::ScenarioView;
 /// of every trace. It also needs a line in [`trial_runner::built_in::stand_ins`].
 pub(crate) fn all() -> Services {
     Services::default()
-        .with(trial_streams_runtime::Queries::default())
+        .with(trial_streams_runtime::Queries)
         .with(trial_schema_registry::Registry)
         .with(trial_rest_proxy::RestProxy)
         .with(trial_ksql_server::Ksql)

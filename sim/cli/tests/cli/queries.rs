@@ -2,10 +2,8 @@
 
 use expect_test::expect;
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{ReadScenario, Run, RunOptions, built_in};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::{Scenario, catalog};
-use trial_streams_operators::{Consumed, JoinKind, Produced, StreamsBuilder, serdes};
-use trial_streams_runtime::Queries;
 
 /// Counts 100 clicks by user.
 const COUNT: &str = r#"duration = "14s"
@@ -166,26 +164,6 @@ fn an_undecodable_record_is_skipped_or_stops_the_query() {
         run(&count(raw, ""), &["deserialization.exception.handler=fail", "query.instances=2", "settle=15s"]);
     assert_eq!(failed.violations.len(), 1, "{:?}", failed.violations);
     expect![[r#"query _confluent-ksql-query_query_CTAS_COUNTS_0 failed on query-0: cannot read the record at offset 0 of `clicks`, partition 0: invalid JSON at byte 0 of "oops"; set deserialization.exception.handler=continue to skip such records"#]].assert_eq(&failed.violations[0].evidence[0]);
-}
-
-#[test]
-fn a_plan_from_the_builder_joins_a_global_table() {
-    trial_parts::install();
-    let (builder, text) =
-        (StreamsBuilder::new("names"), || Consumed::with(serdes::string(), serdes::string()));
-    let users = builder.global_table("users", text());
-    builder
-        .stream("clicks", text())
-        .join_global(&users, JoinKind::Inner, |click| click.key.clone(), |_, name| name.clone())
-        .to("named", Produced::with(serdes::string(), serdes::string()));
-    let sql = "CREATE STREAM users (id STRING KEY, v STRING) WITH (KAFKA_TOPIC='users', FORMAT='KAFKA', PARTITIONS=5);
-        CREATE STREAM named (v STRING) WITH (KAFKA_TOPIC='named', FORMAT='KAFKA', PARTITIONS=1);
-        INSERT INTO users VALUES ('a', 'Ada'); INSERT INTO users VALUES ('d', 'Dan');";
-    let rest = "[[query]]\nname = 'names'\ninstances = 2\nstart = '7s'\n\
-        [[expect.queries]]\nname = 'names'\noutputs_min = 50\noutputs_max = 50";
-    let file = COUNT.replace("-- more", sql) + rest;
-    let services = built_in::services().with(Queries { plans: vec![builder.build().unwrap()] });
-    green(run(&services.read("names.toml", &file).unwrap(), &[]));
 }
 
 #[test]

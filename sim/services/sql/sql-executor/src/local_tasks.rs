@@ -53,8 +53,7 @@ impl LocalTasks {
     pub fn event_time(&self, fetched: &Fetched) -> i64 {
         let record = self.source_record(fetched);
         let reader = self.plan.sub_topologies().iter().position(|part| part.sources.contains(&record.topic));
-        // A global table is loaded before all else.
-        reader.map_or(i64::MIN, |part| self.tasks[part][0].timestamp_of(&record))
+        self.tasks[reader.expect("only the plan's sources are read")][0].timestamp_of(&record)
     }
 
     /// Processes a record and all that follows from it. An error reports the first thing that was skipped.
@@ -101,13 +100,8 @@ impl LocalTasks {
         let partition = record.position.partition as usize;
         let mut result = Ok(());
         for (part, tasks) in self.plan.sub_topologies().iter().zip(&mut self.tasks) {
-            let readers =
-                match (part.sources.contains(&record.topic), part.global_sources.contains(&record.topic)) {
-                    (_, true) => &mut tasks[..],
-                    (true, _) => &mut tasks[partition..=partition],
-                    _ => continue,
-                };
-            for task in readers {
+            if part.sources.contains(&record.topic) {
+                let task = &mut tasks[partition];
                 task.set_clock(wall_ms);
                 result = result.and(task.process(record, &mut self.emitted));
                 if self.first_failure.is_none() {

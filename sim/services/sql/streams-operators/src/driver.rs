@@ -39,7 +39,7 @@ impl TopologyDriver {
             (0..plan.sub_topologies().len()).map(|index| Task::new(plan, index, cache_bytes)).collect();
         let mut topics = vec![TopicState::default(); plan.topics().len()];
         for (index, part) in plan.sub_topologies().iter().enumerate() {
-            for topic in part.sources.iter().chain(&part.global_sources) {
+            for topic in &part.sources {
                 topics[topic.0].readers.push(index);
             }
         }

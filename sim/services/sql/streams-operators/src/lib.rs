@@ -9,7 +9,8 @@
 //! let builder = StreamsBuilder::new("trends");
 //! builder
 //!     .stream("posts", Consumed::with(serdes::string(), serdes::string()))
-//!     .group_by(serdes::string(), |post| post.value.clone())
+//!     .select_key(serdes::string(), |post| post.value.clone())
+//!     .group_by_key()
 //!     .windowed_by(Windows::tumbling(30_000).grace(5_000))
 //!     .count()
 //!     .materialized("tags");
@@ -27,9 +28,8 @@
 //! Architecture invariant: a plan's functions reach the clock only through `Record::context`. The journal
 //! notes the time, so the audit can repeat it.
 //!
-//! A plan has no Processor API, punctuators, versioned stores, `cogroup` or `emitStrategy`. Unlike in Kafka
-//! Streams, `suppress` writes its changelog with each update, and a global table has one copy per task. A
-//! named filter, mapping or join of windows keeps them only as long as the aggregate does.
+//! A plan has only the operators that SQL needs. Unlike in Kafka Streams, `suppress` writes its changelog with each
+//! update. A named filter, mapping or join of windows keeps them only as long as the aggregate does.
 
 mod builder;
 mod context;
@@ -46,8 +46,8 @@ pub mod value;
 mod window;
 
 pub use builder::{
-    Aggregation, Consumed, GlobalKTable, JoinKind, KGroupedStream, KGroupedTable, KStream, KTable, PlanError,
-    Produced, Repartitioned, StreamsBuilder, Suppressed,
+    Aggregation, Consumed, JoinKind, KGroupedStream, KGroupedTable, KStream, KTable, PlanError, Produced,
+    StreamsBuilder,
 };
 pub use context::Context;
 pub use driver::TopologyDriver;

@@ -1,6 +1,5 @@
-//! The restore consumer. Feeds restoring and standby tasks from their changelogs, and follows global tables.
+//! The restore consumer. Feeds restoring and standby tasks from their changelogs.
 
-use bytes::Bytes;
 use trial_client::consumer::{Consumer, ConsumerEvent};
 use trial_client::network::TopicSlot;
 use trial_node::{Now, Offset};
@@ -9,7 +8,6 @@ use trial_streams_operators::TopicId;
 use trial_wire::ErrorCode;
 
 use crate::TaskId;
-use crate::inputs::{Arena, PartitionRecord};
 use crate::task::LocalTask;
 
 #[derive(Clone, Debug)]
@@ -17,27 +15,11 @@ pub(crate) struct ChangelogReader {
     pub consumer: Consumer,
     /// The task and the number of its changelog, by the consumer's partition index.
     followed: SortedMap<usize, (TaskId, usize)>,
-    /// The partitions of global tables, by the consumer's partition index.
-    globals: SortedMap<usize, GlobalPartition>,
-    arena: Arena,
 }
-
-#[derive(Clone, Debug)]
-struct GlobalPartition {
-    topic: TopicId,
-    partition: i32,
-    latest: SortedMap<Option<Bytes>, PartitionRecord>,
-    /// The partition has been read to its end at least once.
-    loaded: bool,
-}
-
-/// A record of a global table, with its topic and partition.
-pub(crate) type GlobalRecord = (TopicId, i32, PartitionRecord);
 
 /// The results of a read that the instance must act on.
 #[derive(Default)]
 pub(crate) struct Reading {
-    pub global_updates: Vec<GlobalRecord>,
     /// The tasks whose changelog no longer has their position.
     pub corrupted: Vec<TaskId>,
     pub refused: Option<(TopicId, ErrorCode)>,
@@ -45,12 +27,7 @@ pub(crate) struct Reading {
 
 impl ChangelogReader {
     pub fn new(consumer: Consumer) -> ChangelogReader {
-        ChangelogReader {
-            consumer,
-            followed: SortedMap::new(),
-            globals: SortedMap::new(),
-            arena: Arena::default(),
-        }
+        ChangelogReader { consumer, followed: SortedMap::new() }
     }
 
     /// Returns false until there is something to read, so that stateless instances do not connect.
@@ -81,32 +58,10 @@ impl ChangelogReader {
         self.consumer.end_offset(*index)
     }
 
-    pub fn follow_global(&mut self, topic: TopicId, partition: i32) {
-        let index = self.consumer.assign(TopicSlot(topic.0), partition);
-        self.globals.entry(index).or_insert(GlobalPartition {
-            topic,
-            partition,
-            latest: SortedMap::new(),
-            loaded: false,
-        });
-    }
-
-    pub fn has_loaded_globals(&self) -> bool {
-        self.globals.values().all(|global| global.loaded)
-    }
-
-    /// Returns the last record of each key in the global tables.
-    pub fn global_records(&self) -> Vec<GlobalRecord> {
-        let partitions = self.globals.values();
-        partitions
-            .flat_map(|it| it.latest.values().map(|record| (it.topic, it.partition, record.clone())))
-            .collect()
-    }
-
     /// Applies everything that has been fetched.
     pub fn read(&mut self, now: Now, tasks: &mut SortedMap<TaskId, LocalTask>) -> Reading {
         let mut reading = Reading::default();
-        while self.take(now, tasks, &mut reading.global_updates) > 0 {}
+        while self.take(now, tasks) > 0 {}
         for event in Vec::from_iter(self.consumer.events()) {
             match event {
                 ConsumerEvent::PositionReset { index, from, .. } if from != Offset::UNKNOWN => {
@@ -123,21 +78,10 @@ impl ChangelogReader {
                 local.changelogs[*number].position = position;
             }
         }
-        for (index, global) in &mut self.globals {
-            global.loaded |= self
-                .consumer
-                .end_offset(*index)
-                .is_some_and(|end| self.consumer.position(*index) >= Some(end));
-        }
         reading
     }
 
-    fn take(
-        &mut self,
-        now: Now,
-        tasks: &mut SortedMap<TaskId, LocalTask>,
-        updates: &mut Vec<GlobalRecord>,
-    ) -> usize {
+    fn take(&mut self, now: Now, tasks: &mut SortedMap<TaskId, LocalTask>) -> usize {
         self.consumer.take(now, &mut |index, record| {
             if let Some((task, number)) = self.followed.get(&index)
                 && let Some((local, key)) = tasks.get_mut(task).zip(record.key)
@@ -146,10 +90,6 @@ impl ChangelogReader {
                 if let Some(tenure) = &mut local.tenure {
                     tenure.restored += 1;
                 }
-            } else if let Some(global) = self.globals.get_mut(&index) {
-                let record = self.arena.record(record);
-                global.latest.insert(record.key.clone(), record.clone());
-                updates.push((global.topic, global.partition, record));
             }
         })
     }

@@ -29,8 +29,6 @@ pub(crate) enum Entry {
 pub(crate) enum Step {
     /// The task processed a record of its own partition.
     Input(TopicId, Offset),
-    /// The task got a record from some partition of a global table.
-    Global(TopicId, i32, Offset),
     /// The time of the next step, in milliseconds since the epoch. Only a task that reads the clock has these.
     Clock(i64),
     /// The task emptied its cache for a commit.

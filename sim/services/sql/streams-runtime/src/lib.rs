@@ -34,7 +34,6 @@
 //! - The assignor measures lag against the most advanced instance instead of the changelog's end, and ignores racks.
 //! - The cache is divided among all tasks of the application. A full cache flushes the whole task instead of evicting
 //!   the least recently used entries. An expired window is gone once it has been flushed.
-//! - Global tables are read again after each restart.
 //! - A commit also records the changelogs' end offsets, so that a deposed leader cannot cut a restoration short.
 //! - A join looks for unmatched records without Kafka's delay of up to a second. As in Kafka, it may hold such a record
 //!   back until a later record's window closes.

@@ -26,10 +26,10 @@ impl fmt::Display for TaskId {
 }
 
 impl TaskId {
-    /// Lists the task's stores that have a changelog.
+    /// Lists the task's stores with their changelogs.
     pub(crate) fn logged_stores(self, plan: &Plan) -> impl Iterator<Item = (StoreId, TopicId)> {
         let stores = plan.sub_topologies()[self.sub_topology].stores.iter();
-        stores.filter_map(|store| Some((*store, plan.store(*store).changelog?)))
+        stores.map(|store| (*store, plan.store(*store).changelog))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_streams_operators::{Aggregation, KTable, Record, RowColumn, Suppressed, Value};
+use trial_streams_operators::{Aggregation, KTable, Record, RowColumn, Value};
 
 use super::layout::{key, row, serde};
 use super::{Filter, Flow, Grouping, Planner, WindowedState};
@@ -47,11 +47,8 @@ impl<'a> Planner<'a> {
         self.expose(STORE, having.clone(), Some(row.clone()));
 
         // A final result that fails HAVING needs no tombstone, since nothing came before it.
-        let results = if grouping.is_final {
-            Flow::Stream(table.suppress(Suppressed::UntilWindowCloses).to_stream())
-        } else {
-            Flow::Table(table)
-        };
+        let results =
+            if grouping.is_final { Flow::Stream(table.suppress().to_stream()) } else { Flow::Table(table) };
         results.filter(having).project(row)
     }
 

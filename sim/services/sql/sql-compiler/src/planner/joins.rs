@@ -1,8 +1,6 @@
 //! Plans joins. A joined row is the left row followed by the right one.
 
-use trial_streams_operators::{
-    Codec, Format, JoinKind, JoinWindows, Record, Repartitioned, RowColumn, Value,
-};
+use trial_streams_operators::{Codec, Format, JoinKind, JoinWindows, Record, RowColumn, Value};
 
 use super::join_rules::{JoinSide, JoinStep, Method};
 use super::{Flow, Planner, RowLayout, serde};
@@ -108,8 +106,7 @@ fn repartition<'a>(flow: Flow<'a>, new_key: Option<Expr>, codec: &Codec, name: S
     if let Some(key) = new_key {
         stream = stream.select_key(serde(codec), move |record| key.eval(record));
     }
-    let stream =
-        stream.repartition(Repartitioned { name: Some(name), partitions: None, key: Some(serde(codec)) });
+    let stream = stream.repartition(name, serde(codec));
     if is_table { Flow::Table(stream.to_table()) } else { Flow::Stream(stream) }
 }
 

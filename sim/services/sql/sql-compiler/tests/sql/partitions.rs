@@ -163,7 +163,7 @@ impl Cluster {
             let plan = &self.plans[plan];
             for &id in &plan.sub_topologies()[part].stores {
                 let store = plan.store(id);
-                let changelog = &plan.topic(store.changelog.unwrap()).name;
+                let changelog = &plan.topic(store.changelog).name;
                 for row in task.scan(id) {
                     let asked = self.partition_of(changelog, &store.partition_key(&row.key).unwrap());
                     assert_eq!(asked, partition, "{} in\n{}", store.name, plan.describe());

@@ -2,8 +2,8 @@
 
 use trial_streams_operators::serdes::{long, string};
 use trial_streams_operators::{
-    Consumed, Emitted, JoinKind, JoinWindows, KStream, KTable, Plan, Produced, Record, Repartitioned,
-    StreamsBuilder, Suppressed, TopologyDriver, Value, WindowKind, Windows,
+    Consumed, Emitted, JoinKind, JoinWindows, KStream, KTable, Plan, Produced, Record, StreamsBuilder,
+    TopologyDriver, Value, WindowKind, Windows,
 };
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -132,7 +132,7 @@ impl<'a> Generator<'a> {
             Table(table) => {
                 // A named view of windows expires here and not in Kafka.
                 let can_be_named =
-                    !operator.starts_with("suppress") && (window.is_none() || operator.ends_with("Windows"));
+                    operator != "suppress" && (window.is_none() || operator.ends_with("Windows"));
                 if can_be_named && self.draw("named", 0, 3) == 1 {
                     table.materialized(format!("store-{index}"));
                 }
@@ -155,14 +155,11 @@ impl<'a> Generator<'a> {
         [JoinKind::Inner, JoinKind::Left, JoinKind::Outer][self.draw("kind", 0, widest as i64) as usize]
     }
 
-    fn new_topic(&mut self) -> (String, Consumed) {
+    fn source(&mut self) -> Outcome<'a> {
         let topic = format!("in-{}", self.steps.len());
         self.topics.push(topic.clone());
-        (topic, Consumed::with(string(), long()))
-    }
 
-    fn source(&mut self) -> Outcome<'a> {
-        let (topic, consumed) = self.new_topic();
+        let consumed = Consumed::with(string(), long());
         match self.dice.below(3) {
             0 => ("table", Table(self.builder.table(&topic, consumed)), None),
             _ => ("stream", Stream(self.builder.stream(&topic, consumed)), None),
@@ -187,7 +184,7 @@ impl<'a> Generator<'a> {
     }
 
     fn on_stream(&mut self, stream: &KStream<'a>, window: Option<WindowKind>, f: Functions) -> Outcome<'a> {
-        let (operator, result, window) = match self.dice.below(9) {
+        let (operator, result, window) = match self.dice.below(8) {
             0 => ("filter", stream.filter(move |record| f.test(record)), window),
             1 => ("mapValues", stream.map_values(move |record| f.value(record)), window),
             2 => (
@@ -200,23 +197,14 @@ impl<'a> Generator<'a> {
             5 => {
                 ("flatMap", stream.flat_map(string(), move |record| f.several(record, Functions::pair)), None)
             }
-            6 => ("repartition", stream.repartition(Repartitioned::default()), window),
-            7 => return ("toTable", Table(stream.to_table()), window),
-            _ => {
-                let (topic, consumed) = self.new_topic();
-                let (table, kind) = (self.builder.global_table(&topic, consumed), self.kind(JoinKind::Left));
-                (
-                    "joinGlobal",
-                    stream.join_global(&table, kind, move |record| f.key(record), joiner(f)),
-                    window,
-                )
-            }
+            6 => ("repartition", stream.repartition(format!("step-{}", self.steps.len()), string()), window),
+            _ => return ("toTable", Table(stream.to_table()), window),
         };
         (operator, Stream(result), window)
     }
 
     fn on_table(&mut self, table: &KTable<'a>, window: Option<WindowKind>, f: Functions) -> Outcome<'a> {
-        let (operator, result, window) = match self.dice.below(7) {
+        let (operator, result, window) = match self.dice.below(6) {
             0 => ("filterTable", table.filter(move |row| f.test(row)), window),
             1 => ("mapTable", table.map_values(move |row| f.value(row)), window),
             2 => (
@@ -224,14 +212,7 @@ impl<'a> Generator<'a> {
                 table.group_by(string(), move |row| f.pair(row)).aggregate(f.aggregation()),
                 None,
             ),
-            3 => {
-                let wait_ms = self.draw("wait", 0, 12);
-                let max_records = Some(self.draw("limit", 0, 3) as usize).filter(|&limit| limit > 0);
-                ("suppress", table.suppress(Suppressed::UntilTimeLimit { wait_ms, max_records }), window)
-            }
-            4 | 5 if window.is_some() => {
-                ("suppressFinal", table.suppress(Suppressed::UntilWindowCloses), window)
-            }
+            3 | 4 if window.is_some() => ("suppress", table.suppress(), window),
             _ => return ("toStream", Stream(table.to_stream()), window),
         };
         (operator, Table(result), window)
@@ -243,13 +224,12 @@ impl<'a> Generator<'a> {
         let avoids_null = self.cached && operator == Some("slidingWindows");
         let f = if avoids_null { Functions(self.draw("salt", -999, -1)) } else { f };
         let grouped = match self.draw("rekey", 0, 2) {
-            1 => stream.group_by(string(), move |record| f.key(record)),
+            1 => stream.select_key(string(), move |record| f.key(record)).group_by_key(),
             _ => stream.group_by_key(),
         };
         let grouped = windows.map(|windows| grouped.windowed_by(windows)).unwrap_or(grouped);
-        let table = match self.draw("fold", 0, 3) {
+        let table = match self.draw("fold", 0, 2) {
             0 => grouped.count(),
-            1 => grouped.reduce(move |total, value| f.combine(total, value)),
             _ => grouped.aggregate(f.aggregation()),
         };
         (operator.unwrap_or("aggregate"), Table(table), windows.map(Windows::kind))
@@ -286,7 +266,6 @@ impl<'a> Generator<'a> {
         f: Functions,
     ) -> Option<Outcome<'a>> {
         let (operator, result) = match (left, right, self.dice.below(4)) {
-            (Stream(left), Stream(right), 0) => ("merge", Stream(left.merge(&right))),
             (Stream(left), Stream(right), _) => {
                 let (before_ms, after_ms) = (self.draw("before", 0, 8), self.draw("after", 0, 8));
                 let grace_ms =

@@ -16,7 +16,7 @@ const NODES_MAX: usize = 500;
 
 impl Graph {
     pub fn finish(mut self, application_id: String) -> Result<Plan, PlanError> {
-        self.require((0..self.nodes.len()).any(|node| !self.is_global(node)), PlanError::NoSource);
+        self.require(!self.nodes.is_empty(), PlanError::NoSource);
         self.require(self.nodes.len() <= NODES_MAX, PlanError::TooLarge { limit: NODES_MAX });
         if let Some(error) = self.error {
             return Err(error);
@@ -38,12 +38,6 @@ impl Graph {
         })))
     }
 
-    /// Tells whether a node is a global table or its source.
-    fn is_global(&self, node: NodeId) -> bool {
-        let source = self.nodes[node].parents.first().unwrap_or(&node);
-        matches!(self.nodes[*source].operator, Operator::Source { global: true, .. })
-    }
-
     /// Lets null keys through each repartition topic that has a left or outer join anywhere downstream.
     fn keep_null_keys_for_joins(&mut self) {
         let mut feeds_join = SortedSet::<NodeId>::new();
@@ -57,26 +51,23 @@ impl Graph {
         }
     }
 
-    /// Groups the nodes that share an edge, a store or a source topic. A global table is in every group that reads it.
+    /// Groups the nodes that share an edge, a store or a source topic.
     fn connected_parts(&self) -> Vec<SortedSet<NodeId>> {
         let mut parts: Vec<SortedSet<NodeId>> = Vec::new();
         let mut first_readers = SortedMap::new();
-        for (id, node) in self.nodes.iter().enumerate().filter(|&(id, _)| !self.is_global(id)) {
+        for (id, node) in self.nodes.iter().enumerate() {
             let mut part = SortedSet::from([id]);
             let mut neighbors = match node.operator {
                 Operator::Source { topic, .. } => vec![*first_readers.entry(topic).or_insert(id)],
                 _ => node.parents.clone(),
             };
-            match node.operator.looks_up() {
-                Some(table) if self.is_global(table) => part.extend([self.nodes[table].parents[0], table]),
-                table => neighbors.extend(table),
-            }
+            neighbors.extend(node.operator.looks_up());
             part.extend(
                 parts.extract_if(.., |other| neighbors.iter().any(|node| other.contains(node))).flatten(),
             );
             parts.push(part);
         }
-        parts.stable_sort_by_key(|part| part.iter().copied().find(|&node| !self.is_global(node)));
+        parts.stable_sort_by_key(|part| part.first().copied());
         parts
     }
 
@@ -86,7 +77,7 @@ impl Graph {
             let id = StoreId(stores.len());
             let name = self.names.resolve(&draft.name);
             let topic = Name::given(&name).with_suffix("-changelog");
-            let changelog = (!self.is_global(owner)).then(|| self.add_topic(topic, TopicKind::Changelog(id)));
+            let changelog = self.add_topic(topic, TopicKind::Changelog(id));
             let sub_topology =
                 parts.iter().position(|part| part.contains(&owner)).expect("a needed store has a reader");
             self.nodes[owner].store = Some(id);
@@ -103,12 +94,12 @@ impl Graph {
     }
 
     fn finish_topic(&self, draft: &DraftTopic, application_id: &str, stores: &[StoreSpec]) -> PlanTopic {
-        let DraftTopic { kind, partitions, .. } = *draft;
+        let kind = draft.kind;
         let name = self.names.resolve(&draft.name);
         let policy = |policy: &str| ("cleanup.policy", policy.to_owned());
         let retention = |ms: i64| ("retention.ms", ms.to_string());
         let mut configs = match kind {
-            TopicKind::External => return PlanTopic { name, kind, configs: Vec::new(), partitions },
+            TopicKind::External => return PlanTopic { name, kind, configs: Vec::new() },
             TopicKind::Repartition => {
                 vec![policy("delete"), retention(-1), ("segment.bytes", "52428800".into())]
             }
@@ -123,18 +114,18 @@ impl Graph {
             },
         };
         configs.push(("message.timestamp.type", "CreateTime".into()));
-        PlanTopic { name: format!("{application_id}-{name}"), kind, configs, partitions }
+        PlanTopic { name: format!("{application_id}-{name}"), kind, configs }
     }
 
     fn sub_topology(&self, nodes: SortedSet<NodeId>) -> SubTopology {
         let mut part = SubTopology::default();
         for id in nodes {
             part.nodes.push(id);
-            part.stores.extend(self.nodes[id].store.filter(|_| !self.is_global(id)));
+            part.stores.extend(self.nodes[id].store);
             let (list, topic) = match self.nodes[id].operator {
-                Operator::Source { topic, global, .. } => {
+                Operator::Source { topic, .. } => {
                     part.source_nodes.push(id);
-                    (if global { &mut part.global_sources } else { &mut part.sources }, topic)
+                    (&mut part.sources, topic)
                 }
                 Operator::Sink { topic, .. } => (&mut part.sinks, topic),
                 _ => continue,

@@ -24,7 +24,6 @@ pub(super) struct Graph {
 pub(super) struct DraftTopic {
     pub name: Name,
     pub kind: TopicKind,
-    pub partitions: Option<u32>,
 }
 
 pub(super) struct DraftStore {
@@ -82,13 +81,9 @@ impl Graph {
         id
     }
 
-    pub fn add_source(&mut self, topic: &str, consumed: Consumed, global: bool) -> NodeId {
-        let id = self.external_topic(topic);
-        let conflicts = self.nodes.iter().any(|node| {
-            matches!(node.operator, Operator::Source { topic, global: other, .. } if topic == id && other != global)
-        });
-        self.require(!conflicts, PlanError::SharedGlobalTopic { name: topic.into() });
-        self.add("KSTREAM-SOURCE", &[], Operator::Source { topic: id, consumed, global })
+    pub fn add_source(&mut self, topic: &str, consumed: Consumed) -> NodeId {
+        let topic = self.external_topic(topic);
+        self.add("KSTREAM-SOURCE", &[], Operator::Source { topic, consumed })
     }
 
     pub fn add_table(&mut self, name: Name, parent: NodeId, store: Name) -> NodeId {
@@ -114,7 +109,7 @@ impl Graph {
     }
 
     pub fn add_topic(&mut self, name: Name, kind: TopicKind) -> TopicId {
-        self.topics.push(DraftTopic { name, kind, partitions: None });
+        self.topics.push(DraftTopic { name, kind });
         TopicId(self.topics.len() - 1)
     }
 
@@ -132,7 +127,7 @@ impl Graph {
         // Kafka drops null keys in a processor of its own.
         self.names.skip(usize::from(mode == SinkMode::OnlyWithKey));
         let consumed = Consumed { key, value: serdes::native(), headers: None, prepare: None };
-        self.add("KSTREAM-SOURCE", &[sink], Operator::Source { topic, consumed, global: false })
+        self.add("KSTREAM-SOURCE", &[sink], Operator::Source { topic, consumed })
     }
 
     /// Requires equal partition counts of all topics that feed the two nodes.

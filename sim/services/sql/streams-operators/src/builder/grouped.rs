@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use super::graph::Graph;
 use crate::plan::operator::{NodeId, Operator, SinkMode};
 use crate::store::Layout;
-use crate::{Aggregation, KStream, KTable, PlanError, TopicKind, Value, WindowKind, Windows};
+use crate::{Aggregation, KStream, KTable, PlanError, TopicKind, WindowKind, Windows};
 
 /// A stream that is ready to be aggregated by key.
 #[derive(Clone)]
@@ -25,21 +25,12 @@ impl<'a> KGroupedStream<'a> {
         self.aggregate(Aggregation::count())
     }
 
-    /// Starts with each group's first value, and combines the result so far with each further value.
-    pub fn reduce(&self, reducer: impl Fn(&Value, &Value) -> Value + Send + Sync + 'static) -> KTable<'a> {
-        self.fold("KSTREAM-REDUCE", Aggregation::reduce(reducer))
-    }
-
     /// Folds each group's records.
     pub fn aggregate(&self, aggregation: Aggregation) -> KTable<'a> {
-        self.fold("KSTREAM-AGGREGATE", aggregation)
-    }
-
-    fn fold(&self, stem: &str, aggregation: Aggregation) -> KTable<'a> {
         let stream = &self.stream;
         let graph = &mut *stream.graph.borrow_mut();
-        let store = graph.names.store(stem);
-        let name = graph.names.generate(stem);
+        let store = graph.names.store("KSTREAM-AGGREGATE");
+        let name = graph.names.generate("KSTREAM-AGGREGATE");
         let parent = if stream.rekeyed { graph.repartition(stream.node, &store) } else { stream.node };
         let node = match self.windows {
             None => graph.add_named(name, &[parent], Operator::Aggregate(aggregation)),

@@ -9,9 +9,7 @@ use crate::plan::operator::{
     ForeignKeyStage, Function, Join, Joiner, NodeId, Operator, Side, SinkMode, StreamJoin,
 };
 use crate::store::Layout;
-use crate::{
-    GlobalKTable, JoinKind, JoinWindows, KStream, KTable, PlanError, Record, TopicId, TopicKind, Value,
-};
+use crate::{JoinKind, JoinWindows, KStream, KTable, PlanError, Record, TopicId, TopicKind, Value};
 
 impl<'a> KStream<'a> {
     /// Joins each record with the other stream's records that have the same key and are close in time.
@@ -36,44 +34,20 @@ impl<'a> KStream<'a> {
         kind: JoinKind,
         joiner: impl Fn(&Record, &Value) -> Value + Send + Sync + 'static,
     ) -> Self {
-        let stream = self.partitioned_by_key();
-        let joined = stream.look_up(table, kind, None, Arc::new(joiner));
-        self.graph.borrow_mut().copartition(stream.node, table.node);
-        joined
-    }
-
-    /// Joins each record with the global table's current row for the key that `key` returns.
-    pub fn join_global(
-        &self,
-        table: &GlobalKTable<'a>,
-        kind: JoinKind,
-        key: impl Fn(&Record) -> Value + Send + Sync + 'static,
-        joiner: impl Fn(&Record, &Value) -> Value + Send + Sync + 'static,
-    ) -> Self {
-        let joined = self.look_up(&table.0, kind, Some(Arc::new(key)), Arc::new(joiner));
-        self.graph.borrow_mut().require_plain_key(table.0.node);
-        joined
-    }
-
-    fn look_up(
-        &self,
-        table: &KTable<'a>,
-        kind: JoinKind,
-        global_key: Option<Function<Value>>,
-        joiner: Joiner,
-    ) -> Self {
         assert_same_builder(self.graph, table.graph);
+        let stream = self.partitioned_by_key();
         let graph = &mut *self.graph.borrow_mut();
         graph.require(
             kind != JoinKind::Outer,
             PlanError::OuterJoin { join: "a join of a stream with a table" },
         );
         graph.enable_lookups(table.node);
-        // Kafka calls every join with a global table a left join.
-        let stem =
-            if kind == JoinKind::Inner && global_key.is_none() { "KSTREAM-JOIN" } else { "KSTREAM-LEFTJOIN" };
-        let join = Join { left: self.node, right: table.node, kind, joiner };
-        Self { node: graph.add(stem, &[self.node], Operator::LookupJoin { join, global_key }), ..*self }
+
+        let stem = if kind == JoinKind::Inner { "KSTREAM-JOIN" } else { "KSTREAM-LEFTJOIN" };
+        let join = Join { left: stream.node, right: table.node, kind, joiner: Arc::new(joiner) };
+        let node = graph.add(stem, &[stream.node], Operator::LookupJoin(join));
+        graph.copartition(stream.node, table.node);
+        Self { node, ..stream }
     }
 
     fn partitioned_by_key(&self) -> Self {
@@ -169,7 +143,7 @@ impl Graph {
         let Join { left, right, kind, .. } = join;
         self.require(kind != JoinKind::Outer, PlanError::OuterJoin { join: "a foreign-key join" });
         for table in [left, right] {
-            self.require_plain_key(table);
+            self.require(self.key(table).window.is_none(), PlanError::WindowMismatch);
             self.require_old_values(table);
         }
 
@@ -204,9 +178,5 @@ impl Graph {
 
     fn add_stage(&mut self, role: &str, parent: NodeId, stage: ForeignKeyStage) -> NodeId {
         self.add(&format!("KTABLE-FK-JOIN-SUBSCRIPTION-{role}"), &[parent], Operator::ForeignKey(stage))
-    }
-
-    fn require_plain_key(&mut self, table: NodeId) {
-        self.require(self.key(table).window.is_none(), PlanError::WindowMismatch);
     }
 }

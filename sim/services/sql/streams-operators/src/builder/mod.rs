@@ -12,12 +12,11 @@ mod table;
 use std::cell::RefCell;
 
 pub use grouped::{KGroupedStream, KGroupedTable};
-pub use options::{Aggregation, Consumed, JoinKind, Produced, Repartitioned, Suppressed};
+pub use options::{Aggregation, Consumed, JoinKind, Produced};
 pub use stream::KStream;
-pub use table::{GlobalKTable, KTable};
+pub use table::KTable;
 
 use crate::Plan;
-use crate::plan::operator::NodeId;
 use graph::Graph;
 
 /// Collects operators. Mistakes are reported by [`build`](Self::build), so calls can be chained.
@@ -44,15 +43,11 @@ pub enum PlanError {
         "two parts of the plan would use the topic `{name}`; give each store and repartition its own name"
     )]
     DuplicateTopic { name: String },
-    #[error("a repartition topic needs at least one partition")]
-    NoPartitions,
-    #[error("`{name}` is the source of a global table and of something else; copy it to a second topic")]
-    SharedGlobalTopic { name: String },
     #[error("{join} cannot be an outer join; use an inner or left join")]
     OuterJoin { join: &'static str },
     #[error("the keys of the two sides are not windowed alike; give the windowed side a new key first")]
     WindowMismatch,
-    #[error("only a windowed aggregate has final results; add a window, or suppress until a time limit")]
+    #[error("only a windowed aggregate has final results; add a window")]
     NoWindowToClose,
     #[error("session windows must be able to merge; give the aggregation a `merger`")]
     NoMerger,
@@ -70,32 +65,23 @@ impl StreamsBuilder {
     pub fn stream(&self, topic: &str, consumed: Consumed) -> KStream<'_> {
         KStream {
             graph: &self.graph,
-            node: self.graph.borrow_mut().add_source(topic, consumed, false),
+            node: self.graph.borrow_mut().add_source(topic, consumed),
             rekeyed: false,
         }
     }
 
     /// Reads a topic as updates to one row per key.
     pub fn table(&self, topic: &str, consumed: Consumed) -> KTable<'_> {
-        KTable { graph: &self.graph, node: self.table_node(topic, consumed, false) }
-    }
-
-    /// Reads a topic as a table that every task holds in full.
-    pub fn global_table(&self, topic: &str, consumed: Consumed) -> GlobalKTable<'_> {
-        GlobalKTable(KTable { graph: &self.graph, node: self.table_node(topic, consumed, true) })
+        let graph = &mut *self.graph.borrow_mut();
+        let store = graph.names.store(topic);
+        let source = graph.add_source(topic, consumed);
+        let name = graph.names.generate("KTABLE-SOURCE");
+        KTable { graph: &self.graph, node: graph.add_table(name, source, store) }
     }
 
     /// Checks the plan and cuts it into sub-topologies.
     pub fn build(self) -> Result<Plan, PlanError> {
         self.graph.into_inner().finish(self.application_id)
-    }
-
-    fn table_node(&self, topic: &str, consumed: Consumed, global: bool) -> NodeId {
-        let graph = &mut *self.graph.borrow_mut();
-        let store = graph.names.store(topic);
-        let source = graph.add_source(topic, consumed, global);
-        let name = graph.names.generate("KTABLE-SOURCE");
-        graph.add_table(name, source, store)
     }
 }
 

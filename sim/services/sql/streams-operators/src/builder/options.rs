@@ -73,17 +73,6 @@ impl Produced {
     }
 }
 
-/// The settings of an explicit repartition topic.
-#[derive(Clone, Debug, Default)]
-pub struct Repartitioned {
-    /// The part of its name between the application id and `-repartition`.
-    pub name: Option<String>,
-    /// A fixed partition count.
-    pub partitions: Option<u32>,
-    /// A new encoding for keys.
-    pub key: Option<Serde>,
-}
-
 /// The treatment of records without a join partner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JoinKind {
@@ -93,20 +82,6 @@ pub enum JoinKind {
     Left,
     /// Records of both sides are joined with null.
     Outer,
-}
-
-/// The rule by which a table holds back updates. Only stream time releases them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Suppressed {
-    /// Emits each window's last result when the window closes.
-    UntilWindowCloses,
-    /// Emits a key's latest value some time after its first held update.
-    UntilTimeLimit {
-        /// The time to wait.
-        wait_ms: i64,
-        /// The most keys to hold; beyond that, the oldest are emitted early.
-        max_records: Option<usize>,
-    },
 }
 
 /// The functions that fold a group's records into one value.
@@ -141,15 +116,5 @@ impl Aggregation {
         Self::new(0_i64.into(), |_, count| add(count, 1))
             .subtractor(|_, count| add(count, -1))
             .merger(|count, other| add(count, other.as_i64().unwrap_or(0)))
-    }
-
-    pub(super) fn reduce(reducer: impl Fn(&Value, &Value) -> Value + Send + Sync + 'static) -> Self {
-        let merger: Merger = Arc::new(move |total, value| {
-            *total = if total.is_null() { value } else { reducer(total, &value) };
-        });
-        Self {
-            merger: Some(merger.clone()),
-            ..Self::new(Value::Null, move |record, total| merger(total, record.value.clone()))
-        }
     }
 }

@@ -3,12 +3,11 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use super::assert_same_builder;
 use super::graph::Graph;
 use super::names::Name;
 use crate::plan::operator::{NodeId, Operator, SinkMode};
 use crate::serdes::KeyFormat;
-use crate::{KGroupedStream, KTable, PlanError, Produced, Record, Repartitioned, Serde, TopicKind, Value};
+use crate::{KGroupedStream, KTable, Produced, Record, Serde, TopicKind, Value};
 
 /// A stream of independent events. Its functions also see null keys and null values.
 #[derive(Clone)]
@@ -75,26 +74,11 @@ impl<'a> KStream<'a> {
         next
     }
 
-    /// Interleaves two streams. Merging a stream with itself does not double it, as in Kafka.
-    pub fn merge(&self, other: &Self) -> Self {
-        assert_same_builder(self.graph, other.graph);
+    /// Sends the stream through the internal topic `APPLICATION-NAME-repartition`, with keys in a new encoding.
+    pub fn repartition(&self, name: impl Into<String>, serde: Serde) -> Self {
         let graph = &mut *self.graph.borrow_mut();
-        graph.require_same_windows(self.node, other.node);
-        let mut parents = vec![self.node, other.node];
-        parents.dedup();
-        let node = graph.add("KSTREAM-MERGE", &parents, Operator::PassThrough);
-        Self { node, rekeyed: self.rekeyed || other.rekeyed, ..*self }
-    }
-
-    /// Sends the stream through an internal topic.
-    pub fn repartition(&self, settings: Repartitioned) -> Self {
-        let graph = &mut *self.graph.borrow_mut();
-        graph.require(settings.partitions != Some(0), PlanError::NoPartitions);
-        let name = settings.name.map_or_else(|| graph.names.generate("KSTREAM-REPARTITION"), Name::given);
-        let topic = graph.add_topic(name.repartition_topic(), TopicKind::Repartition);
-        graph.topics[topic.0].partitions = settings.partitions;
-        let mut key = graph.key(self.node);
-        key.serde = settings.key.unwrap_or(key.serde);
+        let topic = graph.add_topic(Name::given(name).repartition_topic(), TopicKind::Repartition);
+        let key = KeyFormat { serde, ..graph.key(self.node) };
         Self { node: graph.through(&[self.node], topic, key, SinkMode::OnlyWithKey), rekeyed: false, ..*self }
     }
 
@@ -120,15 +104,6 @@ impl<'a> KStream<'a> {
     /// Groups the records by their current key.
     pub fn group_by_key(&self) -> KGroupedStream<'a> {
         KGroupedStream { stream: self.clone(), windows: None }
-    }
-
-    /// Groups the records by a new key.
-    pub fn group_by(
-        &self,
-        key: Serde,
-        selector: impl Fn(&Record) -> Value + Send + Sync + 'static,
-    ) -> KGroupedStream<'a> {
-        self.select_key(key, selector).group_by_key()
     }
 
     /// Adds a note to the last operator, for [`Plan::describe`](crate::Plan::describe).

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use super::graph::Graph;
 use super::names::Name;
-use crate::plan::operator::{NodeId, Operator, Suppression};
+use crate::plan::operator::{NodeId, Operator};
 use crate::serdes::KeyFormat;
 use crate::store::Layout;
 use crate::window::check_duration;
-use crate::{KGroupedTable, KStream, PlanError, Record, Serde, Suppressed, Value, Windows};
+use crate::{KGroupedTable, KStream, PlanError, Record, Serde, Value, Windows};
 
 /// A table with one row per key, or per key and window.
 ///
@@ -19,10 +19,6 @@ pub struct KTable<'a> {
     pub(super) graph: &'a RefCell<Graph>,
     pub(super) node: NodeId,
 }
-
-/// A table that every task holds in full, for [`KStream::join_global`].
-#[derive(Clone)]
-pub struct GlobalKTable<'a>(pub(super) KTable<'a>);
 
 impl<'a> KTable<'a> {
     /// Keeps the rows for which `predicate` holds. Other updates become tombstones.
@@ -59,25 +55,16 @@ impl<'a> KTable<'a> {
         KGroupedTable { graph: self.graph, node }
     }
 
-    /// Holds back updates (KIP-328).
-    pub fn suppress(&self, rule: Suppressed) -> Self {
+    /// Holds back updates, and emits each window's last one when stream time closes the window (KIP-328).
+    pub fn suppress(&self) -> Self {
         let graph = &mut *self.graph.borrow_mut();
-        let suppression = match rule {
-            Suppressed::UntilTimeLimit { wait_ms, max_records } => {
-                Suppression { final_results: false, wait_ms, max_records }
-            }
-            Suppressed::UntilWindowCloses => {
-                let wait_ms = graph.windows_above(self.node).into_iter().map(Windows::close_delay_ms).max();
-                graph.require(
-                    wait_ms.is_some() && graph.key(self.node).window.is_some(),
-                    PlanError::NoWindowToClose,
-                );
-                Suppression { final_results: true, wait_ms: wait_ms.unwrap_or(0), max_records: None }
-            }
-        };
-        graph.check(check_duration("time limit", suppression.wait_ms, 0));
+        let wait_ms = graph.windows_above(self.node).into_iter().map(Windows::close_delay_ms).max();
+        graph.require(wait_ms.is_some() && graph.key(self.node).window.is_some(), PlanError::NoWindowToClose);
+        let wait_ms = wait_ms.unwrap_or(0);
+        graph.check(check_duration("time limit", wait_ms, 0));
+
         graph.require_old_values(self.node);
-        let node = graph.add("KTABLE-SUPPRESS", &[self.node], Operator::Suppress(suppression));
+        let node = graph.add("KTABLE-SUPPRESS", &[self.node], Operator::Suppress { wait_ms });
         let store = graph.names.store("KTABLE-SUPPRESS");
         graph.add_store(node, store, Layout::Suppressed);
         Self { node, ..*self }

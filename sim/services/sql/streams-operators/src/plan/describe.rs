@@ -6,7 +6,7 @@ use super::{Plan, SubTopology};
 /// A node of a plan, with everything that it refers to by name.
 #[derive(Clone, Debug)]
 pub struct NodeDescription<'a> {
-    /// `Source`, `Global source`, `Processor` or `Sink`.
+    /// `Source`, `Processor` or `Sink`.
     pub role: &'static str,
     /// Its name.
     pub name: &'a str,
@@ -42,7 +42,6 @@ impl Plan {
         let node = self.node(id);
         let name = |id: NodeId| self.0.node_names[id].as_str();
         let (role, topic) = match node.operator {
-            Operator::Source { topic, global: true, .. } => ("Global source", Some(topic)),
             Operator::Source { topic, .. } => ("Source", Some(topic)),
             Operator::Sink { topic, .. } => ("Sink", Some(topic)),
             _ => ("Processor", None),

@@ -48,8 +48,6 @@ pub struct PlanTopic {
     pub kind: TopicKind,
     /// The settings to create an internal topic with.
     pub configs: Vec<(&'static str, String)>,
-    /// The partition count, if the plan fixes it.
-    pub partitions: Option<u32>,
 }
 
 /// The purpose of a [`PlanTopic`].
@@ -68,11 +66,9 @@ pub enum TopicKind {
 pub struct SubTopology {
     /// The topics of which each task reads one partition.
     pub sources: Vec<TopicId>,
-    /// The topics of global tables, of which each task reads all partitions.
-    pub global_sources: Vec<TopicId>,
     /// The sink and repartition topics that it writes.
     pub sinks: Vec<TopicId>,
-    /// Its stores, upstream first, without those of global tables.
+    /// Its stores, upstream first.
     pub stores: Vec<StoreId>,
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) source_nodes: Vec<NodeId>,
@@ -83,9 +79,9 @@ pub struct SubTopology {
 pub struct StoreSpec {
     /// The given or generated name.
     pub name: String,
-    /// The topic that restores it. A global table has none: it reads its source again.
-    pub changelog: Option<TopicId>,
-    /// The sub-topology whose tasks hold it; for a global table, the first of them.
+    /// The topic that restores it.
+    pub changelog: TopicId,
+    /// The sub-topology whose tasks hold it.
     pub sub_topology: usize,
     pub(crate) owner: NodeId,
     pub(crate) key: KeyFormat,
@@ -143,9 +139,7 @@ impl Plan {
 
     /// Names the topics that the plan reads, without internal ones.
     pub fn input_topics(&self) -> Vec<&str> {
-        self.external_topics(|part, topic| {
-            part.sources.contains(topic) || part.global_sources.contains(topic)
-        })
+        self.external_topics(|part, topic| part.sources.contains(topic))
     }
 
     /// Returns true if it makes a table of this input, from which a record without a value deletes a row.
@@ -162,7 +156,7 @@ impl Plan {
     /// Names the topics of the stream and of the table for each join in which a stream looks up a table.
     pub fn lookups(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.nodes.iter().filter_map(|node| match &node.operator {
-            Operator::LookupJoin { join, .. } => self.origin(join.left).zip(self.origin(join.right)),
+            Operator::LookupJoin(join) => self.origin(join.left).zip(self.origin(join.right)),
             _ => None,
         })
     }
@@ -254,7 +248,7 @@ impl Plan {
         while let [parent] = node.parents[..] {
             node = self.node(parent);
             match node.operator {
-                Operator::Suppress(rule) => return rule.final_results,
+                Operator::Suppress { .. } => return true,
                 Operator::PassThrough
                 | Operator::Filter(_)
                 | Operator::MapValues(_)

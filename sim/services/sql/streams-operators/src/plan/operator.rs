@@ -30,7 +30,6 @@ pub(crate) enum Operator {
     Source {
         topic: TopicId,
         consumed: Consumed,
-        global: bool,
     },
     Sink {
         topic: TopicId,
@@ -47,11 +46,8 @@ pub(crate) enum Operator {
     WindowedAggregate(Aggregation, Windows),
     /// One side of a join between streams.
     StreamJoin(Side, StreamJoin),
-    /// Joins a stream with a table, or with a global table by the key that `global_key` returns.
-    LookupJoin {
-        join: Join,
-        global_key: Option<Function<Value>>,
-    },
+    /// Joins a stream with a table.
+    LookupJoin(Join),
     ToTable,
     TableFilter(Function<bool>),
     TableMapValues(Function<Value>),
@@ -61,7 +57,10 @@ pub(crate) enum Operator {
     TableJoin(Side, Join),
     /// The table that both sides of a `TableJoin` update.
     JoinedTable(Join),
-    Suppress(Suppression),
+    /// Releases a window's last update `wait_ms` after its end.
+    Suppress {
+        wait_ms: i64,
+    },
     ForeignKey(ForeignKeyStage),
 }
 
@@ -69,7 +68,7 @@ impl Operator {
     /// Returns the node whose state it reads, if no edge connects the two.
     pub fn looks_up(&self) -> Option<NodeId> {
         match self {
-            Self::LookupJoin { join, .. } => Some(join.right),
+            Self::LookupJoin(join) => Some(join.right),
             Self::ForeignKey(ForeignKeyStage::Resolve(join)) => Some(join.left),
             _ => None,
         }
@@ -78,7 +77,7 @@ impl Operator {
     /// Tells whether it is a join that lets records without a key through (KIP-962).
     pub fn accepts_null_keys(&self) -> bool {
         match self {
-            Self::LookupJoin { join, .. } | Self::StreamJoin(_, StreamJoin { join, .. }) => {
+            Self::LookupJoin(join) | Self::StreamJoin(_, StreamJoin { join, .. }) => {
                 join.kind != JoinKind::Inner
             }
             _ => false,
@@ -154,14 +153,6 @@ pub(crate) struct StreamJoin {
     pub windows: JoinWindows,
     /// The child of both sides. It owns their clock and the store of records without a partner.
     pub merge: NodeId,
-}
-
-#[derive(Clone, Copy)]
-pub(crate) struct Suppression {
-    /// Counts the wait from the window's end, and drops tombstones.
-    pub final_results: bool,
-    pub wait_ms: i64,
-    pub max_records: Option<usize>,
 }
 
 /// The stages of a foreign-key join (KIP-213).

@@ -35,7 +35,7 @@ impl Plan {
             let missing = || PartitionError::MissingTopic { topic: topic.name.clone() };
             fixed.push(match topic.kind {
                 TopicKind::External => Some(existing(&topic.name).ok_or_else(missing)?),
-                _ => topic.partitions,
+                _ => None,
             });
         }
         for group in self.copartition_groups() {
@@ -73,7 +73,7 @@ impl Plan {
                 |id: TopicId, count: u32| topics[id.0] = fixed[id.0].unwrap_or(topics[id.0].max(count));
             let tasks: Vec<u32> = self.sub_topologies().iter().map(|part| widest(&part.sources)).collect();
             for (part, &count) in self.sub_topologies().iter().zip(&tasks) {
-                let changelogs = part.stores.iter().filter_map(|&store| self.store(store).changelog);
+                let changelogs = part.stores.iter().map(|&store| self.store(store).changelog);
                 for topic in changelogs.chain(part.sinks.iter().copied()) {
                     widen(topic, count);
                 }

@@ -116,7 +116,7 @@ impl Step<'_> {
     /// Like [`update`](Self::update), for a table with a store and a key that is already encoded.
     pub fn update_stored(&mut self, table: NodeId, key: &[u8], row: &Record, old: &Value) {
         let store = self.store_id(table);
-        if self.is_caching() && self.plan.store(store).changelog.is_some() {
+        if self.is_caching() {
             let value_bytes = self.state.native_bytes(&row.value).len();
             self.state.stores[store.0].put(key, row.clone(), value_bytes);
         } else {

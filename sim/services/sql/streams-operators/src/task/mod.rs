@@ -119,7 +119,6 @@ impl Task {
     ///
     /// An error reports the first thing that was skipped. The task and `out` remain valid.
     pub fn process(&mut self, record: &SourceRecord<'_>, out: &mut Vec<Emitted>) -> Result<(), RecordError> {
-        let is_global = self.plan.sub_topologies()[self.sub_topology].global_sources.contains(&record.topic);
         if !record.headers.is_empty() && self.plan.reads_headers() {
             self.state.headers =
                 Some(record.headers.iter().filter(|header| !header.names_schema()).cloned().collect());
@@ -129,10 +128,8 @@ impl Task {
         for (node, consumed) in sources(&self.plan, self.sub_topology, record.topic) {
             match decode(&self.plan, consumed, record, &step.state.schemas) {
                 Ok(decoded) => {
-                    if !is_global {
-                        step.state.partition = record.position.partition;
-                        step.state.progress.advance_stream_time(decoded.timestamp);
-                    }
+                    step.state.partition = record.position.partition;
+                    step.state.progress.advance_stream_time(decoded.timestamp);
                     step.forward(node, &decoded.within(step.context()));
                 }
                 Err(cause) => undecodable = Some(cause),
@@ -172,7 +169,7 @@ impl Task {
         self.state.progress.clone_from(progress);
     }
 
-    /// Returns the latest event time seen, not counting global tables.
+    /// Returns the latest event time seen.
     pub fn stream_time(&self) -> Option<i64> {
         self.state.progress.stream_time()
     }

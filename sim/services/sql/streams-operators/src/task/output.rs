@@ -70,18 +70,15 @@ impl Step<'_> {
         value.encode(scratch);
         let value = (!value.is_null()).then_some(scratch.as_slice());
         stores[store.0].store.apply(key, value, timestamp);
-        if let Some(topic) = self.plan.store(store).changelog {
-            let key = Some(share(arena, key));
-            let value = value.map(|value| share(arena, value));
-            self.out.push(Emitted {
-                topic,
-                key,
-                value,
-                timestamp,
-                headers: None,
-                partitioner: Partitioner::Task,
-            });
-        }
+
+        self.out.push(Emitted {
+            topic: self.plan.store(store).changelog,
+            key: Some(share(arena, key)),
+            value: value.map(|value| share(arena, value)),
+            timestamp,
+            headers: None,
+            partitioner: Partitioner::Task,
+        });
     }
 
     fn unencodable(&mut self, destination: &str, cause: String) {

@@ -74,16 +74,14 @@ impl Step<'_> {
                 self.aggregate_windows(node, aggregation, *windows, record)
             }
             Operator::StreamJoin(side, join) => self.join_streams(join, *side, record),
-            Operator::LookupJoin { join, global_key } => {
-                self.join_by_lookup(node, join, global_key.as_ref(), record)
-            }
+            Operator::LookupJoin(join) => self.join_by_lookup(node, join, record),
             Operator::ToTable => self.upsert(node, record),
             Operator::TableFilter(_) | Operator::TableMapValues(_) => self.update_view(node, record, old),
             Operator::TableGroupBy(selector) => self.regroup(node, selector, record, old),
             Operator::TableAggregate(aggregation) => self.aggregate_table(node, aggregation, record),
             Operator::TableJoin(side, join) => self.join_tables(node, join, *side, record, old),
             Operator::JoinedTable(_) => self.update(node, record, old),
-            Operator::Suppress(suppression) => self.suppress(node, *suppression, record, old),
+            Operator::Suppress { wait_ms } => self.suppress(node, *wait_ms, record, old),
             Operator::ForeignKey(stage) => self.join_by_foreign_key(node, stage, record, old),
         }
     }

@@ -1,7 +1,7 @@
 //! Holds back a table's updates until stream time releases them.
 
 use super::step::Step;
-use crate::plan::operator::{NodeId, Suppression};
+use crate::plan::operator::NodeId;
 use crate::serdes::leading_time;
 use crate::store::Entry;
 use crate::{Record, Value};
@@ -26,23 +26,21 @@ impl Held {
 }
 
 impl Step<'_> {
-    pub fn suppress(&mut self, node: NodeId, rule: Suppression, row: &Record, old: &Value) {
+    pub fn suppress(&mut self, node: NodeId, wait_ms: i64, row: &Record, old: &Value) {
         let Some(key) = self.key_bytes(node, row) else { return };
-        let (since, visible) = match (self.held(node, &key), row.window) {
-            (Some(held), _) => (held.since, held.visible),
-            (None, Some(window)) if rule.final_results => (window.end, old.clone()),
-            (None, _) => (row.timestamp, old.clone()),
+        let (since, visible) = match self.held(node, &key) {
+            Some(held) => (held.since, held.visible),
+            None => (row.window.map_or(row.timestamp, |window| window.end), old.clone()),
         };
         let values = Value::row([visible, old.clone(), row.value.clone()]);
         self.write_with_header(node, &key, &since.to_be_bytes(), &values, row.timestamp);
 
         let now = self.state.progress.observe(node, row.timestamp);
         while let Some((since, key)) = self.store(node).oldest()
-            && (*since <= now - rule.wait_ms
-                || rule.max_records.is_some_and(|limit| self.store(node).len() > limit))
+            && *since <= now - wait_ms
         {
             let key = key.clone();
-            self.release(node, rule, &key);
+            self.release(node, &key);
             self.write(node, &key, &Value::Null, now);
         }
     }
@@ -57,9 +55,9 @@ impl Step<'_> {
         self.store(node).get(key).and_then(Held::decode)
     }
 
-    fn release(&mut self, node: NodeId, rule: Suppression, key: &[u8]) {
+    fn release(&mut self, node: NodeId, key: &[u8]) {
         if let Some(held) = self.held(node, key)
-            && !(rule.final_results && held.new.is_null())
+            && !held.new.is_null()
             && let Ok((key, window)) = self.plan.node(node).key.decode(key)
         {
             self.forward_change(

@@ -1,7 +1,7 @@
 //! Tables, views of them, and joins that look rows up.
 
 use super::step::Step;
-use crate::plan::operator::{Function, Join, NodeId, Operator, Side};
+use crate::plan::operator::{Join, NodeId, Operator, Side};
 use crate::{Record, Value};
 
 impl Step<'_> {
@@ -33,7 +33,7 @@ impl Step<'_> {
     pub fn look_up(&mut self, table: NodeId, probe: &Record) -> (Value, i64) {
         let node = self.plan.node(table);
         let (value, timestamp) = match &node.operator {
-            Operator::Suppress(_) => match self.value_before_suppression(table, probe) {
+            Operator::Suppress { .. } => match self.value_before_suppression(table, probe) {
                 Some(value) => (value, 0),
                 None => self.look_up(node.parents[0], probe),
             },
@@ -54,22 +54,11 @@ impl Step<'_> {
         if value.is_null() { (value, 0) } else { (value, timestamp) }
     }
 
-    pub fn join_by_lookup(
-        &mut self,
-        node: NodeId,
-        join: &Join,
-        global_key: Option<&Function<Value>>,
-        record: &Record,
-    ) {
-        if self.skips(record.value.is_null()) {
+    pub fn join_by_lookup(&mut self, node: NodeId, join: &Join, record: &Record) {
+        if self.skips(record.value.is_null() || (record.key.is_null() && !join.keeps(Side::Left))) {
             return;
         }
-        let rekeyed = global_key.map(|key| record.rekeyed(key(record), Value::Null));
-        let probe = rekeyed.as_ref().unwrap_or(record);
-        if self.skips(probe.key.is_null() && !join.keeps(Side::Left)) {
-            return;
-        }
-        let (partner, _) = self.look_up(join.right, probe);
+        let (partner, _) = self.look_up(join.right, record);
         if !partner.is_null() || join.keeps(Side::Left) {
             self.forward(node, &record.with_value(join.apply(Side::Left, record, &partner)));
         }

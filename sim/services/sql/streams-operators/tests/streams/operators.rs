@@ -2,7 +2,7 @@
 
 use trial_streams_operators::serdes::string;
 use trial_streams_operators::{
-    JoinKind, JoinWindows, KStream, KTable, StreamsBuilder, Suppressed, TopologyDriver, Value, Windows,
+    JoinKind, JoinWindows, KStream, KTable, StreamsBuilder, TopologyDriver, Value, Windows,
 };
 
 use crate::{pair, plan, text, value};
@@ -59,7 +59,7 @@ fn a_record_between_two_sessions_merges_them() {
 #[test]
 fn a_final_result_waits_for_the_grace_period() {
     let output = run("l a x 1, l b x 11, l a x 2, l b x 12, l a x 3", |b| {
-        counts(b, Windows::tumbling(10).grace(2)).suppress(Suppressed::UntilWindowCloses).to_stream()
+        counts(b, Windows::tumbling(10).grace(2)).suppress().to_stream()
     });
     assert_eq!(output, "a[0,10]=2@2");
 }
@@ -79,12 +79,9 @@ fn a_left_join_waits_for_a_partner_only_with_a_grace_period() {
 #[test]
 fn a_stream_joins_the_current_row() {
     let input = "l a a 1, r a x 9, l a a 2, l b a 3, r a null 4, l a a 5";
-    let local =
+    let output =
         run(input, |b| b.stream("l", text()).join_table(&b.table("r", text()), JoinKind::Inner, pair));
-    let global = run(input, |b| {
-        b.stream("l", text()).join_global(&b.global_table("r", text()), JoinKind::Inner, value, pair)
-    });
-    assert_eq!([local, global], ["a=a+x@2", "a=a+x@2 b=a+x@3"]);
+    assert_eq!(output, "a=a+x@2");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 use trial_streams_operators::serdes::string;
-use trial_streams_operators::{Aggregation, JoinKind, Plan, StreamsBuilder, Suppressed, Value, Windows};
+use trial_streams_operators::{Aggregation, JoinKind, Plan, StreamsBuilder, Value, Windows};
 
 use crate::{pair, plan, text, value};
 
@@ -14,9 +14,10 @@ fn tasks(plan: &Plan, left: u32, right: Option<u32>) -> Result<Vec<u32>, String>
 #[test]
 fn internal_topics_have_kafkas_names_and_settings() {
     let plan = plan(|b| {
-        let grouped = b.stream("l", text()).described("FROM posts").group_by(string(), value);
+        let grouped =
+            b.stream("l", text()).described("FROM posts").select_key(string(), value).group_by_key();
         let counts = grouped.windowed_by(Windows::tumbling(30)).count().materialized("tags");
-        counts.suppress(Suppressed::UntilWindowCloses).to_stream()
+        counts.suppress().to_stream()
     });
     let mut text = plan.describe();
     text.extend(plan.topics().iter().map(|topic| format!("{} {:?}\n", topic.name, topic.configs)));
@@ -65,7 +66,7 @@ fn repartition_topics_follow_their_partner_or_else_their_writer() {
             JoinKind::Left,
             pair,
         );
-        joined.group_by(string(), value).count().to_stream()
+        joined.select_key(string(), value).group_by_key().count().to_stream()
     });
     assert_eq!(tasks(&rekeyed, 6, Some(2)), Ok(vec![6, 2, 2]));
     let cyclic = plan(|b| {
@@ -96,11 +97,10 @@ fn mistakes_are_reported_with_a_fix() {
         error(|b| {
             _ = b.table("l", text()).group_by(string(), |row| (value(row), value(row))).aggregate(only_adds())
         }),
-        error(|b| _ = b.table("l", text()).suppress(Suppressed::UntilWindowCloses)),
+        error(|b| _ = b.table("l", text()).suppress()),
         error(|b| _ = b.table("l", text()).materialized("my store")),
         error(|b| _ = b.table("l", text()).materialized("s").map_values(value).materialized("s")),
         error(|b| _ = b.stream("l", text()).join_table(&b.table("r", text()), JoinKind::Outer, pair)),
-        error(|b| _ = (b.stream("l", text()), b.global_table("l", text()))),
     ];
     expect![[r#"
         the plan has no source; start it with `stream` or `table`
@@ -111,10 +111,9 @@ fn mistakes_are_reported_with_a_fix() {
         the retention of 9 ms is too short; use at least 10 ms
         session windows must be able to merge; give the aggregation a `merger`
         an aggregate of a table must take replaced rows out again; give the aggregation a `subtractor`
-        only a windowed aggregate has final results; add a window, or suppress until a time limit
+        only a windowed aggregate has final results; add a window
         `app-my store-changelog` is not a valid topic name; use 1 to 249 letters, digits, `.`, `_` and `-`
         two parts of the plan would use the topic `app-s-changelog`; give each store and repartition its own name
         a join of a stream with a table cannot be an outer join; use an inner or left join
-        `l` is the source of a global table and of something else; copy it to a second topic
     "#]].assert_eq(&errors.concat());
 }

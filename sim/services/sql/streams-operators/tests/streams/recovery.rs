@@ -56,7 +56,7 @@ fn results_are_those_that_kafka_confirmed() {
             }
         }
     }
-    expect!["f8437565dabae98f"].assert_eq(&format!("{:x}", hash.digest()));
+    expect!["a84973125769abd6"].assert_eq(&format!("{:x}", hash.digest()));
 }
 
 /// Stops each plan midway and lets `restore` fill a second driver from the live one or from what it has written.
@@ -68,13 +68,6 @@ fn check_recovery(restore: impl Fn(&Plan, &TopologyDriver, &[Emitted], &mut Topo
         let mut rebuilt = live.clone();
         let written = pipe(before, &mut live);
 
-        let globals: Vec<_> = plan
-            .sub_topologies()
-            .iter()
-            .flat_map(|part| &part.global_sources)
-            .map(|&id| &plan.topic(id).name)
-            .collect();
-        pipe(before.iter().filter(|input| globals.contains(&&input.topic)), &mut rebuilt);
         restore(&plan, &live, &written, &mut rebuilt);
         for (task, live) in rebuilt.tasks_mut().iter_mut().zip(live.tasks()) {
             task.resume(&live.progress().to_string().parse().unwrap());

@@ -124,7 +124,7 @@ impl<'a> Fold<'a> {
     fn loses_nothing(&self, task: TaskId) -> bool {
         let Account { plan, settings, .. } = self.account;
         let part = &plan.sub_topologies()[task.sub_topology];
-        settings.producer.acks == -1 && part.stores.is_empty() && part.global_sources.is_empty()
+        settings.producer.acks == -1 && part.stores.is_empty()
     }
 
     fn has_unread_input(&self) -> bool {
@@ -174,12 +174,12 @@ impl<'a> Fold<'a> {
     fn repeat(&mut self, tenure: &'a TenureAccount, step: Step, outcome: &mut Outcome) {
         let id = tenure.task;
         let Account { plan, settings, .. } = self.account;
-        let place = match step {
-            Step::Input(topic, offset) if !self.take_input(id, topic, offset, outcome) => return,
-            Step::Input(topic, offset) => Some((topic, id.partition, offset)),
-            Step::Global(topic, partition, offset) => Some((topic, partition, offset)),
-            Step::Clock(_) | Step::Flush => None,
-        };
+        if let Step::Input(topic, offset) = step
+            && !self.take_input(id, topic, offset, outcome)
+        {
+            return;
+        }
+
         let task = self
             .tasks
             .entry(id)
@@ -187,11 +187,12 @@ impl<'a> Fold<'a> {
         match step {
             Step::Clock(wall_ms) => return task.set_clock(wall_ms),
             Step::Input(topic, offset) => self.answers.before_input(id, task, topic, offset),
-            Step::Global(..) | Step::Flush => {}
+            Step::Flush => {}
         }
 
         let mut emitted = Vec::new();
-        let result = if let Some((topic, partition, offset)) = place {
+        let result = if let Step::Input(topic, offset) = step {
+            let partition = id.partition;
             let name = &plan.topic(topic).name;
             let found = self.logs.range(name, partition, offset..offset + 1).first();
             let Some(written) = found.filter(|it| it.committed || !settings.consumer.read_committed) else {

@@ -62,7 +62,7 @@ fn touched_keys(fold: &Fold<'_>, task: TaskId) -> Option<SortedSet<Bytes>> {
     let plan = &fold.account.plan;
     let part = &plan.sub_topologies()[task.sub_topology];
     let is_table = |(store, _)| plan.store(store).is_plain_table();
-    if part.sources.len() + part.global_sources.len() > 1
+    if part.sources.len() > 1
         || fold.tasks.get(&task).is_some_and(Task::has_read_clock)
         || !task.logged_stores(plan).all(is_table)
         || !fold.account.settings.producer.idempotence

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use trial_coordinator::group::record::{GroupRecord, OffsetCommit, OffsetCommitKey};
 use trial_node::{Behavior, Endpoint, LeaderEpoch};
 use trial_streams_operators::{
-    Consumed, KGroupedStream, KStream, KTable, Produced, Record, StreamsBuilder, Suppressed, Windows, serdes,
+    Consumed, KGroupedStream, KStream, KTable, Produced, Record, StreamsBuilder, Windows, serdes,
 };
 
 use super::logs::Written;
@@ -29,9 +29,7 @@ struct Rig {
 impl Rig {
     /// The input has two records in the first window, and a third that closes it.
     fn new(guarantee: &str) -> Rig {
-        Rig::of(guarantee, |grouped| {
-            grouped.windowed_by(Windows::tumbling(10)).count().suppress(Suppressed::UntilWindowCloses)
-        })
+        Rig::of(guarantee, |grouped| grouped.windowed_by(Windows::tumbling(10)).count().suppress())
     }
 
     fn of(guarantee: &str, count: fn(KGroupedStream<'_>) -> KTable<'_>) -> Rig {
@@ -198,7 +196,7 @@ fn a_final_result_must_arrive_exactly_once() {
 fn a_session_that_reopens_at_its_close_is_counted() {
     let builder = StreamsBuilder::new("app");
     let sessions = input(&builder).group_by_key().windowed_by(Windows::session(10)).count();
-    let finals = sessions.suppress(Suppressed::UntilWindowCloses).to_stream();
+    let finals = sessions.suppress().to_stream();
     finals.to("out", Produced::with(serdes::string(), serdes::long()));
     let mut rig = Rig::with(builder, &[("processing.guarantee", EXACTLY_ONCE)], [0, 10, 0]);
     rig.log("in")[1].record.key = Some("other".into());

@@ -171,11 +171,6 @@ impl Instance {
             self.reader.consumer.topic(&name);
             self.collector.producer.topic(&name);
         }
-        for topic in plan.sub_topologies().iter().flat_map(|part| &part.global_sources) {
-            for partition in 0..counts.topics[topic.0] {
-                self.reader.follow_global(*topic, partition as i32);
-            }
-        }
         let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
         self.consumer.subscribe(&Vec::from_iter(sources.map(|topic| topic_name(&plan.topic(*topic).name))));
         if std::mem::replace(&mut self.counts, counts).tasks.is_empty() {

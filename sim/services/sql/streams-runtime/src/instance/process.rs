@@ -4,11 +4,10 @@ use trial_node::{Decision, Io, Now};
 use trial_streams_operators::RecordError;
 
 use super::{Instance, Interruption};
-use crate::changelog_reader::GlobalRecord;
+use crate::Settings;
 use crate::inputs::next_record;
 use crate::journal::Step;
 use crate::task::TaskStage;
-use crate::{Settings, TaskId};
 
 /// Applies the exception handlers to the result of a task's call.
 pub(super) fn handle_error(
@@ -94,30 +93,6 @@ impl Instance {
             }
             for input in &mut tenure.inputs {
                 input.throttle(&mut self.consumer, settings.buffered_records);
-            }
-        }
-        Ok(())
-    }
-
-    /// Gives records of global tables to one running task, or to all.
-    pub(super) fn update_globals(
-        &mut self,
-        now: Now,
-        only: Option<TaskId>,
-        records: &[GlobalRecord],
-    ) -> Result<(), Interruption> {
-        for (topic, partition, record) in records {
-            for local in self.tasks.values_mut().filter(|local| only.is_none_or(|task| task == local.id)) {
-                if let Some(tenure) =
-                    local.tenure.as_ref().filter(|tenure| tenure.stage == TaskStage::Running)
-                    && self.config.plan.sub_topologies()[local.id.sub_topology].global_sources.contains(topic)
-                {
-                    local.task.set_clock(now.wall_ms);
-                    let result = local.task.process(&record.source(*topic, *partition), &mut self.emitted);
-                    let step = Step::Global(*topic, *partition, record.offset);
-                    self.journal.push_step(tenure.id, step, &local.task, now.wall_ms);
-                    handle_error(result, &self.config.settings, &mut self.first_error)?;
-                }
             }
         }
         Ok(())

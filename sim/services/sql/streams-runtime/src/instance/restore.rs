@@ -51,7 +51,6 @@ impl Instance {
                 self.directory.save_if_due(now.mono, io, local);
             }
         }
-        self.update_globals(now, None, &reading.global_updates)?;
         reading.refused.map_or(Ok(()), |(topic, error)| Err(Interruption::Refused(Some(topic), error)))
     }
 
@@ -62,7 +61,6 @@ impl Instance {
             self.begin_restoring(now, task);
             if self.is_restored(now, &self.tasks[&task]) {
                 self.start(now, io, task);
-                self.update_globals(now, Some(task), &self.reader.global_records())?;
             }
         }
         Ok(())
@@ -139,11 +137,10 @@ impl Instance {
         };
         // A changelog that stays shorter than the last commit says has lost records for good.
         let gave_up = tenure.since + self.config.settings.task_timeout <= now.mono;
-        self.reader.has_loaded_globals()
-            && local.changelogs.iter().all(|it| {
-                it.listed_end.is_some_and(|end| it.position >= end)
-                    && (it.position >= it.committed_end || gave_up)
-            })
+        local.changelogs.iter().all(|it| {
+            it.listed_end.is_some_and(|end| it.position >= end)
+                && (it.position >= it.committed_end || gave_up)
+        })
     }
 
     fn start(&mut self, now: Now, io: &mut Io<'_>, task: TaskId) {

@@ -47,8 +47,7 @@ impl Instance {
         let is_internal = |topic: &TopicId| plan.topic(*topic).kind != TopicKind::External;
         let (repartitioned, external): (Vec<TopicId>, Vec<TopicId>) =
             part.sources.iter().copied().partition(is_internal);
-        let changelogs =
-            part.stores.iter().filter_map(|store| plan.store(*store).changelog).filter(is_internal);
+        let changelogs = part.stores.iter().map(|store| plan.store(*store).changelog);
 
         let groups = plan.copartition_groups().iter().filter_map(|group| {
             let indexes = |topics: &[TopicId]| {
@@ -84,9 +83,6 @@ impl Instance {
             .map(|(name, value)| wire::KeyValue::default().with_key(name.into()).with_value(value.into()));
         wire::TopicInfo::default()
             .with_name(topic_name(&topic.name))
-            .with_partitions(
-                topic.partitions.filter(|_| topic.kind == TopicKind::Repartition).unwrap_or(0) as i32
-            )
             .with_replication_factor(settings.replication_factor.max(0))
             .with_topic_configs(configs.collect())
     }

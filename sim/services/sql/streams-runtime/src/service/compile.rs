@@ -27,7 +27,6 @@ const INTERACTIVE: &str = "this statement only works in `trial sql`; remove it";
 /// Fills in the entry's program, and adds the topics that its statements create to `topics`.
 pub(super) fn compile(
     entry: &mut Spanned<QueryEntry>,
-    plans: &[Plan],
     scenario: &dyn ScenarioView,
     topics: &mut Vec<ScenarioTopic>,
     subjects: &mut PlannedSubjects,
@@ -41,7 +40,7 @@ pub(super) fn compile(
         catalog: Catalog::default(),
         unused_settings: Vec::new(),
     };
-    compiler.run(plans)
+    compiler.run()
 }
 
 struct Compiler<'a> {
@@ -57,7 +56,7 @@ struct Compiler<'a> {
 }
 
 impl Compiler<'_> {
-    fn run(mut self, plans: &[Plan]) -> Result<(), Problem> {
+    fn run(mut self) -> Result<(), Problem> {
         self.catalog.set_service_id(format!("{}_", self.entry.name));
         self.catalog.set_clock(self.scenario.wall_start_ms());
         self.catalog.set_topics(
@@ -79,12 +78,6 @@ impl Compiler<'_> {
                 .map_err(|it| self.at_line(it.line, &format!("{}\n{}", it.message, it.excerpt())))?;
             self.add(statement, text.line())?;
         }
-
-        if let Some(plan) = plans.iter().find(|plan| plan.application_id() == self.entry.name) {
-            let application = self.application(plan, 1)?;
-            self.entry.program.applications.push(application);
-            self.unused_settings.clear();
-        }
         for name in std::mem::take(&mut self.unused_settings) {
             Settings::check_name(&name).map_err(|error| self.setting_error(&error))?;
             self.note(&format!("SET '{name}' has no effect, since no query follows it"));
@@ -99,7 +92,7 @@ impl Compiler<'_> {
             Statement::CreateSource { create_topic, .. } => self.create(create_topic),
             Statement::Persistent { query, create_topic, replaces: None } => {
                 self.create(create_topic);
-                let application = self.application(&query.plan, line)?;
+                let settings = self.settings(&query.plan, line)?;
                 self.unused_settings.clear();
                 // A scenario's load keeps closing the windows of all partitions, unlike a few inserted rows.
                 let has_load = self.scenario.has_workloads();
@@ -110,11 +103,12 @@ impl Compiler<'_> {
                 }
 
                 let application = Application {
-                    adds_up: query.counts_repeats(application.settings.exactly_once),
+                    adds_up: query.counts_repeats(settings.exactly_once),
                     id: query.id,
                     sql: query.sql,
-                    sink: Some(query.sink),
-                    ..application
+                    plan: Plan::clone(&query.plan),
+                    settings,
+                    sink: query.sink,
                 };
                 self.entry.program.applications.push(application);
             }
@@ -175,19 +169,11 @@ impl Compiler<'_> {
         self.topics.push(ScenarioTopic { name, partitions, replication_factor, config });
     }
 
-    fn application(&self, plan: &Plan, line: usize) -> Result<Application, Problem> {
+    /// Returns the settings for a plan, if it can run on the scenario's topics.
+    fn settings(&self, plan: &Plan, line: usize) -> Result<Settings, Problem> {
         let partitions = |name: &str| Some(self.topics.iter().find(|topic| topic.name == name)?.partitions);
         plan.partition_counts(partitions).map_err(|error| self.at_line(line, &error.to_string()))?;
-        let settings =
-            Settings::from_properties(&self.properties()).map_err(|error| self.setting_error(&error))?;
-        Ok(Application {
-            id: self.entry.name.clone(),
-            sql: String::new(),
-            adds_up: false,
-            plan: plan.clone(),
-            settings,
-            sink: None,
-        })
+        Settings::from_properties(&self.properties()).map_err(|error| self.setting_error(&error))
     }
 
     fn properties(&self) -> SortedMap<String, String> {

@@ -47,10 +47,10 @@ impl ExpectedQuery {
     }
 
     fn sink<'a>(&self, query: &'a QueryEntry) -> Result<&'a Source, String> {
-        let sinks = Vec::from_iter(query.program.applications.iter().filter_map(|it| it.sink.as_ref()));
+        let sinks = Vec::from_iter(query.program.applications.iter().map(|application| &application.sink));
         let names = Vec::from_iter(sinks.iter().map(|sink| sink.name.as_str()));
         match &self.rows_of {
-            None => sinks.last().copied().ok_or_else(|| "only SQL has rows".to_owned()),
+            None => Ok(sinks.last().expect("a compiled entry has a query")),
             Some(name) => find(name, &names, "result").map(|index| sinks[index]),
         }
     }

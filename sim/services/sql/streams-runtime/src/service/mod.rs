@@ -19,7 +19,7 @@ use trial_service_api::{
     ScenarioTopic, ScenarioView, Service, ServiceHost, SettingTable, Spanned, WatchOptions, Watcher,
 };
 use trial_sql_compiler::Catalog;
-use trial_streams_operators::{Plan, TopicKind};
+use trial_streams_operators::TopicKind;
 use trial_workloads::WorkloadConfig;
 
 pub(crate) use expected_rows::ExpectedRows;
@@ -30,11 +30,8 @@ use crate::watcher::QueryWatcher;
 use crate::{InsertWorkload, Settings};
 
 /// Runs stream programs beside a scenario's cluster.
-#[derive(Clone, Debug, Default)]
-pub struct Queries {
-    /// Programs that were written in Rust. Each runs in the `[[query]]` whose name is its application id.
-    pub plans: Vec<Plan>,
-}
+#[derive(Clone, Debug)]
+pub struct Queries;
 
 impl Service for Queries {
     type Entry = QueryEntry;
@@ -61,13 +58,13 @@ impl Service for Queries {
         let mut created = Vec::new();
         for entry in &mut entries {
             let known = topics.len();
-            compile::compile(entry, &self.plans, scenario, &mut topics, &mut subjects)?;
+            compile::compile(entry, scenario, &mut topics, &mut subjects)?;
             created.extend(topics[known..].iter().map(|topic| Spanned::new(entry.span(), topic.clone())));
         }
 
         Ok(Box::new(QueryDeployment {
             actors: entries.iter().flat_map(|it| promise::actors(it.get_ref(), scenario)).collect(),
-            has_kinder_replicas: !scenario.has_promise()
+            internal_topics_follow_scenario: !scenario.has_promise()
                 && scenario.broker_config("default.replication.factor").is_none(),
             entries,
             expected,
@@ -96,7 +93,7 @@ pub(crate) struct QueryDeployment {
     registry: Vec<Endpoint>,
     actors: Vec<trial_service_api::Actor>,
     /// True if internal topics follow the scenario's topics, and not the brokers' default.
-    pub has_kinder_replicas: bool,
+    pub internal_topics_follow_scenario: bool,
 }
 
 impl QueryDeployment {

@@ -70,7 +70,7 @@ pub(crate) struct Program {
 pub(crate) struct Application {
     /// The query's id, such as `CTAS_COUNTS_0`.
     pub id: String,
-    /// Its statement; empty for a plan from the builder.
+    /// Its statement.
     pub sql: String,
     /// True if a repeated input changes an aggregate of its statement.
     pub adds_up: bool,
@@ -79,7 +79,7 @@ pub(crate) struct Application {
     /// Its settings.
     pub settings: Settings,
     /// The stream or table that the statement writes.
-    pub sink: Option<Source>,
+    pub sink: Source,
 }
 
 /// Expected results for one `[[query]]`.

@@ -121,13 +121,16 @@ impl QueryWatcher {
                 && !given.any(|name| name.ends_with("replication.factor"))
         };
 
-        let queries = self.queries.entries().filter(|_| self.queries.has_kinder_replicas && run.has_faults());
+        if !self.queries.internal_topics_follow_scenario || !run.has_faults() {
+            return Vec::new();
+        }
+
         let sentence = |query: &QueryEntry| {
             format!(
                 "{} got replicated changelogs; Kafka's default replication.factor gives one replica",
                 title(query)
             )
         };
-        queries.filter(relies_on_it).map(sentence).collect()
+        self.queries.entries().filter(relies_on_it).map(sentence).collect()
     }
 }

@@ -2,7 +2,7 @@
 
 use trial_run_record::{ResultRow, ResultSet};
 use trial_sorted::{Sort, SortedMap, SortedSet};
-use trial_sql_compiler::{Source, SourceKind, key_text, value_text};
+use trial_sql_compiler::{SourceKind, key_text, value_text};
 use trial_streams_operators::{Plan, Subject};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -27,7 +27,7 @@ pub(super) fn final_rows<'a>(application: &Application, audit: &'a Audit) -> Vec
 
 /// Returns an output record's key and value without the ids of their schemas, which depend on the order of registration.
 pub(super) fn content<'a>(application: &Application, record: &'a PartitionRecord) -> Content<'a> {
-    let framing = application.sink.as_ref().map(Source::framing).unwrap_or_default();
+    let framing = application.sink.framing();
     let part = |bytes: Option<&'a [u8]>, has_id: bool| {
         bytes.map(|it| if has_id { Subject::after_id(it) } else { it })
     };
@@ -35,7 +35,7 @@ pub(super) fn content<'a>(application: &Application, record: &'a PartitionRecord
 }
 
 fn is_table(application: &Application) -> bool {
-    application.sink.as_ref().is_some_and(|sink| sink.kind == SourceKind::Table)
+    application.sink.kind == SourceKind::Table
 }
 
 pub(super) fn result(
@@ -44,7 +44,7 @@ pub(super) fn result(
     audit: &Audit,
     all_rows: bool,
 ) -> ResultSet {
-    let sink = application.sink.as_ref();
+    let sink = Some(&application.sink);
     let schemas = audit.schemas();
     let mut rows = final_rows(application, audit);
     rows.stable_sort_by_key(|&(_, record)| (record.timestamp, &record.key, &record.value));
