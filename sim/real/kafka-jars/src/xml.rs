@@ -1,4 +1,6 @@
 //! Reads Maven's XML files into trees, without attributes and namespaces.
+//!
+//! Maven accepts HTML's entities and undeclared prefixes, so this needs a parser that does not insist on valid XML.
 
 use quick_xml::Reader;
 use quick_xml::escape::unescape;
@@ -77,4 +79,25 @@ pub fn expand(mut text: &str, value_of: &mut dyn FnMut(&str) -> Option<String>) 
         text = after;
     }
     expanded + text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn old_and_careless_files_are_read() {
+        let files: [&[u8]; _] = [
+            b"<!DOCTYPE project><project><id>a</id></project>",
+            b"<?xml version='1.0' encoding='ISO-8859-1'?><project><name>J\xfcrgen</name><id>a</id></project>",
+            b"<project><name>Laugst&oslash;l</name><id>a</id></project>",
+            b"<settings xsi:schemaLocation='urn:maven settings.xsd'><id>a</id></settings>",
+            b"<project><id>a</id><configuration><ac:for/></configuration></project>",
+            b"\n<?xml version='1.0'?><settings><id>a</id></settings>",
+            b"<settings><!-- mvn --offline --><id>a</id></settings>",
+        ];
+        for file in files {
+            assert_eq!(Element::parse(file).unwrap().get("id"), Some("a"), "{}", file.escape_ascii());
+        }
+    }
 }

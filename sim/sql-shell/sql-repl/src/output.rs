@@ -189,9 +189,10 @@ fn csv_cell(value: &Value, ty: &Type) -> String {
         Value::Array(_) | Value::Map(_) | Value::Struct(_) => value.to_json(ty),
         _ => value.to_string(),
     };
-    if text.is_empty() || text.contains([',', '"', '\n', '\r']) {
-        format!("\"{}\"", text.replace('"', "\"\""))
-    } else {
-        text
-    }
+
+    // The writer knows no null, and quotes an empty cell only if it is alone. So each cell is a record.
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    writer.write_record([text]).expect("writing to a Vec cannot fail");
+    let line = writer.into_inner().expect("writing to a Vec cannot fail");
+    String::from_utf8_lossy(&line).trim_end_matches('\n').to_owned()
 }
