@@ -7,8 +7,7 @@
 //! ```text
 //! fn ends(ask: &mut Ask<'_>) -> Answer<Offsets> {
 //!     let topics = ready!(ask.topics())?;
-//!     let partitions = topics.get("orders").into_iter().flat_map(Topic::topic_partitions);
-//!     ask.offsets(partitions.map(|partition| (partition, LATEST)))
+//!     ask.offsets(topics.partitions("orders").map(|partition| (partition, LATEST)))
 //! }
 //! ```
 //!

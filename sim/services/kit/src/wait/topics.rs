@@ -38,6 +38,11 @@ impl Topics {
     pub fn get(&self, name: &str) -> Option<&Topic> {
         self.all.iter().find(|topic| topic.name.as_str() == name)
     }
+
+    /// Lists the partitions of a topic. One that does not exist has none.
+    pub fn partitions(&self, name: &str) -> impl Iterator<Item = TopicPartition> + use<'_> {
+        self.get(name).into_iter().flat_map(Topic::topic_partitions)
+    }
 }
 
 impl Topic {
