@@ -16,7 +16,10 @@
 //! percentile, which says how far another run of the same simulation would move it.
 
 use trial_client::producer::ProducerConfig;
-use trial_reports::{Bands, BenchRun, Histogram, LatencyBand, LoadResult, NoteKind, RunBands, Spread, words};
+use trial_reports::{
+    Bands, BenchRun, Histogram, LatencyBand, LoadResult, Reservation, ReservationKind, RunBands, Spread,
+    words,
+};
 use trial_scenarios::machines::Fleet;
 use trial_workloads::Pace;
 use trial_world::Resource;
@@ -244,9 +247,11 @@ pub fn bands(answer: &BenchAnswer, loads: &[Load], setup: &Setup) -> Bands {
 }
 
 /// Says what a real cluster is expected to show in place of a simulated answer.
-pub fn note(question: &BenchQuestion, answer: &BenchAnswer, loads: &[Load], bands: &Bands) -> String {
-    let modeled = NoteKind::Model.opening();
-    let Some(run) = answer.runs.get(answer.best.unwrap_or(0)) else { return format!("{modeled}. {MORE}") };
+pub fn note(question: &BenchQuestion, answer: &BenchAnswer, loads: &[Load], bands: &Bands) -> Reservation {
+    let note = |expected: &str| {
+        ReservationKind::ModelError.because(format!("These figures come from a model.{expected} {MORE}"))
+    };
+    let Some(run) = answer.runs.get(answer.best.unwrap_or(0)) else { return note("") };
     let is_paced = run.loads.iter().all(|load| load.offered_per_1000_s.is_some());
     let is_uneven = loads.iter().any(|load| matches!(load.pace, Pace::Stages(_) | Pace::Cycle(_)));
     let expected = match question {
@@ -259,7 +264,7 @@ pub fn note(question: &BenchQuestion, answer: &BenchAnswer, loads: &[Load], band
     };
     let tested = ERRORS.lines().next_back().unwrap_or_default();
     let expected = expected.map(|what| format!(" Expect a real cluster to {what}. {tested}"));
-    format!("{modeled}.{} {MORE}", expected.unwrap_or_default())
+    note(&expected.unwrap_or_default())
 }
 
 fn expected_rate(run: &BenchRun, bands: &Bands) -> String {

@@ -1,7 +1,9 @@
 //! Explains a run's throughput or latency, from nothing but what the run measured.
 
-use trial_reports::layout::sentences;
-use trial_reports::{BenchRecord, BenchRun, Histogram, LoadResult, NoteKind, RunState, TargetKind};
+use trial_reports::layout::{capitalized, sentences};
+use trial_reports::{
+    BenchRecord, BenchRun, Histogram, LoadResult, Reservation, ReservationKind, RunState, TargetKind,
+};
 use trial_text::format::precise_span;
 use trial_world::Resource;
 
@@ -21,11 +23,13 @@ pub(super) struct Cause {
     pub(super) why: String,
     pub(super) fix: Option<String>,
     pub(super) next: Option<NextBench>,
+    /// The notes of the record that `why` repeats.
+    pub(super) told: Vec<Reservation>,
 }
 
 impl Cause {
     pub(super) fn new(why: String, fix: Option<&str>) -> Cause {
-        Cause { why, fix: fix.map(str::to_owned), next: None }
+        Cause { why, fix: fix.map(str::to_owned), next: None, told: Vec::new() }
     }
 
     /// Puts a sentence before the reason.
@@ -141,7 +145,8 @@ pub(super) fn limit(record: &BenchRecord, run: &BenchRun) -> Cause {
 pub(super) fn saturated(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
     if let Some(throttled) = run.throttled {
         let fix = "Raise the quota for these clients with kafka-configs.sh.";
-        return Some(Cause::new(format!("The clients met {throttled}."), Some(fix)));
+        let told = record.notes.iter().filter(|note| note.kind == ReservationKind::Quota).cloned().collect();
+        return Some(Cause { told, ..Cause::new(format!("The clients met {throttled}."), Some(fix)) });
     }
     if let Some(busiest) = limits::ranked(run).first().filter(|limit| limit.permille >= SATURATED_PERMILLE) {
         if matches!(busiest.resource, Resource::Connection | Resource::InFlight)
@@ -172,16 +177,15 @@ fn slow_answers(run: &BenchRun) -> Option<Cause> {
 
 /// The note on the load generator is about one run of several, so this one must show the same.
 fn load_generator(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
-    let applies = |note: &&String| match NoteKind::of(note) {
-        Some(NoteKind::BusyClient | NoteKind::BusyPart) => run.has_busy_generator(),
-        Some(NoteKind::SlowPart) => run.state == RunState::Overloaded,
+    let applies = |note: &&Reservation| match note.kind {
+        ReservationKind::BusyClient | ReservationKind::BusyPart => run.has_busy_generator(),
+        ReservationKind::SlowPart => run.state == RunState::Overloaded,
         _ => false,
     };
     let note = record.notes.iter().find(applies)?;
-    Some(match note.split_once(". ") {
-        Some((why, fix)) => Cause::new(format!("{why}."), Some(fix)),
-        None => Cause::new(note.clone(), Some("Check the machines of the parts that fell behind.")),
-    })
+
+    let fix = note.kind.advice().unwrap_or("Check the machines of the parts that fell behind.");
+    Some(Cause { told: vec![note.clone()], ..Cause::new(capitalized(&note.what), Some(fix)) })
 }
 
 /// Returns true if more records wait for consumers than for the brokers.

@@ -1,7 +1,7 @@
 //! Words the result of a sweep. [`crate::trade_off`] has picked the setting.
 
 use trial_reports::words::bytes_rate;
-use trial_reports::{BenchRecord, BenchRun, BenchSubject, RunCost, STORED_MB_NS};
+use trial_reports::{BenchRecord, BenchRun, BenchSubject, Reservation, RunCost, STORED_MB_NS};
 use trial_text::format::{listed, precise_span};
 
 use super::Finding;
@@ -19,14 +19,17 @@ pub(super) fn finding(record: &BenchRecord, goal: Goal) -> Finding {
     let cause = match choices.first().and_then(|choice| Some((choice, &runs[choice.best()?]))) {
         Some((choice, best)) => {
             let (quickest, price) = price_of_speed(runs, choice, goal).unzip();
-            let sentences = [doubt(runs, choice), price, next_best(record, choice, quickest)];
+            let mut told = Vec::new();
+            let sentences = [doubt(runs, choice), price, next_best(record, choice, quickest, &mut told)];
             let others = choices[1..].iter().filter(|other| !is_unranked(&runs[other.runs[0]]));
-            let all =
-                sentences.into_iter().flatten().chain(others.map(|other| of_other(record, other, goal)));
+            let all = sentences
+                .into_iter()
+                .flatten()
+                .chain(others.map(|other| of_other(record, other, goal, &mut told)));
             let why = Vec::from_iter(all).join(" ");
             let next = (!choice.doubtful.is_empty())
                 .then(|| cause::longer(best, "see which side of the goal it is on"));
-            (!why.is_empty()).then(|| Cause { why, fix: fix(runs, best), next })
+            (!why.is_empty()).then(|| Cause { why, fix: fix(runs, best), next, told })
         }
         None => runs.iter().min_by_key(|run| (!was_reached(run), merged(run).at_quantile(0.99))).and_then(
             |nearest| Some(cause::of(record, nearest)?.after(&format!("{} came closest.", nearest.name))),
@@ -142,7 +145,12 @@ fn price_of_speed<'a>(runs: &'a [BenchRun], choice: &Choice, goal: Goal) -> Opti
 }
 
 /// Says why the most tempting other setting lost: the one with the smallest batches, or else the cheapest.
-fn next_best(record: &BenchRecord, choice: &Choice, quickest: Option<&str>) -> Option<String> {
+fn next_best(
+    record: &BenchRecord,
+    choice: &Choice,
+    quickest: Option<&str>,
+    told: &mut Vec<Reservation>,
+) -> Option<String> {
     let runs = &record.runs;
     let best = &runs[choice.best()?];
     let is_told = |run: &usize| {
@@ -184,14 +192,21 @@ fn next_best(record: &BenchRecord, choice: &Choice, quickest: Option<&str>) -> O
             extra(run, best)
         )
     } else if run.offered_per_s().is_some() && !was_reached(run) {
-        format!("With {name}, the load was not sustained. {}", cause::limit(record, run).why)
+        format!("With {name}, the load was not sustained. {}", limit(record, run, told))
     } else if run.loads.iter().any(|load| !load.failed.is_empty()) {
         format!("With {name}, records failed.")
     } else if per_s(run) < per_s(best) * 0.95 {
-        format!("{name} reaches only {}. {}", bytes_rate(per_s(run)), cause::limit(record, run).why)
+        format!("{name} reaches only {}. {}", bytes_rate(per_s(run)), limit(record, run, told))
     } else {
         format!("{name} misses the goal, with a p99 of {}.", precise_span(merged(run).at_quantile(0.99)))
     })
+}
+
+/// Says what limited a run, and adds the notes that this repeats to `told`.
+fn limit(record: &BenchRecord, run: &BenchRun, told: &mut Vec<Reservation>) -> String {
+    let cause = cause::limit(record, run);
+    told.extend(cause.told);
+    cause.why
 }
 
 /// Names the part of the cost in which `run` exceeds `best` most.
@@ -214,7 +229,7 @@ fn extra(run: &BenchRun, best: &BenchRun) -> String {
 }
 
 /// Gives the choice for a lighter load or a weaker guarantee, or says that a load has none.
-fn of_other(record: &BenchRecord, choice: &Choice, goal: Goal) -> String {
+fn of_other(record: &BenchRecord, choice: &Choice, goal: Goal, told: &mut Vec<Reservation>) -> String {
     let first = &record.runs[choice.runs[0]];
     match choice.best().map(|best| &record.runs[best]) {
         Some(_) if choice.runs.len() == 1 && goal.seeks_throughput => {
@@ -227,7 +242,7 @@ fn of_other(record: &BenchRecord, choice: &Choice, goal: Goal) -> String {
         Some(best) => format!("At {}, the best is {}.", load_name(best), settings(best).join(", ")),
         None if choice.runs.len() > 1 => format!("At {}, no setting meets the goal.", load_name(first)),
         None if was_reached(first) => format!("{} misses the goal.", first.name),
-        None => format!("{} was not sustained. {}", first.name, cause::limit(record, first).why),
+        None => format!("{} was not sustained. {}", first.name, limit(record, first, told)),
     }
 }
 

@@ -10,8 +10,8 @@ mod tests;
 use trial_node::Span;
 use trial_reports::words::{bytes_rate, records_per_s};
 use trial_reports::{
-    BenchRecord, BenchRun, BenchSubject, BenchVerdict, NoteKind, Reservation, ReservationKind, RunState,
-    TargetKind, Tolerance, Verdict,
+    BenchRecord, BenchRun, BenchSubject, BenchVerdict, Reservation, ReservationKind, RunState, TargetKind,
+    Tolerance, Verdict, is_background, note_in_words,
 };
 use trial_text::format::{counted, precise_span};
 use trial_workloads::Pace;
@@ -89,7 +89,7 @@ pub fn verdict(
 
     let notes = notes(record, subject, asked, cause.as_ref());
     let (why, fix, next) = match cause {
-        Some(Cause { why, fix, next }) => (Some(why), fix, next),
+        Some(Cause { why, fix, next, .. }) => (Some(why), fix, next),
         None => (None, None, None),
     };
     let is_open = record.verdict == Some(Verdict::Inconclusive);
@@ -271,25 +271,19 @@ fn notes(
     asked: Option<&Asked>,
     cause: Option<&Cause>,
 ) -> Vec<String> {
-    let has_kind = |kinds: &[NoteKind]| {
-        record.notes.iter().filter_map(|note| NoteKind::of(note)).any(|kind| kinds.contains(&kind))
-    };
+    let is_busy =
+        |note: &Reservation| matches!(note.kind, ReservationKind::BusyClient | ReservationKind::BusyPart);
+    let was_busy = record.notes.iter().any(is_busy);
     let is_compressed = record.runs.iter().any(|run| run.compression().is_some_and(|ratio| ratio > 1.03));
-    let is_told = |kind: NoteKind| match kind {
-        NoteKind::Quota => cause.is_some_and(|cause| cause.why.contains("quota")),
-        _ => cause.is_some_and(|cause| cause.why.contains(kind.opening())),
-    };
 
     let mut notes = Vec::new();
     for note in &record.notes {
-        match NoteKind::of(note) {
-            Some(NoteKind::Model) => notes.extend(expectation(record, subject, asked)),
-            Some(NoteKind::Records) if is_compressed => notes.push(note.clone()),
-            Some(NoteKind::Build) if has_kind(&[NoteKind::BusyClient, NoteKind::BusyPart]) => {
-                notes.push(note.clone());
-            }
-            Some(kind) if kind.is_background() || is_told(kind) => {}
-            _ => notes.push(note.clone()),
+        match note.kind {
+            ReservationKind::ModelError => notes.extend(expectation(record, subject, asked)),
+            ReservationKind::RecordContents if is_compressed => notes.push(note_in_words(note)),
+            ReservationKind::Build if was_busy => notes.push(note_in_words(note)),
+            _ if is_background(note) || cause.is_some_and(|cause| cause.told.contains(note)) => {}
+            _ => notes.push(note_in_words(note)),
         }
     }
     notes

@@ -105,9 +105,28 @@ fn a_real_run_blames_the_load_generator_or_nobody() {
     assert_says(&with_cpu(300), &["cannot tell", "0.30 cores"]);
 
     let mut busy = with_cpu(990);
-    busy.notes = vec![format!("{}: it was busy. Use more cores.", NoteKind::BusyClient.opening())];
-    assert_says(&busy, &["it was busy. | Use more cores."]);
+    busy.notes = vec![ReservationKind::BusyClient.because("It was busy.".to_owned())];
+    assert_says(&busy, &["| It was busy. | Use more cores"]);
     assert!(verdict(&busy, None, &Tolerance::default()).0.notes.is_empty(), "the note stands once");
+}
+
+#[test]
+fn a_merge_keeps_the_cause_that_only_one_share_had() {
+    let share = |value: &str, cpu_ms| {
+        let mut part = record(vec![BenchRun { client_cpu_ns: Some(cpu_ms * MS), ..overloaded() }], "5");
+        let setting = json!({ "of": "load", "name": "share", "value": value, "given": true });
+        part.settings.push(serde_json::from_value(setting).unwrap());
+        part
+    };
+    let mut busy = share("1/2", 990);
+    busy.tell([ReservationKind::BusyClient.because("It was busy.".to_owned())]);
+    let stored = serde_json::from_str(&trial_reports::bench_json(&busy)).unwrap();
+
+    let merged = trial_reports::merge(&[stored, share("2/2", 100)]).unwrap();
+    let (verdict, _) = verdict(&merged, None, &Tolerance::default());
+    assert_eq!(verdict.why.as_deref(), Some("Share 1/2: It was busy."));
+    assert_eq!(verdict.fix.as_deref(), ReservationKind::BusyClient.advice());
+    assert!(verdict.notes.iter().all(|note| !note.contains("It was busy")), "{:?}", verdict.notes);
 }
 
 #[test]

@@ -177,6 +177,11 @@ impl ExpectationId {
         ExpectationId::key("symptom.max").of(index).bounded(max_ns)
     }
 
+    /// Returns the first thing that it applies to. For a part of a guarantee, that is the stage at its end.
+    pub fn part(&self) -> Option<&str> {
+        self.scope.first().map(String::as_str)
+    }
+
     /// Returns true if it applies to this part of a design.
     pub fn is_about(&self, part: &str) -> bool {
         self.scope.iter().any(|it| it == part)

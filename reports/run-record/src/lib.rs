@@ -58,7 +58,7 @@ pub use setting_edit::SettingEdit;
 pub use share_groups::ShareGroupRecord;
 pub use spreadsheet::spreadsheet_text;
 pub use trouble::*;
-pub use typed::{Subject, TypedFacts, ViolationFacts};
+pub use typed::{Subject, TimeBound, TypedFacts, ViolationFacts};
 pub use verdict::Caveat;
 pub use violations::ViolationGroup;
 pub use why::{Chain, ChainStep, Explanation, FaultWeight, Frame};

@@ -5,7 +5,7 @@ use trial_text::format::{counted, listed};
 use crate::{Chain, Cure, CutShort, Explanation, Proof, ProofEffort};
 
 impl Chain {
-    /// Returns the causes alone. Earlier releases stored only a sentence that starts with the harm.
+    /// Returns the causes alone, or the headline of a chain that reports a fact and seeks no cause.
     pub fn cause_in_words(&self) -> &str {
         if self.cause.is_empty() { &self.headline } else { &self.cause }
     }

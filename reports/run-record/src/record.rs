@@ -231,6 +231,13 @@ pub struct RunRecord {
     #[serde(default, skip_serializing_if = "crate::Remarks::is_absent")]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub remarks: crate::Remarks,
+    /// The kind of each of `remarks`, such as `observation`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub remark_kinds: Vec<String>,
+    /// For each broken part of the guarantee, the stage and its damage in a clause, without the settings that are to
+    /// blame. The JSON form leaves it out.
+    #[serde(skip)]
+    pub breaches: Vec<(crate::ExpectationId, String)>,
     /// The reason why the run is undecided: it reached its memory budget before the final checks, or a run on
     /// real brokers could not be judged. `verdict` is then `inconclusive`, unless `violations` has one that
     /// fails the run.

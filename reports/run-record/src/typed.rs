@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Pending, Property};
 use trial_sorted::SortedMap;
+use trial_text::format::precise_span;
 
 use crate::{ExpectationId, GroupFigures, RunRecord, ViolationRecord, Work};
 
@@ -76,6 +77,36 @@ pub enum Subject {
     },
 }
 
+impl Subject {
+    /// Names the figure and spells its bound, if the figure is a time.
+    pub fn time_bound(&self, max_ns: u64) -> Option<TimeBound> {
+        let (figure, limit) = match self {
+            Subject::LongestOutage => ("the longest outage", precise_span(max_ns)),
+            Subject::WriteOutage => ("the longest wait of producers", precise_span(max_ns)),
+            Subject::Leaderless => ("a partition's time without a leader", precise_span(max_ns)),
+            Subject::ProduceLatency => ("produce p99", format!("{} ms", max_ns as f64 / 1e6)),
+            _ => return None,
+        };
+        Some(TimeBound { figure, limit })
+    }
+}
+
+/// A bound on a time, in words.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TimeBound {
+    /// The time that is bounded, such as `the longest outage`.
+    pub figure: &'static str,
+    /// Its highest value, with the unit.
+    pub limit: String,
+}
+
+/// Campaigns group their failures by these words, so the spelling stays.
+impl std::fmt::Display for TimeBound {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} is at most {}", self.figure, self.limit)
+    }
+}
+
 /// The meaning of a violation. It has a copy of what its property declares, because the reader of a record need not
 /// know the service that the property belongs to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -140,6 +171,8 @@ pub struct TypedFacts {
     expectations_of_accounts: Vec<Option<ExpectationId>>,
     expectations_of_chains: Vec<Vec<ExpectationId>>,
     #[serde(default)]
+    breaches: Vec<(ExpectationId, String)>,
+    #[serde(default)]
     beyond_survive_ns: Option<u64>,
     slowest_writes_ns: SortedMap<String, u64>,
     #[serde(default)]
@@ -159,6 +192,7 @@ impl RunRecord {
         TypedFacts {
             violations: self.violations.iter().map(|violation| violation.facts.clone()).collect(),
             slowest_writes_ns: self.slowest_writes_ns.clone(),
+            breaches: self.breaches.clone(),
             beyond_survive_ns: self.beyond_survive_ns,
             acked_by_topic: self.acked_by_topic.clone(),
             failed_by_topic: self.failed_by_topic.clone(),
@@ -191,6 +225,7 @@ impl RunRecord {
             chain.expectations.clone_from(ids);
         }
 
+        self.breaches.clone_from(&typed.breaches);
         self.slowest_writes_ns.clone_from(&typed.slowest_writes_ns);
         self.acked_by_topic.clone_from(&typed.acked_by_topic);
         self.failed_by_topic.clone_from(&typed.failed_by_topic);

@@ -68,8 +68,8 @@ impl RunRecord {
             let ViolationRecord { property, cause, .. } = group.first;
             let total =
                 self.violation_counts.iter().find(|it| it.property == *property && it.cause == *cause);
-            // Records of earlier releases have only the examples.
-            group.count = total.map_or(group.others.len() as u64 + 1, |total| total.count);
+            let examples = group.others.len() as u64 + 1;
+            group.count = total.map_or(examples, |total| total.count);
         }
         groups.stable_sort_by_key(|group| (group.first.expected, group.first.at_ns));
         groups

@@ -152,6 +152,8 @@ impl RunRecord {
     fn add_sentences(&mut self, cluster: &str, own: &RunRecord) {
         let placed = |sentence: &String| in_cluster(cluster, sentence);
         self.remarks.0.extend(own.remarks.iter().map(placed));
+        self.remark_kinds.extend_from_slice(&own.remark_kinds);
+        self.breaches.extend(own.breaches.iter().map(|(id, deed)| (id.clone(), placed(deed))));
         self.notes
             .extend(own.notes.iter().map(|note| crate::Note { what: placed(&note.what), ..note.clone() }));
         for expectation in &own.expectations {

@@ -19,10 +19,8 @@ fn height(ns: f64) -> f64 {
 /// Draws a line with its band for each state, the goal and the peak load.
 pub(super) fn p99_against_load(record: &SizeRecord) -> String {
     let runs = || record.curves.iter().flat_map(|curve| &curve.runs);
-    // Records of earlier versions have one band for all runs.
-    let (usual_low, usual_high) = record.band.map_or((1.0, 1.0), |band| (band.p99_low, band.p99_high));
-    let good = |run: &SizingRun| run.band.as_ref().map_or(usual_low, |band| band.low);
-    let bad = |run: &SizingRun| run.band.as_ref().map_or(usual_high, |band| band.high);
+    let good = |run: &SizingRun| run.band.as_ref().map_or(1.0, |band| band.low);
+    let bad = |run: &SizingRun| run.band.as_ref().map_or(1.0, |band| band.high);
     let ends = || {
         let both = |run| {
             record.charted_p99(run).map(|p99| [good(run), bad(run)].map(|end| (p99 as f64 * end) as u64))

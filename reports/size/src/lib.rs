@@ -5,6 +5,7 @@ mod doubts;
 mod estimates;
 mod headroom;
 mod lead;
+mod migrate;
 mod opening;
 mod outline;
 mod page;

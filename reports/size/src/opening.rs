@@ -34,9 +34,9 @@ impl SizeRecord {
         self.measurement.as_ref().is_some_and(|measurement| measurement.is_missed)
     }
 
-    /// Records of earlier versions have no headline.
+    /// Returns the headline, after the advice for a running cluster.
     pub(super) fn first_sentence(&self) -> String {
-        let headline = if self.headline.is_empty() { &self.answer } else { &self.headline };
+        let headline = &self.headline;
         let Some(Resize { advice: Some(advice), moves, recommended_move, .. }) = &self.resize else {
             return headline.clone();
         };
@@ -94,15 +94,13 @@ pub(super) fn caveats(record: &SizeRecord, length: Length) -> Labelled {
     let mut rules = Vec::new();
     if length == Length::Brief {
         saved.truncate(1);
-        // Managed services have capitalized names, and their missing prices leave the answer's own price whole.
-        unpriced.retain(|name| !name.starts_with(char::is_uppercase));
+        unpriced.retain(|name| !record.unpriced_services.contains(name));
         rules.extend(record.rules.iter().filter(|rule| rule.binds.is_some()).map(rule_in_words));
     }
 
     let mut lines = Labelled::default();
     lines.add("WARNING", &record.warnings);
-    let assumed = record.assumptions.iter().map(|text| text.strip_prefix("Assumed: ").unwrap_or(text));
-    lines.add("assumed", assumed);
+    lines.add("assumed", record.typed_assumptions.iter().map(|assumption| &assumption.what));
     if record.suffices() || length == Length::Full {
         lines.add("to save", saved);
     }
@@ -126,13 +124,10 @@ fn savings(all: &[Saving], basis: &str) -> Vec<String> {
     if !largest.is_guess {
         return Vec::from_iter(sure);
     }
-    // Earlier versions named no drawback, and measured made-up records.
-    let ratio = if largest.drawback.is_empty() {
-        "compress as well as Trial's sample data"
-    } else {
-        "shrink to half"
-    };
-    let guess =
-        format!("{} if your records {ratio} (--payload measures yours){}.", words(largest), but(largest));
+    let guess = format!(
+        "{} if your records shrink to half (--payload measures yours){}.",
+        words(largest),
+        but(largest)
+    );
     [guess].into_iter().chain(sure).collect()
 }

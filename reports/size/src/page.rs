@@ -41,7 +41,7 @@ pub fn to_html(record: &SizeRecord) -> String {
     );
     out += &verdict::reasons(record).to_html();
     out += &lead(record);
-    out += &verdict::figures(record, &headline).to_html();
+    out += &verdict::figures(record).to_html();
     out += &opening::caveats(record, Length::Full).to_html();
     out += "</header>\n";
     out.extend(sections.iter().map(ToHtml::to_html));

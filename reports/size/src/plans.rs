@@ -180,7 +180,7 @@ pub struct BrokerPod {
     pub zones: u32,
     /// Replicas per partition.
     pub replication_factor: u32,
-    /// The volumes that make up its disk space; 0 in the records of earlier versions.
+    /// The volumes that make up its disk space.
     #[serde(default)]
     pub volumes: u32,
     /// The throughput that the disks were run with.

@@ -116,6 +116,9 @@ pub struct SizeRecord {
     /// The verdict on the cluster, in one short sentence.
     #[serde(default)]
     pub headline: String,
+    /// True if `headline` has the price. The JSON form leaves it out.
+    #[serde(skip)]
+    pub headline_has_price: bool,
     /// The way in which it misses the goal.
     #[serde(default)]
     pub reason: Option<String>,
@@ -134,6 +137,9 @@ pub struct SizeRecord {
     /// The options and costs that were left out for lack of a price.
     #[serde(default)]
     pub unpriced: Vec<String>,
+    /// The managed services among them. Their missing prices leave the cluster's own price whole.
+    #[serde(default)]
+    pub unpriced_services: Vec<String>,
     /// True if a search recommends this cluster. It then meets the goal, or `measurement` says how to find out.
     #[serde(default)]
     pub is_recommended: bool,
@@ -144,6 +150,9 @@ pub struct SizeRecord {
     /// The assumption about the load, for lack of a figure. `chance` holds only if it is true.
     #[serde(default)]
     pub assumptions: Vec<String>,
+    /// The same assumptions, each with its kind.
+    #[serde(default)]
+    pub typed_assumptions: Vec<Assumption>,
     /// The cluster's figures by arithmetic.
     #[serde(default)]
     pub estimate: Option<Estimate>,
@@ -180,6 +189,37 @@ pub struct SizeRecord {
     /// The goal that the cluster meets in place of one that cannot be met.
     #[serde(default)]
     pub nearest: Option<NearestGoal>,
+}
+
+/// Something that an answer takes for granted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct Assumption {
+    /// Its source.
+    pub kind: AssumptionKind,
+    /// The words that follow the label `assumed`.
+    pub what: String,
+}
+
+/// The sources of an assumption.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum AssumptionKind {
+    /// Trial chose it, for lack of a figure.
+    Guessed,
+    /// It is fitted to the user's measurements.
+    Fitted,
+}
+
+impl Assumption {
+    /// Returns it as sentences that need no label.
+    pub fn in_words(&self) -> String {
+        match self.kind {
+            AssumptionKind::Guessed => format!("Assumed: {}", self.what),
+            AssumptionKind::Fitted => self.what.clone(),
+        }
+    }
 }
 
 /// The parts of an answer that are simulated. All others are computed.
@@ -461,7 +501,7 @@ pub enum CostKind {
     Storage,
     /// Bytes that cross zones, or enter and leave a service.
     Traffic,
-    /// Not recorded, as in the records of earlier versions.
+    /// Not recorded.
     #[default]
     Unknown,
 }

@@ -40,7 +40,7 @@ fn pool(record: &SizeRecord, pod: &BrokerPod, suffix: &str, roles: &str, replica
     let name = quoted(&format!("{cluster}-{suffix}"));
     let cluster = quoted(cluster);
     // A claim must not be larger than a local disk, nor smaller than the volume that was sized.
-    let count = pod.volumes.max(1);
+    let count = pod.volumes;
     let bytes = record.cluster.disk_bytes.div_ceil(count.into());
     let gib = if record.cluster.volume.is_some() { bytes.div_ceil(1 << 30) } else { bytes >> 30 };
     let further = String::from_iter(

@@ -50,7 +50,7 @@ fn answer(record: &SizeRecord, caveats: &Labelled) -> String {
     let headline = record.first_sentence();
     let parts = [
         format!("{headline}\n"),
-        verdict::reasons(record).to_text() + &verdict::figures(record, &headline).to_text(),
+        verdict::reasons(record).to_text() + &verdict::figures(record).to_text(),
         caveats.to_text(),
     ];
     Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("\n")

@@ -14,8 +14,7 @@ pub const RANGE_CHANCE: f64 = 0.7;
 /// Returns the goal, what decides it and what to change.
 pub(super) fn reasons(record: &SizeRecord) -> Labelled {
     let mut lines = Labelled::default();
-    // Records of earlier versions have the question only as a whole.
-    lines.add("goal", [if record.goal.is_empty() { &record.question } else { &record.goal }]);
+    lines.add("goal", [&record.goal]);
     lines.add("WHY", why(record));
     lines.add("FIX", fix(record));
     lines.add("FIX", higher_ceiling(record));
@@ -28,13 +27,13 @@ pub(super) fn reasons(record: &SizeRecord) -> Labelled {
 }
 
 /// Returns the headroom, the CPU use, the cost, the certainty and the topics.
-pub(super) fn figures(record: &SizeRecord, headline: &str) -> Labelled {
+pub(super) fn figures(record: &SizeRecord) -> Labelled {
     let mut lines = Labelled::default();
     if record.reason.is_none() {
         lines.add("headroom", headroom::headroom(record));
     }
     lines.add("CPU", headroom::cpu(record));
-    lines.add("cost", [cost(record, headline)]);
+    lines.add("cost", [cost(record)]);
     lines.add("certainty", certainty(record));
     lines.add("topics", [layout(record)]);
     lines
@@ -86,7 +85,7 @@ fn fix(record: &SizeRecord) -> Option<String> {
         return Some(proven(record, fix));
     }
 
-    match record.advice.as_ref().or(record.next_step.as_ref()) {
+    match &record.advice {
         Some(advice) => Some(capitalized(advice)),
         None if record.is_undecided() => None,
         // A search ends here too, and WHY need not name a limit.
@@ -144,7 +143,7 @@ fn returning(record: &SizeRecord) -> Option<String> {
     })
 }
 
-fn cost(record: &SizeRecord, headline: &str) -> String {
+fn cost(record: &SizeRecord) -> String {
     let Some(total) = record.cluster.usd_per_month else { return "These machines have no price.".to_owned() };
     let mut parts = Vec::new();
     for (kind, name) in KINDS {
@@ -156,7 +155,7 @@ fn cost(record: &SizeRecord, headline: &str) -> String {
     }
 
     let parts = listed(&parts, KINDS.len());
-    let mut text = match (parts.is_empty(), headline.contains(&dollars(total))) {
+    let mut text = match (parts.is_empty(), record.headline_has_price) {
         (true, _) => format!("{} a month.", dollars(total)),
         (false, true) => format!("{parts}."),
         (false, false) => format!("{} a month: {parts}.", dollars(total)),

@@ -6,7 +6,7 @@ use trial_text::yaml::Yaml;
 const MARKUP: &str = "<script>\"'";
 
 fn earlier() -> SizeRecord {
-    serde_json::from_str(include_str!("earlier-size.json")).expect("an earlier record still opens")
+    SizeRecord::from_json(include_str!("earlier-size.json")).expect("an earlier record still opens")
 }
 
 fn with_pod(mut record: SizeRecord) -> SizeRecord {
@@ -14,6 +14,7 @@ fn with_pod(mut record: SizeRecord) -> SizeRecord {
         cluster: "shop".to_owned(),
         zones: 3,
         replication_factor: 3,
+        volumes: 1,
         is_pinned_to_machine: true,
         heap_mib: 2_688,
         ..BrokerPod::default()

@@ -9,6 +9,8 @@ pub struct Account {
     pub happened: Option<String>,
     /// The fault that fired, as a clause in the past tense.
     pub fault: Option<String>,
+    /// True if that clause has the application as its subject, so that `cause` can say `it`.
+    pub fault_names_application: bool,
     /// The kind of that fault, in the plural: `kills`.
     pub fault_kind: Option<&'static str>,
     /// Sentences on the mistake or the bug behind `happened`.

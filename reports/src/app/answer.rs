@@ -50,7 +50,7 @@ impl Answer {
             Some(fault) => format!("{lead}: {fault}."),
             None => "This happened without any fault.".to_owned(),
         }];
-        why.extend(cause(case));
+        why.extend(account.cause.clone());
         why.extend(account.remarks.iter().cloned());
         Answer {
             happened: account.happened.iter().cloned().collect(),
@@ -59,19 +59,6 @@ impl Answer {
             ..Answer::default()
         }
     }
-}
-
-/// Returns the sentences on the mistake. They follow one on the fault, so `it` may have to be spelled out.
-fn cause(case: &TryRecord) -> Option<String> {
-    let cause = case.account.cause.as_deref()?;
-    let is_subject_known =
-        case.account.fault.as_ref().is_some_and(|fault| fault.starts_with("the application"));
-    Some(match cause.split_once(' ') {
-        Some(("It", rest)) if !is_subject_known => format!("The application {rest}"),
-        Some(("Its", rest)) if !is_subject_known => format!("The application's {rest}"),
-        Some(("After", _)) if !is_subject_known => cause.replacen(" it ", " the application ", 1),
-        _ => cause.to_owned(),
-    })
 }
 
 fn of_failure(record: &TestRecord, leading: &TryRecord) -> Answer {
@@ -86,7 +73,7 @@ fn of_failure(record: &TestRecord, leading: &TryRecord) -> Answer {
         }
         let mut problem = case.in_words();
         if told.iter().all(|known| known.mistake != case.mistake) {
-            for sentence in cause(case).iter().chain(&case.account.fix) {
+            for sentence in case.account.cause.iter().chain(&case.account.fix) {
                 problem += &format!(" {sentence}");
             }
         }

@@ -82,7 +82,7 @@ pub fn from_run(record: &RunRecord) -> BenchRecord {
         verdict: Some(record.verdict),
         answer: record.about.clone(),
         damage: damage(record),
-        notes: vec!["this is a scenario run, so its figures include faults and recovery".to_owned()],
+        notes: note("this is a scenario run, so its figures include faults and recovery"),
         settings: settings.map(|(name, value)| setting("run", name, value)).into(),
         ..benchmark(LoadResult {
             acked_bytes: record.compression.record_bytes,
@@ -148,14 +148,19 @@ pub(crate) fn from_openmessaging(result: &OpenMessagingResult) -> BenchRecord {
             kind: if is_rabbitmq { TargetKind::Rabbitmq } else { TargetKind::Real },
             name: format!("{}, measured by the OpenMessaging Benchmark", result.driver),
             brokers: 0,
-            profile: None, bands: None,
+            profile: None,
+            bands: None,
         },
         answer: result.workload.clone(),
-        notes: vec![
-            "the OpenMessaging Benchmark counts produce latency from the actual send time, not the intended one".to_owned(),
-        ],
+        notes: note(
+            "the OpenMessaging Benchmark counts produce latency from the actual send time, not the intended one",
+        ),
         ..benchmark(LoadResult { produce, groups: vec![group(read, end_to_end)], ..load })
     }
+}
+
+fn note(what: &str) -> Vec<crate::Reservation> {
+    vec![crate::ReservationKind::Measurement.because(what.to_owned())]
 }
 
 /// Wraps a load in a single-run benchmark.

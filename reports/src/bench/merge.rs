@@ -7,7 +7,7 @@
 use super::combine::{self, Part};
 use super::figures::{bytes_rate, rate, total};
 use super::{BenchRecord, BenchRun, BenchSetting, RunState, TargetKind};
-use crate::Verdict;
+use crate::{Reservation, ReservationKind, Verdict};
 use trial_sorted::SortedMap;
 use trial_text::format::precise_span;
 
@@ -76,9 +76,8 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
 
     let mut notes = notes(parts, &order);
     if !known {
-        notes.push(
-            "some parts have no start time, so series are aligned as if all started together".to_owned(),
-        );
+        let what = "some parts have no start time, so series are aligned as if all started together";
+        notes.push(ReservationKind::Measurement.because(what.to_owned()));
     }
 
     let best = first.best.filter(|_| order.iter().all(|part| parts[*part].best == first.best));
@@ -212,20 +211,24 @@ fn began_ns(part: &BenchRecord) -> Option<i64> {
 }
 
 /// Merges and deduplicates notes. A note that only some parts have is prefixed with the share.
-fn notes(parts: &[BenchRecord], order: &[usize]) -> Vec<String> {
-    let mut notes: Vec<String> = Vec::new();
+fn notes(parts: &[BenchRecord], order: &[usize]) -> Vec<Reservation> {
+    let mut notes = Vec::new();
     for (nth, part) in order.iter().enumerate() {
         for note in &parts[*part].notes {
             let everywhere = parts.iter().all(|other| other.notes.contains(note));
-            let note =
-                if everywhere { note.clone() } else { format!("share {}/{}: {note}", nth + 1, order.len()) };
+            let note = if everywhere {
+                note.clone()
+            } else {
+                note.kind.because(format!("share {}/{}: {}", nth + 1, order.len(), note.what))
+            };
             if !notes.contains(&note) {
                 notes.push(note);
             }
         }
     }
     if parts.iter().any(|part| part.commit != parts[0].commit) {
-        notes.push("the parts were measured by different versions of trial".to_owned());
+        let what = "the parts were measured by different versions of trial";
+        notes.push(ReservationKind::Measurement.because(what.to_owned()));
     }
     notes
 }

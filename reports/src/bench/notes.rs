@@ -1,53 +1,83 @@
-//! Tells the notes of a benchmark apart. A record stores them as sentences, so each kind has a fixed opening.
+//! The notes of a benchmark or a comparison. Each has a kind, and JSON has its sentences beside that.
 
-/// A kind of note that a summary words anew or leaves out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NoteKind {
-    /// The error of the model behind a simulated cluster.
-    Model,
-    /// Values were simulated as sizes.
-    SizesOnly,
-    /// The traffic between zones.
-    Zones,
-    /// The contents of the records.
-    Records,
-    /// The build of Trial.
-    Build,
-    /// A quota held the clients back.
-    Quota,
-    /// The load generator had no CPU to spare. A second sentence has the remedy.
-    BusyClient,
-    /// The same for some parts of a split load.
-    BusyPart,
-    /// Only some parts of a split load fell behind.
-    SlowPart,
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::{BenchRecord, migrate};
+use crate::{Fate, Reservation, ReservationKind};
+
+/// The notes, as JSON has them.
+#[derive(Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub(super) struct StoredNotes {
+    /// Caveats, most important first. Examples: the client was the bottleneck, a run never became steady, or
+    /// payloads were synthetic.
+    notes: Vec<String>,
+    /// The same caveats, each with its kind and without its remedy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    typed_notes: Vec<StoredNote>,
 }
 
-const OPENINGS: [(NoteKind, &str); 9] = [
-    (NoteKind::Model, "These figures come from a model"),
-    (NoteKind::SizesOnly, "Values were simulated as sizes only"),
-    (NoteKind::Zones, "Traffic between zones is"),
-    (NoteKind::Records, "The records are"),
-    (NoteKind::Build, "This is Trial's"),
-    (NoteKind::Quota, "These figures do not show what the cluster could do"),
-    (NoteKind::BusyClient, "The client was the bottleneck"),
-    (NoteKind::BusyPart, "A load machine was the bottleneck"),
-    (NoteKind::SlowPart, "A load machine or its network may have been the bottleneck"),
-];
+/// A caveat with its kind.
+#[derive(Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+struct StoredNote {
+    /// Its kind, such as `busy-client`. Later releases add kinds.
+    kind: String,
+    /// The fact.
+    what: String,
+}
 
-impl NoteKind {
-    /// Returns the words with which such a note must begin.
-    pub fn opening(self) -> &'static str {
-        OPENINGS.iter().find(|(kind, _)| *kind == self).expect("every kind has an opening").1
+impl BenchRecord {
+    /// Adds warnings and notes, each to the list that its fate calls for, unless that has it.
+    pub fn tell(&mut self, all: impl IntoIterator<Item = Reservation>) {
+        for remark in all {
+            let list = match remark.kind.fate() {
+                Fate::Note => &mut self.notes,
+                Fate::Warning | Fate::Inconclusive => &mut self.reservations,
+            };
+            if !list.contains(&remark) {
+                list.push(remark);
+            }
+        }
+    }
+}
+
+/// Puts a note into words, with the remedy that its kind has.
+pub fn note_in_words(note: &Reservation) -> String {
+    match (note.kind.fate(), note.kind.advice()) {
+        (Fate::Note, Some(advice)) => format!("{} {advice}", note.what),
+        _ => note.what.clone(),
+    }
+}
+
+/// Returns true if a note only describes the benchmark, and casts no doubt on this result in particular.
+pub fn is_background(note: &Reservation) -> bool {
+    use ReservationKind::{Build, ModelError, RecordContents, SizesOnly, ZoneTraffic};
+    matches!(note.kind, ModelError | SizesOnly | ZoneTraffic | RecordContents | Build)
+}
+
+pub(super) fn write<S: Serializer>(notes: &[Reservation], to: S) -> Result<S::Ok, S::Error> {
+    let typed =
+        |note: &Reservation| StoredNote { kind: note.kind.name().to_owned(), what: note.what.clone() };
+    let stored = StoredNotes {
+        notes: notes.iter().map(note_in_words).collect(),
+        typed_notes: notes.iter().map(typed).collect(),
+    };
+    stored.serialize(to)
+}
+
+pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Reservation>, D::Error> {
+    let StoredNotes { notes, typed_notes } = StoredNotes::deserialize(from)?;
+    if typed_notes.len() != notes.len() {
+        return Ok(notes.into_iter().map(migrate::note).collect());
     }
 
-    /// Returns the kind of a stored note, if it has one.
-    pub fn of(note: &str) -> Option<NoteKind> {
-        OPENINGS.iter().find(|(_, opening)| note.starts_with(opening)).map(|(kind, _)| *kind)
-    }
-
-    /// Returns true if the note only describes the benchmark, and casts no doubt on this result in particular.
-    pub fn is_background(self) -> bool {
-        matches!(self, Self::Model | Self::SizesOnly | Self::Zones | Self::Records | Self::Build)
-    }
+    let note = |(StoredNote { kind, what }, sentences): (StoredNote, String)| match ReservationKind::ALL
+        .iter()
+        .find(|known| known.name() == kind)
+    {
+        Some(known) => known.because(what),
+        None => ReservationKind::Measurement.because(sentences),
+    };
+    Ok(typed_notes.into_iter().zip(notes).map(note).collect())
 }

@@ -76,7 +76,7 @@ fn about(record: &BenchRecord) -> Section {
 
     let mut blocks = vec![Block::paragraph(&record.answer)];
     if !record.notes.is_empty() {
-        blocks.push(Block::list_of_class("notes", &record.notes));
+        blocks.push(Block::list_of_class("notes", record.notes.iter().map(super::note_in_words)));
     }
     blocks.push(Block::html(strip));
     Section::new("about", "About this benchmark", blocks)

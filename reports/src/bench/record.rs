@@ -38,9 +38,10 @@ pub struct BenchRecord {
     pub reservations: Vec<Reservation>,
     /// The answer, in one sentence.
     pub answer: String,
-    /// Caveats, most important first. Examples: the client was the bottleneck, a run never became steady,
-    /// payloads were synthetic, or a machine profile is not calibrated.
-    pub notes: Vec<String>,
+    /// The caveats that cannot change the verdict, most important first.
+    #[serde(flatten, serialize_with = "super::notes::write", deserialize_with = "super::notes::read")]
+    #[cfg_attr(feature = "schemars", schemars(with = "super::notes::StoredNotes"))]
+    pub notes: Vec<Reservation>,
     /// The effective settings.
     pub settings: Vec<BenchSetting>,
     /// The runs, in order. Empty only if the benchmark was interrupted before the first.

@@ -47,7 +47,7 @@ pub fn bench_text(record: &BenchRecord, verdict: &BenchVerdict) -> String {
         out.push('\n');
     }
     for note in &record.notes {
-        out += &format!("note: {}\n", one_line(note));
+        out += &format!("note: {}\n", one_line(&super::note_in_words(note)));
     }
 
     let rows = record.rows();

@@ -1,6 +1,6 @@
 //! What a benchmark's text and page open with. It is derived from a record, and not stored.
 
-use super::figures::{NONE, OVERLOADED_MARK, records_per_s};
+use super::figures::records_per_s;
 use super::{BenchRecord, BenchRun, LoadResult, RunState, Windows};
 use crate::Verdict;
 use crate::layout::Labelled;
@@ -51,7 +51,7 @@ impl BenchVerdict {
             why: None,
             fix: None,
             warnings: Vec::new(),
-            notes: record.notes.clone(),
+            notes: record.notes.iter().map(super::note_in_words).collect(),
         }
     }
 
@@ -116,9 +116,8 @@ pub fn with_verdict(verdict: Option<Verdict>, answer: &str) -> String {
 fn percentiles(run: &BenchRun, windows: &Windows) -> Option<String> {
     let mut each = Vec::new();
     for (ppm, name) in [(500_000, "p50"), (990_000, "p99"), (999_000, "p99.9")] {
-        let latency = run.latency(windows, ppm);
-        if latency != NONE {
-            each.push(format!("{name} {}", latency.trim_end_matches(OVERLOADED_MARK)));
+        if let Some(latency) = windows.spread(ppm) {
+            each.push(format!("{name} {latency:#}"));
         }
     }
     let doubt = if run.state == RunState::Overloaded { " (with the backlog)" } else { "" };

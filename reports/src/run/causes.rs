@@ -80,14 +80,31 @@ fn is_outage(chain: &Chain) -> bool {
     matches!(chain.trouble, Some(Trouble::Outage { .. } | Trouble::Stall { .. }))
 }
 
+/// The reasons for a run's longest outage.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LongestWait {
+    /// Sentences on what clients waited for during most of it, and on `bugs`.
+    pub why: Option<String>,
+    /// The names of the bugs of Kafka that the run met meanwhile.
+    pub bugs: Vec<String>,
+}
+
 /// Says what clients waited for during most of their longest outage.
-pub fn longest_wait(record: &RunRecord) -> Option<String> {
-    let outage = record.longest_outage()?;
-    let reason = outage.reasons.iter().max_by_key(|it| it.to_ns.saturating_sub(it.from_ns));
-    let reason = reason.map(|it| format!("the main reason: {}", it.what));
-    let clauses =
-        Vec::from_iter(reason.into_iter().chain(bugs_during(record, outage).into_iter().map(known_cause)));
-    (!clauses.is_empty()).then(|| sentences(clauses))
+pub fn longest_wait(record: &RunRecord) -> LongestWait {
+    let Some(outage) = record.longest_outage() else { return LongestWait::default() };
+    let bugs = bugs_during(record, outage);
+
+    let mut clauses = Vec::new();
+    let longest = outage.reasons.iter().max_by_key(|reason| reason.to_ns.saturating_sub(reason.from_ns));
+    if let Some(reason) = longest {
+        clauses.push(format!("the main reason: {}", reason.what));
+    }
+    clauses.extend(bugs.iter().copied().map(known_cause));
+
+    LongestWait {
+        why: (!clauses.is_empty()).then(|| sentences(clauses)),
+        bugs: bugs.iter().map(|bug| bug.name.clone()).collect(),
+    }
 }
 
 /// Describes the problems after the `first`, without repeating its causes.
@@ -127,7 +144,7 @@ pub fn other_problems<'a>(first: &Chain, others: impl IntoIterator<Item = &'a Ch
 
 /// Returns true if a chain says what happened, and has no cause to give.
 fn only_repeats(chain: &Chain) -> bool {
-    !chain.harm.is_empty() && chain.headline.trim_end_matches('.').ends_with(&chain.harm)
+    matches!(chain.trouble, Some(Trouble::Unread)) && chain.cause.is_empty()
 }
 
 fn is_damage(chain: &Chain) -> bool {

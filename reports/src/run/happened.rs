@@ -7,7 +7,7 @@ use trial_text::format::{count, counted, listed, moment, span};
 use crate::promise::PromiseRecord;
 use crate::{
     AnomalyKind, CauseRecord, Demand, Expectation, ExpectedHarm, Outage, OutageKind, ReasonKind,
-    ReservationKind, RunRecord, Subject, Verdict, ViolationRecord,
+    ReservationKind, RunRecord, Subject, TimeBound, Verdict, ViolationRecord,
 };
 
 /// The most partitions, errors or places that a sentence names.
@@ -247,10 +247,9 @@ fn unmet_in_words(record: &RunRecord, unmet: &Expectation) -> String {
                 consequence(record, unmet)
             )
         }
-        (
-            _,
-            Subject::LongestOutage | Subject::WriteOutage | Subject::Leaderless | Subject::ProduceLatency,
-        ) if let Some((figure, limit)) = what.split_once(" is at most ") => {
+        _ if let Some(max_ns) = id.bound_of_key()
+            && let Some(TimeBound { figure, limit }) = subject.time_bound(max_ns) =>
+        {
             format!("{figure} was {found}, and the scenario allows at most {limit}")
         }
         _ => format!("Expected: {what}. Found: {found}"),

@@ -70,8 +70,8 @@ pub fn sweep() -> BenchRecord {
         answer: "batch.size=65536 is the best for 200 k/s: produce p99 13.4 ms, 22 % less than with 1048576."
             .into(),
         notes: vec![
-            "batch.size=16384 did not reach 200 k/s: it was overloaded".into(),
-            "contents were made up (25 % random bytes): compressed sizes say little about yours".into(),
+            note("batch.size=16384 did not reach 200 k/s: it was overloaded"),
+            note("contents were made up (25 % random bytes): compressed sizes say little about yours"),
         ],
         settings: settings(&[
             ("load", "--rate", "200k/s", true),
@@ -132,7 +132,7 @@ pub fn simulated() -> BenchRecord {
         },
         question: "latency at the given rates".into(),
         answer: "Half of the records are acknowledged within 2.0 ms, 99 % within 9.4 ms.".into(),
-        notes: vec!["the machine profile m6i.large is not calibrated yet".into()],
+        notes: vec![note("the machine profile m6i.large is not calibrated yet")],
         settings: settings(&[
             ("load", "--rate", "50k/s", true),
             ("producer", "acks", "all", false),
@@ -291,4 +291,8 @@ impl Noise {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) % bound.max(1)
     }
+}
+
+fn note(what: &str) -> trial_reports::Reservation {
+    trial_reports::ReservationKind::Measurement.because(what.to_owned())
 }

@@ -165,7 +165,8 @@ fn names_are_escaped_everywhere() {
         name.clone_into(&mut run.loads[0].groups[0].name);
         run.loads[0].failed.insert(name.into(), 1);
     }
-    for text in [&mut record.question, &mut record.answer, &mut record.notes[0], &mut record.target.name] {
+    for text in [&mut record.question, &mut record.answer, &mut record.notes[0].what, &mut record.target.name]
+    {
         name.clone_into(text);
     }
     name.clone_into(&mut record.settings[0].value);

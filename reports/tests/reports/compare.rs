@@ -117,7 +117,7 @@ fn an_overloaded_run_fails_a_bound_and_is_never_a_baseline() {
     let compared = compare(&[well, over]).unwrap();
     let p99 = compared.loads[0].figures.iter().find(|figure| figure.name == "produce p99").unwrap();
     assert_eq!(p99.differences[0].unwrap().judgement, Judgement::Incomparable);
-    assert!(compared.notes[0].starts_with("overloaded: B"), "{:?}", compared.notes);
+    assert!(compared.notes[0].what.starts_with("overloaded: B"), "{:?}", compared.notes);
 }
 
 #[test]
@@ -211,7 +211,8 @@ fn part(share: &str, began: u64, shape: Shape) -> BenchRecord {
 fn parts_of_a_load_become_one_record() {
     let second = Shape { records_per_s: 7_000, seed: 4, ..SMALL };
     let mut parts = [part("2/2", 3, second), part("1/2", 1, SMALL)];
-    parts[0].notes = vec!["the client was the bottleneck".into()];
+    let busy = |what: &str| trial_reports::ReservationKind::BusyClient.because(what.to_owned());
+    parts[0].notes = vec![busy("the client was the bottleneck")];
     let whole = merge(&parts).unwrap();
     let (run, load) = (&whole.runs[0], &whole.runs[0].loads[0]);
     let loads = parts.each_ref().map(|part| &part.runs[0].loads[0]);
@@ -220,7 +221,7 @@ fn parts_of_a_load_become_one_record() {
     assert_eq!(run.measured_ns, 10_000_000_000);
     assert_eq!(run.client_cpu_ns, Some(2 * 100 * 1_000_000 * 10));
     assert_eq!(whole.started.as_deref(), Some("2026-03-02T14:00:01Z"));
-    assert_eq!(whole.notes, ["share 2/2: the client was the bottleneck"]);
+    assert_eq!(whole.notes, [busy("share 2/2: the client was the bottleneck")]);
     assert!(whole.settings.iter().all(|setting| setting.name != "share"));
     assert!(
         whole.answer.starts_with("2 clients together got 11.9 k/s (12.1 MB/s) acknowledged, 99 %"),

@@ -24,16 +24,15 @@ pub enum Clients {
 
 /// Names the build of a real benchmark, and warns if it slows the clients down.
 pub fn note(profile: &str, clients: Clients) -> String {
-    let opening = trial_reports::NoteKind::Build.opening();
     let slow_part = match (profile, clients) {
         ("dist" | "pgo", _) | ("release", Clients::Kafka) => {
-            return format!("{opening} {profile} build.");
+            return format!("This is Trial's {profile} build.");
         }
         ("release", Clients::Queues) => "workers and RabbitMQ client",
         _ => "clients",
     };
     format!(
-        "{opening} {profile} build, whose {slow_part} are slow. For high rates, use cargo build --profile dist."
+        "This is Trial's {profile} build, whose {slow_part} are slow. For high rates, use cargo build --profile dist."
     )
 }
 

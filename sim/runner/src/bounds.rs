@@ -3,7 +3,7 @@
 use trial_node::Span;
 use trial_run_record::{Expectation, ExpectationId, RunRecord, Subject, Unavailability};
 use trial_scenarios::Expect;
-use trial_text::format::{count, counted, precise_span, span};
+use trial_text::format::{count, counted, span};
 
 /// The longest time of some kind that a run had.
 struct Longest {
@@ -41,27 +41,9 @@ pub(crate) fn judge(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
             record.out_of_order_records,
         ),
         read_again(expect.read_again_max, record),
-        time(
-            key("outage_max"),
-            Subject::LongestOutage,
-            "the longest outage",
-            expect.outage_max,
-            outage(record),
-        ),
-        time(
-            key("write_outage_max"),
-            Subject::WriteOutage,
-            "the longest wait of producers",
-            expect.write_outage_max,
-            write_outage(record),
-        ),
-        time(
-            key("leaderless_max"),
-            Subject::Leaderless,
-            "a partition's time without a leader",
-            leaderless_max,
-            leaderless(record),
-        ),
+        time(key("outage_max"), Subject::LongestOutage, expect.outage_max, outage(record)),
+        time(key("write_outage_max"), Subject::WriteOutage, expect.write_outage_max, write_outage(record)),
+        time(key("leaderless_max"), Subject::Leaderless, leaderless_max, leaderless(record)),
         producer_ids(expect.producer_ids_max, record),
     ];
 
@@ -134,7 +116,6 @@ fn producer_ids(max: Option<u64>, record: &RunRecord) -> Option<Expectation> {
 fn time(
     id: ExpectationId,
     subject: Subject,
-    name: &str,
     max: Option<Span>,
     longest: Option<Longest>,
 ) -> Option<Expectation> {
@@ -147,14 +128,7 @@ fn time(
             format!("{} or more ({place}); one never ended", span(ns))
         }
     };
-    // Campaigns store `what`, so its spelling stays.
-    Some(Expectation {
-        id: id.bounded(max),
-        what: format!("{name} is at most {}", precise_span(max)),
-        met,
-        found,
-        subject,
-    })
+    Some(Expectation { id: id.bounded(max), what: subject.time_bound(max)?.to_string(), met, found, subject })
 }
 
 fn outage(record: &RunRecord) -> Option<Longest> {

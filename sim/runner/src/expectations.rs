@@ -159,12 +159,14 @@ impl ClusterView<'_> {
         // On other engines, latency reflects the tick length or machine load rather than the scenario.
         let p99 = record.latency_ns.produce.p99;
         let limit = expect.p99_ms_max.filter(|_| self.run.abilities.models_costs || record.guest.is_some());
-        let latency = limit.map(|limit| Expectation {
-            id: ExpectationId::key("p99_ms_max").bounded(limit.0),
-            what: format!("produce p99 is at most {} ms", limit.0 as f64 / 1e6),
-            met: p99 <= limit.0,
-            found: span(p99),
-            subject: Subject::ProduceLatency,
+        let latency = limit.and_then(|limit| {
+            Some(Expectation {
+                id: ExpectationId::key("p99_ms_max").bounded(limit.0),
+                what: Subject::ProduceLatency.time_bound(limit.0)?.to_string(),
+                met: p99 <= limit.0,
+                found: span(p99),
+                subject: Subject::ProduceLatency,
+            })
         });
         lost.into_iter().chain(latency).collect()
     }

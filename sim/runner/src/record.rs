@@ -391,6 +391,7 @@ fn cut_short(record: &mut RunRecord, reason: OutOfMemory) {
         subject: Subject::Other,
     }];
     record.remarks = Default::default();
+    record.remark_kinds.clear();
     record.reservations.clear();
     let why = "Trial stopped this run, which is no fault of the cluster; the checks at the end were not made";
     record.tell([ReservationKind::Explanation.because(why.to_owned())]);

@@ -1,14 +1,17 @@
 //! Tells when a benchmark's figures show the limit of its clients, and not that of the cluster.
 
 use trial_bench::question::{BenchAnswer, BenchQuestion};
-use trial_reports::{BenchRun, NoteKind, PartUse, RunState};
+use trial_reports::{BenchRun, PartUse, Reservation, ReservationKind, RunState};
 
 use crate::split::named_parts;
 
 /// Warns if a quota or a load machine limited the results.
-pub fn client_notes(question: &BenchQuestion, answer: &BenchAnswer) -> Vec<String> {
+pub fn client_notes(question: &BenchQuestion, answer: &BenchAnswer) -> Vec<Reservation> {
     if let Some(throttled) = answer.runs.iter().find_map(|run| run.throttled) {
-        return vec![format!("{}, because the clients met {throttled}.", NoteKind::Quota.opening())];
+        let what = format!(
+            "These figures do not show what the cluster could do, because the clients met {throttled}."
+        );
+        return vec![ReservationKind::Quota.because(what)];
     }
 
     let mut telling =
@@ -23,39 +26,36 @@ pub fn client_notes(question: &BenchQuestion, answer: &BenchAnswer) -> Vec<Strin
     Vec::from_iter(saturated.or_else(|| telling.into_iter().find_map(uneven)))
 }
 
-fn saturated(run: &BenchRun) -> Option<String> {
+fn saturated(run: &BenchRun) -> Option<Reservation> {
     let is_saturated = |busy_ns: u64| run.measured_ns > 0 && busy_ns * 10 >= run.measured_ns * 9;
     if run.parts.is_empty() {
-        let what = "its CPU was saturated. Use more cores (--parts auto) or machines (--on kubernetes), or raise \
-                    batch.size.";
+        let what = "The client was the bottleneck: its CPU was saturated.";
         return is_saturated(run.client_cpu_ns?)
-            .then(|| format!("{}: {what}", NoteKind::BusyClient.opening()));
+            .then(|| ReservationKind::BusyClient.because(what.to_owned()));
     }
 
     let busy = parts_with(run, &|part| is_saturated(part.busy_ns));
     (!busy.is_empty()).then(|| {
-        format!(
-            "{}: {} of {} had no CPU to spare. Add parts, each with a core of its own, or raise batch.size.",
-            NoteKind::BusyPart.opening(),
+        ReservationKind::BusyPart.because(format!(
+            "A load machine was the bottleneck: {} of {} had no CPU to spare.",
             named_parts(&busy),
             run.parts.len()
-        )
+        ))
     })
 }
 
 /// A slow cluster delays all parts that write to it, and a slow network only those behind it.
-fn uneven(run: &BenchRun) -> Option<String> {
+fn uneven(run: &BenchRun) -> Option<Reservation> {
     let is_paced = run.loads.iter().all(|load| load.offered_per_1000_s.is_some());
     let behind = parts_with(run, &|part| part.backlog * 20 > part.acked_records);
     let on_time = parts_with(run, &|part| part.backlog * 200 <= part.acked_records);
 
     (run.state == RunState::Overloaded && is_paced && !behind.is_empty() && !on_time.is_empty()).then(|| {
-        format!(
-            "{}: {} fell behind, but {} kept up.",
-            NoteKind::SlowPart.opening(),
+        ReservationKind::SlowPart.because(format!(
+            "A load machine or its network may have been the bottleneck: {} fell behind, but {} kept up.",
             named_parts(&behind),
             named_parts(&on_time)
-        )
+        ))
     })
 }
 
@@ -83,7 +83,7 @@ mod tests {
             runs: runs.to_vec(),
             best: Some(0),
         };
-        client_notes(question, &answer).concat()
+        client_notes(question, &answer).into_iter().map(|note| note.what).collect()
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Says what was assumed of the load, and how far that may be off before the answer stops holding.
 
-use trial_size_report::{ClusterHealth, Estimate, SizeRecord, duration};
+use trial_size_report::{Assumption, AssumptionKind, ClusterHealth, Estimate, SizeRecord, duration};
 use trial_text::format::{count, counted, listed};
 use trial_wire::Compression;
 
@@ -83,15 +83,26 @@ pub(crate) fn add(
     record: &mut SizeRecord,
 ) {
     let lines = [
-        producers(question, chosen, record),
-        batches(question, chosen),
-        observed(asked, question, chosen, record),
-        load(question, chosen),
-        compression(question, chosen),
-        bursts(question, chosen),
-        disks(question, chosen),
+        producers(question, chosen, record).map(guessed),
+        batches(question, chosen).map(guessed),
+        observed(asked, question, chosen, record).map(measured),
+        load(question, chosen).map(guessed),
+        compression(question, chosen).map(guessed),
+        bursts(question, chosen).map(guessed),
+        disks(question, chosen).map(guessed),
+        general_model(question).map(guessed),
+        fitted(question, chosen, record).map(measured),
     ];
-    record.assumptions = lines.into_iter().flatten().chain(fitted(question, chosen, record)).collect();
+    record.typed_assumptions = lines.into_iter().flatten().collect();
+    record.assumptions = record.typed_assumptions.iter().map(Assumption::in_words).collect();
+}
+
+fn guessed(what: String) -> Assumption {
+    Assumption { kind: AssumptionKind::Guessed, what }
+}
+
+fn measured(what: String) -> Assumption {
+    Assumption { kind: AssumptionKind::Fitted, what }
 }
 
 fn producers(question: &SizeQuestion, chosen: &Candidate, record: &SizeRecord) -> Option<String> {
@@ -108,7 +119,7 @@ fn producers(question: &SizeQuestion, chosen: &Candidate, record: &SizeRecord) -
     let keyed = open.iter().filter(|(topic, _)| topic.is_keyed).count();
 
     let mut text =
-        format!("Assumed: {}{}", counted(assumed, "producer"), if keyed == 0 { " without keys" } else { "" });
+        format!("{}{}", counted(assumed, "producer"), if keyed == 0 { " without keys" } else { "" });
     if demand.is_named() {
         text +=
             &format!(" for {}", listed(&Vec::from_iter(open.iter().map(|(topic, _)| topic.name.clone())), 3));
@@ -159,7 +170,7 @@ fn batches(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
         lacks_skew.then(|| "no hot key (--hot)".to_owned()),
     ];
     let parts = Vec::from_iter(parts.into_iter().flatten());
-    (!parts.is_empty()).then(|| format!("Assumed: {}.", listed(&parts, parts.len())))
+    (!parts.is_empty()).then(|| format!("{}.", listed(&parts, parts.len())))
 }
 
 /// Says what the fit to an observed CPU use has made of it.
@@ -192,7 +203,7 @@ fn load(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
     if chosen.belies_retention(question) {
         let kept = duration(chosen.retention_capacity_s(question));
         return Some(format!(
-            "Assumed: a retention that fits the disks, which hold {kept} of records. Give yours with --retention."
+            "a retention that fits the disks, which hold {kept} of records. Give yours with --retention."
         ));
     }
 
@@ -204,7 +215,7 @@ fn load(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
         given.groups.is_none().then_some("one consumer group (--groups)"),
     ];
     let parts = Vec::from_iter(parts.into_iter().flatten().map(str::to_owned));
-    (!parts.is_empty()).then(|| format!("Assumed: {}.", listed(&parts, parts.len())))
+    (!parts.is_empty()).then(|| format!("{}.", listed(&parts, parts.len())))
 }
 
 fn compression(question: &SizeQuestion, Candidate { tuning, .. }: &Candidate) -> Option<String> {
@@ -215,7 +226,7 @@ fn compression(question: &SizeQuestion, Candidate { tuning, .. }: &Candidate) ->
     }
 
     let mut text = format!(
-        "Assumed: records like the sample ({}), which {} shrinks to {percent:.0} %.",
+        "records like the sample ({}), which {} shrinks to {percent:.0} %.",
         sample.about,
         codec.name()
     );
@@ -236,20 +247,25 @@ fn bursts(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
     } else {
         " The headroom counts on burst credits."
     };
-    Some(format!("Assumed: one peak of {length} a day.{credits}"))
+    Some(format!("one peak of {length} a day.{credits}"))
 }
 
 fn disks(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
-    (question.pins.is_one_cluster() && chosen.buys_space(question)).then(|| "Assumed: disks as large as the logs need, and as fast. Give yours with --disk-size and --disk-speed.".to_owned())
+    (question.pins.is_one_cluster() && chosen.buys_space(question)).then(|| {
+        "disks as large as the logs need, and as fast. Give yours with --disk-size and --disk-speed."
+            .to_owned()
+    })
+}
+
+fn general_model(question: &SizeQuestion) -> Option<String> {
+    let has_no_cpu = question.measured.as_ref()?.history.cpu.is_none() && question.observed.is_none();
+    has_no_cpu.then(|| "Trial's general model of CPU, since the history has none to fit it to.".to_owned())
 }
 
 /// Says how well the model of CPU fits the history, and where the answer goes beyond it.
 fn fitted(question: &SizeQuestion, chosen: &Candidate, record: &SizeRecord) -> Option<String> {
     let history = &question.measured.as_ref()?.history;
-    let Some(fit) = &history.cpu else {
-        let general = "Assumed: Trial's general model of CPU, since the history has none to fit it to.";
-        return question.observed.is_none().then(|| general.to_owned());
-    };
+    let fit = history.cpu.as_ref()?;
     let mut text = match &fit.check {
         Some(check) => format!(
             "CPU is fitted to {} of your history, with its TLS and its clients. In stretches that were left out of the fit, it was \

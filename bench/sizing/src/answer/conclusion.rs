@@ -17,6 +17,7 @@ use crate::question::SizeQuestion;
 use crate::question::topic::Topic;
 use crate::runs::exam::Miss;
 use crate::runs::search::CandidateSearch;
+use crate::studies::managed;
 
 const INTERRUPTED_HEADLINE: &str = "Interrupted: ";
 const INTERRUPTED_ANSWER: &str = "Interrupted. So far: ";
@@ -69,7 +70,8 @@ pub(crate) fn draw(
     }
     [record.goal, record.records] = restate(asked, chosen, record);
     record.question = format!("Asked: {}; {}", record.goal, record.records);
-    record.headline = headline(asked, record, concession.as_deref(), shortfall.is_some());
+    (record.headline, record.headline_has_price) =
+        headline(asked, record, concession.as_deref(), shortfall.is_some());
     record.reason = shortfall.as_ref().map(|how| format!("{how}."));
     if concession.is_some() && (shortfall.is_none() || search.is_undecided) {
         let nearest = nearest(asked, question, record, shortfall.as_deref());
@@ -89,7 +91,8 @@ pub(crate) fn draw(
     record.answer.extend(record.warnings.iter().map(|warning| format!(" {warning}")));
     record.warnings.extend(remarks::unknown_ratio(question, chosen));
     record.warnings.extend(basis::doubts(question, chosen, search));
-    record.unpriced = remarks::unpriced(question, chosen);
+    record.unpriced_services = managed::unpriced(question, chosen);
+    record.unpriced = [remarks::unpriced(question, chosen), record.unpriced_services.clone()].concat();
 }
 
 fn lacks_space(question: &SizeQuestion, chosen: &Candidate, record: &SizeRecord) -> bool {
@@ -120,26 +123,33 @@ fn nearest(
     }
 }
 
-fn headline(asked: &SizeQuestion, record: &SizeRecord, concession: Option<&str>, misses: bool) -> String {
+/// Returns the first sentence, and whether it has the price.
+fn headline(
+    asked: &SizeQuestion,
+    record: &SizeRecord,
+    concession: Option<&str>,
+    misses: bool,
+) -> (String, bool) {
     let name = &record.cluster.name;
     let price = price_in_words(record);
-    let verdict = match concession {
-        Some(missed) => missed.to_owned(),
+    let (verdict, has_price) = match concession {
+        Some(missed) => (missed.to_owned(), false),
         None if record.is_undecided() && asked.pins.is_one_cluster() => {
-            format!("{name} misses the goal in simulation, but only a measurement can decide")
+            (format!("{name} misses the goal in simulation, but only a measurement can decide"), false)
         }
-        None if record.is_undecided() => format!("Try {name}{price}; only a measurement can decide"),
-        None if misses => format!("{name} misses the goal"),
-        None if record.runs.is_empty() => format!("Not simulated: {name}{price}"),
-        None if !record.met => format!("{name} has not had all its runs"),
+        None if record.is_undecided() => (format!("Try {name}{price}; only a measurement can decide"), true),
+        None if misses => (format!("{name} misses the goal"), false),
+        None if record.runs.is_empty() => (format!("Not simulated: {name}{price}"), true),
+        None if !record.met => (format!("{name} has not had all its runs"), false),
         None if asked.pins.is_one_cluster() && record.returning() == Some(Returning::Misses) => {
-            format!("{name} meets the goal{price}, except while failed brokers catch up")
+            (format!("{name} meets the goal{price}, except while failed brokers catch up"), true)
         }
-        None if record.interrupted || asked.pins.is_one_cluster() => format!("{name} meets the goal{price}"),
-
-        None => format!("Buy {name}{price}"),
+        None if record.interrupted || asked.pins.is_one_cluster() => {
+            (format!("{name} meets the goal{price}"), true)
+        }
+        None => (format!("Buy {name}{price}"), true),
     };
-    format!("{}{verdict}.", if record.interrupted { INTERRUPTED_HEADLINE } else { "" })
+    (format!("{}{verdict}.", if record.interrupted { INTERRUPTED_HEADLINE } else { "" }), has_price)
 }
 
 /// Notes an interruption that came after the conclusion was drawn.

@@ -10,7 +10,7 @@ use crate::choice::soundness::VOLUME_BYTES_MAX;
 use crate::question::SizeQuestion;
 use crate::question::demand::NAMES_MAX;
 use crate::question::topic::Topic;
-use crate::studies::{further, managed};
+use crate::studies::further;
 
 /// Reasons to doubt the answer, or to act later, in sentences.
 pub(crate) fn warnings(question: &SizeQuestion, chosen: &Candidate, record: &SizeRecord) -> Vec<String> {
@@ -76,7 +76,7 @@ pub(crate) fn unknown_ratio(question: &SizeQuestion, chosen: &Candidate) -> Opti
 with --payload, or your ratio with --compression.".to_owned())
 }
 
-/// The options and costs that were left out for lack of a price.
+/// The options and costs that were left out for lack of a price, apart from managed services.
 pub(crate) fn unpriced(question: &SizeQuestion, chosen: &Candidate) -> Vec<String> {
     let SizeQuestion { demand, pins, planning, .. } = question;
     let machine = &chosen.machine;
@@ -96,7 +96,7 @@ pub(crate) fn unpriced(question: &SizeQuestion, chosen: &Candidate) -> Vec<Strin
 
     // A search tries these only after all that have a price.
     let machines = pins.machines.iter().filter(|other| has_price && other.usd_per_hour.is_none());
-    gaps.chain(machines.map(|other| other.name.clone())).chain(managed::unpriced(question, chosen)).collect()
+    gaps.chain(machines.map(|other| other.name.clone())).collect()
 }
 
 /// Says what was assumed of a list of topics, and how it was run.

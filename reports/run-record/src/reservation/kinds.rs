@@ -1,7 +1,8 @@
 //! The table of all kinds of warning and note. A row cannot be written without its [`Fate`].
 //!
-//! To add a warning or a note, add a row with its fate here, and call `RunRecord::tell`. Unless it is a note, it also
-//! needs a row in `docs/reference/verdicts.md`.
+//! To add a warning or a note, add a row with its fate here. Then pass `KIND.because(sentence)` to `RunRecord::tell` in a
+//! run, to `TestRecord::add` in a test, or to `BenchRecord::tell` in a benchmark. The terminal, the page and the JSON then
+//! show it. A warning also needs a row in `docs/reference/verdicts.md`.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +23,6 @@ macro_rules! kinds {
     ($($(#[$doc:meta])* $kind:ident $name:literal $fate:ident $($advice:literal)?,)*) => {
         /// The kinds of reservation.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
         pub enum ReservationKind {
             $($(#[$doc])* #[serde(rename = $name)] $kind,)*
         }
@@ -45,11 +45,12 @@ macro_rules! kinds {
                 }
             }
 
-            /// The usual remedy. It is empty if each reservation of this kind names its own.
-            fn advice(self) -> &'static str {
-                match self {
-                    $(ReservationKind::$kind => concat!($($advice, " ")?),)*
-                }
+            /// The usual remedy, unless each reservation of this kind names its own.
+            pub fn advice(self) -> Option<&'static str> {
+                let advice = match self {
+                    $(ReservationKind::$kind => concat!($($advice)?),)*
+                };
+                (!advice.is_empty()).then_some(advice)
             }
         }
     };
@@ -151,6 +152,26 @@ kinds! {
     LoadAdapted "load-adapted" Note,
     /// A fact about how the figures were measured.
     Measurement "measurement" Note,
+    /// The figures were still changing when the warm-up ended.
+    Unsteady "unsteady" Note,
+    /// The error of the model behind a simulated cluster.
+    ModelError "model-error" Note,
+    /// Values were simulated as sizes.
+    SizesOnly "sizes-only" Note,
+    /// The traffic between zones.
+    ZoneTraffic "zone-traffic" Note,
+    /// The contents of the records.
+    RecordContents "record-contents" Note,
+    /// The build of Trial that made the load.
+    Build "build" Note,
+    /// A quota held the clients back.
+    Quota "quota" Note,
+    /// The load generator had no CPU to spare.
+    BusyClient "busy-client" Note "Use more cores (--parts auto) or machines (--on kubernetes), or raise batch.size.",
+    /// Some parts of a split load had no CPU to spare.
+    BusyPart "busy-part" Note "Add parts, each with a core of its own, or raise batch.size.",
+    /// Only some parts of a split load fell behind.
+    SlowPart "slow-part" Note,
 }
 
 impl ReservationKind {
@@ -166,6 +187,10 @@ impl ReservationKind {
 
     /// Says in whole sentences what to do about this kind, and how to accept it.
     pub fn way_out(self) -> String {
-        format!("{}To accept this knowingly, add `--allow {}`.", self.advice(), self.name())
+        let allow = format!("To accept this knowingly, add `--allow {}`.", self.name());
+        match self.advice() {
+            Some(advice) => format!("{advice} {allow}"),
+            None => allow,
+        }
     }
 }

@@ -14,7 +14,8 @@ use crate::{RunRecord, Verdict};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Reservation {
-    /// Its kind, as `--allow` names it.
+    /// Its kind, as `--allow` names it. Later releases add kinds.
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub kind: ReservationKind,
     /// One sentence without a full stop. It names settings, but has no value that could be a secret.
     pub what: String,
@@ -26,6 +27,7 @@ pub struct Reservation {
 pub struct Tolerance {
     /// The kinds that `--allow` or `expect.allow` names.
     #[serde(default)]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
     pub allowed: Vec<ReservationKind>,
     /// True with `--strict`, which also refuses the warnings that leave a pass standing.
     #[serde(default)]
@@ -56,7 +58,10 @@ impl RunRecord {
     pub fn tell(&mut self, all: impl IntoIterator<Item = Reservation>) {
         for reservation in all {
             match reservation.kind.fate() {
-                Fate::Note => self.remarks.0.push(reservation.what),
+                Fate::Note => {
+                    self.remarks.0.push(reservation.what);
+                    self.remark_kinds.push(reservation.kind.name().to_owned());
+                }
                 Fate::Warning | Fate::Inconclusive => self.reservations.push(reservation),
             }
         }

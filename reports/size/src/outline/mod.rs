@@ -111,7 +111,7 @@ fn certainty(record: &SizeRecord) -> Vec<Block> {
         let [low, high] = [band.low, band.high].map(|end| precise_span((p99 as f64 * end) as u64));
         format!(
             "By the model's errors for {}, the real {} at the peak is {low} to {high}.",
-            band.regime.replace("calm", "lightly loaded"),
+            band.regime,
             record.p99_name()
         )
     });

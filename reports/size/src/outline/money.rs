@@ -102,7 +102,7 @@ fn bar<'a>(record: &SizeRecord, cluster: &'a ManagedCluster) -> Bar<'a> {
     }
 }
 
-/// One line for each way of sizing. Records of earlier releases name none.
+/// One line for each way of sizing that is named.
 fn yardsticks(priced: &[&ManagedCluster]) -> Vec<String> {
     let alike =
         priced.chunk_by(|a, b| a.yardstick == b.yardstick).filter(|alike| !alike[0].yardstick.is_empty());

@@ -61,7 +61,9 @@ pub struct Comparison {
     /// any side, the first opens with that.
     pub answers: Vec<String>,
     /// Caveats, such as simulated versus real time, overloaded runs or different loads.
-    pub notes: Vec<String>,
+    #[serde(flatten, serialize_with = "super::notes::write")]
+    #[cfg_attr(feature = "schemars", schemars(with = "super::notes::StoredNotes"))]
+    pub notes: Vec<crate::Reservation>,
     /// Settings that differ between sides.
     pub settings: Vec<DifferentSetting>,
     /// The workloads common to all sides, one entry per run.

@@ -3,11 +3,12 @@
 use super::pairs::Matched;
 use super::{DifferentSetting, Side, letter};
 use crate::Reservation;
+use crate::ReservationKind::Measurement;
 use crate::bench::figures::rate;
 use crate::bench::{BenchSetting, RunState, TargetKind};
 
 /// Lists caveats for interpreting the figures, most important first.
-pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
+pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<Reservation> {
     let mut notes = Vec::new();
     let kinds: Vec<TargetKind> = sides.iter().map(|side| side.records[0].target.kind).collect();
     let those = |which: &dyn Fn(usize) -> bool| {
@@ -21,16 +22,16 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
     let simulated = those(&|side| kinds[side] == TargetKind::Simulated);
     let real = those(&|side| kinds[side] != TargetKind::Simulated);
     if !simulated.is_empty() && !real.is_empty() {
-        notes.push(format!(
+        notes.push(Measurement.because(format!(
             "times are simulated in {simulated} and real in {real}: differences may come from the model rather than the cluster"
-        ));
+        )));
     }
 
     let rabbit = those(&|side| kinds[side] == TargetKind::Rabbitmq);
     if !rabbit.is_empty() && kinds.iter().any(|kind| *kind != TargetKind::Rabbitmq) {
-        notes.push(format!(
+        notes.push(Measurement.because(format!(
             "{rabbit} is RabbitMQ: throughput and latency are comparable, but it has no partitions, batches or consumer groups"
-        ));
+        )));
     }
 
     for load in loads {
@@ -47,7 +48,7 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
             ("interrupted", state(RunState::Interrupted), "figures cover only part of the run"),
         ] {
             if !sides.is_empty() {
-                notes.push(format!("{what}: {sides}{about}; {means}"));
+                notes.push(Measurement.because(format!("{what}: {sides}{about}; {means}")));
             }
         }
 
@@ -57,35 +58,35 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
             let word =
                 |offered: &Option<u64>| offered.map_or("unlimited".to_owned(), |n| rate(n as f64 / 1e3));
             let each: Vec<String> = offered.iter().map(word).collect();
-            notes.push(format!("the offered rates differ{about}: {}", each.join(", ")));
+            notes.push(Measurement.because(format!("the offered rates differ{about}: {}", each.join(", "))));
         }
     }
 
     let own_notes = |side: &Side| {
         let record = &side.records[0];
-        Vec::from_iter(
-            record.reservations.iter().map(Reservation::sentence).chain(record.notes.iter().cloned()),
-        )
+        let warnings = record.reservations.iter().map(|warning| warning.kind.because(warning.sentence()));
+        Vec::from_iter(warnings.chain(record.notes.iter().cloned()))
     };
     let own = Vec::from_iter(sides.iter().map(own_notes));
     for (side, own_notes) in own.iter().enumerate() {
         for note in own_notes {
             let holders: Vec<usize> = (0..sides.len()).filter(|other| own[*other].contains(note)).collect();
             if holders[0] == side {
-                notes.push(format!("{}: {note}", those(&|side| holders.contains(&side))));
+                let letters = those(&|side| holders.contains(&side));
+                notes.push(note.kind.because(format!("{letters}: {}", note.what)));
             }
         }
     }
 
     let silent = those(&|side| sides[side].records[0].settings.is_empty());
     if !silent.is_empty() {
-        notes.push(format!("no settings were recorded for {silent}"));
+        notes.push(Measurement.because(format!("no settings were recorded for {silent}")));
     }
     if sides.len() > 1 && loads.iter().any(|load| load.sides.iter().any(|side| side.len() == 1)) {
         let single = those(&|side| loads.iter().any(|load| load.sides[side].len() == 1));
-        notes.push(format!(
+        notes.push(Measurement.because(format!(
             "only one run of {single}, so run-to-run variation is unknown; repeat the benchmark and compare folders of reports"
-        ));
+        )));
     }
     notes
 }

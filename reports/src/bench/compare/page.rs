@@ -21,7 +21,10 @@ pub fn compare_html(comparison: &Comparison) -> String {
     let names: Vec<&str> = comparison.sides.iter().map(|side| side.name.as_str()).collect();
     let Verdict { headlines, reasons, caveats } = Verdict::of(comparison);
     let leading = deciding(comparison).next();
-    let notes = Vec::from_iter((!comparison.notes.is_empty()).then(|| Block::list(&comparison.notes)));
+    let notes = Vec::from_iter(
+        (!comparison.notes.is_empty())
+            .then(|| Block::list(comparison.notes.iter().map(crate::note_in_words))),
+    );
     let sections =
         [figures(comparison, leading), settings(comparison), Section::new("notes", "All notes", notes)];
 

@@ -35,7 +35,7 @@ pub fn compare_text(comparison: &Comparison) -> String {
         out += &format!("{}\n", one_line(answer));
     }
     for note in &comparison.notes {
-        out += &format!("note: {}\n", one_line(note));
+        out += &format!("note: {}\n", one_line(&crate::note_in_words(note)));
     }
 
     let letters: Vec<String> = (0..comparison.sides.len()).map(letter).collect();

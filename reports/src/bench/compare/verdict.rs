@@ -8,7 +8,7 @@ use super::{
     ComparedFigure, ComparedLoad, Comparison, Difference, DifferentSetting, Doubt, Figure, Judgement, damage,
     letter,
 };
-use crate::bench::NoteKind;
+use crate::bench::{is_background, note_in_words};
 use crate::layout::Labelled;
 
 /// The most figures or settings that a sentence names.
@@ -59,11 +59,8 @@ impl Verdict {
         verdict.reasons.add("WHY", reasons);
         verdict.reasons.add("FIX", fixes);
 
-        // A side's own notes follow the letters of the sides that have them.
-        let is_background = |note: &str| {
-            note.split_once(": ").and_then(|(_, own)| NoteKind::of(own)).is_some_and(NoteKind::is_background)
-        };
-        verdict.caveats.add("note", comparison.notes.iter().filter(|note| !is_background(note)));
+        let notes = comparison.notes.iter().filter(|note| !is_background(note));
+        verdict.caveats.add("note", notes.map(note_in_words));
         verdict
     }
 }

@@ -20,7 +20,7 @@ use crate::conduct::Conduct;
 use crate::diagnosis::{Evidence, excuse_for_stall, mistake};
 use crate::feed::{Feed, WAVES};
 use crate::input::Prepared;
-use crate::mistake::Mistake;
+use crate::mistake::{Mention, Mistake};
 use crate::obstacle::{Halt, Obstacle};
 use crate::plan::Drive;
 use crate::reading::unfed;
@@ -291,7 +291,7 @@ fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: O
     } else if evidence.is_stuck() {
         let stall = words::stall(findings, &moment);
         let exceeds_given_limit = matches!(limit, Some(StallLimit::Given(_)));
-        match excuse_for_stall(evidence) {
+        match excuse_for_stall(evidence, Mention::Pronoun) {
             Some(excuse) if !exceeds_given_limit => (TryOutcome::Held, Some(format!("{stall} {excuse}"))),
             _ => (TryOutcome::Stuck, Some(stall)),
         }
@@ -339,7 +339,7 @@ fn conclude(record: &mut TryRecord, it: &Try, evidence: &Evidence<'_>, broken: O
                 found.note_in(record);
             } else if let Some(advice) = client_bugs::advice(evidence).filter(|_| record.outcome.is_failure())
             {
-                Mistake::ClientBug.note_with(advice, record);
+                Mistake::ClientBug.note_with(&|_| advice.clone(), record);
             }
         }
     }

@@ -8,6 +8,7 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind};
 
 use crate::chain::{Step, Verb};
 use crate::diagnosis::Evidence;
+use crate::mistake::Advice;
 use crate::tries::Script;
 
 type Release = [u32; 3];
@@ -251,7 +252,7 @@ impl Library {
 }
 
 /// Returns the advice for a failed try, if its library has a bug with this symptom after such a fault.
-pub(crate) fn advice(evidence: &Evidence<'_>) -> Option<String> {
+pub(crate) fn advice(evidence: &Evidence<'_>) -> Option<Advice> {
     let Library { name, release } = evidence.conduct.library?;
     let harm = evidence.findings.caught.harms.first();
     let bug = BUGS.iter().find(|bug| {
@@ -269,7 +270,7 @@ pub(crate) fn advice(evidence: &Evidence<'_>) -> Option<String> {
         (UNTOLD, _) => (" in an old release".to_owned(), format!("Upgrade to {name} {mended} or later.")),
         _ => (format!(" {used}"), format!("Upgrade to {name} {mended} or later.")),
     };
-    Some(format!("This fits a bug of {name}{used}, which {}. {remedy}", bug.what))
+    Some(Advice { cause: format!("This fits a bug of {name}{used}, which {}", bug.what), fix: remedy })
 }
 
 /// A long chain has nearly every step, so only a short one is evidence.
@@ -309,12 +310,7 @@ mod tests {
             let mut state = State::new(&[Fact::Uses(client), Fact::Harmed(harm, "1")]);
             let chain: Chain = steps.parse().unwrap();
             state.seen.played.clone_from(&chain.rounds);
-            Some(
-                advice(&state.evidence(&Script::Chain(chain)))?
-                    .split_once("Upgrade to ")?
-                    .1
-                    .replace(" or later.", ""),
-            )
+            Some(advice(&state.evidence(&Script::Chain(chain)))?.fix)
         };
         let unknown = "error:Metadata:UNKNOWN_TOPIC_OR_PARTITION";
 
@@ -327,7 +323,8 @@ mod tests {
             ("sarama-dev", HarmKind::OutOfOrder, "join", None),
             ("sarama-v1.62.0", HarmKind::OutOfOrder, "broker-move", None),
         ] {
-            assert_eq!(mended_in(client, harm, steps).as_deref(), expected, "{client} {harm:?} {steps}");
+            let expected = expected.map(|release| format!("Upgrade to {release} or later."));
+            assert_eq!(mended_in(client, harm, steps), expected, "{client} {harm:?} {steps}");
         }
     }
 

@@ -17,7 +17,7 @@ use crate::catch_up::Stall;
 use crate::chain::{Chain, Verb};
 use crate::client_bugs::Hang;
 use crate::conduct::Conduct;
-use crate::mistake::Mistake;
+use crate::mistake::{Mention, Mistake};
 use crate::plan::Drive;
 use crate::reading::is_committed;
 use crate::resumption::Origin;
@@ -69,31 +69,32 @@ pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
 }
 
 /// Returns the reason why a stall that a restart mended is no mistake of the application, if it is none.
-pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> {
+pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>, mention: Mention) -> Option<String> {
     let Evidence { script, findings, .. } = *evidence;
     if findings.caught.unreached > 0 {
         return None;
     }
 
-    match (script, findings.caught.stall?) {
+    let excuse = match (script, findings.caught.stall?) {
         (Script::Error(aim, _), Stall::Silent) if aim.api == ApiKey::Produce => Some(
             "Kafka's clients may treat that error as fatal, so this does not fail the test. Let the process exit then.",
         ),
         (_, Stall::InLibrdkafka(Hang::FetchingOffsets)) => Some(
-            "Its requests match a bug of librdkafka (confluentinc/librdkafka#5586), so this does not fail the test: it never \
+            "{Its} requests match a bug of librdkafka (confluentinc/librdkafka#5586), so this does not fail the test: it never \
              asks again for offsets that a coordinator has refused. In production it needs a liveness check.",
         ),
         (_, Stall::InLibrdkafka(Hang::Assigning)) => Some(
-            "Its requests match a bug of librdkafka, so this does not fail the test: if a topic seems to be gone during a \
+            "{Its} requests match a bug of librdkafka, so this does not fail the test: if a topic seems to be gone during a \
              rebalance, its partitions stay unassigned. In production it needs a liveness check.",
         ),
         (_, Stall::InLibrdkafka(Hang::SendingOffsets)) if script.may_remove_broker() => Some(
-            "Its requests match a bug of librdkafka (confluentinc/librdkafka#5511), so this does not fail the test: \
+            "{Its} requests match a bug of librdkafka (confluentinc/librdkafka#5511), so this does not fail the test: \
              send_offsets_to_transaction hangs once the group's coordinator has left the cluster. In production it \
              needs a liveness check.",
         ),
         _ => None,
-    }
+    };
+    excuse.map(|excuse| mention.fill(excuse))
 }
 
 fn of_failed_service(evidence: &Evidence<'_>, chain: &Chain, kind: HarmKind) -> Option<Mistake> {

@@ -40,14 +40,14 @@ fn records(harm: &Harm) -> Vec<ShownRecord> {
 }
 
 /// Picks the requests just before and after the fault, and the first ones after its downtime.
-pub(crate) fn requests_around(all: &[RequestRecord], tried: &TryRecord) -> Vec<RequestRecord> {
+pub(crate) fn requests_around(all: &[crate::rig::Exchange], tried: &TryRecord) -> Vec<RequestRecord> {
     let Some(fault_ns) = tried.fault_ns else { return Vec::new() };
     let [fault, back] = [0, tried.downtime_ns.unwrap_or(0)]
-        .map(|later| all.partition_point(|it| it.at_ns <= fault_ns + later));
+        .map(|later| all.partition_point(|request| request.line.at_ns <= fault_ns + later));
 
     let is_near = |index: &usize| {
         (fault.saturating_sub(REQUESTS)..fault + REQUESTS).contains(index)
             || (back..back + 2 * REQUESTS).contains(index)
     };
-    (0..all.len()).filter(is_near).map(|index| all[index].clone()).collect()
+    (0..all.len()).filter(is_near).map(|index| all[index].line.clone()).collect()
 }

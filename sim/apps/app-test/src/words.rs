@@ -72,6 +72,21 @@ fn fault(script: &Script, who: &str, place: Option<&str>) -> String {
     }
 }
 
+/// Returns true if the words for a script have the running process that it hits as their subject.
+pub(crate) fn opens_with_process(script: &Script) -> bool {
+    match script {
+        Script::Kill(..)
+        | Script::KillInFirstBatch(..)
+        | Script::KillWhileProcessing(..)
+        | Script::KillWhileRefused(..)
+        | Script::Restart(..)
+        | Script::Pause(..)
+        | Script::Zombie(_) => true,
+        Script::Chain(chain) => chain.opens_with_process(),
+        _ => false,
+    }
+}
+
 /// Names the moment of a harm, as the end of a sentence.
 pub(crate) fn moment(plan: &TestPlan, it: &Try, strike: Option<&Strike>) -> String {
     let Some(strike) = strike else { return "without any fault".to_owned() };

@@ -106,12 +106,10 @@ pub fn measure(
     progress.done();
 
     let target = cluster.target(if bench.serve { TargetKind::Served } else { TargetKind::Real });
-    let mut notes = [client_notes(&plan.question, &answer), cluster.notes.clone(), of_parts].concat();
-    notes.push(version::note(version::PROFILE, Clients::Kafka));
-    Ok(Some(BenchRecord {
-        started: Some(started),
-        ..record(bench, plan, target, answer, measurement_notes(notes))
-    }))
+    let mut notes = client_notes(&plan.question, &answer);
+    notes.extend(measurement_notes([cluster.notes.clone(), of_parts].concat()));
+    notes.push(ReservationKind::Build.because(version::note(version::PROFILE, Clients::Kafka)));
+    Ok(Some(BenchRecord { started: Some(started), ..record(bench, plan, target, answer, notes) }))
 }
 
 /// Kafka's producer tool has a missing topic created, as a rule with one partition. Trial uses a temporary one.

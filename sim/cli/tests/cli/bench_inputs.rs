@@ -42,7 +42,7 @@ fn a_files_rate_far_out_of_reach_asks_for_the_highest() {
         record.answer
     );
     let note = "The run measured 1.00 s, but the file asks for 5m; --duration sets it.";
-    assert!(record.notes.iter().any(|other| other == note), "{:?}", record.notes);
+    assert!(record.notes.iter().any(|other| other.what == note), "{:?}", record.notes);
 }
 
 #[test]

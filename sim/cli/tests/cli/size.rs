@@ -343,7 +343,9 @@ fn a_remedy_that_cannot_reach_the_goal_is_no_fix() {
 #[test]
 fn a_search_that_finds_nothing_is_not_told_to_search() {
     let said = sentences(&folder("size-unreachable"), "--rate 5MB/s --p99 1ms --simulate none");
-    assert!(said.contains("FIX Relax the goal") && !said.contains("to search for a cluster"), "{said}");
+    let fix =
+        "FIX Relax the goal, or leave out any flags that narrow the choice, such as --brokers and --machine.";
+    assert!(said.contains(fix) && said.matches("FIX ").count() == 1, "{said}");
 }
 
 #[test]

@@ -4,15 +4,13 @@ use trial_bench::plan::BenchPlan;
 use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::settings;
 use trial_bench::verdict::{Asked, decide, gaps, is_stopped};
-use trial_reports::{
-    BENCH_SCHEMA, BenchRecord, BenchTarget, Fate, NoteKind, Reservation, ReservationKind, RunState,
-};
+use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchTarget, Reservation, ReservationKind, RunState};
 use trial_text::format::counted;
 
 use super::{Bench, unheeded};
 use crate::version;
 
-pub(super) const UNSTEADY: &str = "The results never stabilized and may differ on another run.";
+const UNSTEADY: &str = "The results never stabilized and may differ on another run.";
 
 /// Makes the record. `remarks` are those of the target, and their kinds say whether they bear on the verdict.
 pub fn record(
@@ -39,19 +37,19 @@ pub fn record(
         tied: Vec::new(),
         damage: Vec::new(),
     };
-    let unsteady = answer.best.filter(|best| answer.runs[*best].state == RunState::Unsteady);
-    add(&mut record, interruption(bench, plan, &answer));
-    add(&mut record, measurement_notes(unsteady.map(|_| UNSTEADY.to_owned())));
-    add(&mut record, remarks);
-    add(&mut record, of_plan(bench, plan, &answer));
+    record.tell(interruption(bench, plan, &answer));
+    if answer.best.is_some_and(|best| answer.runs[best].state == RunState::Unsteady) {
+        record.tell([ReservationKind::Unsteady.because(UNSTEADY.to_owned())]);
+    }
+    record.tell(remarks);
+    record.tell(of_plan(bench, plan, &answer));
     record.runs = answer.runs;
 
     let asked = Asked::of(plan);
     if !is_stopped(&record) {
         let gaps = gaps(&record, &asked);
         // A comparison of codecs is about the clients' CPU.
-        add(
-            &mut record,
+        record.tell(
             gaps.into_iter().filter(|gap| !(bench.codecs && gap.kind == ReservationKind::LoadGenerator)),
         );
     }
@@ -77,19 +75,6 @@ pub fn measurement_notes(notes: impl IntoIterator<Item = String>) -> Vec<Reserva
     notes.into_iter().map(|note| ReservationKind::Measurement.because(note)).collect()
 }
 
-/// Files each remark by its fate, unless the record has it.
-pub(super) fn add(record: &mut BenchRecord, remarks: impl IntoIterator<Item = Reservation>) {
-    for remark in remarks {
-        if remark.kind.fate() == Fate::Note {
-            if !record.notes.contains(&remark.what) {
-                record.notes.push(remark.what);
-            }
-        } else if !record.reservations.contains(&remark) {
-            record.reservations.push(remark);
-        }
-    }
-}
-
 fn interruption(bench: &Bench, plan: &BenchPlan, answer: &BenchAnswer) -> Option<Reservation> {
     if answer.is_complete(&plan.question) {
         return None;
@@ -108,13 +93,15 @@ fn interruption(bench: &Bench, plan: &BenchPlan, answer: &BenchAnswer) -> Option
 }
 
 fn of_plan(bench: &Bench, plan: &BenchPlan, answer: &BenchAnswer) -> Vec<Reservation> {
-    let mut notes = Vec::from_iter(plan.wishes.shortfall(answer));
+    let mut notes = measurement_notes(plan.wishes.shortfall(answer));
     for contents in &plan.contents {
         let made_up =
             if contents.made_up { "; compression of your own data will differ (--payload)" } else { "" };
-        notes.push(format!("{} {}{made_up}.", NoteKind::Records.opening(), contents.about));
+        notes.push(
+            ReservationKind::RecordContents.because(format!("The records are {}{made_up}.", contents.about)),
+        );
     }
-    [measurement_notes(notes), plan.notes.clone(), unheeded::swept_in_vain(bench, plan)].concat()
+    [notes, plan.notes.clone(), unheeded::swept_in_vain(bench, plan)].concat()
 }
 
 /// A setting that has not run yet could beat all that have.

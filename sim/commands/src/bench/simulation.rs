@@ -7,10 +7,10 @@ use trial_bench::session::Timing;
 use trial_bench::simulated::{self, Setup};
 use trial_bench::{band, settings};
 use trial_node::Span;
-use trial_reports::{BenchRecord, BenchTarget, NoteKind, Reservation, TargetKind, words};
+use trial_reports::{BenchRecord, BenchTarget, Reservation, ReservationKind, TargetKind, words};
 use trial_scenarios::Machine;
 
-use super::{Bench, TerminalProgress, machine, measurement_notes, record, timing};
+use super::{Bench, TerminalProgress, machine, record, timing};
 
 /// The sampling interval and default measurement time.
 const SIMULATED: (Span, Span) = (Span::from_millis(250), Span::from_secs(5));
@@ -43,7 +43,7 @@ pub(super) fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     progress.done();
 
     let bands = band::bands(&answer, &plan.loads, &setup);
-    let band_note = band::note(&plan.question, &answer, &plan.loads, &bands);
+    let mut notes = vec![band::note(&plan.question, &answer, &plan.loads, &bands)];
     let target = BenchTarget {
         kind: TargetKind::Simulated,
         name: format!("a simulated cluster of {} x {name}", plan.cluster.nodes),
@@ -51,11 +51,11 @@ pub(super) fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
         profile: Some(name),
         bands: Some(bands),
     };
-    let sizes_note = (setup.miniature && !bench.miniature).then(|| {
-        format!("{}, as with --miniature; --no-reuse moves their bytes.", NoteKind::SizesOnly.opening())
-    });
-    let mut notes =
-        measurement_notes([Some(band_note), sizes_note, zone_note(&answer)].into_iter().flatten());
+    if setup.miniature && !bench.miniature {
+        let what = "Values were simulated as sizes only, as with --miniature; --no-reuse moves their bytes.";
+        notes.push(ReservationKind::SizesOnly.because(what.to_owned()));
+    }
+    notes.extend(zone_note(&answer));
     notes.extend(failed_check);
     let mut record = record(bench, plan, target, answer, notes);
     record.settings.extend(settings::of_machines(&table, setup.zones));
@@ -87,9 +87,9 @@ fn times(bench: &Bench, plan: &BenchPlan) -> Timing {
     }
 }
 
-pub(super) fn zone_note(answer: &BenchAnswer) -> Option<String> {
+pub(super) fn zone_note(answer: &BenchAnswer) -> Option<Reservation> {
     let run = &answer.runs[answer.best?];
     let bytes: u64 = run.machines.iter().chain(&run.clients).map(|host| host.cross_zone_bytes).sum();
     let rate = words::bytes_rate(bytes as f64 * 1e9 / run.measured_ns.max(1) as f64);
-    (bytes > 0).then(|| format!("{} {rate}.", NoteKind::Zones.opening()))
+    (bytes > 0).then(|| ReservationKind::ZoneTraffic.because(format!("Traffic between zones is {rate}.")))
 }

@@ -13,16 +13,16 @@ use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::trade_off::Goal;
 use trial_bench::verdict::is_stopped;
 use trial_reports::{
-    BENCH_FILES, BenchRecord, BenchRun, BenchSetting, NoteKind, Reservation, ReservationKind, RunState,
-    Verdict, bench_json,
+    BENCH_FILES, BenchRecord, BenchRun, BenchSetting, Reservation, ReservationKind, RunState, Verdict,
+    bench_json,
 };
 use trial_text::format::counted;
 use trial_workloads::{Pace, Rate};
 
 use super::args::Bench;
 use super::grid::{Grid, Setting, variant};
-use super::record::{UNSTEADY, add, name_no_winner};
-use super::{measurement_notes, request};
+use super::record::name_no_winner;
+use super::request;
 use crate::input::files;
 use crate::out::complain;
 use crate::results::report;
@@ -98,7 +98,7 @@ pub(super) fn run(bench: &Bench) -> Result<Verdict> {
 /// Makes the record that stays behind if the sweep is killed.
 fn marked(mut record: BenchRecord, mark: &BenchSetting, planned: usize) -> BenchRecord {
     name_no_winner(&mut record, planned);
-    add(&mut record, [ReservationKind::Interrupted.because("The sweep has not ended".to_owned())]);
+    record.tell([ReservationKind::Interrupted.because("The sweep has not ended".to_owned())]);
     record.verdict = Some(Verdict::Inconclusive);
     record.settings.push(mark.clone());
     record
@@ -205,8 +205,11 @@ fn measure(setting: &Bench, repetition: u32, place: String) -> Result<BenchRecor
 }
 
 /// Returns true for a note that is made anew once all runs are there.
-fn depends_on_choice(note: &str) -> bool {
-    note == UNSTEADY || matches!(NoteKind::of(note), Some(NoteKind::Model | NoteKind::Zones))
+fn depends_on_choice(note: &Reservation) -> bool {
+    matches!(
+        note.kind,
+        ReservationKind::Unsteady | ReservationKind::ModelError | ReservationKind::ZoneTraffic
+    )
 }
 
 fn joined(all: Option<BenchRecord>, next: BenchRecord) -> BenchRecord {
@@ -215,8 +218,8 @@ fn joined(all: Option<BenchRecord>, next: BenchRecord) -> BenchRecord {
     if let Some((all, next)) = all.target.bands.as_mut().zip(next.target.bands) {
         all.runs.extend(next.runs);
     }
-    add(&mut all, measurement_notes(next.notes));
-    add(&mut all, next.reservations);
+    all.tell(next.notes);
+    all.tell(next.reservations);
     all
 }
 
@@ -237,7 +240,7 @@ fn concluded(bench: &Bench, plan: &BenchPlan, all: BenchRecord, goal: Goal) -> B
 
     // The runs show whether the sweep as a whole was interrupted.
     reservations.retain(|reservation| !is_interruption(reservation));
-    reservations.extend(measurement_notes(notes));
+    reservations.extend(notes);
     BenchRecord { settings, started, ..super::record(bench, plan, target, answer, reservations) }
 }
 

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use trial_explain::Parting;
 use trial_reports::layout::Length;
 use trial_reports::printed::Compared;
-use trial_reports::{Checked, Side, brief_compare_text, check, compare_html, compare_text};
+use trial_reports::{Checked, ReservationKind, Side, brief_compare_text, check, compare_html, compare_text};
 
 pub use self::args::CompareArgs;
 use self::runs::{are_repeatable, needs_running, runs};
@@ -40,10 +40,9 @@ pub fn compare(args: &CompareArgs) -> Result<bool> {
         && comparison.sides.iter().all(|side| side.damage.is_empty())
     {
         // Without this, "no difference" would stand alone above a run that failed.
-        comparison.notes.insert(
-            0,
-            format!("That compares only speed. The result of A is \"{first}\", and that of B \"{second}\"."),
-        );
+        let what =
+            format!("That compares only speed. The result of A is \"{first}\", and that of B \"{second}\".");
+        comparison.notes.insert(0, ReservationKind::Measurement.because(what));
     }
 
     let Checked { holds, undecided, doubts } = check(&sides, &args.fail_if)?;

@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use trial_node::Property;
+use trial_node::{Property, Span};
 use trial_run_record::promise::{Damage, HarmKind, Recovery, Stage, Terms, Weakness};
 use trial_run_record::{Demand, Expectation, ExpectationId, Subject};
 use trial_sorted::SortedSet;
@@ -14,35 +14,38 @@ use trial_text::format::{counted, span};
 
 use crate::Disturbances;
 
-/// The claim that rules out each kind of harm. Campaigns store these words.
-const CLAIMS: [(HarmKind, &str); 5] = [
-    (HarmKind::Lost, "no record is lost"),
-    (HarmKind::Twice, "no record is duplicated"),
-    (HarmKind::Invented, "no aborted record is delivered"),
-    (HarmKind::Changed, "no result changes"),
-    (HarmKind::OutOfOrder, "records stay in order"),
-];
+/// The kinds of harm that a guarantee can forbid.
+const HARMS: [HarmKind; 5] =
+    [HarmKind::Lost, HarmKind::Twice, HarmKind::Invented, HarmKind::Changed, HarmKind::OutOfOrder];
 
-/// Each claim, with its breach in the past tense. Campaigns store only a claim's words, so those must find it.
-const BREACHES: [(&str, &str); 7] = [
-    ("no record is lost", "acknowledged records were missing in"),
-    ("no record is duplicated", "there were duplicates in"),
-    ("no aborted record is delivered", "records of aborted transactions reached"),
-    ("no result changes", "wrong results reached"),
-    ("records stay in order", "records were out of order in"),
-    ("records get through", "no record reached"),
-    ("writes continue", "writes stopped while brokers were down, so no record reached"),
-];
-
-/// Turns the `what` of a guarantee's expectation into a clause that says how it was broken.
-pub fn breach_in_words(what: &str) -> Option<String> {
-    let (claim, end) = what.split_once(" on the way to ")?;
-    Some(match BREACHES.iter().find(|(known, _)| *known == claim) {
-        Some((_, breach)) => format!("{breach} {end}"),
-        None => {
-            format!("{end} took longer than {} to recover", claim.strip_prefix("recovery takes at most ")?)
+/// Returns a part of a guarantee in words: the claim, and its breach in the past tense.
+fn wording(id: &ExpectationId) -> Option<(String, String)> {
+    let end = id.part()?;
+    let (claim, breach) = match id.demand() {
+        Demand::NoHarm(HarmKind::Lost) => ("no record is lost", "acknowledged records were missing in"),
+        Demand::NoHarm(HarmKind::Twice) => ("no record is duplicated", "there were duplicates in"),
+        Demand::NoHarm(HarmKind::Invented) => {
+            ("no aborted record is delivered", "records of aborted transactions reached")
         }
-    })
+        Demand::NoHarm(HarmKind::Changed) => ("no result changes", "wrong results reached"),
+        Demand::NoHarm(HarmKind::OutOfOrder) => ("records stay in order", "records were out of order in"),
+        Demand::Delivers => ("records get through", "no record reached"),
+        Demand::WritesContinue => {
+            ("writes continue", "writes stopped while brokers were down, so no record reached")
+        }
+        Demand::Recovers => {
+            let max = Span(id.bound()?).in_words();
+            let claim = format!("recovery takes at most {max} on the way to {end}");
+            return Some((claim, format!("{end} took longer than {max} to recover")));
+        }
+        _ => return None,
+    };
+    Some((format!("{claim} on the way to {end}"), format!("{breach} {end}")))
+}
+
+/// Says in a clause how a part of a guarantee was broken. Returns `None` for any other expectation.
+pub fn breach_in_words(id: &ExpectationId) -> Option<String> {
+    wording(id).map(|(_, breach)| breach)
 }
 
 /// A stage with what only the whole run knows about it.
@@ -76,6 +79,8 @@ pub struct Judgement {
     pub may_read_again: SortedSet<String>,
     /// The parts of the promises, each with the cluster in which it was broken, or else that of its end.
     pub claims: Vec<(usize, Expectation)>,
+    /// For each broken claim, its cluster, its id, and the stage with its damage in a clause.
+    pub breaches: Vec<(usize, ExpectationId, String)>,
     /// The settings that may have broken them.
     pub weaknesses: Vec<Weakness>,
     /// The longest recovery on the way to any end.
@@ -91,6 +96,8 @@ struct Breach<'a> {
     by: &'a PlacedStage,
     /// A predicate.
     what: String,
+    /// The settings that may be to blame.
+    settings: Vec<String>,
     subject: Subject,
 }
 
@@ -209,7 +216,7 @@ impl Flow {
     }
 
     fn judge_records(&self, end: usize, terms: Terms, judgement: &mut Judgement) {
-        for (harm, claim) in CLAIMS.into_iter().filter(|(harm, _)| terms.forbid(*harm)) {
+        for harm in HARMS.into_iter().filter(|harm| terms.forbid(*harm)) {
             let mut first = None;
             for by in self.stages_to(end, harm) {
                 for damage in by.stage.damage.iter().filter(|it| it.kind == harm) {
@@ -218,7 +225,7 @@ impl Flow {
                     judgement.weaknesses.extend(Vec::from_iter(new.cloned()));
                 }
             }
-            judgement.add(Demand::NoHarm(harm).id(), claim, &self.stages[end], first, "none".to_owned());
+            judgement.add(Demand::NoHarm(harm).id(), &self.stages[end], first, "none".to_owned());
         }
 
         for PlacedStage { stage, .. } in self.stages_to(end, HarmKind::Lost) {
@@ -240,17 +247,11 @@ impl Flow {
             let has_namesake =
                 self.stages.iter().any(|it| it.stage.name == by.stage.name && it.stage.delivered > 0);
             let what = if has_namesake { "has a client that delivered nothing" } else { "delivered nothing" };
-            Breach { by, what: what.to_owned(), subject }
+            Breach::new(by, what.to_owned(), subject)
         });
 
         let end = &self.stages[end];
-        judgement.add(
-            Demand::Delivers.id(),
-            "records get through",
-            end,
-            idle,
-            counted(end.stage.delivered, "record"),
-        );
+        judgement.add(Demand::Delivers.id(), end, idle, counted(end.stage.delivered, "record"));
     }
 
     fn judge_waits(&self, end: usize, terms: Terms, faults: &Disturbances, judgement: &mut Judgement) {
@@ -268,19 +269,10 @@ impl Flow {
                 "could not {deed} for {} while brokers were down",
                 span(faults.standstill_ns(waits)?)
             );
-            Some(Breach {
-                by,
-                what,
-                subject: if by.stage.is_origin { Subject::WriteOutage } else { Subject::LongestOutage },
-            })
+            let subject = if by.stage.is_origin { Subject::WriteOutage } else { Subject::LongestOutage };
+            Some(Breach::new(by, what, subject))
         });
-        judgement.add(
-            Demand::WritesContinue.id(),
-            "writes continue",
-            &self.stages[end],
-            stopped,
-            "no standstill".to_owned(),
-        );
+        judgement.add(Demand::WritesContinue.id(), &self.stages[end], stopped, "no standstill".to_owned());
 
         let Some((ns, by)) =
             way().map(|it| (faults.recovery_ns(&it.stage.waits), it)).max_by_key(|(ns, _)| *ns)
@@ -292,14 +284,8 @@ impl Flow {
 
         if let Some(max) = terms.recovery_max {
             let what = format!("kept a record waiting for {} after a fault", span(ns));
-            let slow = (ns > max.0).then_some(Breach { by, what, subject: Subject::LongestOutage });
-            judgement.add(
-                Demand::Recovers.id().bounded(max.0),
-                &format!("recovery takes at most {}", max.in_words()),
-                &self.stages[end],
-                slow,
-                span(ns),
-            );
+            let slow = (ns > max.0).then(|| Breach::new(by, what, Subject::LongestOutage));
+            judgement.add(Demand::Recovers.id().bounded(max.0), &self.stages[end], slow, span(ns));
         }
     }
 }
@@ -312,18 +298,20 @@ impl PlacedStage {
 }
 
 impl<'a> Breach<'a> {
-    fn of(by: &'a PlacedStage, damage: &Damage) -> Breach<'a> {
-        let settings = Vec::from_iter(damage.weaknesses.iter().map(|it| it.setting.clone()));
-        let with = if settings.is_empty() { "" } else { ", with " };
-        let what = format!("{}{with}{}", damage.what, settings.join(" and "));
+    fn new(by: &'a PlacedStage, what: String, subject: Subject) -> Breach<'a> {
+        Breach { by, what, settings: Vec::new(), subject }
+    }
 
+    fn of(by: &'a PlacedStage, damage: &Damage) -> Breach<'a> {
+        let settings = Vec::from_iter(damage.weaknesses.iter().map(|weakness| weakness.setting.clone()));
         let subject = match &damage.subject {
-            Subject::Promise => {
-                Subject::Breach { deed: format!("{} {}", by.stage.name, damage.what), settings }
-            }
+            Subject::Promise => Subject::Breach {
+                deed: format!("{} {}", by.stage.name, damage.what),
+                settings: settings.clone(),
+            },
             other => other.clone(),
         };
-        Breach { by, what, subject }
+        Breach { by, what: damage.what.clone(), settings, subject }
     }
 }
 
@@ -334,27 +322,24 @@ impl Judgement {
     }
 
     /// Adds a claim about the way to `end`. Stages with one name share it, and their first breach counts.
-    fn add(
-        &mut self,
-        id: ExpectationId,
-        claim: &str,
-        end: &PlacedStage,
-        breach: Option<Breach<'_>>,
-        found: String,
-    ) {
+    fn add(&mut self, id: ExpectationId, end: &PlacedStage, breach: Option<Breach<'_>>, found: String) {
         let id = id.of(&end.stage.name);
-        let what = format!("{claim} on the way to {}", end.stage.name);
+        let (what, _) = wording(&id).expect("each part of a guarantee has words");
         if self.claims.iter().any(|(_, known)| known.id == id && (!known.met || breach.is_none())) {
             return;
         }
 
         self.claims.retain(|(_, known)| known.id != id);
-        self.claims.push(match breach {
-            None => (end.cluster, Expectation { id, what, met: true, found, subject: Subject::Promise }),
-            Some(Breach { by, what: deed, subject }) => (
-                by.cluster,
-                Expectation { id, what, met: false, found: format!("{} {deed}", by.stage.name), subject },
-            ),
-        });
+        let Some(Breach { by, what: damage, settings, subject }) = breach else {
+            self.claims
+                .push((end.cluster, Expectation { id, what, met: true, found, subject: Subject::Promise }));
+            return;
+        };
+
+        let deed = format!("{} {damage}", by.stage.name);
+        let with = if settings.is_empty() { "" } else { ", with " };
+        let found = format!("{deed}{with}{}", settings.join(" and "));
+        self.breaches.push((by.cluster, id.clone(), deed));
+        self.claims.push((by.cluster, Expectation { id, what, met: false, found, subject }));
     }
 }

@@ -136,7 +136,7 @@ impl RunFailure {
             RunFailure::Expectation(_) if self.is_unaccepted_loss() => {
                 "acknowledged records were lost".to_owned()
             }
-            RunFailure::Expectation(unmet) => trial_promises::breach_in_words(&unmet.what)
+            RunFailure::Expectation(unmet) => trial_promises::breach_in_words(&unmet.id)
                 .unwrap_or_else(|| format!("the expectation \"{}\" was not met", unmet.what)),
             RunFailure::Crash(what) => format!("the simulation crashed ({what})"),
             RunFailure::Hang => "the simulation hung".to_owned(),

@@ -4,8 +4,11 @@
 use serde::{Deserialize, Deserializer};
 use toml::Value;
 use trial_node::Symptom;
+use trial_reports::promise::HarmKind;
+use trial_reports::{Demand, ExpectationId};
 use trial_runner::spec::Build;
 use trial_scenarios::write::section;
+use trial_text::quantity::parse_span;
 
 use crate::Finding;
 use crate::campaign::CampaignSetup;
@@ -33,6 +36,29 @@ pub(crate) fn finding<'de, D: Deserializer<'de>>(from: D) -> Result<Finding, D::
         finding.fix = finding.cures.first().map(|line| line.trim_start_matches("1. ").to_owned());
     }
     Ok(finding)
+}
+
+/// Finds the part of a guarantee that a sentence stands for. Releases up to 0.6.0 stored no id beside it.
+pub(crate) fn guarantee(what: &str) -> Option<ExpectationId> {
+    let (claim, end) = what.split_once(" on the way to ")?;
+    let id = match claim {
+        "no record is lost" => Demand::NoHarm(HarmKind::Lost).id(),
+        "no record is duplicated" => Demand::NoHarm(HarmKind::Twice).id(),
+        "no aborted record is delivered" => Demand::NoHarm(HarmKind::Invented).id(),
+        "no result changes" => Demand::NoHarm(HarmKind::Changed).id(),
+        "records stay in order" => Demand::NoHarm(HarmKind::OutOfOrder).id(),
+        "records get through" => Demand::Delivers.id(),
+        "writes continue" => Demand::WritesContinue.id(),
+        _ => {
+            Demand::Recovers.id().bounded(parse_span(claim.strip_prefix("recovery takes at most ")?).ok()?.0)
+        }
+    };
+    Some(id.of(end))
+}
+
+/// Picks the known `causes` that the sentences on a wait name. Releases up to 0.6.0 did not list them.
+pub(crate) fn named_bugs(why: &str, causes: &[String]) -> Vec<String> {
+    causes.iter().filter(|cause| why.contains(&format!("({cause})"))).cloned().collect()
 }
 
 /// Returns true if two setups come from the same file. Releases before 0.5.0 kept fewer of its bounds, and did not list
@@ -115,6 +141,19 @@ mod tests {
         let finding = finding(&mut serde_json::Deserializer::from_str(stored)).unwrap();
         assert_eq!(finding.cause(), Some("Lost because of acks=1."));
         assert_eq!(finding.fix(), Some(("With acks=all.", Some("trial run a"))));
+    }
+
+    #[test]
+    fn a_stored_part_of_a_guarantee_gets_its_id() {
+        let lost = Demand::NoHarm(HarmKind::Lost).id().of("group a");
+        assert_eq!(guarantee("no record is lost on the way to group a"), Some(lost));
+        assert_eq!(guarantee("loses at most 3 records"), None);
+
+        for seconds in [30, 90, 900, 3_600] {
+            let max = trial_node::Span::from_secs(seconds);
+            let what = format!("recovery takes at most {} on the way to topic b", max.in_words());
+            assert_eq!(guarantee(&what), Some(Demand::Recovers.id().bounded(max.0).of("topic b")), "{what}");
+        }
     }
 
     #[test]

@@ -52,9 +52,13 @@ impl AnyRun {
             }
         }
 
-        let Judgement { ends, may_read_again, claims, weaknesses, recovery, unjudged, .. } = judgement;
+        let Judgement { ends, may_read_again, claims, breaches, weaknesses, recovery, unjudged, .. } =
+            judgement;
         for (cluster, claim) in claims {
             records[cluster].expectations.push(claim);
+        }
+        for (cluster, id, deed) in breaches {
+            records[cluster].breaches.push((id, deed));
         }
         records[0]
             .reservations

@@ -11,7 +11,9 @@ use trial_reports::app::{Account, TryOutcome};
 use trial_text::format::{count, counted, listed};
 
 use crate::baseline::Baseline;
+use crate::chain::Verb;
 use crate::diagnosis::{Evidence, excuse_for_stall, is_only_sent, is_only_stored};
+use crate::mistake::Mention;
 use crate::plan::Drive;
 use crate::stall_limit::StallLimit;
 use crate::tries::{Script, Try};
@@ -34,25 +36,30 @@ pub(crate) fn of(case: &Try, evidence: &Evidence<'_>, outcome: TryOutcome) -> Ac
         _ => None,
     };
     let stall_cause = stall_cause(evidence);
-    let cause = match outcome {
-        TryOutcome::Held | TryOutcome::Stuck if evidence.is_stuck() => {
-            excuse_for_stall(evidence).map(str::to_owned)
-        }
-        TryOutcome::Stuck => stall_cause.clone(),
-        _ => None,
-    };
 
-    Account {
+    let mut account = Account {
         happened,
         fault: strike.map(|strike| words::fired(plan, case, strike, &victim(plan, case))),
         fault_kind: strike.and(fault_kind(&case.script)),
-        cause,
+        fault_names_application: strike.is_some()
+            && is_only_process(plan, case)
+            && words::opens_with_process(&case.script),
         stall_cause,
         tolerated: findings.tolerated.iter().filter(|harm| harm.kind != HarmKind::Changed).count() as u64,
         steps: strike.map(|strike| steps::around(case, strike, evidence)).unwrap_or_default(),
         sample: sample::of(evidence),
         ..Account::default()
-    }
+    };
+
+    account.cause = match outcome {
+        TryOutcome::Held if evidence.is_stuck() => excuse_for_stall(evidence, Mention::Pronoun),
+        TryOutcome::Stuck if evidence.is_stuck() => {
+            excuse_for_stall(evidence, Mention::after_fault(&account))
+        }
+        TryOutcome::Stuck => account.stall_cause.clone(),
+        _ => None,
+    };
+    account
 }
 
 /// Says what a pass means for the records.
@@ -82,6 +89,11 @@ fn noun(plan: &TestPlan) -> &'static str {
         (Drive::Streams, Comparison::Values | Comparison::Ids) => "input record",
         (Drive::Streams, Comparison::Outputs | Comparison::Table) => "output record",
     }
+}
+
+/// Returns true if the test has only one application, with one instance.
+fn is_only_process(plan: &TestPlan, case: &Try) -> bool {
+    plan.name_among_others(case.target).is_none() && plan.apps[case.target].instances <= 1
 }
 
 /// Names the process that a fault hits.
@@ -173,11 +185,14 @@ fn fault_kind(script: &Script) -> Option<&'static str> {
         Script::AbortedInput => "aborted input",
         Script::Resend => "repeated input",
         Script::Broker(..) | Script::RollingRestart => "broker failures",
-        Script::Chain(chain) => match chain.only_step().map(|step| (step.role, step.verb.name())) {
+        Script::Chain(chain) => match chain.only_step().map(|step| (step.role, step.verb)) {
             Some((Some(_), _)) => "broker failures",
-            Some((None, name)) if name.starts_with("database") => "database failures",
-            Some((None, name)) if name.starts_with("http") => "HTTP failures",
-            Some((None, "throttle")) => "throttling",
+            Some((
+                None,
+                Verb::DatabaseDown | Verb::DatabaseBreak | Verb::DatabaseDrop | Verb::DatabaseLose,
+            )) => "database failures",
+            Some((None, Verb::HttpDown | Verb::HttpError | Verb::HttpLose)) => "HTTP failures",
+            Some((None, Verb::Throttle)) => "throttling",
             Some((None, _)) => "other faults",
             None => "combined faults",
         },

@@ -1,10 +1,12 @@
 use trial_node::Time;
 use trial_promises::HarmKind::{Lost, Twice};
-use trial_reports::app::{RequestRecord, TryEvent, TryRecord};
-use trial_wire::ApiKey::EndTxn;
+use trial_promises::Place;
+use trial_reports::app::{RequestRecord, TryRecord};
+use trial_wire::ApiKey::{self, AddPartitionsToTxn, EndTxn, Fetch, Produce};
 
 use super::*;
 use crate::mistake::Mistake;
+use crate::rig::{Comeback, Exchange};
 use crate::timeline::Fact::{self, *};
 use crate::timeline::{ALL, State, aim, records};
 use crate::tries::{Aim, Moment};
@@ -20,13 +22,19 @@ fn kill(is_after: bool) -> Try {
     Script::Kill(Moment::Request(Aim { is_after, ..aim(EndTxn) }), Span::from_secs(5)).with_seed(1)
 }
 
-fn request((at_ns, what, response): (u64, &str, Option<&str>)) -> RequestRecord {
-    RequestRecord {
-        at_ns,
-        host: "app-0".to_owned(),
-        what: what.to_owned(),
-        response: response.map(str::to_owned),
-    }
+fn request(at_ns: u64, api: ApiKey, records: u64) -> Exchange {
+    let line = RequestRecord { at_ns, response: Some("ok".to_owned()), ..RequestRecord::default() };
+    Exchange { line, sent: Some((0, api)), records, has_succeeded: true, ..Exchange::default() }
+}
+
+fn unanswered(at_ns: u64, api: ApiKey) -> Exchange {
+    let line = RequestRecord { at_ns, ..RequestRecord::default() };
+    Exchange { line, sent: Some((0, api)), ..Exchange::default() }
+}
+
+fn fetch(at_ns: u64, partition: i32, offset: i64, records: u64) -> Exchange {
+    let places = vec![Place { topic: "in".to_owned(), partition, offset }];
+    Exchange { places, ..request(at_ns, Fetch, records) }
 }
 
 fn account(state: &State, case: &Try, outcome: TryOutcome) -> Account {
@@ -60,20 +68,20 @@ fn each_id_is_followed_to_the_outputs_of_both_runs() {
 #[test]
 fn the_steps_begin_with_the_batch_that_the_fault_met() {
     let requests = [
-        (1, "EndTxn to commit", Some("ok")),
-        (2, "Fetch in-1@7", Some("1,000 records")),
-        (2, "Fetch in-0@4", Some("2 records")),
-        (3, "AddPartitionsToTxn", Some("ok")),
-        (3, "Produce 1,000 records to out-1 and 2 records to out-0", Some("ok")),
-        (4, "EndTxn to commit", None),
-        (4, "Fetch in-0@6", Some("1 record")),
-        (5, "Fetch in-0@7", Some("1 record")),
-        (9, "Fetch in-0@4", Some("2 records")),
+        request(1, EndTxn, 0),
+        fetch(2, 1, 7, 1_000),
+        fetch(2, 0, 4, 2),
+        request(3, AddPartitionsToTxn, 0),
+        request(3, Produce, 1_002),
+        unanswered(4, EndTxn),
+        fetch(4, 0, 6, 1),
+        fetch(5, 0, 7, 1),
+        fetch(9, 0, 4, 2),
     ];
     let mut state = state(&[]);
     state.findings.strike.as_mut().unwrap().at = Time(4);
-    state.seen.events.push(TryEvent { at_ns: 8, what: "app-0 started".to_owned() });
-    state.seen.requests.extend(requests.map(request));
+    state.seen.comebacks.push(Comeback { at_ns: 8, instance: 0, is_start: true });
+    state.seen.requests.extend(requests);
     let steps = |is_after| {
         let steps = account(&state, &kill(is_after), TryOutcome::Held).steps;
         Vec::from_iter(steps.iter().map(|step| format!("{}: {}", step.what, step.detail)))
@@ -98,9 +106,7 @@ fn a_write_of_earlier_records_is_no_step_of_a_lost_batch() {
     for (lost, steps) in [("23", 2), ("3", 3)] {
         let mut state = state(&[Harmed(Lost, lost)]);
         state.findings.strike.as_mut().unwrap().at = Time(3);
-        let requests =
-            [(1, "Fetch in-0@2", Some("2 records")), (2, "Produce 2 records to out-0", Some("ok"))];
-        state.seen.requests.extend(requests.map(request));
+        state.seen.requests.extend([fetch(1, 0, 2, 2), request(2, Produce, 2)]);
 
         assert_eq!(account(&state, &kill(true), TryOutcome::Harmed).steps.len(), steps, "{lost}");
     }
@@ -121,11 +127,16 @@ fn only_a_stall_of_about_a_session_is_put_down_to_its_timeout() {
 }
 
 #[test]
-fn a_mistake_is_told_as_a_cause_and_a_fix_but_stored_as_one_text() {
-    let mut record = TryRecord { outcome: TryOutcome::Harmed, ..TryRecord::default() };
-    Mistake::WeakAcks.note_in(&mut record);
+fn a_mistake_names_the_application_unless_its_fault_has() {
+    let restart = Script::RollingRestart.with_seed(1);
+    for (case, subject) in [(kill(true), "It"), (restart, "The application")] {
+        let account = account(&state(&[Harmed(Lost, "1")]), &case, TryOutcome::Harmed);
+        let mut record = TryRecord { outcome: TryOutcome::Harmed, account, ..TryRecord::default() };
+        Mistake::NoAcks.note_in(&mut record);
 
-    let (cause, fix) = (record.account.cause.unwrap(), record.account.fix.unwrap());
-    assert_eq!(fix, "Set acks=all.");
-    assert_eq!(record.fix.unwrap(), format!("{cause} {fix}"));
+        let cause = "writes with acks=0, so it never learns that a write has failed.";
+        assert_eq!(record.account.cause.unwrap(), format!("{subject} {cause}"));
+        assert_eq!(record.account.fix.unwrap(), "Set acks=all.");
+        assert_eq!(record.fix.unwrap(), format!("It {cause} Set acks=all."));
+    }
 }

@@ -67,7 +67,8 @@ fn reach(rig: &mut Rig<'_>, goal: Goal<'_>) -> Result<Option<Stall>, Halt> {
         return Ok(None);
     }
 
-    rig.event(super::RESCUE.to_owned());
+    rig.seen.rescue_ns = rig.seen.rescue_ns.or(Some(rig.now().0));
+    rig.event("outputs are missing, so Trial restarts the application".to_owned());
     for (instance, number) in instances {
         rig.discard(instance)?;
         rig.start(instance, number)?;

@@ -39,9 +39,6 @@ pub(crate) use self::streams::Goal;
 use crate::client_bugs::Hang;
 use crate::rig::{Mark, Patience, Seen};
 
-/// The event at which Trial gives up waiting.
-pub(crate) const RESCUE: &str = "outputs are missing, so Trial restarts the application";
-
 /// The most outputs per input that count as progress, where the right number is unknown.
 const OUTPUTS_PER_INPUT_MAX: usize = 10;
 /// The silence after which a result that is complete, or already harmed, is taken as final.

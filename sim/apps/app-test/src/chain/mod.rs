@@ -67,6 +67,13 @@ impl Chain {
         }
     }
 
+    /// Returns true if its words have the process that it hits as their subject.
+    pub fn opens_with_process(&self) -> bool {
+        let is_told_by_step = self.about.is_none() && self.steps().count() <= TOLD_MAX;
+        is_told_by_step
+            && self.steps().next().is_some_and(|step| step.verb == Verb::Cold || step.verb.hits_process())
+    }
+
     /// Lists the chains that may fail for the same reason with fewer steps, the boldest first.
     pub fn smaller(&self) -> Vec<Chain> {
         let count = self.steps().count();

@@ -16,7 +16,7 @@ use super::access::Access;
 use super::launch::Surroundings;
 use super::pace::{Activity, Mark, Patience, Skipping};
 use super::proxies::ServiceProxy;
-use super::{Oddity, Rig, writes};
+use super::{Comeback, Oddity, Rig, writes};
 use crate::conduct::LONG_ABSENCE_MIN;
 use crate::obstacle::Halt;
 use crate::plan::Drive;
@@ -167,6 +167,7 @@ impl Rig<'_> {
             ProcessAction::Resume => {
                 running.is_paused = false;
                 running.process.resume();
+                self.seen.comebacks.push(Comeback { at_ns: at.0, instance, is_start: false });
                 "woke up"
             }
         };
@@ -285,6 +286,7 @@ impl Rig<'_> {
         self.cluster.waits.process_started(instance);
         self.seen.starts += 1;
         self.instances[instance as usize].start = self.seen.starts;
+        self.seen.comebacks.push(Comeback { at_ns: self.now().0, instance, is_start: true });
         self.event(format!("{} started", self.who(instance)));
         Ok(())
     }

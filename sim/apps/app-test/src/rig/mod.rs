@@ -37,7 +37,7 @@ use trial_process::{Exit, SharedClock, WriteKind};
 use trial_promises::Entry;
 use trial_real_broker_run::Guest;
 use trial_reports::RunRecord;
-use trial_reports::app::{OutputLine, RequestRecord, TryEvent};
+use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{OutsideHost, Run};
 use trial_scenarios::app_host;
 use trial_serve::session::{SessionEntry, SessionOutcome};
@@ -51,6 +51,7 @@ pub(crate) use pace::{Clock, Mark, Patience};
 pub(crate) use reaction::Reaction;
 pub use setup::DEFAULT_CLUSTER;
 pub(crate) use setup::{ClusterSetup, partitions};
+pub(crate) use traffic::Exchange;
 
 use self::access::Access;
 use self::instances::Instance;
@@ -108,10 +109,23 @@ pub(crate) struct Oversight<'a> {
     pub notice: &'a (dyn Fn(Oddity, &[OutputLine]) + Sync),
 }
 
+/// An instance is at work again.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Comeback {
+    pub at_ns: u64,
+    pub instance: u32,
+    /// False if it was only frozen.
+    pub is_start: bool,
+}
+
 /// The things that happened to the processes in a try.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Seen {
     pub events: Vec<TryEvent>,
+    /// The moments at which an instance started or woke up.
+    pub comebacks: Vec<Comeback>,
+    /// The time at which Trial first gave up waiting for outputs, and restarted the application.
+    pub rescue_ns: Option<u64>,
     pub output: Vec<OutputLine>,
     pub starts: usize,
     /// The ends that nobody asked for, with their instances.
@@ -119,7 +133,7 @@ pub(crate) struct Seen {
     /// The reason that the process gave for the last of those.
     pub last_words: Option<String>,
     /// The requests that change something or bring records.
-    pub requests: Vec<RequestRecord>,
+    pub requests: Vec<Exchange>,
     /// The instances that have come up, each with whether it follows the skipped clock.
     pub come_up: SortedMap<u32, bool>,
     /// The idle time until all instances were at work.

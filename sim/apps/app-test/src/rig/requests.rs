@@ -13,9 +13,10 @@ use std::time::{Duration, Instant};
 
 use trial_process::{Exit, run_to_end};
 use trial_promises::{Entry, Offer, shown};
+use trial_reports::app::RequestRecord;
 
 use super::launch::COMMAND_TIME_MAX;
-use super::{Mark, Patience, Rig};
+use super::{Exchange, Mark, Patience, Rig};
 use crate::http::Answer;
 use crate::input::Prepared;
 use crate::obstacle::Halt;
@@ -155,7 +156,9 @@ impl Rig<'_> {
         };
 
         let (number, mark) = (self.requests.offers.len(), self.mark());
-        let line = self.cluster.traffic.add(mark.at, "Trial".to_owned(), format!("{what} {content}"), None);
+        let what = format!("{what} {content}");
+        let line = RequestRecord { at_ns: mark.at.0, host: "Trial".to_owned(), what, response: None };
+        let line = self.cluster.traffic.add(Exchange { line, ..Exchange::default() });
         self.requests.open.push(Open { number, line, sent: Instant::now(), thread });
         self.requests.offers.push(Offer { number: Some(number), entry, is_accepted: false });
         self.requests.failures += 1;
@@ -166,7 +169,7 @@ impl Rig<'_> {
         let answer = thread.join().expect("a panic ends the process");
         let in_words = answer.as_ref().map(|it| format!("{} {}", it.status, shown(&it.body).trim()));
         if let Some(line) = line {
-            self.cluster.traffic.requests[line].response = in_words.clone().ok();
+            self.cluster.traffic.requests[line].line.response = in_words.clone().ok();
         }
 
         let mark = self.mark();

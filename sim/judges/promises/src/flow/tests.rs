@@ -121,10 +121,10 @@ fn a_loop_is_judged() {
 }
 
 #[test]
-fn every_stored_claim_has_words_for_its_breach() {
-    for (_, claim) in CLAIMS {
-        let breach = breach_in_words(&format!("{claim} on the way to topic a"));
-        assert!(breach.is_some_and(|it| it.ends_with(" topic a")), "{claim}");
+fn each_part_of_a_guarantee_has_words_for_its_breach() {
+    for harm in HARMS {
+        let breach = breach_in_words(&Demand::NoHarm(harm).id().of("topic a"));
+        assert!(breach.is_some_and(|breach| breach.ends_with(" topic a")), "{harm:?}");
     }
-    assert_eq!(breach_in_words("at most 3 records are lost"), None);
+    assert_eq!(breach_in_words(&ExpectationId::key("lost_max").of("topic a")), None);
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_faults::FaultPlan;
 use trial_reports::promise::{PromiseRecord, Recovery};
-use trial_reports::{Mishandling, RunRecord};
+use trial_reports::{LongestWait, Mishandling, RunRecord};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::{self, counted};
 
@@ -22,7 +22,10 @@ pub(super) struct RunEvidence {
     recovery: Option<Recovery>,
     /// What took so long, if the recovery was slow.
     #[serde(skip_serializing_if = "Option::is_none")]
-    longest_wait: Option<String>,
+    pub longest_wait: Option<String>,
+    /// The bugs of Kafka that `longest_wait` names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bugs_in_longest_wait: Option<Vec<String>>,
     /// The number of faults that struck.
     struck: u64,
     pub fault_kinds: SortedSet<String>,
@@ -91,6 +94,9 @@ pub struct WorstRecovery {
     /// The longest outage of that run, and what its clients waited for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
+    /// The bugs of Kafka that `why` names. The JSON form leaves them out.
+    #[serde(skip)]
+    pub bugs: Vec<String>,
     /// The seed of its run.
     pub seed: u64,
     /// The command that repeats that run. The JSON form leaves it out, so that a merge equals the whole campaign.
@@ -122,11 +128,13 @@ impl RunEvidence {
 
         let recovery = record.promise.as_ref().map_or_else(outage, |promise| promise.recovery.clone());
         let is_slow = recovery.as_ref().is_some_and(|it| it.ns >= SLOW_RECOVERY_NS);
+        let wait = if is_slow { trial_reports::longest_wait(record) } else { LongestWait::default() };
 
         RunEvidence {
             promise: record.promise.clone(),
             recovery,
-            longest_wait: if is_slow { trial_reports::longest_wait(record) } else { None },
+            bugs_in_longest_wait: wait.why.is_some().then_some(wait.bugs),
+            longest_wait: wait.why,
             struck: record.timeline.faults.iter().filter(|fault| !fault.had_no_effect).count() as u64,
             fault_kinds: plan.entries.iter().map(|entry| entry.fault.kind().name().to_owned()).collect(),
             harms: counts.map(|it| (it.title(), it.count)).chain(surplus).collect(),
@@ -197,6 +205,7 @@ impl Evidence {
             self.worst_recovery = Some(WorstRecovery {
                 recovery,
                 why: run.longest_wait.clone(),
+                bugs: run.bugs_in_longest_wait.clone().unwrap_or_default(),
                 seed: entry.seed,
                 repeat: repeat.to_owned(),
             });

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use trial_impact::coverage::Reached;
-use trial_reports::{Cost, JunitCase, Reservation};
+use trial_reports::{Cost, ExpectationId, JunitCase, Reservation};
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_user_files::OutputFolder;
@@ -17,7 +17,7 @@ use super::plans::SeedPlan;
 use super::real::RealFacts;
 use super::results::RunResults;
 use crate::error::{CampaignError, at};
-use crate::{Breakdown, JobResult, RunFailure};
+use crate::{Breakdown, JobResult, RunFailure, migrate};
 
 pub(super) const JOURNAL: &str = "runs.ndjson";
 
@@ -28,6 +28,9 @@ pub(super) struct Entry {
     pub(super) plan: SeedPlan,
     /// The run's first failure, with a line of evidence.
     pub(super) failure: Option<(RunFailure, String)>,
+    /// The id of its expectation, of which `failure` stores only the sentence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    expectation: Option<ExpectationId>,
     /// The settings that are blamed for it.
     #[serde(default)]
     pub(super) settings: SortedSet<String>,
@@ -92,7 +95,27 @@ impl Entry {
                 Facts::default(),
             ),
         };
-        Entry { seed, plan, failure, settings, facts, junit, build: None }
+        let expectation = match &failure {
+            Some((RunFailure::Expectation(unmet), _)) => Some(unmet.id.clone()),
+            _ => None,
+        };
+        Entry { seed, plan, failure, expectation, settings, facts, junit, build: None }
+    }
+
+    /// Reads a line of the journal, unless it is torn.
+    fn read(line: &str) -> Option<Entry> {
+        let mut entry: Entry = serde_json::from_str(line).ok()?;
+        if let Some((RunFailure::Expectation(unmet), _)) = &mut entry.failure
+            && let Some(id) = entry.expectation.clone().or_else(|| migrate::guarantee(&unmet.what))
+        {
+            unmet.id = id;
+        }
+
+        let Facts { evidence, tolerated, .. } = &mut entry.facts;
+        if let (Some(why), None) = (&evidence.longest_wait, &evidence.bugs_in_longest_wait) {
+            evidence.bugs_in_longest_wait = Some(migrate::named_bugs(why, tolerated));
+        }
+        Some(entry)
     }
 }
 
@@ -186,12 +209,28 @@ impl Reader {
         let mut line = Vec::new();
         self.input.read_until(b'\n', &mut line).map_err(at(&self.path))?;
         let whole = str::from_utf8(&line).ok().filter(|line| line.ends_with('\n'));
-        Ok(whole
-            .and_then(|line| serde_json::from_str(line).ok())
-            .inspect(|_| self.offset += line.len() as u64))
+        Ok(whole.and_then(Entry::read).inspect(|_| self.offset += line.len() as u64))
     }
 }
 
 fn line_of(entry: &Entry) -> String {
     serde_json::to_string(entry).expect("an entry is plain data") + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_reports::{Demand, NamedExpectation};
+
+    use super::*;
+
+    #[test]
+    fn a_failure_that_is_read_back_keeps_its_meaning() {
+        let unmet = NamedExpectation { id: Demand::NoLoss.id(), what: "any words".to_owned() };
+        let mut entry = Entry::new("shop", 1, SeedPlan::default(), Err(Breakdown::Died(String::new())));
+        entry.expectation = Some(unmet.id.clone());
+        entry.failure = Some((RunFailure::Expectation(unmet), String::new()));
+
+        let (failure, _) = Entry::read(&line_of(&entry)).unwrap().failure.unwrap();
+        assert_eq!(failure.in_words(), "acknowledged records were lost");
+    }
 }

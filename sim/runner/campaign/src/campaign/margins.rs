@@ -26,6 +26,9 @@ pub struct Margin {
     pub runs: u64,
     /// The harm in the first red run, if there was one.
     pub found: Option<String>,
+    /// That harm without the settings that are to blame. The JSON form leaves it out.
+    #[serde(skip)]
+    pub damage: Option<String>,
     /// The command that repeats that run.
     pub repeat: Option<String>,
 }
@@ -104,7 +107,7 @@ impl Campaign {
         at: AimedAt,
         pool: &mut Pool,
     ) -> Result<Option<Margin>, CampaignError> {
-        let mut margin = Margin { name, runs: 0, found: None, repeat: None };
+        let mut margin = Margin { name, runs: 0, found: None, damage: None, repeat: None };
         let settings: Result<Vec<Setting>, _> = settings.iter().map(Setting::try_from).collect();
         let Ok(changed) = settings.and_then(|it| self.planner.scenario.with_settings(&it)) else {
             return Ok(Some(margin));
@@ -121,11 +124,16 @@ impl Campaign {
             };
             margin.runs += 1;
 
+            let first_unmet = record.expectations.iter().find(|expectation| !expectation.met);
+            let breach = first_unmet.and_then(|unmet| record.breaches.iter().find(|(id, _)| *id == unmet.id));
+            let damage = breach.map(|(_, deed)| deed.clone());
+
             let violated = record.violations.into_iter().filter(|it| !it.expected).map(|it| it.facts.harm);
             let unmet = record.expectations.into_iter().filter(|it| !it.met).map(|it| it.found);
             if let Some(found) = unmet.chain(violated).next() {
                 let text = format!("# Run with --seed {}\n{}", plan.seed, planner.text(&plan));
                 let file = self.folder.put_plan(&margin.name.replace([' ', '=', '/'], "-"), &text)?;
+                margin.damage = damage.or_else(|| Some(found.clone()));
                 margin.found = Some(found);
                 margin.repeat = Some(run_command(&file, plan.seed, &Default::default()));
                 break;

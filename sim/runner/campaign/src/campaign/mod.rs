@@ -376,9 +376,15 @@ impl Campaign {
         let folder = self.folder_of(group);
         let plans: Vec<SeedPlan> = group.examples.iter().map(|(_, plan)| plan.clone()).collect();
         let inputs = (plans, shrinker.runs_max, crate::command::path_word(&folder));
-        if let Some((earlier, saved)) = get_json(&folder.join(SHRUNK))
+        if let Some((earlier, mut saved)) = get_json::<(_, Saved)>(&folder.join(SHRUNK))
             && inputs == earlier
         {
+            // Only the journal has the id of an expectation.
+            if matches!(saved.failure, crate::RunFailure::Expectation(_))
+                && saved.failure.group() == group.failure.group()
+            {
+                saved.failure.clone_from(&group.failure);
+            }
             return Ok(Some(saved));
         }
         let Some(shrunk) = self.smallest(group, shrinker)? else { return Ok(None) };

@@ -135,7 +135,7 @@ impl CampaignSummary {
             totals.extend(self.scope.totals());
         }
 
-        for Margin { name, runs, found, .. } in &self.weakened {
+        for Margin { name, runs, damage, .. } in &self.weakened {
             let missed = || {
                 if *runs == 0 {
                     return "nothing was run, because other settings rule that out".to_owned();
@@ -147,14 +147,13 @@ impl CampaignSummary {
                 )
             };
             // The setting that a breach names is the change itself.
-            let caught = |found: &String| {
-                let harm = found.split(", with ").next().unwrap_or(found);
+            let caught = |harm: &String| {
                 format!("the same faults broke the guarantee ({harm}), so this test detects such damage")
             };
-            let outcome = found.as_ref().map_or_else(missed, caught);
+            let outcome = damage.as_ref().map_or_else(missed, caught);
             totals.push(total("control run", format!("with {name}, {outcome}"), None));
         }
-        for Margin { name, runs, found, repeat } in &self.beyond {
+        for Margin { name, runs, found, repeat, .. } in &self.beyond {
             let outcome = found.as_ref().map_or_else(
                 || format!("the guarantee holds in {}", counted(*runs, "run")),
                 |it| format!("the guarantee breaks ({it})"),
@@ -192,10 +191,9 @@ impl CampaignSummary {
             totals.push(total("Kafka's bug", text, Some(repeat)));
         }
         let tolerated = self.tolerated.iter().filter(|(cause, _)| !evidence.kafka_bugs.contains_key(*cause));
-        let slowest =
-            evidence.worst_recovery.as_ref().and_then(|worst| worst.why.as_deref()).unwrap_or_default();
         for (cause, runs) in tolerated {
-            if *runs == 1 && slowest.contains(&format!("({cause})")) {
+            if *runs == 1 && evidence.worst_recovery.as_ref().is_some_and(|worst| worst.bugs.contains(cause))
+            {
                 continue;
             }
             let is_bug = CauseKind::named(cause).is_none_or(|kind| !kind.depends_on_settings());
