@@ -340,13 +340,15 @@ mod tests {
         let unknown = "error:Metadata:UNKNOWN_TOPIC_OR_PARTITION";
         let failed_join = "error:Metadata:LEADER_NOT_AVAILABLE+error:JoinGroup:NOT_COORDINATOR";
 
-        assert!(advice_for("librdkafka-2.1.1", "broker-gone:leader").unwrap().contains("2.3.0 or later"));
-        assert!(advice_for("librdkafka-2.6.1", unknown).unwrap().contains("2.8.0 or later"));
+        assert!(advice_for("librdkafka-2.1.1", "broker-gone:leader").unwrap().fix.contains("2.3.0 or later"));
+        assert!(advice_for("librdkafka-2.6.1", unknown).unwrap().fix.contains("2.8.0 or later"));
         assert_eq!(advice_for("librdkafka-2.3.0", unknown), None);
-        assert!(advice_for("kafka-python-3.0.13", failed_join).unwrap().contains("No release"));
+        assert!(advice_for("kafka-python-3.0.13", failed_join).unwrap().fix.contains("No release"));
         assert_eq!(advice_for("kafka-python-3.0.13", unknown), None);
-        assert!(advice_for("kafka-python-3.0.5", "broker-move").unwrap().contains("3.0.6 or later"));
-        assert!(advice_for("KafkaJS", "cold+gaps").unwrap().contains("of KafkaJS, which never gets past"));
+        assert!(advice_for("kafka-python-3.0.5", "broker-move").unwrap().fix.contains("3.0.6 or later"));
+        assert!(
+            advice_for("KafkaJS", "cold+gaps").unwrap().cause.contains("of KafkaJS, which never gets past")
+        );
         assert_eq!(advice_for("KafkaJS", "broker-move"), None);
     }
 }
