@@ -147,7 +147,11 @@ fn a_burst_is_measured_with_its_recovery() {
     let record = measured(&bench(&folder("bench-burst"), &arguments));
     assert_eq!(record.runs[0].measured_ns, 19_000_000_000);
     assert!(record.answer.contains("Throughput peaks at 2,0"), "{}", record.answer);
-    assert!(record.notes[0].what.contains("Expect a real cluster to have a p50"), "{:?}", record.notes);
+    assert!(
+        record.notes.iter().any(|note| note.what.contains("Expect a real cluster to have a p50")),
+        "{:?}",
+        record.notes
+    );
 }
 
 #[test]
