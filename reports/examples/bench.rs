@@ -14,9 +14,9 @@ fn main() -> ExitCode {
         [("sweep", bench::sweep()), ("simulated", bench::simulated()), ("interrupted", bench::interrupted())];
     for (name, record) in all {
         let folder = Path::new(&folder).join(name);
-        let verdict = trial_reports::BenchVerdict::stored(&record);
-        let mut files = trial_reports::bench_files(&record, &verdict);
-        files.push(("summary.txt".to_owned(), trial_reports::bench_text(&record, &verdict)));
+        let report = trial_reports::BenchReport::stored(&record);
+        let mut files = trial_reports::bench_files(&report);
+        files.push(("summary.txt".to_owned(), trial_reports::bench_text(&report)));
         if trial_user_files::OutputFolder::at(&folder).put_all(&files).is_err() {
             return ExitCode::FAILURE;
         }

@@ -1,11 +1,9 @@
 //! Renders a comparison of queues for the terminal, and as a page.
 
-use trial_reports::layout::{
-    Block, Column, Grid, Labelled, PAGE_END, Section, Table, ToHtml, esc, prose, strip, unbroken,
-};
+use trial_reports::layout::{Block, Column, Grid, Section, Table, ToHtml, strip};
 use trial_reports::{
-    PAGE_FILE, ReportFiles, Reservation, Tolerance, Verdict, head, latency_chart, settings_section,
-    with_verdict,
+    Answer, BENCH_STYLE, MARKDOWN_FILE, PAGE_FILE, Page, Part, ReportFiles, Tolerance, Verdict,
+    latency_chart, settings_section, with_verdict,
 };
 use trial_text::format::{count, precise_span};
 
@@ -43,78 +41,80 @@ fn time(contender: &Contender, ns: Option<u64>) -> String {
 impl QueueRecord {
     /// Renders the targets, the work, the table, the caveats and the answer. An answer that is no pass comes first.
     pub fn to_text(&self, tolerance: &Tolerance) -> String {
-        let names = self.contenders.iter().map(|it| it.kind.name().to_owned());
-        let mut rows = vec![Vec::from_iter([String::new()].into_iter().chain(names))];
-        rows.extend(self.rows());
-
-        let mut out = format!("{}\n{}\n\n{}", self.targets(), self.work, Grid::FIGURES.lines(&rows));
-        if self.has_laggard() {
-            out += &format!("{BEHIND}\n");
-        }
-        out.push('\n');
+        let answer = self.answer(tolerance);
+        let mut out = format!("{}\n{}\n\n{}\n", answer.subject, self.work, answer.table);
         for note in &self.notes {
             out += &format!("note: {note}\n");
         }
 
-        // A server chooses its own name.
-        let is_shown = |letter: &char| *letter == '\n' || !letter.is_control();
-        let answer = with_verdict(self.verdict, &self.answer);
-        let gaps = self.gaps(tolerance).to_text();
+        let headline = answer.happened.concat();
+        let gaps = answer.lines(&[Part::Gaps, Part::Warnings]).to_text();
         let text = match self.verdict {
-            Some(Verdict::Pass) | None => format!("{out}{gaps}\n{answer}"),
-            Some(Verdict::Fail | Verdict::Inconclusive) => format!("{answer}\n{gaps}\n{}", out.trim_end()),
+            Some(Verdict::Pass) | None => format!("{out}{gaps}\n{headline}"),
+            Some(Verdict::Fail | Verdict::Inconclusive) => format!("{headline}\n{gaps}\n{}", out.trim_end()),
         };
-        text.chars().filter(is_shown).collect()
+        // A server chooses its own name.
+        text.chars().filter(|letter| *letter == '\n' || !letter.is_control()).collect()
     }
 
-    /// Renders the record and its page.
+    /// Renders the record, its Markdown and its page.
     pub fn files(&self, tolerance: &Tolerance) -> ReportFiles {
         let json = serde_json::to_string_pretty(self).expect("a record has string keys only");
-        vec![(QUEUE_FILE.to_owned(), json + "\n"), (PAGE_FILE.to_owned(), self.to_html(tolerance))]
+        let answer = self.answer(tolerance);
+        vec![
+            (QUEUE_FILE.to_owned(), json + "\n"),
+            (MARKDOWN_FILE.to_owned(), answer.to_markdown()),
+            (PAGE_FILE.to_owned(), self.page(answer).to_html()),
+        ]
     }
 
-    fn gaps(&self, tolerance: &Tolerance) -> Labelled {
-        let is_open = self.verdict == Some(Verdict::Inconclusive);
-        let decides = |reservation: &&Reservation| is_open && tolerance.refuses(reservation);
-        let mut lines = Labelled::default();
-        lines.add("MISSING", Reservation::explain_all(self.reservations.iter().filter(decides)));
-        lines.add("WARNING", self.reservations.iter().filter(|it| !decides(it)).map(Reservation::sentence));
-        lines
+    fn answer(&self, tolerance: &Tolerance) -> Answer {
+        let mut answer = Answer::measured(self.targets(), vec![with_verdict(self.verdict, &self.answer)]);
+        answer.add_reservations(self.verdict, &self.reservations, tolerance);
+        answer.context.paragraph("work", &self.work);
+        answer.notes.paragraphs("note", &self.notes);
+
+        let names = self.contenders.iter().map(|contender| contender.kind.name().to_owned());
+        let mut rows = vec![Vec::from_iter([String::new()].into_iter().chain(names))];
+        rows.extend(self.rows());
+        answer.table = Grid::FIGURES.lines(&rows);
+        if self.has_laggard() {
+            answer.table += &format!("{BEHIND}\n");
+        }
+        answer
     }
 
-    fn to_html(&self, tolerance: &Tolerance) -> String {
-        let targets = self.targets();
-        let facts = [
-            ("verdict", self.verdict.map(Verdict::word)),
-            ("started", self.started.as_deref()),
-            ("commit", Some(self.commit.as_str())),
-            ("build", self.build.as_deref()),
-        ];
-        let header = format!(
-            "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}{}</header>\n",
-            esc(&targets),
-            prose(&unbroken(&with_verdict(self.verdict, &self.answer))),
-            self.gaps(tolerance).to_html(),
-            Block::list_of_class("notes", &self.notes).to_html(),
-            strip(facts.into_iter().filter_map(|(name, value)| Some((name, value?))))
-        );
-
-        let names = self.contenders.iter().map(|it| Column::figures(it.kind.name()));
+    fn page(&self, answer: Answer) -> Page {
+        let names = self.contenders.iter().map(|contender| Column::figures(contender.kind.name()));
         let mut table = Table::numbers([Column::names("figure")].into_iter().chain(names));
         self.rows().for_each(|row| table.push(row));
 
-        let mut blocks = vec![Block::paragraph(format!("{}.", self.work)), Block::Table(table)];
-        blocks.extend(self.has_laggard().then(|| Block::note(format!("{BEHIND}."))));
+        let mut blocks = vec![Block::Table(table)];
+        if self.has_laggard() {
+            blocks.push(Block::note(format!("{BEHIND}.")));
+        }
         blocks.push(Block::note(MEANINGS));
-        let curves = self
-            .contenders
-            .iter()
-            .map(|it| (format!("{}, {} time", it.kind.name(), it.target.kind.time()), &it.figures.latency));
-        blocks.push(Block::html(latency_chart(curves)));
+        blocks.push(strip(&[
+            ("verdict", self.verdict.map_or("", Verdict::word)),
+            ("started", self.started.as_deref().unwrap_or_default()),
+            ("commit", &self.commit),
+            ("build", self.build.as_deref().unwrap_or_default()),
+        ]));
 
-        let results = Section::new("queues", "The same jobs on each queue", blocks).to_html();
-        let settings = settings_section(&self.settings).to_html();
-        format!("{}{header}{results}{settings}{PAGE_END}", head(&format!("queues: {targets}")))
+        let curves = self.contenders.iter().map(|Contender { kind, target, figures, .. }| {
+            (format!("{}, {} time", kind.name(), target.kind.time()), &figures.latency)
+        });
+        Page {
+            title: format!("queues: {}", answer.subject),
+            style: BENCH_STYLE.to_owned(),
+            answer,
+            picture: latency_chart(curves),
+            sections: vec![
+                Section::new("queues", "The same jobs on each queue", blocks),
+                settings_section(&self.settings),
+            ],
+            ..Page::default()
+        }
     }
 
     fn targets(&self) -> String {

@@ -10,8 +10,8 @@ mod tests;
 use trial_node::Span;
 use trial_reports::words::{bytes_rate, records_per_s};
 use trial_reports::{
-    BenchRecord, BenchRun, BenchSubject, BenchVerdict, NoteKind, Reservation, ReservationKind, RunState,
-    TargetKind, Tolerance, Verdict,
+    BenchRecord, BenchReport, BenchRun, BenchSubject, NoteKind, ReservationKind, RunState, TargetKind,
+    Tolerance,
 };
 use trial_text::format::{counted, precise_span};
 use trial_workloads::Pace;
@@ -62,15 +62,15 @@ impl Asked {
 }
 
 /// Explains a record's verdict. One that was merged from files has nothing `asked`, and keeps its stored answer.
-pub fn verdict(
-    record: &BenchRecord,
+pub fn verdict<'a>(
+    record: &'a BenchRecord,
     asked: Option<&Asked>,
     tolerance: &Tolerance,
-) -> (BenchVerdict, Option<NextBench>) {
+) -> (BenchReport<'a>, Option<NextBench>) {
     let Finding { subject, mut headline, mut cause } = match asked {
         Some(asked) if !record.runs.is_empty() => finding(record, asked),
         _ => {
-            let BenchVerdict { subject, headline, .. } = BenchVerdict::stored(record);
+            let (subject, headline) = (BenchSubject::of(record), record.answer.clone());
             let only = if let [run] = &record.runs[..] { Some(run) } else { None };
             Finding { subject, headline, cause: only.and_then(|run| cause::of(record, run)) }
         }
@@ -88,16 +88,12 @@ pub fn verdict(
     }
 
     let notes = notes(record, subject, asked, cause.as_ref());
-    let (why, fix, next) = match cause {
-        Some(Cause { why, fix, next }) => (Some(why), fix, next),
-        None => (None, None, None),
-    };
-    let is_open = record.verdict == Some(Verdict::Inconclusive);
-    let decides = |reservation: &&Reservation| is_open && tolerance.refuses(reservation);
-    let missing = Reservation::explain_all(record.reservations.iter().filter(decides));
-    let warnings =
-        Vec::from_iter(record.reservations.iter().filter(|it| !decides(it)).map(Reservation::sentence));
-    (BenchVerdict { subject, headline, missing, why, fix, warnings, notes }, next)
+    let mut report = BenchReport::new(record, subject, &headline, &notes);
+    report.answer.add_reservations(record.verdict, &record.reservations, tolerance);
+    let Some(Cause { why, fix, next }) = cause else { return (report, None) };
+    report.answer.causes.push(why);
+    report.answer.fixes.extend(fix);
+    (report, next)
 }
 
 fn finding(record: &BenchRecord, asked: &Asked) -> Finding {

@@ -1,7 +1,7 @@
 //! Each reason appears only if the run measured it.
 
 use serde_json::json;
-use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, MachineUse};
+use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, MachineUse, Verdict};
 
 use super::*;
 
@@ -44,9 +44,10 @@ fn asked(question: BenchQuestion) -> Asked {
 
 /// Returns the headline, the reason, the fix and the next flag, as one text.
 fn said(record: &BenchRecord, question: BenchQuestion) -> String {
-    let (verdict, next) = verdict(record, Some(&asked(question)), &Tolerance::default());
+    let (report, next) = verdict(record, Some(&asked(question)), &Tolerance::default());
     let next = next.map(|next| format!("{} {}", next.flag, next.value.unwrap_or_default()));
-    [Some(verdict.headline), verdict.why, verdict.fix, next].map(Option::unwrap_or_default).join(" | ")
+    let trial_reports::Answer { happened, causes, fixes, .. } = report.answer;
+    [happened.concat(), causes.concat(), fixes.concat(), next.unwrap_or_default()].join(" | ")
 }
 
 #[track_caller]
@@ -107,7 +108,10 @@ fn a_real_run_blames_the_load_generator_or_nobody() {
     let mut busy = with_cpu(990);
     busy.notes = vec![format!("{}: it was busy. Use more cores.", NoteKind::BusyClient.opening())];
     assert_says(&busy, &["it was busy. | Use more cores."]);
-    assert!(verdict(&busy, None, &Tolerance::default()).0.notes.is_empty(), "the note stands once");
+    assert!(
+        verdict(&busy, None, &Tolerance::default()).0.answer.notes.entries().is_empty(),
+        "the note stands once"
+    );
 }
 
 #[test]

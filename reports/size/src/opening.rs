@@ -1,6 +1,6 @@
 //! The headline, and what follows the verdict: caveats and savings.
 
-use trial_reports::layout::{Labelled, Length};
+use trial_reports::layout::{Length, Summary};
 use trial_text::format::listed;
 
 use crate::estimates::{Resize, ResizeAdvice};
@@ -85,9 +85,9 @@ impl SizeRecord {
     }
 }
 
-/// Lists the warnings, the assumptions and the savings. A brief answer has only the largest saving, and no sections
+/// Lists the assumptions and the savings. A brief answer has only the largest saving, and no sections
 /// that would show the rules of thumb.
-pub(super) fn caveats(record: &SizeRecord, length: Length) -> Labelled {
+pub(super) fn notes(record: &SizeRecord, length: Length) -> Summary {
     let mut saved = savings(&record.savings, "");
     saved.extend(savings(&record.estimated_savings, " (not simulated)"));
     let mut unpriced = record.unpriced.clone();
@@ -99,16 +99,18 @@ pub(super) fn caveats(record: &SizeRecord, length: Length) -> Labelled {
         rules.extend(record.rules.iter().filter(|rule| rule.binds.is_some()).map(rule_in_words));
     }
 
-    let mut lines = Labelled::default();
-    lines.add("WARNING", &record.warnings);
+    let mut lines = Summary::default();
     let assumed = record.assumptions.iter().map(|text| text.strip_prefix("Assumed: ").unwrap_or(text));
-    lines.add("assumed", assumed);
+    lines.paragraphs("assumed", assumed);
     if record.suffices() || length == Length::Full {
-        lines.add("to save", saved);
+        lines.paragraphs("to save", saved);
     }
-    lines.add("note", rules);
+    lines.paragraphs("note", rules);
     if !unpriced.is_empty() {
-        lines.add("note", [format!("Left out for lack of a price: {}.", listed(&unpriced, usize::MAX))]);
+        lines.paragraphs(
+            "note",
+            [format!("Left out for lack of a price: {}.", listed(&unpriced, usize::MAX))],
+        );
     }
     lines
 }

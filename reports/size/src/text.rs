@@ -1,12 +1,15 @@
 //! Renders a sizing record for the terminal.
 
 use crate::outline::{SectionKind, sections, sections_by_kind};
-use crate::{SizeRecord, opening, verdict};
-use trial_reports::layout::{Labelled, Length};
+use crate::{SizeRecord, verdict};
+use trial_reports::Part::{self, Break, Causes, Context, Figures, Fixes, Happened, Next, Notes, Warnings};
+use trial_reports::layout::{Length, Summary};
+
+const PARTS: [Part; 10] = [Happened, Break, Context, Causes, Fixes, Next, Figures, Break, Warnings, Notes];
 
 /// Renders the answer with all its sections.
 pub fn to_text(record: &SizeRecord) -> String {
-    let mut out = answer(record, &opening::caveats(record, Length::Full));
+    let mut out = verdict::answer(record, Length::Full).lines(&PARTS).to_text();
     for section in sections(record) {
         out += &format!("\n{}", section.to_text());
     }
@@ -15,9 +18,9 @@ pub fn to_text(record: &SizeRecord) -> String {
 
 /// Renders the answer with its warnings, and only the sections that were `asked` for. `notes` are about the input.
 pub fn to_brief_text(record: &SizeRecord, asked: &[SectionKind], notes: &[String]) -> String {
-    let mut caveats = opening::caveats(record, Length::Brief);
-    caveats.add("note", notes);
-    let mut out = answer(record, &caveats);
+    let mut answer = verdict::answer(record, Length::Brief);
+    answer.notes.paragraphs("note", notes);
+    let mut out = answer.lines(&PARTS).to_text();
 
     for (kind, section) in sections_by_kind(record) {
         let is_needed = match kind {
@@ -41,17 +44,7 @@ pub fn to_brief_text(record: &SizeRecord, asked: &[SectionKind], notes: &[String
         true => "Before you buy, read \"Settings\" and \"After a failure\" in the report.",
         false => "Repeat this with the change. The report has more under \"What limits it\".",
     };
-    let mut next = Labelled::default();
-    next.add("next", [step]);
+    let mut next = Summary::default();
+    next.paragraph("next", step);
     out + "\n" + &next.to_text()
-}
-
-fn answer(record: &SizeRecord, caveats: &Labelled) -> String {
-    let headline = record.first_sentence();
-    let parts = [
-        format!("{headline}\n"),
-        verdict::reasons(record).to_text() + &verdict::figures(record, &headline).to_text(),
-        caveats.to_text(),
-    ];
-    Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("\n")
 }

@@ -1,42 +1,64 @@
-//! The sentences below the headline: the goal, what decides it, what to change, the cost and the certainty.
+//! The answer of a sizing: the goal, what decides it, what to change, the cost and the certainty.
 
-use trial_reports::layout::{Labelled, capitalized};
+use trial_reports::layout::{Length, Summary, capitalized};
+use trial_reports::{Answer, Badge};
 use trial_text::format::{bytes, counted, listed, precise_span, span};
 
 use crate::outline::KINDS;
 use crate::{
-    Fix, GoalVerdict, Measurement, NearestGoal, Returning, SizeRecord, dollars, headroom, rough_percent,
+    Fix, GoalVerdict, Measurement, NearestGoal, Returning, SizeRecord, dollars, headroom, opening,
+    rough_percent,
 };
 
 /// The share of real results that lay within the ranges of p99 and of CPU use, in studies that had no part in tuning.
 pub const RANGE_CHANCE: f64 = 0.7;
 
-/// Returns the goal, what decides it and what to change.
-pub(super) fn reasons(record: &SizeRecord) -> Labelled {
-    let mut lines = Labelled::default();
+pub(super) fn answer(record: &SizeRecord, length: Length) -> Answer {
+    let headline = record.first_sentence();
+    let mut answer = Answer {
+        verdict: Some(badge(record)),
+        causes: Vec::from_iter(why(record)),
+        fixes: fix(record).into_iter().chain(higher_ceiling(record).map(str::to_owned)).collect(),
+        warnings: record.warnings.clone(),
+        notes: opening::notes(record, length),
+        figures: figures(record, &headline),
+        ..Answer::measured(String::new(), vec![headline])
+    };
+
     // Records of earlier versions have the question only as a whole.
-    lines.add("goal", [if record.goal.is_empty() { &record.question } else { &record.goal }]);
-    lines.add("WHY", why(record));
-    lines.add("FIX", fix(record));
-    lines.add("FIX", higher_ceiling(record));
+    answer.context.paragraphs("goal", [if record.goal.is_empty() { &record.question } else { &record.goal }]);
     if let Some(measurement) = &record.measurement {
-        lines.add("measure", [measure(record, measurement)]);
-        lines.commands("measure", [&measurement.command]);
-        lines.add("measure", &measurement.notes);
+        answer.next.paragraphs("measure", [measure(record, measurement)]);
+        answer.next.commands("measure", [&measurement.command]);
+        answer.next.paragraphs("measure", &measurement.notes);
     }
-    lines
+    answer
+}
+
+fn badge(record: &SizeRecord) -> Badge {
+    if record.interrupted {
+        Badge::Caveat("interrupted".to_owned())
+    } else if record.runs.is_empty() && record.suffices() {
+        Badge::Caveat("not simulated".to_owned())
+    } else if record.is_undecided() {
+        Badge::Caveat("only a measurement can decide".to_owned())
+    } else if record.met {
+        Badge::Pass("meets the goal in simulation".to_owned())
+    } else {
+        Badge::Fail("misses the goal".to_owned())
+    }
 }
 
 /// Returns the headroom, the CPU use, the cost, the certainty and the topics.
-pub(super) fn figures(record: &SizeRecord, headline: &str) -> Labelled {
-    let mut lines = Labelled::default();
+fn figures(record: &SizeRecord, headline: &str) -> Summary {
+    let mut lines = Summary::default();
     if record.reason.is_none() {
-        lines.add("headroom", headroom::headroom(record));
+        lines.paragraphs("headroom", headroom::headroom(record));
     }
-    lines.add("CPU", headroom::cpu(record));
-    lines.add("cost", [cost(record, headline)]);
-    lines.add("certainty", certainty(record));
-    lines.add("topics", [layout(record)]);
+    lines.paragraphs("CPU", headroom::cpu(record));
+    lines.paragraphs("cost", [cost(record, headline)]);
+    lines.paragraphs("certainty", certainty(record));
+    lines.paragraphs("topics", [layout(record)]);
     lines
 }
 

@@ -1,44 +1,59 @@
 //! Answers a reader's first questions about a test: what happened, why, and what to change.
-//!
-//! The terminal and the page both show this, so they say the same.
 
 use trial_run_record::promise::HarmKind;
 use trial_text::format::{count, counted, listed};
 
 use super::{TestRecord, TryOutcome, TryRecord};
-use crate::Verdict;
-use crate::layout::sentences;
+use crate::layout::{Summary, sentences};
+use crate::{Answer, Badge, Verdict};
 
 const NO_FIX: &str = "Trial recognizes no common mistake here. The report lists the application's requests and \
                       log lines around the fault.";
 
-/// The answer, in whole sentences.
-#[derive(Debug, Default)]
-pub(super) struct Answer {
-    pub happened: Vec<String>,
-    pub why: Option<String>,
-    pub fix: Option<String>,
-    /// Other kinds of failure, and the hangs that do not fail the test.
-    pub also: Vec<String>,
-    /// The longest stall of a test that passed.
-    pub recovery: Option<String>,
-    pub warnings: Vec<String>,
-}
+impl TestRecord {
+    /// Answers for the whole test.
+    pub(super) fn answer(&self) -> Answer {
+        let mut answer = match (self.leading_case(), self.verdict) {
+            (Some(case), _) => of_failure(self, case),
+            (None, Verdict::Pass) => of_pass(self),
+            (None, _) => Answer {
+                causes: Vec::from_iter(self.why.clone()),
+                warnings: self.warnings(),
+                ..Answer::default()
+            },
+        };
 
-impl Answer {
-    pub fn of(record: &TestRecord) -> Answer {
-        match (record.leading_case(), record.verdict) {
-            (Some(case), _) => of_failure(record, case),
-            (None, Verdict::Pass) => of_pass(record),
-            (None, _) => Answer { why: record.why.clone(), warnings: record.warnings(), ..Answer::default() },
+        let result = match self.verdict {
+            Verdict::Pass => "it passed",
+            Verdict::Fail => "it failed",
+            Verdict::Inconclusive => "the result is inconclusive",
+        };
+        let brokers = self.brokers.as_ref().map_or(String::new(), |brokers| format!(", on {brokers}"));
+        answer.context.unlabelled(format!(
+            "Tested for {}, {result} {}{brokers}.",
+            self.promise,
+            self.extent()
+        ));
+        answer.next.commands("repeat", &self.repeat);
+        Answer {
+            subject: self.app.clone(),
+            verdict: Some(Badge::of(self.verdict, self.qualification())),
+            ..answer
         }
     }
 
+    /// Continues "pass, ".
+    pub(super) fn qualification(&self) -> Option<String> {
+        self.has_warnings().then(|| format!("with {}", counted(self.reservations.len() as u64, "warning")))
+    }
+}
+
+impl Answer {
     /// Answers for one test case alone.
-    pub fn of_case(case: &TryRecord) -> Answer {
+    pub(super) fn of_case(case: &TryRecord) -> Answer {
         let account = &case.account;
         if !case.outcome.is_failure() {
-            return Answer { why: case.why.clone(), ..Answer::default() };
+            return Answer { causes: Vec::from_iter(case.why.clone()), ..Answer::default() };
         }
 
         let lead = match case.harms.first().map(|harm| harm.kind) {
@@ -54,8 +69,8 @@ impl Answer {
         why.extend(account.remarks.iter().cloned());
         Answer {
             happened: account.happened.iter().cloned().collect(),
-            why: Some(why.join(" ")),
-            fix: account.fix.clone(),
+            causes: vec![why.join(" ")],
+            fixes: Vec::from_iter(account.fix.clone()),
             ..Answer::default()
         }
     }
@@ -76,7 +91,9 @@ fn cause(case: &TryRecord) -> Option<String> {
 
 fn of_failure(record: &TestRecord, leading: &TryRecord) -> Answer {
     let mut answer = Answer::of_case(leading);
-    answer.fix.get_or_insert_with(|| NO_FIX.to_owned());
+    if answer.fixes.is_empty() {
+        answer.fixes.push(NO_FIX.to_owned());
+    }
 
     // The first line has the number of all that failed.
     let mut told = vec![leading];
@@ -90,7 +107,7 @@ fn of_failure(record: &TestRecord, leading: &TryRecord) -> Answer {
                 problem += &format!(" {sentence}");
             }
         }
-        answer.also.push(problem);
+        answer.other_problems.push(problem);
         told.push(case);
     }
 
@@ -124,10 +141,12 @@ fn of_pass(record: &TestRecord) -> Answer {
             .push(format!("It also passed {} with combined faults.", counted(search.tries, "further run")));
     }
 
+    let mut notes = Summary::default();
+    notes.paragraphs("recovery", recovery(record));
     Answer {
         happened,
-        also: hangs(record),
-        recovery: recovery(record),
+        other_problems: hangs(record),
+        notes,
         warnings: record.warnings(),
         ..Answer::default()
     }

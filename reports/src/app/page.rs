@@ -1,24 +1,17 @@
 //! Renders a test as a self-contained HTML page.
 
-use trial_text::format::{count, counted, seconds, span};
+use trial_text::format::{count, seconds, span};
 
-use super::answer::Answer;
 use super::{HarmRecord, RECORD_FILE, TestRecord, TryOutcome, TryRecord, evidence, sequence};
-use crate::Verdict;
-use crate::layout::{
-    Block, Cell, Column, Labelled, PAGE_END, Section, Table, Text, ToHtml, esc, menu, page_start, prose,
-    strip,
-};
+use crate::layout::{Block, Cell, Column, Section, Table, Text, ToHtml, strip};
+use crate::{Answer, Page, Verdict};
 
 /// The most test cases on a page. The JSON file holds all.
 const CASES_MAX: usize = 200;
 
 const STYLE: &str = "\
 .happened code { font-size: 0.9em; }
-header.run p { margin: 4px 0; }
-header.run .extent { color: var(--label); }
 .lead .note { margin: 0 0 6px; }
-.lead + .labelled { margin-top: 20px; }
 .outcome { text-align: left; }
 .outcome.passed { color: var(--good); }
 .outcome.failed { color: var(--bad); font-weight: 600; }
@@ -33,7 +26,6 @@ table.course, .harmed { width: 100%; min-width: 620px; }
 #details summary { overflow-wrap: anywhere; }
 #details summary + * { margin-top: 10px; }
 h4 { font-size: 13px; margin: 16px 0 2px; color: var(--label); }
-@media screen and (max-width: 640px) { header.run p:not(.happened) { font-size: 14px; line-height: 1.4; } }
 ";
 
 impl TestRecord {
@@ -44,7 +36,7 @@ impl TestRecord {
 
         let checked = &self.checked;
         let warnings = if self.verdict == Verdict::Fail { self.warnings() } else { Vec::new() };
-        let sections = [
+        let sections = vec![
             self.leading_case().map(|case| self.failure(case)).unwrap_or_default(),
             list("warnings", "Warnings", &warnings),
             self.overview(&cases),
@@ -53,59 +45,26 @@ impl TestRecord {
             Section::new("details", "Each test case", cases.iter().map(|case| self.details(case)).collect()),
         ];
 
-        let answer = Answer::of(self);
-        let mut out =
-            page_start(&format!("{}: {}", self.app, self.badge().1), &[STYLE, sequence::STYLE].concat());
-        out += &menu(&sections);
-        out += &self.header(&answer);
-        out += &self.lead();
-        out += &caveats(&answer);
-        out.extend(sections.iter().map(Section::to_html));
-        out + PAGE_END
-    }
-
-    /// Returns the class and the words of the verdict.
-    fn badge(&self) -> (&'static str, String) {
-        match self.verdict {
-            Verdict::Pass if self.has_warnings() => {
-                ("caveat", format!("pass, with {}", counted(self.reservations.len() as u64, "warning")))
-            }
-            Verdict::Pass => ("pass", "✓ pass".to_owned()),
-            Verdict::Fail => ("fail", "✗ fail".to_owned()),
-            Verdict::Inconclusive => ("caveat", "inconclusive".to_owned()),
-        }
-    }
-
-    fn header(&self, answer: &Answer) -> String {
-        let result = match self.verdict {
-            Verdict::Pass => "it passed",
-            Verdict::Fail => "it failed",
-            Verdict::Inconclusive => "the result is inconclusive",
+        let qualification = self.qualification().map_or(String::new(), |words| format!(", {words}"));
+        let page = Page {
+            title: format!("{}: {}{qualification}", self.app, self.verdict.word()),
+            style: [STYLE, sequence::STYLE].concat(),
+            answer: self.answer(),
+            picture: self.picture().unwrap_or_default(),
+            sections,
+            ..Page::default()
         };
-        let mut about = format!("Tested for {}, {result} {}", self.promise, self.extent());
-        if let Some(brokers) = &self.brokers {
-            about += &format!(", on {brokers}");
-        }
-
-        let (class, badge) = self.badge();
-        format!(
-            "<header class=\"run\">\n<h1>{} <span class=\"badge {class}\">{badge}</span></h1>\n\
-             <p class=\"extent\">{}.</p>\n{}</header>\n",
-            esc(&self.app),
-            esc(&about),
-            finding(answer),
-        )
+        page.to_html()
     }
 
     /// Renders the picture of the leading failure, or else of a fault that the application survived.
-    fn lead(&self) -> String {
-        let Some(case) = self.leading_case().or_else(|| self.typical_case()) else { return String::new() };
-        let Some(picture) = sequence::draw(case) else { return String::new() };
-        let caption = match self.verdict {
-            Verdict::Fail => String::new(),
-            _ => format!("<p class=\"note\">One of the test cases: {}.</p>\n", prose(&case.about)),
-        };
-        format!("<div class=\"lead\">\n{caption}{picture}</div>\n")
+    fn picture(&self) -> Option<String> {
+        let case = self.leading_case().or_else(|| self.typical_case())?;
+        let picture = sequence::draw(case)?;
+        Some(match self.verdict {
+            Verdict::Fail => picture,
+            _ => Block::note(format!("One of the test cases: {}.", case.about)).to_html() + &picture,
+        })
     }
 
     /// Picks the test case that shows a pass best. That is one with duplicates or losses that the guarantee
@@ -117,16 +76,8 @@ impl TestRecord {
     }
 
     fn failure(&self, case: &TryRecord) -> Section {
-        let mut blocks = Vec::new();
-        if let Some(repeat) = &self.repeat {
-            blocks.extend([Block::paragraph("Run only this test case again:"), command(repeat)]);
-        }
-        blocks.extend(course(case));
-        Section::new(
-            "failure",
-            Text::from("The failed test case ").and(Text::code(&self.title(case))),
-            blocks,
-        )
+        let title = Text::from("The failed test case ").and(Text::code(&self.title(case)));
+        Section::new("failure", title, course(case))
     }
 
     fn overview(&self, cases: &[&TryRecord]) -> Section {
@@ -161,8 +112,7 @@ impl TestRecord {
                     the same fault at the same request, but the application's own timing may differ.";
         let mut blocks = vec![Block::Table(table), Block::note(note)];
         blocks.extend(Block::left_out(self.tries.len(), CASES_MAX, RECORD_FILE));
-        let took = span(self.wall_ns);
-        blocks.push(Block::html(strip([("real time", took.as_str()), ("commit", self.commit.as_str())])));
+        blocks.push(strip(&[("real time", &span(self.wall_ns)), ("commit", &self.commit)]));
         Section::new("cases", "Test cases", blocks)
     }
 
@@ -177,7 +127,7 @@ impl TestRecord {
         // The top of the page has the rest of the leading one.
         let is_leading = self.leading_case().is_some_and(|leading| std::ptr::eq(leading, case));
         if !is_leading {
-            blocks.push(Block::html(finding(&Answer::of_case(case))));
+            blocks.push(Block::html(Answer::of_case(case).finding().into()));
             blocks.extend(course(case));
         }
         blocks.extend(output(case));
@@ -185,7 +135,7 @@ impl TestRecord {
         let commands = case.commands();
         if !commands.is_empty() {
             blocks.push(Block::Subheading("Commands".into()));
-            blocks.extend(commands.iter().map(|(_, words)| command(words)));
+            blocks.extend(commands.iter().map(|(_, words)| Block::Command(words.clone())));
         }
 
         let summary = Text::code(&self.title(case)).aside(case.outcome.label());
@@ -197,38 +147,12 @@ fn course(case: &TryRecord) -> Vec<Block> {
     evidence::timeline(case).into_iter().chain(case.harms.iter().flat_map(evidence::harm)).collect()
 }
 
-fn list(id: &'static str, title: &str, sentences: &[String]) -> Section {
+fn list(id: &str, title: &str, sentences: &[String]) -> Section {
     if sentences.is_empty() {
         Section::default()
     } else {
         Section::new(id, title, vec![Block::list(sentences)])
     }
-}
-
-/// Renders what happened, why, and what to change.
-fn finding(answer: &Answer) -> String {
-    let mut out = String::new();
-    for (index, sentence) in answer.happened.iter().enumerate() {
-        let class = if index == 0 { " class=\"happened\"" } else { "" };
-        out += &format!("<p{class}>{}</p>\n", prose(sentence));
-    }
-
-    let mut rows = Labelled::default();
-    rows.add("WHY", &answer.why);
-    rows.add("FIX", &answer.fix);
-    out + &rows.to_html()
-}
-
-fn caveats(answer: &Answer) -> String {
-    let mut rows = Labelled::default();
-    rows.add("WARNING", &answer.warnings);
-    rows.add("ALSO", &answer.also);
-    rows.add("recovery", &answer.recovery);
-    rows.to_html()
-}
-
-fn command(words: &str) -> Block {
-    Block::html(format!("<pre class=\"command\">{}</pre>\n", esc(words)))
 }
 
 fn outcome(outcome: TryOutcome) -> Cell {

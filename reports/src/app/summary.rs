@@ -1,11 +1,12 @@
-//! The lines that `trial test` prints at its end.
+//! The lines that `trial test` prints at its end, and their Markdown.
 //!
 //! Sentences are wrapped. Commands stay on one line each, because people paste them.
 
-use trial_text::format::{count, counted};
+use trial_text::format::count;
 
 use super::TestRecord;
-use super::answer::{Answer, recovery};
+use super::answer::recovery;
+use crate::Part::{Break, Causes, Fixes, Happened, Next, Notes, OtherProblems, Warnings};
 use crate::Verdict;
 use crate::layout::{Length, Summary};
 
@@ -19,9 +20,9 @@ impl TestRecord {
     pub fn summary(&self, length: Length) -> String {
         let mut out = Summary::default();
         out.unlabelled(self.first_line());
-        self.add_answer(&mut out);
+        let answer = self.answer();
+        answer.tell(&mut out, &[Happened, Break, Causes, Fixes, OtherProblems, Warnings, Notes, Break]);
 
-        out.gap();
         match length {
             Length::Brief => self.add_first_limits(&mut out),
             Length::Full => self.add_details(&mut out),
@@ -32,7 +33,7 @@ impl TestRecord {
         let last = self.leading_case().or(self.tries.last());
         out.each("trace hash", last.and_then(|case| case.trace_hash.as_ref()));
 
-        out.each("repeat", &self.repeat);
+        answer.tell(&mut out, &[Next]);
         out.each("report", self.report.as_ref().map(|page| page.display()));
         match (length, self.leading_case()) {
             (Length::Brief, Some(_)) => out.line("more", "--details lists every failed test case"),
@@ -44,38 +45,24 @@ impl TestRecord {
         out.to_string().trim_end().to_owned()
     }
 
+    /// Renders the answer, and all that a pass has not checked.
+    pub(super) fn to_markdown(&self) -> String {
+        let mut answer = self.answer();
+        if self.verdict == Verdict::Pass {
+            answer.notes.paragraphs("not checked", self.limits());
+        }
+        answer.to_markdown()
+    }
+
     fn first_line(&self) -> String {
         let mut line = format!("{}: {} ({}), {}", self.app, self.verdict.word(), self.promise, self.extent());
         if let Some(brokers) = &self.brokers {
             line += &format!(", on {brokers}");
         }
-        if self.has_warnings() {
-            line += &format!(", with {}", counted(self.reservations.len() as u64, "warning"));
+        if let Some(qualification) = self.qualification() {
+            line += &format!(", {qualification}");
         }
         line
-    }
-
-    fn add_answer(&self, out: &mut Summary) {
-        let answer = Answer::of(self);
-        for line in answer.happened.iter().flat_map(|sentence| sentence.lines()) {
-            out.statement(line);
-        }
-
-        out.gap();
-        let rows = [
-            ("WHY", answer.why.as_slice()),
-            ("FIX", answer.fix.as_slice()),
-            ("ALSO", &answer.also),
-            ("WARNING", &answer.warnings),
-            ("recovery", answer.recovery.as_slice()),
-        ];
-        for (label, texts) in rows {
-            for text in texts {
-                for (index, line) in text.lines().enumerate() {
-                    out.paragraph(if index == 0 { label } else { "" }, line);
-                }
-            }
-        }
     }
 
     fn add_first_limits(&self, out: &mut Summary) {

@@ -1,15 +1,15 @@
 //! Picks the picture that opens a benchmark's page.
 
 use super::charts::{figures, percentiles};
-use super::{BenchRecord, BenchRun, BenchSubject, BenchVerdict, LoadResult, across, along, rates, trade_off};
+use super::{BenchRecord, BenchRun, BenchSubject, LoadResult, across, along, rates, trade_off};
 use crate::layout::{Block, ToHtml};
 
 /// Draws the picture; empty if nothing was measured.
-pub(super) fn lead(record: &BenchRecord, verdict: &BenchVerdict) -> String {
+pub(super) fn lead(record: &BenchRecord, subject: BenchSubject) -> String {
     let Some(run) = record.runs.get(record.best.unwrap_or(0)) else { return String::new() };
     let Some(load) = slowest(run) else { return String::new() };
 
-    let picture = match verdict.subject {
+    let mut out = match subject {
         BenchSubject::Run => figures(&overview(load)),
         BenchSubject::Reading => figures(&[along::throughput(load)]),
         BenchSubject::Backlog => {
@@ -18,12 +18,11 @@ pub(super) fn lead(record: &BenchRecord, verdict: &BenchVerdict) -> String {
         BenchSubject::TradeOff => trade_off::chart(&record.pooled()),
         BenchSubject::Rates | BenchSubject::Values => compared(record, &load.name),
     };
-    let mut out = format!("<div class=\"lead\">\n{picture}");
-    if run.loads.len() > 1 && verdict.subject != BenchSubject::TradeOff {
+    if run.loads.len() > 1 && subject != BenchSubject::TradeOff {
         let which = format!("This is {}, the slowest of {} workloads.", load.name, run.loads.len());
         out += &Block::note(which).to_html();
     }
-    out + "</div>\n"
+    out
 }
 
 /// Returns the three charts that sum up a workload in one run.

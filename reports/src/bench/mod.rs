@@ -2,6 +2,7 @@
 
 mod across;
 mod along;
+mod answer;
 mod charts;
 mod combine;
 mod compare;
@@ -23,8 +24,8 @@ mod spread;
 mod tables;
 mod text;
 mod trade_off;
-mod verdict;
 
+pub use answer::{BenchReport, BenchSubject, with_verdict};
 pub use charts::latency_chart;
 pub use compare::*;
 pub use damage::Damage;
@@ -35,7 +36,7 @@ pub use import::from_run;
 pub use merge::{MergeError, SHARE, merge};
 pub use notes::NoteKind;
 pub use packed::PackedHistogram;
-pub use page::{bench_html, head, settings_section};
+pub use page::{BENCH_STYLE, bench_html, settings_section};
 pub use pool::pooled;
 pub use read::{BenchReadError, read_bench};
 pub use record::*;
@@ -44,4 +45,3 @@ pub use tables::{bench_latency_csv, bench_series_csv, groups_csv, runs_csv};
 pub use text::{bench_text, brief_bench_text};
 pub use trade_off::STORED_MB_NS;
 pub use trial_histogram::{Histogram, HistogramError};
-pub use verdict::{BenchSubject, BenchVerdict, with_verdict};

@@ -4,14 +4,16 @@ use super::figures::{
     self, NONE, OVERLOADED_MARK, OVERLOADED_NOTE, SPREAD_NOTE, bytes_rate, percent, rate, total,
 };
 use super::lead::{compared, lead, overview};
-use super::{BenchRecord, BenchRun, BenchSetting, BenchSubject, BenchVerdict, LoadResult, RunState, Windows};
-use super::{along, charts, with_verdict};
-use crate::layout::{
-    self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, ToHtml, esc, page_start, prose, unbroken,
-};
+use super::{BenchRecord, BenchReport, BenchRun, BenchSetting, BenchSubject, LoadResult, RunState, Windows};
+use super::{along, charts};
+use crate::Page;
+use crate::layout::{self, Block, Cell, Column, Row, Section, Table, Text, ToHtml};
+use maud::{PreEscaped, html};
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, counted, precise_span, seconds};
 
+/// The style of the pages of benchmarks and comparisons.
+pub const BENCH_STYLE: &str = include_str!("style.css");
 /// Maximum number of workloads with full charts, across all runs. The tables include the rest.
 const CHARTED_MAX: usize = 24;
 /// Maximum number of workloads with charts that compare runs.
@@ -25,60 +27,44 @@ const PERCENTILES: [(u32, &str); 5] =
     [(500_000, "p50"), (900_000, "p90"), (990_000, "p99"), (999_000, "p99.9"), (999_900, "p99.99")];
 
 /// Renders a benchmark's HTML report.
-pub fn bench_html(record: &BenchRecord, verdict: &BenchVerdict) -> String {
+pub fn bench_html(BenchReport { record, subject, answer }: &BenchReport<'_>) -> String {
     let shown = record.best.filter(|best| *best < record.runs.len()).unwrap_or(0);
-    let mut sections = vec![runs(record, verdict.subject)];
+    let mut sections = vec![runs(record, *subject)];
     if let Some(run) = record.runs.get(shown) {
         let title = if run.name.is_empty() { "The run".to_owned() } else { format!("The run {}", run.name) };
-        let is_in_lead = verdict.subject == BenchSubject::Run && run.loads.len() == 1;
+        let is_in_lead = *subject == BenchSubject::Run && run.loads.len() == 1;
         sections.push(Section::new("run", title, details(record, run, is_in_lead)));
     }
     sections.extend([others(record, shown), settings_section(&record.settings), about(record)]);
 
-    let mut out = head(&format!("{}: {}", record.question, record.target.name));
-    out += &layout::menu(&sections);
-    out += &header(record, verdict);
-    out.extend(sections.iter().map(Section::to_html));
-    out + &footer(record) + PAGE_END
-}
-
-/// Renders the start of a page, up to `<main>`.
-pub fn head(title: &str) -> String {
-    page_start(title, include_str!("style.css"))
-}
-
-fn header(record: &BenchRecord, verdict: &BenchVerdict) -> String {
-    format!(
-        "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}{}{}{}</header>\n",
-        esc(&record.target_name()),
-        prose(&unbroken(&with_verdict(record.verdict, &verdict.headline))),
-        verdict.gaps().to_html(),
-        verdict.reasons().to_html(),
-        lead(record, verdict),
-        verdict.figures(record).to_html(),
-        verdict.caveats().to_html(),
-    )
+    let page = Page {
+        title: format!("{}: {}", record.question, record.target.name),
+        style: BENCH_STYLE.to_owned(),
+        answer: answer.clone(),
+        picture: lead(record, *subject),
+        sections,
+        footer: footer(record).to_html(),
+    };
+    page.to_html()
 }
 
 /// Renders all notes, and the facts that tell one benchmark from another.
 fn about(record: &BenchRecord) -> Section {
-    let brokers = record.target.brokers.to_string();
-    let facts = [
-        ("verdict", record.verdict.map(crate::Verdict::word)),
-        ("question", Some(record.question.as_str())),
-        ("brokers", Some(brokers.as_str())),
-        ("machine profile", record.target.profile.as_deref()),
-        ("started", record.started.as_deref()),
-        ("commit", Some(record.commit.as_str())),
-        ("build", record.build.as_deref()),
-    ];
-    let strip = layout::strip(facts.into_iter().filter_map(|(name, value)| Some((name, value?))));
+    let strip = layout::strip(&[
+        ("verdict", record.verdict.map_or("", crate::Verdict::word)),
+        ("question", &record.question),
+        ("brokers", &record.target.brokers.to_string()),
+        ("machine profile", record.target.profile.as_deref().unwrap_or_default()),
+        ("started", record.started.as_deref().unwrap_or_default()),
+        ("commit", &record.commit),
+        ("build", record.build.as_deref().unwrap_or_default()),
+    ]);
 
     let mut blocks = vec![Block::paragraph(&record.answer)];
     if !record.notes.is_empty() {
         blocks.push(Block::list_of_class("notes", &record.notes));
     }
-    blocks.push(Block::html(strip));
+    blocks.push(strip);
     Section::new("about", "About this benchmark", blocks)
 }
 
@@ -203,7 +189,7 @@ fn details(record: &BenchRecord, run: &BenchRun, is_in_lead: bool) -> Vec<Block>
         if number == 0 {
             drawn.push(along::client(run));
         }
-        blocks.push(Block::html(format!("<div class=\"thirds\">\n{}</div>\n", charts::figures(&drawn))));
+        blocks.push(Block::html(html! { div.thirds { (PreEscaped(charts::figures(&drawn))) } "\n" }.into()));
         blocks.extend(latency_table(run, load));
         blocks.extend(failures(load));
     }
@@ -297,7 +283,8 @@ fn resources(run: &BenchRun) -> Vec<Block> {
 fn utilization(permille: u64) -> Cell {
     let share = percent(permille as f64 / 1e3);
     let width = permille.min(1_000) / 10;
-    Cell::of_class("use", Text::drawn(format!("{share}<i style=\"width:{width}%\"></i>"), &share))
+    let bar = html! { (share) i style={ "width:" (width) "%" } {} };
+    Cell::of_class("use", Text::drawn(bar.into(), &share))
 }
 
 /// Renders the remaining runs as collapsed sections.
@@ -356,13 +343,13 @@ fn settings_table(settings: &[&BenchSetting]) -> Block {
     Block::Table(table)
 }
 
-fn footer(record: &BenchRecord) -> String {
+fn footer(record: &BenchRecord) -> Block {
     let loads = || record.runs.iter().flat_map(|run| &run.loads);
     let records = total(loads().map(|load| load.acked_records));
     let sent = total(loads().map(|load| load.acked_bytes));
-    format!(
-        "<footer>\n<p class=\"note\">{} ({}) were acknowledged during the measurement. This folder also contains bench.json (everything), runs.csv, groups.csv, series.csv, latency.csv, and hlog/ with interval logs for HdrHistogram's tools.</p>\n</footer>\n",
+    Block::note(format!(
+        "{} ({}) were acknowledged during the measurement. This folder also contains bench.json (everything), runs.csv, groups.csv, series.csv, latency.csv, and hlog/ with interval logs for HdrHistogram's tools.",
         counted(records, "record"),
         bytes(sent)
-    )
+    ))
 }

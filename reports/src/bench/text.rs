@@ -1,9 +1,10 @@
 //! Renders a benchmark's result for the terminal.
 
 use super::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE, Row, SPREAD_NOTE, bytes_rate, rate};
-use super::{BenchRecord, BenchSubject, BenchVerdict, RunState, trade_off, with_verdict};
+use super::{BenchRecord, BenchReport, BenchSubject, RunState, trade_off, with_verdict};
+use crate::Part::{Break, Causes, Figures, Fixes, Gaps, Notes, Table, Warnings};
 use crate::Verdict;
-use crate::layout::{Grid, Labelled, one_line, wrap};
+use crate::layout::{Grid, Summary, one_line, wrap};
 use trial_text::format::precise_span;
 
 const WIDTH: usize = 100;
@@ -11,37 +12,29 @@ const WIDTH: usize = 100;
 const LOADS_MAX: usize = 8;
 
 /// Renders one screen: what happened, its figures, why, what to change, and then the caveats.
-pub fn brief_bench_text(record: &BenchRecord, verdict: &BenchVerdict) -> String {
-    let headline = wrap(&one_line(&with_verdict(record.verdict, &verdict.headline)), WIDTH).join("\n") + "\n";
-    let mut target = Labelled::default();
-    target.add("cluster", [record.target_name()]);
-
-    let parts = [
-        headline,
-        verdict.gaps().to_text(),
-        target.to_text() + &verdict.figures(record).to_text(),
-        brief_table(record, verdict),
-        verdict.reasons().to_text(),
-        verdict.caveats().to_text(),
-    ];
-    Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("\n")
+pub fn brief_bench_text(BenchReport { answer, .. }: &BenchReport<'_>) -> String {
+    let mut out = Summary::default();
+    wrap(&one_line(&answer.happened.join(" ")), WIDTH).iter().for_each(|line| out.unlabelled(line));
+    answer.tell(&mut out, &[Break, Gaps, Break]);
+    out.paragraphs("cluster", [&answer.subject]);
+    answer.tell(&mut out, &[Figures, Break, Table, Break, Causes, Fixes, Break, Warnings, Notes]);
+    out.to_text()
 }
 
 /// Renders the target, the stored answer with its reasons, all notes, and a table of all runs.
-pub fn bench_text(record: &BenchRecord, verdict: &BenchVerdict) -> String {
+pub fn bench_text(BenchReport { record, subject, answer }: &BenchReport<'_>) -> String {
     let target = one_line(&record.headline());
-    let answer = one_line(&with_verdict(record.verdict, &record.answer));
+    let stored = one_line(&with_verdict(record.verdict, &record.answer));
     let mut out = match record.verdict {
-        Some(Verdict::Pass) | None => format!("{target}\n{answer}\n"),
+        Some(Verdict::Pass) | None => format!("{target}\n{stored}\n"),
         Some(Verdict::Fail | Verdict::Inconclusive) => {
-            format!("{answer}\n{}{target}\n", verdict.gaps().to_text())
+            format!("{stored}\n{}{target}\n", answer.lines(&[Gaps]).to_text())
         }
     };
 
-    let mut reasons = verdict.reasons();
-    reasons.add("WARNING", &verdict.warnings);
+    let reasons = answer.lines(&[Causes, Fixes, Warnings]).to_text();
     if !reasons.is_empty() {
-        out += &format!("\n{}", reasons.to_text());
+        out += &format!("\n{reasons}");
     }
     if !record.notes.is_empty() {
         out.push('\n');
@@ -51,10 +44,10 @@ pub fn bench_text(record: &BenchRecord, verdict: &BenchVerdict) -> String {
     }
 
     let rows = record.rows();
-    if rows.is_empty() || verdict.subject == BenchSubject::Reading {
+    if rows.is_empty() || *subject == BenchSubject::Reading {
         return out;
     }
-    if verdict.subject == BenchSubject::TradeOff {
+    if *subject == BenchSubject::TradeOff {
         out += &format!("\n{}", trade_off::table(&record.pooled()));
     }
     out.push('\n');
@@ -71,11 +64,11 @@ pub fn bench_text(record: &BenchRecord, verdict: &BenchVerdict) -> String {
 }
 
 /// Lists the runs that are compared, or the workloads of a single run if it has several.
-fn brief_table(record: &BenchRecord, verdict: &BenchVerdict) -> String {
+pub(super) fn brief_table(record: &BenchRecord, subject: BenchSubject) -> String {
     let mut rows = record.rows();
     let columns = [RECORDS, P50, P99, END_TO_END, RATIO];
     let mut remarks = String::new();
-    match (verdict.subject, verdict.single_run(record)) {
+    match (subject, subject.single_run(record)) {
         (BenchSubject::Values | BenchSubject::TradeOff, _) => {}
         (_, Some(run)) if run.loads.len() > 1 => {
             let loads = run.loads.iter().take(LOADS_MAX);
@@ -92,7 +85,7 @@ fn brief_table(record: &BenchRecord, verdict: &BenchVerdict) -> String {
     if rows.iter().any(|row| row.run.state == RunState::Overloaded) {
         remarks += &format!("  {OVERLOADED_MARK} fell behind, so the latency includes a growing backlog\n");
     }
-    if verdict.subject == BenchSubject::TradeOff {
+    if subject == BenchSubject::TradeOff {
         return trade_off::table(&record.pooled()) + &remarks;
     }
     let has_figures = |column: &Column| rows.iter().any(|row| (column.cell)(row) != NONE);

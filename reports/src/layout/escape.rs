@@ -1,6 +1,8 @@
-//! Escapes untrusted text for HTML.
+//! Makes markup of sentences. `maud` escapes them.
 
-use std::fmt::{self, Write};
+use std::fmt;
+
+use maud::{Markup, html};
 
 /// Displays text with HTML escaping, safe for both element content and quoted attributes.
 #[derive(Clone, Copy, Debug)]
@@ -14,45 +16,76 @@ pub fn esc(text: &str) -> Escaped<'_> {
     Escaped(text)
 }
 
-/// Escapes sentences for an element's content, and shows their `quoted` parts as code.
+impl fmt::Display for Escaped<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&printable(html! { (self.0) }))
+    }
+}
+
+/// Finishes markup. It replaces control characters, which are invalid in HTML even when escaped.
+pub fn printable(markup: Markup) -> String {
+    // Pages have megabytes and this crate is not optimized, so the search uses no iterator.
+    let mut rest = markup.0.as_bytes();
+    loop {
+        match rest {
+            [] => return markup.0,
+            // In UTF-8, these are the control characters and `NOT_IN_XML`.
+            [..9 | 11..0x20 | 0x7f, ..] | [0xc2, 0x80..0xa0, ..] | [0xef, 0xbf, 0xbe..=0xbf, ..] => break,
+            [_, after @ ..] => rest = after,
+        }
+    }
+    let is_invalid = |c: char| (c.is_control() && !matches!(c, '\n' | '\t')) || NOT_IN_XML.contains(&c);
+    markup.0.replace(is_invalid, "\u{fffd}")
+}
+
+/// Shows the `quoted` parts of sentences as code.
+pub fn marked(text: &str) -> Markup {
+    html! {
+        @for (words, code) in quoted_parts(text) {
+            (with_whole_flags(words))
+            @if let Some(code) = code { code { (with_whole_flags(code)) } }
+        }
+    }
+}
+
+/// Like [`marked`], as finished markup.
 pub fn prose(text: &str) -> String {
-    // Escaping neither adds nor removes backticks.
-    replace_backticks(&esc(text).to_string(), "<code>", "</code>")
+    printable(marked(text))
+}
+
+/// Keeps a browser from breaking a line at the hyphens of a flag.
+pub(super) fn with_whole_flags(text: &str) -> Markup {
+    if !text.contains("--") {
+        return html! { (text) };
+    }
+    html! {
+        @for piece in text.split_inclusive([' ', '\n']) {
+            @let word = piece.trim_end();
+            @if word.trim_start_matches('(').starts_with("--") {
+                span.flag { (word) } (piece[word.len()..])
+            } @else {
+                (piece)
+            }
+        }
+    }
 }
 
 /// Drops the backticks around `quoted` parts, for a tooltip or a drawing. The result is not escaped yet.
 pub(crate) fn unmarked(text: &str) -> String {
-    replace_backticks(text, "", "")
+    quoted_parts(text).into_iter().flat_map(|(words, code)| [words, code.unwrap_or_default()]).collect()
 }
 
-fn replace_backticks(mut text: &str, open: &str, close: &str) -> String {
-    let mut out = String::new();
+/// Splits text into words, each with the `quoted` part that follows them.
+pub(crate) fn quoted_parts(mut text: &str) -> Vec<(&str, Option<&str>)> {
+    let mut parts = Vec::new();
     while let Some((before, rest)) = text.split_once('`')
         && let Some((code, after)) = rest.split_once('`')
     {
-        out.extend([before, open, code, close]);
+        parts.push((before, Some(code)));
         text = after;
     }
-    out + text
-}
-
-impl fmt::Display for Escaped<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for c in self.0.chars() {
-            match c {
-                '&' => f.write_str("&amp;")?,
-                '<' => f.write_str("&lt;")?,
-                '>' => f.write_str("&gt;")?,
-                '"' => f.write_str("&quot;")?,
-                '\'' => f.write_str("&#39;")?,
-                // Control characters are invalid in HTML, even when escaped.
-                c if c.is_control() && !matches!(c, '\n' | '\t') => f.write_char('\u{fffd}')?,
-                c if NOT_IN_XML.contains(&c) => f.write_char('\u{fffd}')?,
-                c => f.write_char(c)?,
-            }
-        }
-        Ok(())
-    }
+    parts.push((text, None));
+    parts
 }
 
 #[cfg(test)]
@@ -66,11 +99,16 @@ mod tests {
     }
 
     #[test]
-    fn escapes_markup() {
-        assert_eq!(esc("\u{ffff}").to_string(), "\u{fffd}");
-        assert_eq!(
-            esc("<a href=\"x\">'&\u{0}\n").to_string(),
-            "&lt;a href=&quot;x&quot;&gt;&#39;&amp;\u{fffd}\n"
-        );
+    fn each_invalid_character_is_replaced() {
+        for invalid in
+            ['\0', '\u{8}', '\u{b}', '\r', '\u{1f}', '\u{7f}', '\u{80}', '\u{9f}', '\u{fffe}', '\u{ffff}']
+        {
+            assert_eq!(prose(&format!("<\"&{invalid}\n\tµ")), "&lt;&quot;&amp;\u{fffd}\n\tµ");
+        }
+    }
+
+    #[test]
+    fn a_flag_is_kept_whole() {
+        assert_eq!(prose("a--b (--cpu-max 5)"), "a--b <span class=\"flag\">(--cpu-max</span> 5)");
     }
 }

@@ -1,40 +1,37 @@
-//! Renders sections and blocks as HTML.
+//! Renders sections, blocks and labelled lines as HTML.
 
-use super::{Block, Phrase, Row, Section, Table, Text, esc, prose};
+use maud::{Markup, PreEscaped, html};
+
+use super::escape::with_whole_flags;
+use super::{Block, Entry, Phrase, Section, Summary, Table, Text, marked, printable, unbroken};
 use crate::draw::{lag, topology};
 
 /// A part of a page.
 pub trait ToHtml {
     /// Renders it, with users' text escaped.
     fn to_html(&self) -> String;
-}
 
-impl ToHtml for Text {
-    fn to_html(&self) -> String {
-        String::from_iter(self.phrases().iter().map(|phrase| match phrase {
-            Phrase::Words(words) => prose(words),
-            Phrase::Code(words) => format!("<code>{}</code>", esc(words)),
-            Phrase::Stressed(words) => format!("<em>{}</em>", prose(words)),
-            Phrase::Bold(words) => format!("<b>{}</b>", prose(words)),
-            Phrase::Aside(remark) => format!(" <small>{}</small>", remark.to_html()),
-            Phrase::Verbatim(html) => html.clone(),
-        }))
+    /// Renders it for use inside `html!`.
+    fn markup(&self) -> Markup {
+        PreEscaped(self.to_html())
     }
 }
 
-impl ToHtml for Section {
-    fn to_html(&self) -> String {
-        if self.blocks.is_empty() {
-            return String::new();
+/// Implements [`ToHtml`] by a function that makes markup, so that only the outermost part is searched by [`printable`].
+macro_rules! rendered_by {
+    ($($part:ty => $render:ident),*) => {$(
+        impl ToHtml for $part {
+            fn to_html(&self) -> String {
+                printable($render(self))
+            }
+
+            fn markup(&self) -> Markup {
+                $render(self)
+            }
         }
-        let id = attribute("id", self.id);
-        format!(
-            "<section{id}>\n<h2>{}</h2>\n{}</section>\n",
-            self.title.to_html(),
-            blocks_to_html(&self.blocks)
-        )
-    }
+    )*};
 }
+rendered_by!(Phrase => phrase, Text => text, Block => block, [Block] => blocks, Section => section, Summary => summary);
 
 /// Renders blocks that stand outside a section, or inside a drawing.
 pub fn blocks_to_html<'a>(blocks: impl IntoIterator<Item = &'a Block>) -> String {
@@ -42,73 +39,123 @@ pub fn blocks_to_html<'a>(blocks: impl IntoIterator<Item = &'a Block>) -> String
 }
 
 /// Like [`Block::html`], for a drawing that scrolls sideways on a narrow page.
-pub fn scrolling(html: &str) -> Block {
-    Block::html(format!("<div class=\"scroll\">\n{html}</div>\n"))
+pub fn scrolling(drawing: &str) -> Block {
+    Block::html(html! { div.scroll { (PreEscaped(drawing)) } "\n" }.into())
 }
 
-impl ToHtml for Block {
-    fn to_html(&self) -> String {
-        let mut html = block_element(self);
-        if !matches!(self, Block::Drawing { .. }) {
-            html.push('\n');
+fn phrase(phrase: &Phrase) -> Markup {
+    html! {
+        @match phrase {
+            Phrase::Words(words) => (marked(words)),
+            Phrase::Code(words) => code { (with_whole_flags(words)) },
+            Phrase::Stressed(words) => em { (marked(words)) },
+            Phrase::Bold(words) => b { (marked(words)) },
+            Phrase::Aside(remark) => { " " small { (text(remark)) } },
+            Phrase::Verbatim(markup) => (PreEscaped(markup)),
         }
-        html
     }
 }
 
-/// Renders a block without the newline after it.
-fn block_element(block: &Block) -> String {
-    match block {
-        Block::Heading(text) => element("h3", "", text),
-        Block::Subheading(text) => element("h4", "", text),
-        Block::Paragraph { class, text } => element("p", class, text),
-        Block::List { class, items } => {
-            let items: String = items.iter().map(|item| element("li", "", item) + "\n").collect();
-            format!("<ul{}>\n{items}</ul>", attribute("class", class))
+fn text(text: &Text) -> Markup {
+    html! { @for part in text.phrases() { (phrase(part)) } }
+}
+
+fn section(section: &Section) -> Markup {
+    html! {
+        @if !section.blocks.is_empty() {
+            section id=[given(&section.id)] { "\n" h2 { (text(&section.title)) } "\n" (blocks(&section.blocks)) } "\n"
         }
-        Block::Table(table) => table_element(table),
-        Block::Code(code) => format!("<pre>{}</pre>", esc(code)),
-        Block::Details { summary, is_open, blocks } => details(summary, *is_open, blocks),
-        Block::Drawing { html, .. } => html.clone(),
-        Block::Lag(chart) => lag::alone(chart).to_html(),
-        Block::Topology(graph) => topology::draw(graph),
     }
 }
 
-fn details(summary: &Text, is_open: bool, blocks: &[Block]) -> String {
-    let open = if is_open { " open" } else { "" };
-    let body = match blocks {
-        [only @ (Block::Code(_) | Block::List { .. })] => block_element(only),
-        _ => blocks_to_html(blocks),
-    };
-    format!("<details{open}><summary>{}</summary>\n{body}</details>", summary.to_html())
+fn blocks(blocks: &[Block]) -> Markup {
+    html! { @for part in blocks { (block(part)) } }
 }
 
-fn table_element(table: &Table) -> String {
-    let class = attribute("class", table.class);
-    let head: String =
-        table.columns.iter().map(|column| element("th", column.name_class, &column.name)).collect();
-    let body: String = table.rows.iter().map(|row| row_element(table, row)).collect();
-    format!(
-        "<div class=\"scroll\">\n<table{class}>\n<thead><tr>{head}</tr></thead>\n<tbody>\n{body}</tbody>\n</table>\n</div>"
-    )
-}
-
-fn row_element(table: &Table, row: &Row) -> String {
-    let mut out = format!("<tr{}>", attribute("class", row.class));
-    for (cell, column) in row.cells.iter().zip(&table.columns) {
-        let tag = if column.names_rows { "th" } else { "td" };
-        let class = if cell.class.is_empty() { column.cell_class } else { cell.class };
-        out += &element(tag, class, &cell.text);
+fn block(block: &Block) -> Markup {
+    html! {
+        @match block {
+            Block::Heading(words) => h3 { (text(words)) },
+            Block::Subheading(words) => h4 { (text(words)) },
+            Block::Paragraph { class, text: words } => p class=[given(class)] { (text(words)) },
+            Block::List { class, items } => ul class=[given(class)] {
+                "\n" @for item in items { li { (text(item)) } "\n" }
+            },
+            Block::Table(content) => div.scroll { "\n" (table(content)) "\n" },
+            Block::Code(code) => pre { (code) },
+            Block::Command(command) => pre.command { (with_whole_flags(command)) },
+            Block::Details { summary, is_open, blocks: content } => details open[*is_open] {
+                summary { (text(summary)) } "\n" (blocks(content))
+            },
+            Block::Drawing { html, .. } => (PreEscaped(html)),
+            Block::Lag(chart) => (lag::alone(chart).markup()),
+            Block::Topology(graph) => (PreEscaped(topology::draw(graph))),
+        }
+        @if !matches!(block, Block::Drawing { .. }) { "\n" }
     }
-    out + "</tr>\n"
 }
 
-fn element(tag: &str, class: &str, text: &Text) -> String {
-    format!("<{tag}{}>{}</{tag}>", attribute("class", class), text.to_html())
+fn table(table: &Table) -> Markup {
+    html! {
+        table class=[given(table.class)] {
+            "\n"
+            thead { tr { @for column in &table.columns { th class=[given(column.name_class)] { (text(&column.name)) } } } }
+            "\n"
+            tbody {
+                "\n"
+                @for row in &table.rows {
+                    tr class=[given(row.class)] {
+                        @for (cell, column) in row.cells.iter().zip(&table.columns) {
+                            @let class = given(cell.class).or(given(column.cell_class));
+                            @if column.names_rows {
+                                th class=[class] { (text(&cell.text)) }
+                            } @else {
+                                td class=[class] { (text(&cell.text)) }
+                            }
+                        }
+                    }
+                    "\n"
+                }
+            }
+            "\n"
+        }
+    }
 }
 
-/// Renders an attribute with the space before it, or nothing if its value is empty.
-fn attribute(name: &str, value: &str) -> String {
-    if value.is_empty() { String::new() } else { format!(" {name}=\"{value}\"") }
+fn summary(summary: &Summary) -> Markup {
+    let share_list = |one: &Entry, next: &Entry| one.label().is_some() && next.label().is_some();
+    html! {
+        @for entries in summary.entries().chunk_by(share_list) {
+            @match &entries[0] {
+                Entry::Unlabelled(words) => @if !words.is_empty() { p { (marked(words.trim())) } },
+                Entry::Statement(words) => p.happened { (marked(words)) },
+                _ => dl.labelled { "\n" (labelled(entries)) },
+            }
+            "\n"
+        }
+    }
+}
+
+/// Shows a label once before all entries that follow it.
+fn labelled(entries: &[Entry]) -> Markup {
+    let share_label = |one: &Entry, next: &Entry| next.label() == Some("") || next.label() == one.label();
+    html! {
+        @for group in entries.chunk_by(share_label) {
+            @let label = group[0].label().unwrap_or_default();
+            dt class=[label.starts_with(char::is_uppercase).then_some("main")] { (label) }
+            @for entry in group {
+                @match entry {
+                    Entry::Command(_, command) => dd { code { (with_whole_flags(command)) } },
+                    Entry::Paragraph(_, words) | Entry::Line(_, words) => dd { (marked(&unbroken(words))) },
+                    Entry::Unlabelled(_) | Entry::Statement(_) => {},
+                }
+                "\n"
+            }
+        }
+    }
+}
+
+/// Returns the value of an attribute, unless it is empty.
+fn given(value: &str) -> Option<&str> {
+    if value.is_empty() { None } else { Some(value) }
 }

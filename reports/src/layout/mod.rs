@@ -1,20 +1,18 @@
 //! Lays out a report as HTML.
 //!
 //! The [`Text`] in a [`Section`] is escaped here. Only a [`Block::Drawing`] and [`Text::drawn`] take markup; their author
-//! calls [`prose`] for sentences, and [`esc`] for names, commands and attributes.
+//! makes it with `maud`, and calls [`marked`] for sentences.
 
 mod escape;
+mod figures;
 mod html;
-mod labelled;
 mod length;
-mod page;
 
-pub use escape::{Escaped, esc, prose};
-pub(crate) use escape::{NOT_IN_XML, unmarked};
+pub use escape::{Escaped, esc, marked, printable, prose};
+pub(crate) use escape::{NOT_IN_XML, quoted_parts, unmarked};
+pub use figures::{Tile, by_screen, strip, tiles};
 pub use html::{ToHtml, blocks_to_html, scrolling};
-pub use labelled::{Labelled, one_line};
 pub use length::Length;
-pub use page::{PAGE_END, Tile, by_screen, menu, page_start, strip, tiles};
 pub use trial_run_record::layout::*;
 
 #[cfg(test)]
@@ -85,6 +83,22 @@ mod tests {
               end
         "#]]
         .assert_eq(&sample("<a>").to_text());
+    }
+
+    #[test]
+    fn a_label_stands_once_before_its_sentences() {
+        let mut lines = Summary::default();
+        lines.paragraphs("note", ["<a>", "b"]);
+        assert_eq!(lines.to_text(), "  note          <a>\n                b\n");
+        assert!(lines.to_html().contains("<dt>note</dt><dd>&lt;a&gt;</dd>\n<dd>b</dd>"));
+    }
+
+    #[test]
+    fn a_command_can_be_pasted() {
+        let command = format!("trial run a `b` {}", "1 s ".repeat(30));
+        let mut lines = Summary::default();
+        lines.commands("repeat", [&command]);
+        assert!(lines.to_text().contains(&command) && lines.to_html().contains(&command));
     }
 
     #[test]

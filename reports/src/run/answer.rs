@@ -1,38 +1,11 @@
 //! Answers a reader's first questions about a run: what happened, why, and what to change.
-//!
-//! The terminal and the page both show this, so they say the same.
 
 use trial_text::format::counted;
 
 use super::causes::Causes;
-use super::happened;
-use crate::layout::sentences;
-use crate::{CauseRecord, Reservation, ReservationKind, RunRecord, Subject, Verdict};
-
-/// The answer, in whole sentences.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Answer {
-    /// What follows "pass, " in the verdict, if the pass is not clean.
-    pub qualification: Option<String>,
-    /// What happened to records and clients, the gravest first.
-    pub happened: Vec<String>,
-    /// The cause of the first problem.
-    pub why: Option<String>,
-    /// Further problems with their causes, and the known bugs of Kafka that `why` does not name.
-    pub also: Vec<String>,
-    /// The best change, with its result and its cost.
-    pub fix: Option<String>,
-    /// The command that tries it.
-    pub fix_command: Option<String>,
-    /// The ways to accept the loss that fails the run.
-    pub acceptance: Option<&'static str>,
-    /// The reasons why the run is inconclusive, with what to do about them.
-    pub missing: Vec<String>,
-    /// The other things that were not tried or not checked.
-    pub warnings: Vec<String>,
-    /// True if `happened` has the longest outage.
-    pub(super) tells_outage: bool,
-}
+use super::{brief, happened, reproduction};
+use crate::layout::{Summary, sentences};
+use crate::{Answer, Badge, CauseRecord, Reservation, ReservationKind, RunRecord, Subject, Verdict};
 
 impl Answer {
     /// Answers from a run's record, with or without an explanation.
@@ -40,8 +13,8 @@ impl Answer {
         let damage = happened::damage(record);
         // Beside damage or a failed check, an outage is not the subject.
         let outage = if damage.is_empty() { record.longest_outage() } else { None };
-        let is_bounded = |it: &crate::Expectation| {
-            !it.met && matches!(it.subject, Subject::LongestOutage | Subject::WriteOutage)
+        let is_bounded = |expectation: &crate::Expectation| {
+            !expectation.met && matches!(expectation.subject, Subject::LongestOutage | Subject::WriteOutage)
         };
 
         let mut clauses =
@@ -65,23 +38,48 @@ impl Answer {
         let Causes { why, also, bug } = Causes::of(record, outage);
         let explanation = record.why.as_ref();
         let fix = explanation.and_then(|why| why.best_fix_in_words()).or_else(|| advice(record, bug));
+        let tells_outage = told_outage.is_some() || record.expectations.iter().any(is_bounded);
+
+        let mut notes = Summary::default();
+        notes.paragraphs("or accept it", record.way_to_accept_loss());
         Answer {
-            qualification: qualification(record),
+            subject: record.scenario.clone(),
+            verdict: Some(badge(record)),
+            context: reproduction::brief(record, reproduction::AFTER_RUN),
             happened: clauses.iter().map(|clause| sentences([clause])).collect(),
-            why,
-            also,
-            fix,
-            fix_command: explanation.and_then(|why| why.best_fix()?.command.clone()),
-            acceptance: record.way_to_accept_loss(),
-            missing: record.missing(),
+            gaps: record.missing(),
+            figures: brief::figures(record, why.as_deref(), tells_outage),
+            causes: Vec::from_iter(why),
+            fixes: Vec::from_iter(fix),
+            other_problems: also,
             warnings: record.warnings().map(warning).collect(),
-            tells_outage: told_outage.is_some() || record.expectations.iter().any(is_bounded),
+            notes,
+            next: next(record),
+            ..Answer::default()
         }
     }
 }
 
+fn badge(record: &RunRecord) -> Badge {
+    if record.verdict == Verdict::Pass && reproduction::has_failed(record) {
+        return Badge::Caveat("not reproduced".to_owned());
+    }
+    Badge::of(record.verdict, qualification(record))
+}
+
+fn next(record: &RunRecord) -> Summary {
+    let mut next = Summary::default();
+    next.commands("try the fix", record.why.as_ref().and_then(|why| why.best_fix()?.command.as_ref()));
+    if record.has_unproved_causes() {
+        let how =
+            "`trial why FOLDER` tests the causes and looks for a fix. FOLDER is the one with this report.";
+        next.paragraph("find a fix", how);
+    }
+    next
+}
+
 /// Continues "pass, " like [`RunRecord::qualification`], without the counts that the next lines have.
-fn qualification(record: &RunRecord) -> Option<String> {
+pub(super) fn qualification(record: &RunRecord) -> Option<String> {
     if record.verdict != Verdict::Pass {
         return None;
     }

@@ -8,28 +8,26 @@ use std::path::Path;
 
 use trial_text::format::counted;
 
-use super::{Answer, summary};
+use super::answer::qualification;
+use super::summary;
+use crate::answer::FIX;
 use crate::layout::Summary;
-use crate::{Explanation, RunRecord};
+use crate::{Answer, Explanation, Part, RunRecord};
 
 /// Sums up a run briefly. `html` is the path of its page, if one was written.
 pub fn run_brief(record: &RunRecord, html: Option<&Path>) -> Summary {
     let answer = Answer::of(record);
     let mut out = Summary::default();
-    summary::verdict(&mut out, record, answer.qualification.clone());
-    happened(&mut out, &answer);
+    summary::verdict(&mut out, record, qualification(record));
+    answer.tell(&mut out, &[Part::Happened]);
     summary::leading_services(&mut out, record);
 
-    out.gap();
-    answer.missing.iter().for_each(|gap| out.paragraph("NOT TESTED", gap));
+    answer.tell(&mut out, &[Part::Break, Part::Gaps]);
     cause_and_fix(&mut out, record, &answer);
-    answer.warnings.iter().for_each(|warning| out.paragraph("WARNING", warning));
+    answer.tell(&mut out, &[Part::Warnings]);
     super::errors::lead(&mut out, record);
 
-    out.gap();
-    figures(&mut out, record, &answer);
-
-    out.gap();
+    answer.tell(&mut out, &[Part::Break, Part::Figures, Part::Break]);
     summary::hint(&mut out, record, html);
     out.each("report", html.map(Path::display));
     if record.real.is_some() || record.in_real_time() {
@@ -44,8 +42,7 @@ pub fn run_brief(record: &RunRecord, html: Option<&Path>) -> Summary {
 /// Sums up briefly what went wrong, why, and what prevents it.
 pub fn failure_brief(record: &RunRecord) -> Summary {
     let answer = Answer::of(record);
-    let mut out = Summary::default();
-    happened(&mut out, &answer);
+    let mut out = answer.lines(&[Part::Happened]);
     cause_and_fix(&mut out, record, &answer);
     out
 }
@@ -53,7 +50,7 @@ pub fn failure_brief(record: &RunRecord) -> Summary {
 /// Adds the best fix with its command, and counts the others.
 pub fn best_fix(out: &mut Summary, why: &Explanation) {
     if let Some(fix) = why.best_fix_in_words() {
-        out.paragraph("FIX", &fix);
+        out.paragraph(FIX, &fix);
     }
     let others = why.cures.iter().flatten().skip(1).count() as u64;
     if others > 0 {
@@ -66,31 +63,23 @@ pub fn best_fix(out: &mut Summary, why: &Explanation) {
     }
 }
 
-fn happened(out: &mut Summary, answer: &Answer) {
-    answer.happened.iter().for_each(|sentence| out.statement(sentence));
-}
-
 fn cause_and_fix(out: &mut Summary, record: &RunRecord, answer: &Answer) {
-    if let Some(why) = &answer.why {
-        out.paragraph("WHY", why);
-    }
-    answer.also.iter().for_each(|problem| out.paragraph("ALSO", problem));
+    answer.tell(out, &[Part::Causes, Part::OtherProblems]);
     summary::slow_groups(out, record);
 
-    match (&record.why, &answer.fix) {
-        (Some(why), _) if why.effort.is_some() => best_fix(out, why),
+    match &record.why {
+        Some(why) if why.effort.is_some() => best_fix(out, why),
         // It may end with flags to paste.
-        (_, Some(advice)) if record.lacks_only_expected_harm() => out.line("FIX", advice),
-        (_, Some(advice)) => out.paragraph("FIX", advice),
-        (_, None) => {}
+        _ if record.lacks_only_expected_harm() => out.each(FIX, &answer.fixes),
+        _ => answer.tell(out, &[Part::Fixes]),
     }
-    if let Some(way) = answer.acceptance {
-        out.paragraph("or accept it", way);
-    }
+    answer.tell(out, &[Part::Notes]);
 }
 
-/// Adds the figures that the answer does not have.
-fn figures(out: &mut Summary, record: &RunRecord, answer: &Answer) {
+/// Lists the figures that neither `cause` nor the other sentences have.
+pub(super) fn figures(record: &RunRecord, cause: Option<&str>, tells_outage: bool) -> Summary {
+    let mut lines = Summary::default();
+    let out = &mut lines;
     if record.has_held() && !record.about.trim().is_empty() {
         out.paragraph("scenario", &record.about);
     }
@@ -100,7 +89,7 @@ fn figures(out: &mut Summary, record: &RunRecord, answer: &Answer) {
     super::observed::summarize(out, record);
 
     if record.clusters.is_empty() {
-        of_cluster(out, record, answer);
+        of_cluster(out, record, cause, tells_outage);
         // Beside a failed check, speed is not the subject.
         if record.has_held() && record.violations.is_empty() {
             summary::latencies(out, record);
@@ -108,7 +97,7 @@ fn figures(out: &mut Summary, record: &RunRecord, answer: &Answer) {
     }
     for cluster in &record.clusters {
         out.unlabelled(format!("  cluster {}: {}", cluster.name, cluster.in_words()));
-        of_cluster(out, &cluster.record, answer);
+        of_cluster(out, &cluster.record, cause, tells_outage);
     }
 
     summary::idle_faults(out, record);
@@ -118,9 +107,10 @@ fn figures(out: &mut Summary, record: &RunRecord, answer: &Answer) {
     if let Some(cluster) = &record.guest {
         summary::guest(out, record, cluster);
     }
+    lines
 }
 
-fn of_cluster(out: &mut Summary, record: &RunRecord, answer: &Answer) {
+fn of_cluster(out: &mut Summary, record: &RunRecord, cause: Option<&str>, tells_outage: bool) {
     let is_all_acknowledged = record.acked_records == record.sent_records.max(record.scheduled_records);
     let has_total = record.lost_records > 0 || super::happened::all_is_kept(record).is_some();
     if !(is_all_acknowledged && has_total) {
@@ -140,9 +130,7 @@ fn of_cluster(out: &mut Summary, record: &RunRecord, answer: &Answer) {
     // These notes count the lost or duplicated records again, with a setting that WHY has.
     let damaged = [record.lost_records, record.duplicated_records];
     let notes = record.notes.iter().filter(|note| !note.unread && !damaged.contains(&note.count));
-    let notes = notes
-        .map(|note| &note.what)
-        .filter(|note| answer.why.as_ref().is_none_or(|why| !why.contains(*note)));
+    let notes = notes.map(|note| &note.what).filter(|note| cause.is_none_or(|cause| !cause.contains(*note)));
     for note in record.remarks.iter().chain(&record.kinder_defaults).chain(notes) {
         out.paragraph("note", note);
     }
@@ -150,7 +138,7 @@ fn of_cluster(out: &mut Summary, record: &RunRecord, answer: &Answer) {
     summary::admin_failures(out, record);
     groups_left_behind(out, record);
     summary::peak_lags(out, record);
-    if !answer.tells_outage {
+    if !tells_outage {
         summary::unavailability(out, record);
     }
 }

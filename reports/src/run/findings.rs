@@ -1,9 +1,10 @@
 //! Renders what the judges found: violations, known causes, notes and expectations.
 
+use maud::html;
 use trial_text::format::{count, counted, moment};
 
 use super::overview::command;
-use crate::layout::{Block, Section, Text, blocks_to_html, prose, shortened};
+use crate::layout::{Block, Section, Text, ToHtml, marked, shortened};
 use crate::{RunRecord, ViolationGroup};
 
 /// The most cards of violations.
@@ -41,7 +42,7 @@ pub(crate) fn allowed(record: &RunRecord) -> Section {
 /// Sets a finding off by a bar, which is amber if it was expected and red if not.
 fn card(is_expected: bool, blocks: &[Block]) -> Block {
     let class = if is_expected { "expected" } else { "unexpected" };
-    Block::html(format!("<article class=\"violation {class}\">\n{}</article>\n", blocks_to_html(blocks)))
+    Block::html(html! { article class={ "violation " (class) } { (blocks.markup()) } "\n" }.into())
 }
 
 /// Renders a card for each group of equal violations.
@@ -66,7 +67,7 @@ pub(crate) fn violations(record: &RunRecord) -> Section {
 
     blocks.extend(Block::left_out(groups.len(), GROUPS_MAX, "record.json"));
     blocks.push(Block::paragraph("To see them again, run:"));
-    blocks.push(Block::html(command(record)));
+    blocks.extend(command(record));
     Section::new("violations", Text::from("Violations").aside(count(record.violation_total())), blocks)
 }
 
@@ -74,7 +75,7 @@ pub(crate) fn violations(record: &RunRecord) -> Section {
 fn finding(group: &ViolationGroup<'_>) -> Vec<Block> {
     let first = group.first;
     let note = if first.expected { "the scenario allows this" } else { "not expected" };
-    let badge = Text::drawn(format!(" <span class=\"badge small\">{note}</span>"), &format!(" ({note})"));
+    let badge = Text::drawn(html! { " " span.badge.small { (note) } }.into(), &format!(" ({note})"));
     let cause = first.cause.as_ref().map(|name| format!(" It matches the known cause {name}."));
     let mut blocks = vec![
         Block::heading(Text::from(&first.property).and(badge)),
@@ -118,14 +119,17 @@ pub(crate) fn expectations(record: &RunRecord) -> Section {
     let own = [("no unexpected violations", violated == 0, held.as_str())];
     let listed = record.expectations.iter().map(|e| (e.what.as_str(), e.met, e.found.as_str()));
 
-    let mut out = String::from("<ul class=\"expect\">\n");
-    for (what, met, found) in own.into_iter().chain(listed) {
-        let (class, mark, word) = if met { ("met", "✓", "") } else { ("unmet", "✗", "not met: ") };
-        out += &format!(
-            "<li class=\"{class}\"><span class=\"mark\">{mark}</span><span class=\"what\">{}</span><span class=\"found\">{word}{}</span></li>\n",
-            prose(what),
-            prose(found)
-        );
-    }
-    Section::new("expectations", "What the scenario expects", vec![Block::html(out + "</ul>\n")])
+    let list = html! {
+        ul.expect {
+            @for (what, met, found) in own.into_iter().chain(listed) {
+                li class=(if met { "met" } else { "unmet" }) {
+                    span.mark { @if met { "✓" } @else { "✗" } }
+                    span.what { (marked(what)) }
+                    span.found { @if !met { "not met: " } (marked(found)) }
+                }
+                "\n"
+            }
+        }
+    };
+    Section::new("expectations", "What the scenario expects", vec![Block::html(list.into())])
 }

@@ -7,7 +7,7 @@ use crate::layout::{Block, Section, Text};
 pub(crate) fn section(record: &RunRecord) -> Section {
     let Some(guest) = &record.guest else { return Section::default() };
     let description = Text::from(guest.cluster())
-        .and(Text::literal(". The run's topics, groups and transactional ids used the prefix "))
+        .and(". The run's topics, groups and transactional ids used the prefix ")
         .and(Text::code(&guest.prefix))
         .and(".");
 

@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use tempfile::SpooledTempFile;
 use trial_text::format::{count, counted, moment};
 
-use crate::layout::{NOT_IN_XML, esc};
+use crate::layout::{NOT_IN_XML, printable};
 use crate::{RunRecord, Verdict};
 
 /// The size in bytes from which a suite's cases are kept on disk.
@@ -263,7 +263,8 @@ impl Junit {
 }
 
 fn write_suite(name: &str, counts: Counts, cases: &mut dyn Read, out: &mut dyn Write) -> io::Result<()> {
-    let (name, Counts { tests, skipped, failures, errors }) = (esc(name), counts);
+    let name = printable(maud::html! { (name) });
+    let Counts { tests, skipped, failures, errors } = counts;
     writeln!(
         out,
         r#"    <testsuite name="{name}" tests="{tests}" skipped="{skipped}" errors="{errors}" failures="{failures}">"#

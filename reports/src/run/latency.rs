@@ -103,7 +103,7 @@ pub(crate) fn along(record: &RunRecord, time: TimeAxis, sizes: Sizes) -> Vec<Blo
         ("End-to-end latency", "from the intended send time to a consumer's read", [all[3], all[4], all[5]]),
     ] {
         blocks.push(Block::heading(
-            Text::from(name).aside(Text::literal(what).and(format!("; logarithmic{note}"))),
+            Text::from(name).aside(Text::from(what).and(format!("; logarithmic{note}"))),
         ));
         if p50.iter().chain(max).all(|v| *v == 0) || s.interval_ns == 0 {
             blocks.push(Block::nothing("No latency was recorded."));
@@ -152,7 +152,7 @@ pub(crate) fn distributions(record: &RunRecord) -> Section {
     ];
 
     let kind = if record.in_real_time() { "Real" } else { "Simulated" };
-    let method = Text::from(kind).and(Text::literal(" time, measured from each record's ")).and(Text::stressed("intended")).and(
+    let method = Text::from(kind).and(Text::from(" time, measured from each record's ")).and(Text::stressed("intended")).and(
         " send time, so producer stalls count as latency. End-to-end latency covers the records sent once their \
          consumers had their partitions. Each step to the right is ten times as rare.",
     );
@@ -195,7 +195,7 @@ fn percentile_table(latencies: &[Measured<'_>]) -> Block {
     let figures = ["min", "p50", "p90", "p99", "p99.9", "p99.99", "max", "records"].map(Column::figures);
     let mut table = Table::numbers([Column::names("latency")].into_iter().chain(figures));
     for Measured { name, what, distribution: d, .. } in latencies {
-        let mut row = vec![Text::from(*name).aside(Text::literal(what))];
+        let mut row = vec![Text::from(*name).aside(*what)];
         for ns in [d.min, d.p50, d.p90, d.p99, d.p99_9, d.p99_99, d.max] {
             row.push(if d.count == 0 { "–".into() } else { span(ns).into() });
         }

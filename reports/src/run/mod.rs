@@ -7,7 +7,7 @@
 //! 3. `Answer::of` joins both with the best fix and the warnings.
 //! 4. `brief` puts the answer on one screen, with a few figures and what to type next. `summary` has the text of
 //!    `--details`.
-//! 5. `page` opens with the same answer and a `picture`. The details follow.
+//! 5. `page` adds a `picture` and the details.
 
 mod alerts;
 mod answer;
@@ -36,7 +36,6 @@ mod summary;
 mod tables;
 mod why;
 
-pub use answer::Answer;
 pub use brief::{best_fix, failure_brief, run_brief};
 pub use causes::{longest_wait, other_problems};
 pub use files::{RUN_FILES, run_files, to_json};

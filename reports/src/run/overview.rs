@@ -1,11 +1,13 @@
-//! Renders the top of a run report, and the run's key figures.
+//! Renders a run's key figures, and the command that repeats it.
 
-use super::{Answer, reproduction};
-use crate::layout::{self, Block, Labelled, Section, Tile, ToHtml, esc, prose};
-use crate::{RunRecord, Verdict};
+use maud::html;
 use trial_text::format::{bytes, count, counted, moment, span};
 
-/// Returns the verdict for the page's title and its badge.
+use super::reproduction;
+use crate::layout::{self, Block, Section, Tile};
+use crate::{RunRecord, Verdict};
+
+/// Returns the verdict for the page's title.
 pub(crate) fn verdict(record: &RunRecord) -> &'static str {
     match (record.verdict, record.caveat()) {
         (Verdict::Pass, _) if reproduction::has_failed(record) => "not reproduced",
@@ -16,50 +18,6 @@ pub(crate) fn verdict(record: &RunRecord) -> &'static str {
         (Verdict::Inconclusive, _) => "inconclusive",
         (Verdict::Fail, _) => "fail",
     }
-}
-
-/// Renders what a reader needs first: the verdict, what happened, why, and the fix. The timeline must fit below it.
-pub(crate) fn header(record: &RunRecord, answer: &Answer) -> String {
-    let (class, badge) = match (record.verdict, &answer.qualification) {
-        (Verdict::Pass, _) if reproduction::has_failed(record) => ("caveat", "⚠ not reproduced".to_owned()),
-        (Verdict::Pass, None) => ("pass", "✓ pass".to_owned()),
-        (Verdict::Pass, Some(words)) => ("caveat", format!("⚠ pass, {words}")),
-        (Verdict::Inconclusive, _) => ("caveat", "? inconclusive".to_owned()),
-        (Verdict::Fail, _) => ("fail", "✗ fail".to_owned()),
-    };
-    let mut out = format!(
-        "<header class=\"run\">\n<h1>{} <span class=\"badge {class}\">{}</span></h1>\n",
-        esc(&record.scenario),
-        esc(&badge)
-    );
-    out += &reproduction::opening(record);
-    if !answer.happened.is_empty() {
-        out += &format!("<p class=\"happened\">{}</p>\n", prose(&answer.happened.join(" ")));
-    }
-
-    let mut reasons = Labelled::default();
-    reasons.add("NOT TESTED", &answer.missing);
-    reasons.add("WHY", &answer.why);
-    reasons.add("FIX", &answer.fix);
-    out + &reasons.to_html() + "</header>\n"
-}
-
-/// Renders the rest of the answer, which follows the picture.
-pub(crate) fn caveats(record: &RunRecord, answer: &Answer) -> String {
-    let mut lines = Labelled::default();
-    lines.add("ALSO", &answer.also);
-    lines.add("WARNING", &answer.warnings);
-    lines.add("or accept it", answer.acceptance);
-    lines.commands("try the fix", &answer.fix_command);
-    if record.has_unproved_causes() {
-        let how =
-            "`trial why FOLDER` tests the causes and looks for a fix. FOLDER is the one with this page.";
-        lines.add("find a fix", [how]);
-    }
-    if !record.about.trim().is_empty() {
-        lines.add("scenario", [&record.about]);
-    }
-    lines.to_html()
 }
 
 /// Renders the key figures and the facts that identify the run.
@@ -80,9 +38,9 @@ pub(crate) fn figures(record: &RunRecord) -> Section {
 
     let blocks = vec![
         Block::Paragraph { class: "story", text: story(record).into() },
-        Block::html(record_counts(record)),
-        Block::html(tiles(record)),
-        Block::html(layout::strip(facts.into_iter().filter(|(_, value)| !value.is_empty()))),
+        record_counts(record),
+        tiles(record),
+        layout::strip(&facts),
     ];
     Section::new("figures", "The run in figures", blocks)
 }
@@ -120,18 +78,26 @@ fn story(record: &RunRecord) -> String {
         out += &format!("{whose}: {}. ", record.sends_in_words());
     }
 
-    let found = match record.violation_total() {
-        0 => "no violations".to_owned(),
-        n => counted(n, "violation"),
-    };
-    out += &match record.checkers.len() as u64 {
-        0 => "No checkers were enabled.".to_owned(),
-        n => format!("The {} that watched the run found {found}.", counted(n, "checker")),
-    };
-    out
+    out + &findings(record)
 }
 
-fn tiles(record: &RunRecord) -> String {
+/// Says what the checkers found. The counts of damaged records follow it, and it must not seem to deny them.
+fn findings(record: &RunRecord) -> String {
+    let checkers = counted(record.checkers.len() as u64, "checker");
+    let has_damage = record.record_counts().iter().any(|figure| figure.is_harm && figure.count > 0)
+        || record.service_record_counts().into_iter().any(|(_, records)| records > 0);
+    match record.violation_total() {
+        _ if record.checkers.is_empty() => "No checkers were enabled.".to_owned(),
+        0 if has_damage => format!(
+            "The run has the damage below. The {checkers} that watched it count only what breaks a guarantee of \
+             its settings, and found nothing of that kind."
+        ),
+        0 => format!("The {checkers} that watched the run found no violations."),
+        total => format!("The {checkers} that watched the run found {}.", counted(total, "violation")),
+    }
+}
+
+fn tiles(record: &RunRecord) -> Block {
     let mut tiles = Vec::new();
     if record.outside.is_none() || record.sent_records > 0 {
         tiles.push(Tile::new("acknowledged", count(record.acked_records), "records"));
@@ -164,7 +130,7 @@ fn tiles(record: &RunRecord) -> String {
 }
 
 /// Renders the counts of records that went wrong, and of a red run's violations.
-fn record_counts(record: &RunRecord) -> String {
+fn record_counts(record: &RunRecord) -> Block {
     let failed = format!("{} that producers gave up on", counted(record.failed_records, "record"));
     let mut counts = vec![(record.failed_records, "failed".to_owned(), failed)];
     counts.extend(record.record_counts().into_iter().map(|it| (it.count, it.title(), it.in_words)));
@@ -188,37 +154,36 @@ fn record_counts(record: &RunRecord) -> String {
         counts.insert(0, (violations, name.to_owned(), "found by the checkers".to_owned()));
     }
 
-    let mut out = String::from("<ul class=\"counts\">\n");
-    for (records, name, meaning) in counts {
-        let class = match records {
-            0 => "zero",
-            _ if record.has_held() => "some allowed",
-            _ => "some",
-        };
-        out += &format!(
-            "<li class=\"{class}\" title=\"{}\"><b>{}</b> {}</li>\n",
-            esc(&meaning),
-            count(records),
-            esc(&name)
-        );
-    }
-    out + "</ul>\n"
+    let class = |records: u64| match records {
+        0 => "zero",
+        _ if record.has_held() => "some allowed",
+        _ => "some",
+    };
+    let list = html! {
+        ul.counts {
+            @for (records, name, meaning) in counts {
+                li class=(class(records)) title=(meaning) { b { (count(records)) } " " (name) } "\n"
+            }
+        }
+    };
+    Block::html(list.into())
 }
 
-/// Renders the command that reproduces the run.
-pub(crate) fn command(record: &RunRecord) -> String {
+/// Gives the command that reproduces the run.
+pub(crate) fn command(record: &RunRecord) -> Vec<Block> {
     if record.outside.is_some() {
         // External client traffic can only be reproduced from a session recording.
-        return "<pre class=\"command\">trial replay SESSION</pre>\n<p>SESSION is the recording that <code>trial serve --record</code> wrote.</p>\n"
-            .to_owned();
+        let meaning = Block::paragraph("SESSION is the recording that `trial serve --record` wrote.");
+        return vec![Block::Command("trial replay SESSION".to_owned()), meaning];
     }
 
     // A record does not hold the scenario's path or the run's options, so no command can be made from it.
     let Some(repeat) = &record.repeat else {
-        return "<p>The command of this run was not recorded.</p>\n".to_owned();
+        return vec![Block::paragraph("The command of this run was not recorded.")];
     };
-    let command = |text: &str| format!("<pre class=\"command\">{}</pre>\n", esc(text));
-    let confirm =
-        record.confirm.as_ref().map(|it| format!("<p>To try it on real Apache Kafka:</p>\n{}", command(it)));
-    command(repeat) + &confirm.unwrap_or_default()
+    let mut blocks = vec![Block::Command(repeat.clone())];
+    if let Some(confirm) = &record.confirm {
+        blocks.extend([Block::paragraph("To try it on real Apache Kafka:"), Block::Command(confirm.clone())]);
+    }
+    blocks
 }

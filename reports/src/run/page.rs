@@ -1,16 +1,15 @@
 //! Renders a run as a self-contained HTML page.
 
+use maud::html;
 use trial_text::format::{bytes, count, counted, moment, seconds_fine, span};
 
 use super::overview::{self, command};
-use super::{
-    Answer, alerts, clusters, findings, guest, impact_lanes, impact_sections, latency, picture, real, why,
-};
+use super::{alerts, clusters, findings, guest, impact_lanes, impact_sections, latency, picture, real, why};
 use crate::draw::{TimeAxis, for_each_screen, lag, topology};
-use crate::layout::{Block, Column, PAGE_END, Section, Table, Text, ToHtml, menu, page_start, shortened};
+use crate::layout::{Block, Column, Section, Summary, Table, Text, ToHtml, shortened};
 use crate::{
-    ClusterRecord, OffsetCommits, OutsideTraffic, OutsideTransactions, PipelineRecord, Placement, RunRecord,
-    Transactions,
+    Answer, ClusterRecord, OffsetCommits, OutsideTraffic, OutsideTransactions, Page, PipelineRecord,
+    Placement, RunRecord, Transactions,
 };
 
 /// Row limits for tables and lists. The JSON and CSV files hold the full data.
@@ -62,16 +61,27 @@ pub fn to_html(record: &RunRecord) -> String {
     }
     sections.push(details(record));
 
-    let title = format!("{}, seed {}: {}", record.scenario, record.seed, overview::verdict(record));
-    let has_topology = sections.iter().flat_map(|it| &it.blocks).any(|it| matches!(it, Block::Topology(_)));
-    let mut out = page_start(&title, if has_topology { topology::STYLE } else { "" });
-    out += &menu(&sections);
-    let answer = Answer::of(record);
-    out += &overview::header(record, &answer);
-    out += &lead(record);
-    out += &overview::caveats(record, &answer);
-    out.extend(sections.iter().map(Section::to_html));
-    out + &footer(record) + PAGE_END
+    // The sections have the figures.
+    let mut answer = Answer { figures: Summary::default(), ..Answer::of(record) };
+    if !record.about.trim().is_empty() {
+        answer.next.paragraph("scenario", &record.about);
+    }
+
+    let mut blocks = sections.iter().flat_map(|section| &section.blocks);
+    let has_topology = blocks.any(|block| matches!(block, Block::Topology(_)));
+    let page = Page {
+        title: format!("{}, seed {}: {}", record.scenario, record.seed, overview::verdict(record)),
+        style: if has_topology { topology::STYLE.to_owned() } else { String::new() },
+        answer,
+        picture: if record.timeline.lanes.is_empty() {
+            String::new()
+        } else {
+            picture::timeline_html(record)
+        },
+        sections,
+        footer: footer(record),
+    };
+    page.to_html()
 }
 
 /// Renders what the clients and services of one cluster did.
@@ -113,17 +123,9 @@ fn add_clusters(sections: &mut Vec<Section>, record: &RunRecord, time: TimeAxis)
             // An anchor leads to the first section of its kind.
             let is_taken = sections.iter().any(|earlier| earlier.id == id && !earlier.blocks.is_empty());
             let title = Text::from(format!("Cluster {name}: ")).and(title);
-            sections.push(Section::new(if is_taken { "" } else { id }, title, blocks));
+            sections.push(Section::new(if is_taken { "" } else { &id }, title, blocks));
         }
     }
-}
-
-/// Renders the picture that shows the verdict.
-fn lead(record: &RunRecord) -> String {
-    if record.timeline.lanes.is_empty() {
-        return String::new();
-    }
-    format!("<div class=\"lead\" id=\"time\">\n{}</div>\n", picture::timeline_html(record))
 }
 
 /// Charts throughput, latency and lag on the timeline's axis.
@@ -230,7 +232,7 @@ fn pipelines(record: &RunRecord) -> Section {
     }
 
     if !record.pipelines.is_empty() {
-        let explanation = Text::literal(
+        let explanation = Text::from(
             "A pipeline reads a topic as a consumer group and writes one output record per input. An input is read \
              once it is below the group's committed offset. It is lost if it then has no output, duplicated if it has \
              more than one, and uncommitted if it has one before then. The counts are what a ",
@@ -313,15 +315,13 @@ fn compression(record: &RunRecord) -> Section {
     } else {
         let ratio = format!("{:.2}", sizes.ratio());
         let exact = |size: u64| format!("{} ({} bytes)", bytes(size), count(size));
-        let text = Text::drawn(format!("<b class=\"figure\">{ratio}</b>"), &ratio)
+        let text = Text::drawn(html! { b.figure { (ratio) } }.into(), &ratio)
             .and(format!(
                 " bytes of records per byte of log: {} of acknowledged keys and values take up {} of committed batches",
                 exact(sizes.record_bytes),
                 exact(sizes.batch_bytes)
             ))
-            .and(Text::literal(
-                " in one replica's log, including headers. A ratio below 1 means that headers outweigh what the codec saved.",
-            ));
+            .and(" in one replica's log, including headers. A ratio below 1 means that headers outweigh what the codec saved.");
         Block::paragraph(text)
     };
     Section::new("compression", "Compression", vec![block])
@@ -376,17 +376,23 @@ fn checkpoints(record: &RunRecord) -> Block {
 
 fn footer(record: &RunRecord) -> String {
     let wall = if record.wall_ns == 0 { "not measured".to_owned() } else { span(record.wall_ns) };
-    if record.real.is_some() || record.in_real_time() {
-        let outlook = match (record.in_real_time(), record.trace_hash.is_empty()) {
-            (true, _) => "Real-time runs cannot be reproduced exactly.",
-            (false, true) => "This run cannot be reproduced exactly.",
-            (false, false) => "The run has repeated exactly if it has the same trace hash.",
-        };
-        return format!("<footer>\n<h2>Run it again</h2>\n{}<p>{outlook}</p>\n</footer>\n", command(record));
-    }
-    format!(
-        "<footer>\n<h2>Repeat it</h2>\n{}<p>The same binary, scenario and seed give the same trace hash, on every machine.</p>\n\
-         <aside><b>Wall clock</b> The run took {wall} of real time. This depends on the machine that ran the simulation and affects none of the numbers above.</aside>\n</footer>\n",
-        command(record)
-    )
+    let is_simulated = record.real.is_none() && !record.in_real_time();
+    let footer = html! {
+        h2 { @if is_simulated { "Repeat it" } @else { "Run it again" } }
+        (command(record).markup())
+        @if is_simulated {
+            p { "The same binary, scenario and seed give the same trace hash, on every machine." }
+            aside {
+                b { "Wall clock" } " The run took " (wall) " of real time. This depends on the machine that ran "
+                "the simulation and affects none of the numbers above."
+            }
+        } @else if record.in_real_time() {
+            p { "Real-time runs cannot be reproduced exactly." }
+        } @else if record.trace_hash.is_empty() {
+            p { "This run cannot be reproduced exactly." }
+        } @else {
+            p { "The run has repeated exactly if it has the same trace hash." }
+        }
+    };
+    footer.into()
 }

@@ -23,7 +23,7 @@ use super::quiet;
 use crate::RunRecord;
 use crate::draw::{TimeAxis, for_each_screen, timeline};
 
-/// Draws a run's timeline for a page that starts with [`crate::layout::page_start`].
+/// Draws a run's timeline for a [`crate::Page`].
 pub fn timeline_html(record: &RunRecord) -> String {
     for_each_screen(time_axis(record), &|time| timeline::draw(record, time))
 }

@@ -3,7 +3,7 @@
 use trial_text::format::span;
 
 use crate::RunRecord;
-use crate::layout::{Block, Column, Labelled, Section, Summary, Table, ToHtml, esc};
+use crate::layout::{Block, Column, Section, Summary, Table};
 
 const DIFFERENCES_MAX: usize = 3;
 
@@ -36,17 +36,6 @@ pub(super) fn brief(record: &RunRecord, next: &str) -> Summary {
 /// Returns true if the run lacks a symptom of its incident.
 pub(super) fn has_failed(record: &RunRecord) -> bool {
     record.reproduction.as_ref().is_some_and(|it| !it.reproduced)
-}
-
-/// Renders the same for the top of a page.
-pub(super) fn opening(record: &RunRecord) -> String {
-    let Some(reproduction) = &record.reproduction else { return String::new() };
-    let mut lines = Labelled::default();
-    lines.add("differs", reproduction.differences().take(DIFFERENCES_MAX));
-    if has_failed(record) {
-        lines.add("next", [AFTER_RUN]);
-    }
-    format!("<p><a href=\"#symptoms\">{}</a></p>\n{}", esc(&reproduction.headline()), lines.to_html())
 }
 
 pub(crate) fn section(record: &RunRecord) -> Section {

@@ -48,6 +48,7 @@ use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment, span};
 
 use super::clusters;
+use crate::answer::{ALSO, FIX, NOT_TESTED, WARNING, WHY};
 use crate::layout::Summary;
 use crate::words::shell_word;
 use crate::{
@@ -69,8 +70,8 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     let mut out = Summary::default();
     verdict(&mut out, record, record.qualification());
     if record.lacks_only_expected_harm() {
-        out.line("WHY", "The run fails only because the scenario expects a failure that did not happen.");
-        out.line("FIX", record.advice_on_expected_harm());
+        out.line(WHY, "The run fails only because the scenario expects a failure that did not happen.");
+        out.line(FIX, record.advice_on_expected_harm());
         out.blank();
     }
     if record.has_held() {
@@ -203,8 +204,8 @@ pub(super) fn admin_failures(out: &mut Summary, record: &RunRecord) {
 
 fn warnings(out: &mut Summary, record: &RunRecord) {
     out.each("or accept it", record.way_to_accept_loss());
-    out.each("NOT TESTED", record.missing());
-    out.each("WARNING", record.warnings().map(|it| &it.what));
+    out.each(NOT_TESTED, record.missing());
+    out.each(WARNING, record.warnings().map(|it| &it.what));
 }
 
 /// Returns true if a line stands among the warnings already.
@@ -214,14 +215,14 @@ fn is_warning(record: &RunRecord, line: &str) -> bool {
 
 fn chains(out: &mut Summary, record: &RunRecord) {
     let Some((first, others)) = record.why.as_ref().and_then(|why| why.chains.split_first()) else { return };
-    out.line("WHY", &first.headline);
+    out.line(WHY, &first.headline);
     out.each("", first.steps.iter().map(|step| format!("- {}", step.what)));
-    labelled_once(out, "proof", first.proof_lines());
+    out.list("proof", &first.proof_lines());
     let mut previous = first;
     for chain in others.iter().take(OTHER_CHAINS_MAX) {
         match has_same_guess(chain, previous) {
-            true => out.line("ALSO", format!("{} (same guess).", chain.harm)),
-            false => out.line("ALSO", &chain.headline),
+            true => out.line(ALSO, format!("{} (same guess).", chain.harm)),
+            false => out.line(ALSO, &chain.headline),
         }
         previous = chain;
     }
@@ -241,14 +242,8 @@ fn cures(out: &mut Summary, record: &RunRecord) {
     out.line("reruns", effort.in_words());
     if why.cures.is_some() {
         out.blank();
-        labelled_once(out, "FIX", why.cure_lines());
+        out.list(FIX, &why.cure_lines());
         out.blank();
-    }
-}
-
-fn labelled_once(out: &mut Summary, label: &str, lines: Vec<String>) {
-    for (index, line) in lines.iter().enumerate() {
-        out.line(if index == 0 { label } else { "" }, line);
     }
 }
 

@@ -1,8 +1,9 @@
 //! Renders a run's explanation and its slider.
 
+use maud::html;
 use trial_text::format::seconds;
 
-use crate::layout::{Block, Section, Text, blocks_to_html, esc, prose, scrolling};
+use crate::layout::{Block, Section, Text, ToHtml, marked, scrolling};
 use crate::{Chain, RunRecord};
 
 /// The slider's handler. Without it, the page shows one frame.
@@ -24,12 +25,18 @@ pub(crate) fn fixes(record: &RunRecord) -> Section {
 
     let tried = why.cures.as_deref().unwrap_or_default();
     if !tried.is_empty() {
-        let items = String::from_iter(tried.iter().map(|cure| {
-            let command = cure.command.iter().map(|command| format!("<br/><code>{}</code>", esc(command)));
-            let unranked = if cure.trades_safety { " style=\"list-style-type:'! '\"" } else { "" };
-            format!("<li{unranked}>{}{}</li>\n", prose(&cure.what), String::from_iter(command))
-        }));
-        blocks.push(Block::html(format!("<ol class=\"fixes\">\n{items}</ol>\n")));
+        let list = html! {
+            ol.fixes {
+                @for cure in tried {
+                    li style=[cure.trades_safety.then_some("list-style-type:'! '")] {
+                        (marked(&cure.what))
+                        @if let Some(command) = &cure.command { br; (Text::code(command).markup()) }
+                    }
+                    "\n"
+                }
+            }
+        };
+        blocks.push(Block::html(list.into()));
     }
     Section::new("fixes", "What would have prevented it", blocks)
 }
@@ -44,32 +51,34 @@ pub(crate) fn faults(record: &RunRecord) -> Section {
     let columns = if is_tested { usize::MAX } else { 3 };
 
     // Unlike that of a `Block::Table`, its heading is a row of the body, which makes it bold.
-    let mut table = String::from("<table>\n");
-    for (index, row) in why.fault_table().iter().enumerate() {
-        let tag = if index == 0 { "th" } else { "td" };
-        let cells =
-            row.iter().take(columns).map(|cell| format!("<{tag} class=\"text\">{}</{tag}>", prose(cell)));
-        table += &format!("<tr>{}</tr>\n", String::from_iter(cells));
-    }
-    table += "</table>\n";
+    let table = html! {
+        table {
+            @for (index, row) in why.fault_table().iter().enumerate() {
+                tr {
+                    @for cell in row.iter().take(columns) {
+                        @if index == 0 { th.text { (marked(cell)) } } @else { td.text { (marked(cell)) } }
+                    }
+                }
+                "\n"
+            }
+        }
+    };
 
     let how = Text::code("trial why FOLDER").and(" tests the faults by repeating the run without them.");
-    Section::new("mattered", "Which faults mattered", vec![scrolling(&table), Block::note(how)])
+    Section::new("mattered", "Which faults mattered", vec![scrolling(&table.0), Block::note(how)])
 }
 
 fn card(chain: &Chain) -> String {
-    let mut blocks = vec![Block::paragraph(Text::bold(&chain.headline))];
-    if !chain.steps.is_empty() {
-        let steps =
-            String::from_iter(chain.steps.iter().map(|step| format!("<li>{}</li>\n", prose(&step.what))));
-        blocks.push(Block::html(format!("<ol>\n{steps}</ol>\n")));
-    }
-
     let proof = chain.proof_lines();
-    if !proof.is_empty() {
-        blocks.push(Block::folded("Tested by running again", vec![Block::list(proof)]));
-    }
-    format!("<div class=\"violation\">\n{}</div>\n", blocks_to_html(&blocks))
+    let card = html! {
+        div.violation {
+            p { b { (marked(&chain.headline)) } }
+            @if !chain.steps.is_empty() { ol { @for step in &chain.steps { li { (marked(&step.what)) } "\n" } } }
+            @if !proof.is_empty() { (Block::folded("Tested by running again", vec![Block::list(proof)]).markup()) }
+        }
+        "\n"
+    };
+    card.into()
 }
 
 /// Renders the slider. It starts at the first link of the first chain, or else at the first fault.
@@ -85,13 +94,14 @@ pub(crate) fn slider(record: &RunRecord) -> Section {
             " shows any time up to {} s, with the requests in flight.",
             seconds(record.simulated_ns)
         ));
-    let mut slider = format!(
-        "<input type=\"range\" aria-label=\"time\" autocomplete=\"off\" style=\"width:100%;margin:0\" min=\"0\" max=\"{last}\" \
-         value=\"{shown}\" oninput=\"{SHOW_FRAME}\"/>\n",
-    );
-    for (index, frame) in record.frames.iter().enumerate() {
-        slider +=
-            &format!("<pre{}>{}</pre>\n", if index == shown { "" } else { " hidden" }, esc(&frame.text));
-    }
-    Section::new("inspect", "The cluster at one instant", vec![Block::paragraph(usage), Block::html(slider)])
+    let slider = html! {
+        input type="range" aria-label="time" autocomplete="off" style="width:100%;margin:0" min="0" max=(last)
+            value=(shown) oninput=(SHOW_FRAME);
+        @for (index, frame) in record.frames.iter().enumerate() { pre hidden[index != shown] { (frame.text) } "\n" }
+    };
+    Section::new(
+        "inspect",
+        "The cluster at one instant",
+        vec![Block::paragraph(usage), Block::html(slider.into())],
+    )
 }

@@ -15,7 +15,7 @@ pub fn assert_page(html: &str) {
 
 /// Asserts that tags are properly nested and closed, allowing for void and self-closing elements.
 pub fn assert_balanced(html: &str) {
-    const VOID: [&str; 4] = ["meta", "link", "!doctype", "br"];
+    const VOID: [&str; 5] = ["meta", "link", "!doctype", "br", "input"];
     let mut open: Vec<&str> = Vec::new();
     let mut rest = html;
     while let Some(at) = rest.find('<') {
@@ -31,4 +31,11 @@ pub fn assert_balanced(html: &str) {
         assert_eq!(tag.matches('"').count() % 2, 0, "{tag}");
     }
     assert!(open.is_empty(), "{open:?}");
+}
+
+/// Takes away the markup that keeps each flag on one line.
+pub fn with_plain_flags(html: &str) -> String {
+    let mut parts = html.split("<span class=\"flag\">");
+    let start = parts.next().unwrap_or_default().to_owned();
+    parts.fold(start, |page, part| page + &part.replacen("</span>", "", 1))
 }

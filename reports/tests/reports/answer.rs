@@ -36,7 +36,7 @@ fn a_loss_stands_once_and_before_its_cause() {
 fn two_problems_share_a_reason_only_if_one_is_known() {
     let also = |faults: &[usize]| {
         let chains = vec![chain("A was lost", "First.", faults), chain("B was late", "Second.", faults)];
-        Answer::of(&explained(chains)).also
+        Answer::of(&explained(chains)).other_problems
     };
     assert_eq!(also(&[1]), ["B was late, for the same reason."]);
     assert_eq!(also(&[]), ["B was late. Second."]);
@@ -47,13 +47,13 @@ fn damage_that_two_checks_found_is_told_once() {
     let found = |harm, trouble| Chain { trouble: Some(trouble), ..chain(harm, "The cause.", &[1]) };
     let violation = Trouble::Violation { property: "leader-completeness".to_owned() };
     let chains = vec![found("A was lost", Trouble::Lost), found("A leader lacked records", violation)];
-    assert!(Answer::of(&explained(chains)).also.is_empty());
+    assert!(Answer::of(&explained(chains)).other_problems.is_empty());
 }
 
 #[test]
 fn a_chain_of_an_earlier_release_gives_its_headline() {
     let answer = Answer::of(&explained(vec![chain("A was lost", "", &[1])]));
-    assert_eq!(answer.why.unwrap(), "A was lost because of something.");
+    assert_eq!(answer.causes, ["A was lost because of something."]);
 }
 
 #[test]
@@ -64,4 +64,20 @@ fn records_are_called_safe_only_after_an_audit() {
     };
     assert!(is_called_safe("lost-write"));
     assert!(!is_called_safe("log-matching"));
+}
+
+#[test]
+fn the_checkers_do_not_seem_to_deny_a_loss() {
+    let denies = |lost_records| {
+        let record = RunRecord { lost_records, checkers: vec!["lost-write".to_owned()], ..records::empty() };
+        to_html(&record).contains("found no violations")
+    };
+    assert!(denies(0) && !denies(77));
+}
+
+#[test]
+fn markdown_has_the_whole_answer() {
+    let files = trial_reports::run_files(&records::unclean());
+    let (_, markdown) = files.iter().find(|(name, _)| name == "summary.md").unwrap();
+    expect_test::expect_file!["../golden/summary.md"].assert_eq(markdown);
 }

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use expect_test::{expect, expect_file};
 use trial_reports::{
-    BenchRecord, BenchSubject, BenchVerdict, bench_files, bench_json, bench_latency_csv, bench_series_csv,
+    BenchRecord, BenchReport, BenchSubject, bench_files, bench_json, bench_latency_csv, bench_series_csv,
     bench_text, brief_bench_text, groups_csv, runs_csv,
 };
 use trial_sorted::Sort;
@@ -21,16 +21,19 @@ fn every_record() -> [&'static BenchRecord; 3] {
 }
 
 fn to_text(record: &BenchRecord) -> String {
-    bench_text(record, &BenchVerdict::stored(record))
+    bench_text(&BenchReport::stored(record))
 }
 
 fn bench_html(record: &BenchRecord) -> String {
-    trial_reports::bench_html(record, &BenchVerdict::stored(record))
+    trial_reports::bench_html(&BenchReport::stored(record))
 }
 
-fn explained(record: &BenchRecord, subject: BenchSubject) -> BenchVerdict {
-    let [why, fix] = ["The <reason>.", "The change."].map(|text| Some(text.to_owned()));
-    BenchVerdict { subject, why, fix, ..BenchVerdict::stored(record) }
+fn explained(record: &BenchRecord, subject: BenchSubject) -> BenchReport<'_> {
+    let mut report = BenchReport::new(record, subject, &record.answer, &[]);
+    report.answer.notes = BenchReport::stored(record).answer.notes;
+    report.answer.causes.push("The <reason>.".to_owned());
+    report.answer.fixes.push("The change.".to_owned());
+    report
 }
 
 /// Returns the picture that a page opens with, and what follows it in the header.
@@ -40,8 +43,8 @@ fn lead(html: &str) -> &str {
 
 #[test]
 fn a_brief_result_has_its_reason_and_its_fix_before_the_notes() {
-    let sweep = brief_bench_text(&SWEEP, &explained(&SWEEP, BenchSubject::Values));
-    let loads = brief_bench_text(&SIMULATED, &explained(&SIMULATED, BenchSubject::Run));
+    let sweep = brief_bench_text(&explained(&SWEEP, BenchSubject::Values));
+    let loads = brief_bench_text(&explained(&SIMULATED, BenchSubject::Run));
     expect_file!["../golden/bench/brief.txt"].assert_eq(&format!("{sweep}\n{loads}"));
 }
 
@@ -78,11 +81,11 @@ fn a_sweep_opens_with_one_bar_for_each_setting_and_figure() {
     record.runs.extend(record.runs.clone());
 
     let verdict = explained(&record, BenchSubject::TradeOff);
-    let html = trial_reports::bench_html(&record, &verdict);
+    let html = trial_reports::bench_html(&verdict);
     markup::assert_page(&html);
     assert_eq!(lead(&html).matches("<th scope=\"row\">").count(), settings, "repetitions share a row");
     assert!(lead(&html).contains("class=\"best\"><th scope=\"row\">&lt;zstd&gt;<"), "the best is marked");
-    assert!(lead(&html).contains("CPU/MB") && brief_bench_text(&record, &verdict).contains("brokers'"));
+    assert!(lead(&html).contains("CPU/MB") && brief_bench_text(&verdict).contains("brokers'"));
 }
 
 #[test]
@@ -192,7 +195,7 @@ fn json_reads_back_as_the_same_record() {
 
 #[test]
 fn each_file_has_its_name_and_the_page_comes_last() {
-    let mut files = bench_files(&SIMULATED, &BenchVerdict::stored(&SIMULATED));
+    let mut files = bench_files(&BenchReport::stored(&SIMULATED));
     assert_eq!(files.pop(), Some(("report.html".to_owned(), bench_html(&SIMULATED))));
     assert!(files.contains(&("groups.csv".to_owned(), groups_csv(&SIMULATED))));
 
@@ -207,6 +210,7 @@ fn each_file_has_its_name_and_the_page_comes_last() {
         "latency.csv",
         "runs.csv",
         "series.csv",
+        "summary.md",
     ];
     assert_eq!(names, expected);
 }

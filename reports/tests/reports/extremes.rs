@@ -63,13 +63,13 @@ fn no_number_makes_a_report_panic() {
         let mut changed = json.clone();
         set(&mut changed, name, number);
         let changed: BenchRecord = serde_json::from_value(changed).unwrap();
-        let verdict = BenchVerdict::stored(&changed);
+        let report = BenchReport::stored(&changed);
         for subject in [BenchSubject::Run, BenchSubject::TradeOff, BenchSubject::Reading] {
-            markup::assert_page(&bench_html(&changed, &BenchVerdict { subject, ..verdict.clone() }));
+            markup::assert_page(&bench_html(&BenchReport::new(&changed, subject, &changed.answer, &[])));
         }
         let texts = [
-            bench_text(&changed, &verdict),
-            brief_bench_text(&changed, &verdict),
+            bench_text(&report),
+            brief_bench_text(&report),
             runs_csv(&changed),
             groups_csv(&changed),
             bench_series_csv(&changed),
@@ -83,7 +83,7 @@ fn no_number_makes_a_report_panic() {
             assert!(!compare_text(&compared).contains("NaN"), "{name:?} = {number}");
         }
         if let Ok(merged) = merge(&[changed, other.clone()]) {
-            assert!(!bench_text(&merged, &verdict).contains("NaN"), "{name:?} = {number}");
+            assert!(!bench_text(&BenchReport::stored(&merged)).contains("NaN"), "{name:?} = {number}");
         }
     }
 }

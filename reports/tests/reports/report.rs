@@ -131,7 +131,7 @@ fn an_external_run_shows_its_cluster_and_skipped_parts() {
     let html = to_html(&RunRecord { repeat, ..records::guest() });
     assert!(html.contains("Kafka 4.1 at kafka-1:9092,&lt;b&gt;:1, 3 brokers served"), "{html}");
     assert!(html.contains("cut the power of &lt;leader&gt;"));
-    assert!(html.contains(" --bootstrap kafka-1:9092,&lt;b&gt;:1</pre>"));
+    assert!(markup::with_plain_flags(&html).contains(" --bootstrap kafka-1:9092,&lt;b&gt;:1</pre>"));
     assert!(!html.contains("trace hash</dt>") && !html.contains("id=\"compression\""));
 }
 
@@ -191,7 +191,7 @@ fn lost_records_are_drawn_on_their_broker_or_else_with_the_producers() {
 
 #[test]
 fn the_verdict_and_its_reason_come_before_the_timeline_and_the_details_after() {
-    let html = to_html(&records::unclean());
+    let html = markup::with_plain_flags(&to_html(&records::unclean()));
     let place = |text: &str| html.find(text).unwrap_or_else(|| panic!("{text} is missing"));
     let parts = [
         "✗ fail",
@@ -221,7 +221,9 @@ fn each_file_has_its_name_and_the_page_comes_last() {
         ("fault-plan.toml", record.fault_plan.clone()),
         ("report.html", to_html(&record)),
     ];
-    assert_eq!(run_files(&record), expected.map(|(name, text)| (name.to_owned(), text)));
+    let mut files = run_files(&record);
+    assert_eq!(files.remove(5).0, "summary.md");
+    assert_eq!(files, expected.map(|(name, text)| (name.to_owned(), text)));
 }
 
 #[test]

@@ -22,6 +22,7 @@ use trial_commands::results::repeat;
 use trial_commands::results::report;
 use trial_node::Span;
 use trial_real_broker_run::{Chain, Experiment, Failure, Fitting, RealError};
+use trial_reports::answer::WARNING;
 use trial_reports::layout::Summary;
 use trial_reports::printed::{Confirmation, TriedFix};
 use trial_reports::{CauseRecord, Cure, RunRecord};
@@ -257,7 +258,7 @@ fn summary(last: &Tried, tries: usize, sought: &[Failure]) -> Summary {
             ),
         );
     }
-    out.each("WARNING", record.reservations.iter().map(|it| &it.what));
+    out.each(WARNING, record.reservations.iter().map(|it| &it.what));
     out.line("report", page.display());
     out
 }
@@ -312,7 +313,7 @@ fn try_cure(
                     in_words(&Failure::all(&tried.record))
                 ),
             });
-            out.each("WARNING", tried.record.reservations.iter().map(|it| &it.what));
+            out.each(WARNING, tried.record.reservations.iter().map(|it| &it.what));
             out.line("report", tried.page.display());
             cured = Some((cure.clone(), tried));
         }

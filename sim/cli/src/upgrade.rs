@@ -16,6 +16,7 @@ use trial_commands::results::{repeat, report};
 use trial_node::KafkaVersion;
 use trial_real_broker_run::{Chain, Fitting, KafkaChoice, Launcher, Software, insight, rolling};
 use trial_reports::Verdict;
+use trial_reports::answer::NOT_TESTED;
 use trial_reports::layout::Length;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
@@ -90,7 +91,7 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<Verdict> {
             Length::Full => format!("{upgrade:#}"),
         };
         say!("{}", summary.trim_end());
-        upgrade.missing().iter().for_each(|gap| print_paragraph("NOT TESTED", gap));
+        upgrade.missing().iter().for_each(|gap| print_paragraph(NOT_TESTED, gap));
     }
     Ok(upgrade.verdict())
 }

@@ -13,16 +13,16 @@ mod text;
 pub use columns::{Grid, aligned, column_widths};
 pub use figure::{LagChart, Topology, TopologyNode};
 pub use plain::{capitalized, sentences, wrap};
-pub use summary::Summary;
+pub use summary::{Entry, Summary};
 pub use table::{Cell, Column, Row, Table};
-pub use text::{Phrase, Text, shortened, unbroken};
+pub use text::{Phrase, Text, one_line, shortened, unbroken};
 use trial_text::format::count;
 
 /// A part of a report, with a title.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Section {
     /// The anchor on the page, or empty.
-    pub id: &'static str,
+    pub id: String,
     /// The heading.
     pub title: Text,
     /// The content. A section without any is not shown.
@@ -31,8 +31,8 @@ pub struct Section {
 
 impl Section {
     /// Makes a section of `blocks`.
-    pub fn new(id: &'static str, title: impl Into<Text>, blocks: Vec<Block>) -> Section {
-        Section { id, title: title.into(), blocks }
+    pub fn new(id: &str, title: impl Into<Text>, blocks: Vec<Block>) -> Section {
+        Section { id: id.to_owned(), title: title.into(), blocks }
     }
 }
 
@@ -61,6 +61,8 @@ pub enum Block {
     Table(Table),
     /// Lines that are shown as they are.
     Code(String),
+    /// A command that the reader can paste.
+    Command(String),
     /// Blocks that the reader of a page can fold away.
     Details {
         /// The line that stays visible.

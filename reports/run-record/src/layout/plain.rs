@@ -29,7 +29,7 @@ impl Block {
             }
             Block::List { items, .. } => items.iter().map(|item| wrapped("  - ", &item.plain)).collect(),
             Block::Table(table) => table.to_text(),
-            Block::Code(code) => format!("  {}\n", code.replace('\n', "\n  ")),
+            Block::Code(code) | Block::Command(code) => format!("  {}\n", code.replace('\n', "\n  ")),
             Block::Details { summary, blocks, .. } => wrapped("  ", &summary.plain) + &blocks_to_text(blocks),
             Block::Lag(_) | Block::Topology(_) => String::new(),
             Block::Drawing { text, .. } => text.clone(),

@@ -25,12 +25,6 @@ pub enum Phrase {
 }
 
 impl Text {
-    /// Takes words of our own, whose apostrophes need no escaping. They must not contain `<` or `&`.
-    pub fn literal(words: &'static str) -> Text {
-        debug_assert!(!words.contains(['<', '&']), "markup in {words:?}");
-        Text::drawn(words.to_owned(), words)
-    }
-
     /// Takes words in which a page keeps each number on one line with its unit.
     pub fn unbroken(words: &str) -> Text {
         Text::new(Phrase::Words(unbroken(words)), words)
@@ -110,6 +104,16 @@ pub fn shortened(text: &str, max: usize) -> String {
     text.chars().take(max.saturating_sub(1)).chain(['…']).collect()
 }
 
+/// Flattens untrusted text to one line and replaces terminal control characters.
+pub fn one_line(text: &str) -> String {
+    let shown = |c: char| match c {
+        '\n' | '\r' | '\t' => ' ',
+        _ if c.is_control() => '\u{fffd}',
+        _ => c,
+    };
+    text.trim().chars().map(shown).collect()
+}
+
 /// Keeps numbers and their units on one line.
 pub fn unbroken(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
@@ -135,6 +139,11 @@ mod tests {
     fn truncation_adds_an_ellipsis() {
         assert_eq!(shortened("orders", 6), "orders");
         assert_eq!(shortened("öräers", 4), "örä…");
+    }
+
+    #[test]
+    fn control_characters_are_replaced() {
+        assert_eq!(one_line(" a\u{1b}[31m\nb "), "a\u{fffd}[31m b");
     }
 
     #[test]

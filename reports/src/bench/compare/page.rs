@@ -1,17 +1,16 @@
 //! Renders a comparison as HTML.
 
 use super::text::{about, change, plain_judgement, value};
-use super::verdict::{Verdict, deciding, is_better};
+use super::verdict::{answer, deciding, is_better};
 use super::{ComparedFigure, ComparedLoad, Comparison, Difference, Figure, letter};
+use crate::Page;
 use crate::bench::across::{self, Slot};
 use crate::bench::charts::{self, quantile_curves};
 use crate::bench::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE};
-use crate::bench::page::head;
+use crate::bench::page::BENCH_STYLE;
 use crate::draw::Canvas;
 use crate::draw::chart::{CurveStyle, Ink};
-use crate::layout::{
-    Block, Cell, Column, PAGE_END, Section, Table, Text, ToHtml, esc, menu, prose, unbroken,
-};
+use crate::layout::{Block, Cell, Column, Section, Summary, Table, Text, ToHtml};
 
 /// Colours of the first four sides; further sides appear only in tables.
 const INKS: [Ink; 4] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
@@ -19,29 +18,29 @@ const INKS: [Ink; 4] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
 /// Renders a comparison as a self-contained HTML page without scripts.
 pub fn compare_html(comparison: &Comparison) -> String {
     let names: Vec<&str> = comparison.sides.iter().map(|side| side.name.as_str()).collect();
-    let Verdict { headlines, reasons, caveats } = Verdict::of(comparison);
-    let leading = deciding(comparison).next();
-    let notes = Vec::from_iter((!comparison.notes.is_empty()).then(|| Block::list(&comparison.notes)));
-    let sections =
-        [figures(comparison, leading), settings(comparison), Section::new("notes", "All notes", notes)];
+    let mut answer = answer(comparison);
+    let mut context = Summary::default();
+    for (index, side) in comparison.sides.iter().enumerate() {
+        context.line(&letter(index), about(side));
+    }
+    context.append(&answer.context);
+    answer.context = context;
 
-    let mut out = head(&format!("Comparison of {}", names.join(", ")));
-    out += &menu(&sections);
-    out += "<header>\n";
-    for headline in &headlines {
-        out += &format!("<h1 class=\"answer\">{}</h1>\n", prose(&unbroken(headline)));
+    let leading = deciding(comparison).next();
+    let mut lead = leading.map(picture).unwrap_or_default();
+    if let Some(load) = leading
+        && !load.name.is_empty()
+    {
+        lead += &Block::note(&load.name).to_html();
     }
-    for (i, side) in comparison.sides.iter().enumerate() {
-        out += &format!("<p class=\"target\"><b>{}</b> {}</p>\n", letter(i), esc(&about(side)));
+
+    let mut sections = vec![figures(comparison, leading), settings(comparison)];
+    if !comparison.notes.is_empty() {
+        sections.push(Section::new("notes", "All notes", vec![Block::list(&comparison.notes)]));
     }
-    out += &reasons.to_html();
-    if let Some(load) = leading {
-        let name = if load.name.is_empty() { String::new() } else { Block::note(&load.name).to_html() };
-        out += &format!("<div class=\"lead\">\n{}{name}</div>\n", picture(load));
-    }
-    out += &caveats.to_html();
-    out += "</header>\n";
-    out + &String::from_iter(sections.iter().map(Section::to_html)) + PAGE_END
+    let title = format!("Comparison of {}", names.join(", "));
+    Page { title, style: BENCH_STYLE.to_owned(), answer, picture: lead, sections, ..Page::default() }
+        .to_html()
 }
 
 /// Renders each workload's table, and its picture unless the page is `leading` with that.

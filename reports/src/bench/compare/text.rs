@@ -1,7 +1,8 @@
 //! Renders a comparison for the terminal.
 
-use super::verdict::{Verdict, deciding, is_better};
+use super::verdict::{answer, deciding, is_better};
 use super::{ComparedFigure, ComparedLoad, Comparison, Difference, Judgement, damage, letter};
+use crate::Part::{Break, Causes, Context, Fixes, Happened, Notes, Table};
 use crate::bench::figures::{NONE, OVERLOADED_MARK};
 use crate::layout::{Grid, one_line};
 
@@ -10,16 +11,14 @@ const SETTINGS_MAX: usize = 30;
 
 /// Renders the verdict, the figures behind it, what differs between the sides, and then the caveats.
 pub fn brief_compare_text(comparison: &Comparison) -> String {
-    let Verdict { headlines, reasons, caveats } = Verdict::of(comparison);
-    let sides = comparison.sides.iter().enumerate();
-    let mut parts: Vec<String> = vec![
-        headlines.iter().map(|headline| one_line(headline) + "\n").collect(),
-        sides.map(|(i, side)| format!("  {}  {}\n", letter(i), about(side))).collect(),
-    ];
-    parts.extend(deciding(comparison).map(|load| table(load, &plain_judgement)));
-    parts.extend([reasons.to_text(), caveats.to_text()]);
-    parts.retain(|part| !part.is_empty());
-    parts.join("\n")
+    let mut answer = answer(comparison);
+    for (index, side) in comparison.sides.iter().enumerate() {
+        answer.table += &format!("  {}  {}\n", letter(index), about(side));
+    }
+    for load in deciding(comparison) {
+        answer.table += &format!("\n{}", table(load, &plain_judgement));
+    }
+    answer.lines(&[Happened, Break, Table, Break, Context, Causes, Fixes, Break, Notes]).to_text()
 }
 
 /// Renders all figures, notes and settings, and the method.

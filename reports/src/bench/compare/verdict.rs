@@ -8,19 +8,11 @@ use super::{
     ComparedFigure, ComparedLoad, Comparison, Difference, DifferentSetting, Doubt, Figure, Judgement, damage,
     letter,
 };
+use crate::Answer;
 use crate::bench::NoteKind;
-use crate::layout::Labelled;
 
 /// The most figures or settings that a sentence names.
 const NAMED_MAX: usize = 4;
-
-/// What a comparison's text and page open with.
-pub(super) struct Verdict {
-    /// One sentence for each kind of damage, or else for each side after the first.
-    pub(super) headlines: Vec<String>,
-    pub(super) reasons: Labelled,
-    pub(super) caveats: Labelled,
-}
 
 /// The names of one side's figures, by how they compare with the first side's.
 #[derive(Default)]
@@ -32,40 +24,32 @@ struct Standing {
     largest_unclear: Option<(String, f64, Doubt)>,
 }
 
-impl Verdict {
-    pub(super) fn of(comparison: &Comparison) -> Verdict {
-        let mut verdict =
-            Verdict { headlines: Vec::new(), reasons: Labelled::default(), caveats: Labelled::default() };
-        let damage = damage::sentences(&comparison.sides);
-        let mut speeds = Vec::new();
-        let mut reasons = Vec::new();
-        let mut fixes = Vec::new();
-        for side in 1..comparison.sides.len() {
-            let standing = Standing::of(comparison, side);
-            speeds.push(standing.headline(side));
-            reasons.extend(standing.why(comparison, side));
-            fixes.extend(standing.fix(comparison, side));
-        }
-        if let [only] = &comparison.sides[..] {
-            speeds.push(only.answer.clone());
-        }
-
-        if damage.is_empty() {
-            verdict.headlines = speeds;
-        } else {
-            verdict.headlines = damage;
-            verdict.reasons.add("speed", speeds);
-        }
-        verdict.reasons.add("WHY", reasons);
-        verdict.reasons.add("FIX", fixes);
-
-        // A side's own notes follow the letters of the sides that have them.
-        let is_background = |note: &str| {
-            note.split_once(": ").and_then(|(_, own)| NoteKind::of(own)).is_some_and(NoteKind::is_background)
-        };
-        verdict.caveats.add("note", comparison.notes.iter().filter(|note| !is_background(note)));
-        verdict
+/// Answers with one headline for each kind of damage, or else for each side after the first.
+pub(super) fn answer(comparison: &Comparison) -> Answer {
+    let mut answer = Answer::measured(String::new(), damage::sentences(&comparison.sides));
+    let mut speeds = Vec::new();
+    for side in 1..comparison.sides.len() {
+        let standing = Standing::of(comparison, side);
+        speeds.push(standing.headline(side));
+        answer.causes.extend(standing.why(comparison, side));
+        answer.fixes.extend(standing.fix(comparison, side));
     }
+    if let [only] = &comparison.sides[..] {
+        speeds.push(only.answer.clone());
+    }
+
+    if answer.happened.is_empty() {
+        answer.happened = speeds;
+    } else {
+        answer.context.paragraphs("speed", speeds);
+    }
+
+    // A side's own notes follow the letters of the sides that have them.
+    let is_background = |note: &str| {
+        note.split_once(": ").and_then(|(_, own)| NoteKind::of(own)).is_some_and(NoteKind::is_background)
+    };
+    answer.notes.paragraphs("note", comparison.notes.iter().filter(|note| !is_background(note)));
+    answer
 }
 
 /// Returns the workloads of the runs that the sides' answers refer to, or all if there are none.

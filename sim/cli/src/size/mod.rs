@@ -17,8 +17,8 @@ use trial_commands::out::{self, say};
 use trial_commands::results::report;
 use trial_node::Span;
 use trial_remote_cluster::{ClusterAdmin, LogExtents};
-use trial_reports::PAGE_FILE;
 use trial_reports::layout::Length;
+use trial_reports::{MARKDOWN_FILE, PAGE_FILE};
 use trial_scenarios::machines::MachineCatalog;
 use trial_size_report::{
     SIZE_FILE, STRIMZI_FILE, SectionKind, SizedCluster, dollars, files, to_brief_text, to_text,
@@ -55,7 +55,10 @@ pub fn size(flags: &Size) -> Result<bool> {
     let folder = flags.report.clone().or_else(|| (!flags.json).then(|| free_folder("size")));
     if let Some(folder) = &folder {
         let pools = planning.kubernetes.as_ref().map(|_| STRIMZI_FILE);
-        report::check(folder, &Vec::from_iter([SIZE_FILE, PAGE_FILE].into_iter().chain(pools)))?;
+        report::check(
+            folder,
+            &Vec::from_iter([SIZE_FILE, MARKDOWN_FILE, PAGE_FILE].into_iter().chain(pools)),
+        )?;
     }
 
     let cores = || std::thread::available_parallelism().map_or(1, NonZero::get);

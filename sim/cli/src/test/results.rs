@@ -8,8 +8,8 @@ use trial_campaign::JunitFile;
 use trial_commands::input;
 use trial_commands::out::junit::{input_error, report_bad_input, unwritten};
 use trial_commands::results::report::{self, BROKERS};
-use trial_reports::PAGE_FILE;
 use trial_reports::app::{RECORD_FILE, TestRecord};
+use trial_reports::{MARKDOWN_FILE, PAGE_FILE};
 use trial_scenarios::write::tables;
 use trial_user_files::OutputFolder;
 
@@ -29,7 +29,7 @@ impl Folder {
     pub fn check(args: &TestArgs, name: &str) -> Result<Option<Folder>> {
         let default = || Path::new("trial-report").join(format!("{}-test", input::folder_name(name)));
         let Some(path) = args.report.clone().or_else(|| (!args.json).then(default)) else { return Ok(None) };
-        report::check(&path, &[RECORD_FILE, PAGE_FILE])?;
+        report::check(&path, &[RECORD_FILE, MARKDOWN_FILE, PAGE_FILE])?;
         Ok(Some(Folder { out: OutputFolder::at(&path), has_begun: Cell::new(false) }))
     }
 
@@ -39,7 +39,7 @@ impl Folder {
             return Ok(());
         }
         if self.path().join(RECORD_FILE).exists() {
-            self.out.clear(&[PAGE_FILE, RECORD_FILE])?;
+            self.out.clear(&[PAGE_FILE, MARKDOWN_FILE, RECORD_FILE])?;
         }
         Ok(self.out.clear(&[TRIES, BROKERS])?)
     }

@@ -283,8 +283,15 @@ fn a_passing_run_prints_a_summary_and_writes_a_report() {
     let output = trial(&["run", &file, "--report", report.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     expect_file!["../golden/run.txt"].assert_eq(&steady(&text(&output.stdout), &folder));
-    for name in ["report.html", "record.json", "series.csv", "latency.csv", "timeline.csv", "fault-plan.toml"]
-    {
+    for name in [
+        "report.html",
+        "summary.md",
+        "record.json",
+        "series.csv",
+        "latency.csv",
+        "timeline.csv",
+        "fault-plan.toml",
+    ] {
         assert!(report.join(name).is_file(), "{name}");
     }
     let repeat = std::fs::read_to_string(report.join("fault-plan.toml")).expect("should exist");

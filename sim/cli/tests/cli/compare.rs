@@ -9,7 +9,7 @@ use std::process::Command;
 
 use expect_test::{Expect, expect, expect_file};
 use records::Shape;
-use trial_reports::{BenchRecord, BenchVerdict, bench_files};
+use trial_reports::{BenchRecord, BenchReport, bench_files};
 
 use crate::harness::binary;
 
@@ -25,7 +25,7 @@ fn reports(test: &str) -> PathBuf {
         let record = BenchRecord { runs, best: Some(0), ..records::interrupted() };
         let report = folder.join(name);
         trial_user_files::OutputFolder::at(&report)
-            .put_all(&bench_files(&record, &BenchVerdict::stored(&record)))
+            .put_all(&bench_files(&BenchReport::stored(&record)))
             .expect("the write succeeds");
     }
     folder

@@ -308,6 +308,7 @@ fn the_report_of_why_has_a_command_that_gives_the_same_run() {
         let page = read("report.html");
         let (_, footer) = page.rsplit_once("<pre class=\"command\">trial ").unwrap();
         let (command, _) = footer.split_once("</pre>").unwrap();
+        let command = command.replace("<span class=\"flag\">", "").replace("</span>", "");
 
         let code = i32::from(record["verdict"] == "fail");
         case.says(&format!("{command} --no-reruns"), code, &[record["trace_hash"].as_str().unwrap()]);

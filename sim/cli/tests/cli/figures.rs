@@ -294,6 +294,7 @@ fn the_repeat_command_works_from_another_folder() {
             shell(&home, &format!("cat ./-a* | \"$0\" run {source} --seed 3 --corpus 'my words'"));
         assert_eq!(shell(&elsewhere, &repeat)[0], hash, "{repeat}");
         let page = std::fs::read_to_string(home.join(page)).unwrap();
-        assert!(page.contains(&repeat.replace('&', "&amp;").replace('\'', "&#39;")), "{repeat}");
+        let page = page.replace("<span class=\"flag\">", "").replace("</span>", "");
+        assert!(page.contains(&repeat.replace('&', "&amp;")), "{repeat}");
     }
 }

@@ -26,7 +26,7 @@ use trial_bench::steady::LINGERING_PART;
 use trial_bench::verdict::{Asked, decide, verdict};
 use trial_node::Span;
 use trial_reports::layout::Length;
-use trial_reports::{BENCH_FILES, BenchRecord, INTERVAL_LOGS, PAGE_FILE, Verdict};
+use trial_reports::{BENCH_FILES, BenchRecord, INTERVAL_LOGS, MARKDOWN_FILE, PAGE_FILE, Verdict};
 
 use crate::out::{self, complain, say};
 use crate::results::report;
@@ -44,9 +44,9 @@ pub use unheeded::repeated;
 /// A long `linger.ms` lengthens a measurement up to this.
 const LENGTHENED_MAX: Span = Span::from_secs(300);
 /// The files that a new report replaces.
-const REPORT_FILES: [&str; 8] = {
-    let [record, runs, groups, series, latency, page] = BENCH_FILES;
-    [record, runs, groups, series, latency, page, QUEUE_FILE, INTERVAL_LOGS]
+const REPORT_FILES: [&str; 9] = {
+    let [record, runs, groups, series, latency, markdown, page] = BENCH_FILES;
+    [record, runs, groups, series, latency, markdown, page, QUEUE_FILE, INTERVAL_LOGS]
 };
 
 /// The sampling interval and default measurement time on a real cluster.
@@ -192,7 +192,10 @@ fn preflight(bench: &Bench, plan: &BenchPlan) -> Result<()> {
     }
     // A follower writes no report.
     if let Some(folder) = report_folder(bench).filter(|_| split::follower_index(bench).is_none()) {
-        report::check(&folder, if bench.jobs.queue { &[QUEUE_FILE, PAGE_FILE] } else { &BENCH_FILES })?;
+        report::check(
+            &folder,
+            if bench.jobs.queue { &[QUEUE_FILE, MARKDOWN_FILE, PAGE_FILE] } else { &BENCH_FILES },
+        )?;
     }
     Ok(())
 }
@@ -246,12 +249,12 @@ fn finish(bench: &Bench, record: &BenchRecord, plan: Option<&BenchPlan>) -> Resu
     decide(&mut record, asked.as_ref(), &tolerance);
     let record = &record;
 
-    let (verdict, next) = verdict(record, asked.as_ref(), &tolerance);
+    let (answered, next) = verdict(record, asked.as_ref(), &tolerance);
     let driver = plan.and_then(|plan| plan.driver.as_deref());
     let write = |folder: PathBuf| {
         // The OpenMessaging scripts expect a folder that holds only result files.
         let results = trial_bench::openmessaging::results(record, driver.unwrap_or("Kafka")).into_iter();
-        let mut files = trial_reports::bench_files(record, &verdict);
+        let mut files = trial_reports::bench_files(&answered);
         files.extend(results.map(|(name, text)| (format!("openmessaging/{name}"), text)));
         report::replace(&folder, &REPORT_FILES, &files)
     };
@@ -260,8 +263,8 @@ fn finish(bench: &Bench, record: &BenchRecord, plan: Option<&BenchPlan>) -> Resu
         say!("{}", serde_json::to_string(record).context("cannot serialize the results")?);
     } else {
         let text = match out::length() {
-            Length::Brief => trial_reports::brief_bench_text(record, &verdict),
-            Length::Full => trial_reports::bench_text(record, &verdict),
+            Length::Brief => trial_reports::brief_bench_text(&answered),
+            Length::Full => trial_reports::bench_text(&answered),
         };
         say!("{text}");
         next.iter().for_each(|next| next::print(bench, next));

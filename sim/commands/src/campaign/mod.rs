@@ -132,7 +132,7 @@ fn follow_up(
         status.show("proving causes".to_owned());
         campaign.prove(pool)?;
     }
-    Ok(())
+    campaign.record_timelines(pool)
 }
 
 /// Prints the results.

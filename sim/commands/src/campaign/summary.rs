@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use trial_campaign::campaign::{Campaign, CampaignSummary, FailureGroup, PAGE, Total};
+use trial_reports::Part;
+use trial_reports::answer::NOT_TESTED;
 use trial_reports::layout::{Length, Summary};
 use trial_text::format::counted;
 
@@ -30,7 +32,7 @@ pub fn print(campaign: &Campaign) {
     }
 
     say!("");
-    summary.missing().iter().for_each(|gap| shrunk::print_paragraph("NOT TESTED", gap));
+    summary.missing().iter().for_each(|gap| shrunk::print_paragraph(NOT_TESTED, gap));
     print_totals(summary);
     let page = campaign.folder().join(PAGE);
     if out::length() == Length::Full || !page.exists() {
@@ -82,22 +84,18 @@ fn print_totals(summary: &CampaignSummary) {
 
 /// Prints what happened, its cause, its best fix and a command. Only the first failure gets the fix's command too.
 fn print_failure(summary: &CampaignSummary, group: &FailureGroup, index: usize) {
-    if index > 0 {
-        say!("");
-    }
-    print_statement(&group.happened(summary.runs));
-    if index == 0 {
-        say!("");
-    }
-
+    let answer = group.answer(summary.runs);
     let (finding, repeat) = group.finding();
-    if let Some(finding) = finding {
-        shrunk::print_causes(finding);
-        match finding.fix() {
-            Some((fix, _)) if index > 0 => shrunk::print_paragraph("FIX", fix),
-            _ => shrunk::print_cures(finding),
-        }
+    let mut out = Summary::default();
+    if index == 0 {
+        answer.tell(&mut out, &[Part::Happened, Part::Break, Part::Causes, Part::Fixes]);
+        out.commands("try it", finding.and_then(|finding| finding.fix()?.1));
+    } else {
+        out.blank();
+        answer.tell(&mut out, &[Part::Happened, Part::Causes, Part::Fixes]);
     }
+    shrunk::print_all(&out);
+
     print_in_files(group);
     print_build(group);
     say!("  repeat        {repeat}");
@@ -119,8 +117,7 @@ fn print_failure_in_full(group: &FailureGroup, folder: &Path) {
         return shrunk::print(saved, folder);
     }
     if let Some(finding) = finding {
-        shrunk::print_causes(finding);
-        shrunk::print_cures(finding);
+        shrunk::print_finding(finding);
     }
     say!("  repeat        {repeat}");
 }

@@ -4,6 +4,8 @@ use std::path::Path;
 
 use trial_campaign::Finding;
 use trial_campaign::shrink::Saved;
+use trial_reports::Part;
+use trial_reports::answer::{FIX, WHY};
 use trial_reports::layout::{Length, Summary};
 use trial_text::format::counted;
 
@@ -11,8 +13,7 @@ use crate::out::{length, say};
 
 /// Prints the reasons, the size and the command of a shrunk case.
 pub fn print(saved: &Saved, folder: &Path) {
-    print_causes(&saved.finding);
-    print_cures(&saved.finding);
+    print_finding(&saved.finding);
 
     let limit = if saved.exhausted { "; a higher --shrink-runs may get further" } else { "" };
     say!("  shrunk from   {}", saved.before);
@@ -36,24 +37,23 @@ pub fn print(saved: &Saved, folder: &Path) {
     }
 }
 
-/// Prints the causes of a failure. The steps and the evidence are details.
-pub fn print_causes(finding: &Finding) {
+/// Prints the causes and the best fix of a failure. The steps, the evidence and the other fixes are details.
+pub fn print_finding(finding: &Finding) {
+    let mut out = Summary::default();
     if length() == Length::Brief {
-        return finding.cause().into_iter().for_each(|cause| print_paragraph("WHY", cause));
+        finding.answer().tell(&mut out, &[Part::Causes, Part::Fixes]);
+        out.commands("try it", finding.fix().and_then(|(_, command)| command));
+    } else {
+        out.list(WHY, &finding.why);
+        out.list("proof", &finding.proof);
+        out.list(FIX, &finding.cures);
     }
-    print_lines("WHY", &finding.why);
-    print_lines("proof", &finding.proof);
+    print_all(&out);
 }
 
-/// Prints the changes that prevent a failure. All but the best are details.
-pub fn print_cures(finding: &Finding) {
-    if length() == Length::Full {
-        return print_lines("FIX", &finding.cures);
-    }
-    if let Some((fix, command)) = finding.fix() {
-        print_paragraph("FIX", fix);
-        command.into_iter().for_each(|command| say!("  try it        {command}"));
-    }
+/// Prints each line of a summary, and nothing if it is empty.
+pub fn print_all(summary: &Summary) {
+    summary.lines().iter().for_each(|line| say!("{line}"));
 }
 
 /// Prints sentences under one label, wrapped to the screen.
@@ -65,7 +65,7 @@ pub fn print_paragraph(label: &str, text: &str) {
 
 /// Prints lines under one label.
 pub fn print_lines(label: &str, lines: &[String]) {
-    for (index, line) in lines.iter().enumerate() {
-        say!("  {:<14}{line}", if index == 0 { label } else { "" });
-    }
+    let mut out = Summary::default();
+    out.list(label, lines);
+    print_all(&out);
 }

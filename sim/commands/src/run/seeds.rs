@@ -7,6 +7,7 @@ use anyhow::Result;
 use tempfile::NamedTempFile;
 use trial_campaign::command::absolute;
 use trial_campaign::{Breakdown, Completed, Extent, Job, Pool};
+use trial_reports::answer::NOT_TESTED;
 use trial_reports::{CauseRecord, Reservation, Verdict};
 use trial_runner::spec::{Changes, EngineKind, ScenarioSource};
 use trial_runner::{PreparedRun, RunSpec};
@@ -91,7 +92,7 @@ pub fn run(
                     say!("repeat: {repeat}");
                 }
                 if verdict == Verdict::Pass && !args.json {
-                    completed.record.missing().iter().for_each(|gap| print_paragraph("NOT TESTED", gap));
+                    completed.record.missing().iter().for_each(|gap| print_paragraph(NOT_TESTED, gap));
                 }
                 verdict = verdict.and(completed.record.verdict);
             }

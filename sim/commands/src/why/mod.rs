@@ -8,8 +8,9 @@ use anyhow::{Context, Result};
 use clap::Args;
 use trial_explain::{CuresWanted, WhyQuestion};
 use trial_node::Time;
+use trial_reports::answer::{ALSO, WHY};
 use trial_reports::layout::{Length, Summary};
-use trial_reports::{Answer, Explanation, Mishandling, RunRecord, best_fix, other_problems};
+use trial_reports::{Answer, Explanation, Mishandling, Part, RunRecord, best_fix, other_problems};
 use trial_text::format::counted;
 
 use self::evidence::{Evidence, SEARCH};
@@ -222,9 +223,9 @@ fn brief(why: &Explanation, record: &RunRecord, question: Option<&WhyQuestion>) 
 
     out.unlabelled(format!("{}.", first.harm));
     out.blank();
-    out.paragraph("WHY", &first.cause);
+    out.paragraph(WHY, &first.cause);
     best_fix(&mut out, why);
-    Answer::of(record).warnings.iter().for_each(|warning| out.paragraph("WARNING", warning));
+    Answer::of(record).tell(&mut out, &[Part::Warnings]);
 
     out.gap();
     for (index, step) in first.steps.iter().enumerate() {
@@ -243,7 +244,7 @@ fn brief(why: &Explanation, record: &RunRecord, question: Option<&WhyQuestion>) 
         let untold = proof.guesses.iter().filter(|guess| !is_told(guess));
         untold.for_each(|guess| out.paragraph("", guess));
     }
-    other_problems(first, others).iter().for_each(|problem| out.paragraph("ALSO", problem));
+    other_problems(first, others).iter().for_each(|problem| out.paragraph(ALSO, problem));
     let looks = if why.cures.is_some() { "looks for more fixes, and " } else { "" };
     out.line("more", format!("--details {looks}prints every problem, test and fault"));
     out

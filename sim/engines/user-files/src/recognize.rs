@@ -42,6 +42,7 @@ const FILES: &[(&str, Sign, Option<Witness>)] = &[
     ("record.json", Schema, None),
     ("test.json", Schema, None),
     ("report.html", PAGE, None),
+    ("summary.md", Starts("<!-- Written by Trial. -->\n"), None),
     ("recipe.json", Starts("{\n  \"scenario\": \""), Some(is_recipe)),
     ("series.csv", Starts("from_ns,to_ns,sent_records,"), None),
     ("latency.csv", Starts("distribution,quantile_millionths,ns"), None),
@@ -170,12 +171,13 @@ fn is_try(_: &Path, name: &str) -> bool {
     number.is_some_and(|it| (2..=3).contains(&it.len()) && it.parse::<u32>().is_ok())
 }
 
+/// A page may have an apostrophe as it is, or as an entity.
 fn is_on_page(folder: &Path, name: &str) -> bool {
-    let escapes = [('&', "&amp;"), ('<', "&lt;"), ('>', "&gt;"), ('"', "&quot;"), ('\'', "&#39;")];
+    let escapes = [('&', "&amp;"), ('<', "&lt;"), ('>', "&gt;"), ('"', "&quot;")];
     let escaped =
         |text: String| escapes.iter().fold(text, |text, (plain, escape)| text.replace(*plain, escape));
-    let texts = text(folder, "report.html").zip(text(folder, name).map(escaped));
-    texts.is_some_and(|(page, file)| {
+    let page = text(folder, "report.html").map(|page| page.replace("&#39;", "'"));
+    page.zip(text(folder, name).map(escaped)).is_some_and(|(page, file)| {
         [file.as_str(), file.trim_end()].iter().any(|code| page.contains(&format!("<pre>{code}</pre>")))
     })
 }

@@ -49,7 +49,7 @@ fn a_deposed_leader_loses_what_it_alone_has() {
             answer.happened[0].starts_with("3 of 5 acknowledged records were lost from in-0"),
             "{answer:?}"
         );
-        assert!(answer.why.unwrap().contains("cut the network"));
+        assert!(answer.causes[0].contains("cut the network"));
 
         // The chain of causes follows a batch by its checksum.
         if topic != REWRITING {
@@ -146,7 +146,7 @@ fn why_names_the_fault_behind_the_first_loss() {
     script.wait(Span::from_secs(15));
 
     let answer = Answer::of(&script.stop());
-    let why = answer.why.unwrap();
+    let why = &answer.causes[0];
     assert!(answer.happened[0].contains("lost from in-0 and later-0"), "{:?}", answer.happened);
     assert!(why.contains("power of broker-1") && why.contains("in-0") && !why.contains("broker-2"), "{why}");
 }

@@ -5,6 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
+use trial_reports::MARKDOWN_FILE;
 use trial_runner::spec::Build;
 use trial_user_files::{OutputError, OutputFolder, named};
 
@@ -63,7 +64,7 @@ fn numbered(name: &str) -> impl Iterator<Item = String> {
 pub(super) fn check(folder: &Path, junit: Option<&Path>) -> Result<bool, CampaignError> {
     let out = OutputFolder::at(folder);
     let is_junit_named = junit.is_some_and(|file| named::is_same(file, &folder.join(JUNIT)));
-    out.check(&[SETUP, JOURNAL, SUMMARY, PAGE])?;
+    out.check(&[SETUP, JOURNAL, SUMMARY, MARKDOWN_FILE, PAGE])?;
     if !is_junit_named {
         out.check(&[JUNIT])?;
     }
@@ -83,7 +84,7 @@ fn is_result(folder: &Path, file: &Path) -> bool {
     let is_among =
         |path: &Path, names: &[&str]| names.iter().any(|it| named::is_same(path, &folder.join(it)));
     let is_xml = file.extension().is_some_and(|it| it.eq_ignore_ascii_case("xml"));
-    is_among(file, &[SETUP, JOURNAL, SUMMARY, PAGE])
+    is_among(file, &[SETUP, JOURNAL, SUMMARY, MARKDOWN_FILE, PAGE])
         || (!is_xml && file.ancestors().any(|it| is_among(it, &["plans", FAILURES, BEFORE])))
 }
 
@@ -110,7 +111,7 @@ pub(super) fn claim(
 
     journal.truncate(0)?;
     remove_failures(&out)?;
-    out.clear(&[SUMMARY, PAGE, JUNIT, PLANS])?;
+    out.clear(&[SUMMARY, PAGE, MARKDOWN_FILE, JUNIT, PLANS])?;
 
     put_json(&out.reserve(SETUP)?, setup)?;
     out.reserve(SUMMARY)?;

@@ -23,8 +23,17 @@ pub(super) enum Outcome {
 #[derive(Debug, Default)]
 pub(super) struct Cell {
     pub runs: u64,
-    /// The first seeds.
-    pub seeds: Vec<u64>,
+    /// The first runs.
+    pub seeds: Vec<Seeds>,
+}
+
+/// The two numbers of a run. They differ if it varies an earlier run, or is one of several that share a seed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Seeds {
+    /// The campaign's seed, which has chosen the fault schedule.
+    pub schedule: u64,
+    /// The `--seed` of its command.
+    pub run: u64,
 }
 
 /// The runs that had one kind of fault.
@@ -55,7 +64,7 @@ impl Grid {
             None if facts.lost_records > 0 => Outcome::AllowedLoss,
             None => Outcome::Passed,
         };
-        let add = |row: &mut Row| row.add(outcome, entry.seed);
+        let add = |row: &mut Row| row.add(outcome, Seeds { schedule: entry.seed, run: entry.plan.seed });
         add(&mut self.all);
 
         let has_verdict = facts.undecided.is_none()
@@ -83,11 +92,11 @@ impl Grid {
 }
 
 impl Row {
-    fn add(&mut self, outcome: Outcome, seed: u64) {
+    fn add(&mut self, outcome: Outcome, seeds: Seeds) {
         let cell = self.0.entry(outcome).or_default();
         cell.runs += 1;
         if cell.seeds.len() < SEEDS_MAX {
-            cell.seeds.push(seed);
+            cell.seeds.push(seeds);
         }
     }
 

@@ -25,6 +25,7 @@
 
 mod aims;
 mod alerts;
+mod answer;
 mod evidence;
 mod folder;
 mod grid;
@@ -64,7 +65,7 @@ pub use scope::{LongTimer, Scope};
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
 pub use sources::{Defect, FileAdvice, ImportFacts, Origins};
 pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup, ProvedRun};
-use trial_reports::{JunitCase, ReservationKind, Tolerance};
+use trial_reports::{JunitCase, MARKDOWN_FILE, ReservationKind, Tolerance};
 use trial_runner::spec::Build;
 use trial_runner::{ReadScenario, RunSpec};
 use trial_scenarios::Scenario;
@@ -76,8 +77,8 @@ use self::folder::{CampaignFolder, claim, refuse_newer};
 use crate::command::{real_words, run_command};
 use crate::error::{CampaignError, at};
 use crate::json::{get_json, put_json, to_json};
-use crate::shrink::{Case, RECORD, SCENARIO, Saved, Shrinker, Shrunk};
-use crate::{Breakdown, Finding, Job, JobResult, JunitFile, Pool};
+use crate::shrink::{Case, SCENARIO, Saved, Shrinker, Shrunk};
+use crate::{Breakdown, Extent, Finding, Job, JobResult, JunitFile, Pool};
 
 const SETUP: &str = "setup.json";
 const SUMMARY: &str = "campaign.json";
@@ -164,7 +165,7 @@ impl Campaign {
 
         campaign.journal.truncate(intact)?;
         // If this campaign is killed, no earlier verdict may stand for it.
-        out.clear(&[PAGE])?;
+        out.clear(&[PAGE, MARKDOWN_FILE])?;
         campaign.publish().map(|()| campaign)
     }
 
@@ -255,7 +256,7 @@ impl Campaign {
         self.finish()
     }
 
-    /// Writes the summary and the page. `is_hurried` is true if the time limit ended the steps after the runs.
+    /// Writes the summary, its Markdown and the page. `is_hurried` is true if the time limit ended the steps after the runs.
     ///
     /// # Errors
     /// [`CampaignError`] if the folder cannot be written.
@@ -272,8 +273,34 @@ impl Campaign {
             self.each_junit(&|file| file.amend(&case))?;
         }
 
-        let page = page::of(&self.summary, &|group| get_json(&self.folder_of(group).join(RECORD)));
-        self.folder.out.put(PAGE, page.as_bytes())?;
+        let markdown = self.summary.to_markdown(self.folder());
+        let files = [(MARKDOWN_FILE.to_owned(), markdown), (PAGE.to_owned(), page::of(self))];
+        Ok(self.folder.out.put_all(&files)?)
+    }
+
+    /// Repeats the run that the page cites for each failure without a small case, because a campaign's runs keep no
+    /// timeline. It gives up silently when the time is over.
+    ///
+    /// # Errors
+    /// [`CampaignError`] if no worker starts.
+    pub fn record_timelines(&mut self, pool: &mut Pool) -> Result<(), CampaignError> {
+        for group in &mut self.summary.groups {
+            let is_repeatable =
+                self.setup.real.is_none() && group.found_by.is_none() && group.failure.has_verdict();
+            if group.shrunk.is_some() || !is_repeatable {
+                continue;
+            }
+
+            let plan = match (&group.example, group.examples.first()) {
+                (Some(_), Some((_, proved))) => proved,
+                _ => &group.first_plan,
+            };
+            let spec = RunSpec { alerts: self.setup.alerts.clone(), ..self.planner.spec(plan) };
+            match pool.run(Job { extent: Extent::Whole, ..Job::new(spec) }) {
+                Err(CampaignError::OutOfTime) => break,
+                result => group.run = result?.ok().map(|run| Box::new(run.record)),
+            }
+        }
         Ok(())
     }
 

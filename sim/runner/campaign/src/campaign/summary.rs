@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use trial_impact::coverage;
-use trial_reports::{Reservation, ReservationKind, Tolerance, Verdict};
+use trial_reports::{Reservation, ReservationKind, RunRecord, Tolerance, Verdict};
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 
@@ -170,6 +170,12 @@ pub struct FailureGroup {
     /// The plans that failed after the fewest faults, with that number.
     #[serde(skip)]
     pub(super) examples: Vec<(usize, SeedPlan)>,
+    /// The plan of the first run.
+    #[serde(skip)]
+    pub(super) first_plan: SeedPlan,
+    /// The record of the run that the page cites, if the group has no shrunk case.
+    #[serde(skip)]
+    pub(super) run: Option<Box<RunRecord>>,
 }
 
 /// A failing run with its causes and fixes.
@@ -298,6 +304,8 @@ impl CampaignSummary {
                 changes: Vec::new(),
                 settings_in_files: Vec::new(),
                 examples: Vec::new(),
+                first_plan: entry.plan.clone(),
+                run: None,
             });
             self.groups.len() - 1
         });

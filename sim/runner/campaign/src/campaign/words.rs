@@ -1,6 +1,7 @@
 //! Puts a campaign's totals into words, for the terminal and for its page.
 
 use trial_node::CauseKind;
+use trial_reports::answer::WARNING;
 use trial_reports::promise::PromiseRecord;
 use trial_reports::{Demand, Verdict};
 use trial_text::format::counted;
@@ -81,7 +82,7 @@ impl CampaignSummary {
     pub fn totals(&self) -> Vec<Total<'_>> {
         let mut totals = Vec::from_iter(self.gaps.iter().map(|gap| total("INCOMPLETE", gap.clone(), None)));
         let warnings = self.reservations.iter().filter(|it| !self.is_obstacle(it));
-        totals.extend(warnings.map(|it| total("WARNING", it.what.clone(), None)));
+        totals.extend(warnings.map(|it| total(WARNING, it.what.clone(), None)));
         if self.groups.iter().any(|group| group.failure.is_unaccepted_loss()) {
             totals.push(total("or accept it", Demand::TO_ACCEPT_LOSS.to_owned(), None));
         }
@@ -284,9 +285,14 @@ impl FailureGroup {
 
     /// Names the failure with its settings and runs.
     pub fn title(&self) -> String {
+        format!("{}: {}, first seed {}", self.kind(), counted(self.runs, "run"), self.seeds[0])
+    }
+
+    /// Names the failure with its settings.
+    pub(super) fn kind(&self) -> String {
         let failure = self.shrunk.as_ref().map_or(&self.failure, |saved| &saved.failure);
         let settings = trial_explain::list(self.settings.iter().cloned());
         let with = if settings.is_empty() { "" } else { ", with " };
-        format!("{failure}{with}{settings}: {}, first seed {}", counted(self.runs, "run"), self.seeds[0])
+        format!("{failure}{with}{settings}")
     }
 }

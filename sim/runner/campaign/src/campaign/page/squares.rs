@@ -1,10 +1,10 @@
 //! Draws the grid of a campaign's runs: a row for each kind of fault, and in it a square for each run.
 
-use trial_reports::layout::esc;
+use maud::{Markup, PreEscaped, html};
 use trial_sorted::Sort;
 use trial_text::format::{count, counted};
 
-use crate::campaign::grid::{Grid, Outcome, Row, SEEDS_MAX};
+use crate::campaign::grid::{Grid, Outcome, Row, SEEDS_MAX, Seeds};
 
 /// The most squares in the row of a kind of fault, give or take one for each result.
 const SQUARES_MAX: u64 = 20;
@@ -14,27 +14,29 @@ const COLOURS: usize = 3;
 pub(super) fn draw(grid: &Grid) -> String {
     let all = &grid.all;
     let runs_per_square = all.runs().div_ceil(SEEDS_MAX as u64).max(1);
-    let mut out = format!(
-        "<h2>All runs <small>{}</small></h2>\n<div class=\"squares all\">{}</div>\n{}<div class=\"kinds\">\n",
-        scale(runs_per_square),
-        squares(all, runs_per_square),
-        legend(all)
-    );
-
-    let targeted = grid.targeted.iter().map(|(name, row)| (name.clone(), row));
-    out += &table("Targeted faults", "", targeted.collect());
+    let targeted = Vec::from_iter(grid.targeted.iter().map(|(name, row)| (name.clone(), row)));
 
     let mut kinds = Vec::from_iter(grid.by_kind.iter().map(|(key, row)| (kind_in_words(key), row)));
     kinds.push(("no fault".to_owned(), &grid.without_faults));
     kinds.push(("faults not recorded".to_owned(), &grid.unknown));
     let title = if grid.targeted.is_empty() { "By kind of fault" } else { "Other runs, by kind of fault" };
-    out + &table(title, "a run counts under each kind that it had", kinds) + "</div>\n"
+
+    let picture = html! {
+        h2 { "All runs " small { (scale(runs_per_square)) } }
+        div.squares.all { (squares(all, runs_per_square)) }
+        (legend(all))
+        div.kinds {
+            (table("Targeted faults", "", targeted))
+            (table(title, "a run counts under each kind that it had", kinds))
+        }
+    };
+    picture.into()
 }
 
 /// Draws the rows that have runs, those with the largest share of failures first.
-fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> String {
+fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> Markup {
     rows.retain(|(_, row)| row.runs() > 0);
-    let Some(most) = rows.iter().map(|(_, row)| row.runs()).max() else { return String::new() };
+    let Some(most) = rows.iter().map(|(_, row)| row.runs()).max() else { return html! {} };
     let share = |row: &Row| row.failed() as f64 / row.runs() as f64;
     rows.stable_sort_by(|(_, one), (_, other)| share(other).total_cmp(&share(one)));
 
@@ -47,40 +49,60 @@ fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> String {
         remarks.push(scale(runs_per_square));
     }
 
-    let class = if most == 1 { "single" } else { "several" };
-    let mut out =
-        format!("<div class=\"{class}\">\n<h3>{title} <small>{}</small></h3>\n<ul>\n", remarks.join("; "));
-    for (name, row) in rows {
-        let result = match (row.failed(), row.runs()) {
-            (0, 1) if row.0.contains_key(&Outcome::Undecided) => "no verdict".to_owned(),
-            (0, 1) => "passed".to_owned(),
-            (0, runs) => format!("0 of {} failed", count(runs)),
-            (_, 1) => "<b>failed</b>".to_owned(),
-            (failed, runs) => format!("<b>{} of {} failed</b>", count(failed), count(runs)),
-        };
-        out += &format!(
-            "<li><span>{}</span><span class=\"squares\">{}</span><span class=\"result\">{result}</span></li>\n",
-            esc(&name),
-            squares(row, runs_per_square)
-        );
+    html! {
+        div class=(if most == 1 { "single" } else { "several" }) {
+            h3 { (title) " " small { (remarks.join("; ")) } }
+            ul {
+                @for (name, row) in rows {
+                    li { span { (name) } span.squares { (squares(row, runs_per_square)) } span.result { (result(row)) } }
+                    "\n"
+                }
+            }
+        }
     }
-    out + "</ul>\n</div>\n"
+}
+
+fn result(row: &Row) -> Markup {
+    html! {
+        @match (row.failed(), row.runs()) {
+            (0, 1) if row.0.contains_key(&Outcome::Undecided) => "no verdict",
+            (0, 1) => "passed",
+            (0, runs) => { "0 of " (count(runs)) " failed" },
+            (_, 1) => b { "failed" },
+            (failed, runs) => b { (count(failed)) " of " (count(runs)) " failed" },
+        }
+    }
 }
 
 /// Rounds up, so that one failure among many runs still has a square.
-fn squares(row: &Row, runs_per_square: u64) -> String {
-    let mut out = String::new();
-    for (outcome, cell) in &row.0 {
-        let square = |runs: &str| {
-            format!("<i class=\"{}\" title=\"{runs}: {}\"></i>", class(*outcome), name(*outcome))
-        };
-        if runs_per_square == 1 {
-            out.extend(cell.seeds.iter().map(|seed| square(&format!("seed {seed}"))));
-        } else {
-            out += &square(&counted(cell.runs, "run")).repeat(cell.runs.div_ceil(runs_per_square) as usize);
+fn squares(row: &Row, runs_per_square: u64) -> Markup {
+    html! {
+        @for (outcome, cell) in &row.0 {
+            @if runs_per_square == 1 {
+                @for seeds in &cell.seeds { (square(*outcome, &run_name(*seeds))) }
+            } @else {
+                @let one = square(*outcome, &counted(cell.runs, "run")).0;
+                (PreEscaped(one.repeat(cell.runs.div_ceil(runs_per_square) as usize)))
+            }
         }
     }
-    out
+}
+
+/// The square of a failed run leads to its failure.
+fn square(outcome: Outcome, runs: &str) -> Markup {
+    let title = format!("{runs}: {}", name(outcome));
+    html! {
+        @if let Outcome::Failed(index) = outcome {
+            a href={ "#" (super::anchor(index)) } { i class=(class(outcome)) title=(title) {} }
+        } @else {
+            i class=(class(outcome)) title=(title) {}
+        }
+    }
+}
+
+/// Calls only that number a seed which the run's command has.
+fn run_name(Seeds { schedule, run }: Seeds) -> String {
+    if schedule == run { format!("seed {run}") } else { format!("fault schedule {schedule} with seed {run}") }
 }
 
 fn scale(runs_per_square: u64) -> String {
@@ -90,25 +112,30 @@ fn scale(runs_per_square: u64) -> String {
     }
 }
 
-fn legend(all: &Row) -> String {
+fn legend(all: &Row) -> Markup {
     let has_one_failure = !all.0.contains_key(&Outcome::Failed(1));
-    let mut out = String::from("<p class=\"legend\">");
-    for (outcome, cell) in &all.0 {
-        let words = match outcome {
-            Outcome::Failed(_) if has_one_failure => "failed".to_owned(),
-            Outcome::Failed(index) if let Some(anchor) = super::ANCHORS.get(*index) => {
-                format!("<a href=\"#{anchor}\">{}</a>", name(*outcome))
+    html! {
+        p.legend {
+            @for (outcome, cell) in &all.0 {
+                span {
+                    (PreEscaped(swatch(*outcome)))
+                    @if let Outcome::Failed(index) = outcome {
+                        a href={ "#" (super::anchor(*index)) } {
+                            @if has_one_failure { "failed" } @else { (name(*outcome)) }
+                        }
+                    } @else {
+                        (name(*outcome))
+                    }
+                    " (" (count(cell.runs)) ")"
+                }
             }
-            _ => name(*outcome),
-        };
-        out += &format!("<span>{}{words} ({})</span>", swatch(*outcome), count(cell.runs));
+        }
     }
-    out + "</p>\n"
 }
 
 /// Draws the square of a result, to stand in a line of text.
 pub(super) fn swatch(outcome: Outcome) -> String {
-    format!("<i class=\"swatch {}\"></i>", class(outcome))
+    html! { i class={ "swatch " (class(outcome)) } {} }.into()
 }
 
 fn class(outcome: Outcome) -> String {
@@ -145,6 +172,16 @@ fn kind_in_words(key: &str) -> String {
 mod tests {
     use super::*;
     use crate::campaign::grid::Cell;
+
+    #[test]
+    fn a_failed_run_leads_to_its_failure_and_has_the_seed_of_its_command() {
+        let cell = Cell { runs: 1, seeds: vec![Seeds { schedule: 8, run: 1 }] };
+        let html = squares(&Row([(Outcome::Failed(6), cell)].into()), 1).0;
+        assert_eq!(
+            html,
+            r##"<a href="#failure-7"><i class="failed colour-3" title="fault schedule 8 with seed 1: failure 7"></i></a>"##
+        );
+    }
 
     #[test]
     fn one_failure_in_a_hundred_thousand_runs_has_a_square_on_a_small_page() {
