@@ -108,6 +108,25 @@ mod tests {
         };
         answer.next.commands("repeat", ["trial run '\n```\n<img src=x>'"]);
 
-        expect_test::expect![[r#""#]].assert_eq(&answer.to_markdown());
+        expect_test::expect![[r#"
+            <!-- Written by Trial. -->
+            ## \<b\>a\_b\</b\> \# c: ✗ fail
+
+            1\. !\[a\](b) \&amp; \*c\*
+
+            \- d
+
+            \~\~\~
+
+            **WHY:** Set `<a_b>`, not \<i\> or \\\`.�
+
+            **repeat:**
+            ````
+            trial run '
+            ```
+            <img src=x>'
+            ````
+        "#]]
+        .assert_eq(&answer.to_markdown());
     }
 }

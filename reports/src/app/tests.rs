@@ -366,7 +366,8 @@ fn every_form_says_what_a_gap_leaves_open_until_it_is_allowed() {
     record.decide(None);
     for form in [
         record.summary(Length::Brief),
-        record.to_html(),
+        record.to_html().replace("</span>", ""),
+        record.to_markdown(),
         junit(&record),
         record.files().unwrap()[0].1.clone(),
     ] {

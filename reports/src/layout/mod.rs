@@ -58,7 +58,8 @@ mod tests {
             <svg/>
             <details><summary>&lt;a&gt;</summary>
             <pre>&lt;a&gt;
-            end</pre></details>
+            end</pre>
+            </details>
             </section>
         "#]]
         .assert_eq(&sample("<a>").to_html());

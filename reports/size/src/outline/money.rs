@@ -1,7 +1,6 @@
 //! The answer's bill, and those of managed services.
 
-use maud::html;
-use trial_reports::layout::{Block, ToHtml, marked};
+use trial_reports::layout::{Block, ToHtml, esc, prose};
 use trial_sorted::Sort;
 use trial_text::format::{listed, precise_span};
 
@@ -165,28 +164,24 @@ pub(crate) fn cost_class(kind: CostKind) -> &'static str {
 fn chart(name: &str, bars: &[Bar<'_>]) -> String {
     let longest =
         bars.iter().map(|bar| bar.parts.iter().map(|cost| cost.usd_per_month).sum()).fold(1.0, f64::max);
-    let by_kind = |parts: &[CostItem]| {
+    let mut out = format!("<ul class=\"bars\" aria-label=\"{name}\">\n");
+    for Bar { name, figure, remark, parts } in bars {
         let mut parts = parts.to_vec();
         parts.stable_sort_by_key(|cost| cost.kind as u8);
-        parts
-    };
-    let list = html! {
-        ul.bars aria-label=(name) {
-            @for Bar { name, figure, remark, parts } in bars {
-                li {
-                    span { (name) }
-                    b { (figure) }
-                    div {
-                        @for CostItem { item, kind, usd_per_month, .. } in by_kind(parts) {
-                            i class=(cost_class(kind)) style=(format!("width:{:.1}%", usd_per_month * 100.0 / longest))
-                                title={ (item) ": " (dollars(usd_per_month)) } {}
-                        }
-                    }
-                    small { (marked(remark)) }
-                }
-                "\n"
-            }
-        }
-    };
-    list.into()
+        let part = |cost: &CostItem| {
+            let (class, width) = (cost_class(cost.kind), cost.usd_per_month * 100.0 / longest);
+            format!(
+                "<i class=\"{class}\" style=\"width:{width:.1}%\" title=\"{}: {}\"></i>",
+                esc(&cost.item),
+                dollars(cost.usd_per_month)
+            )
+        };
+        out += &format!(
+            "<li><span>{}</span><b>{figure}</b><div>{}</div><small>{}</small></li>\n",
+            esc(name),
+            parts.iter().map(part).collect::<String>(),
+            prose(remark)
+        );
+    }
+    out + "</ul>\n"
 }

@@ -75,8 +75,13 @@ impl Report {
         let unmatched = record.violation_counts.iter().filter(|it| it.cause.is_none()).map(|it| it.count);
         assert_eq!(violations, matched + unmatched.sum::<u64>(), "{summary}");
 
-        let found =
-            if violations == 0 { "no violations".to_owned() } else { counted(violations, "violation") };
+        let found = match violations {
+            0 if page.contains("<li class=\"some") && page.contains("the damage below") => {
+                "nothing of that kind".to_owned()
+            }
+            0 => "no violations".to_owned(),
+            _ => counted(violations, "violation"),
+        };
         assert!(page.contains(&format!("found {found}.")), "{found}");
         assert_eq!(page.matches("<p>Found ").count(), self.lines("VIOLATION").len(), "{summary}");
 
