@@ -1,7 +1,7 @@
 //! Each reason appears only if the run measured it.
 
 use serde_json::json;
-use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, MachineUse};
+use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, MachineUse, Verdict};
 
 use super::*;
 
@@ -44,9 +44,10 @@ fn asked(question: BenchQuestion) -> Asked {
 
 /// Returns the headline, the reason, the fix and the next flag, as one text.
 fn said(record: &BenchRecord, question: BenchQuestion) -> String {
-    let (verdict, next) = verdict(record, Some(&asked(question)), &Tolerance::default());
+    let (report, next) = verdict(record, Some(&asked(question)), &Tolerance::default());
     let next = next.map(|next| format!("{} {}", next.flag, next.value.unwrap_or_default()));
-    [Some(verdict.headline), verdict.why, verdict.fix, next].map(Option::unwrap_or_default).join(" | ")
+    let trial_reports::Answer { happened, causes, fixes, .. } = report.answer;
+    [happened.concat(), causes.concat(), fixes.concat(), next.unwrap_or_default()].join(" | ")
 }
 
 #[track_caller]
@@ -107,7 +108,10 @@ fn a_real_run_blames_the_load_generator_or_nobody() {
     let mut busy = with_cpu(990);
     busy.notes = vec![ReservationKind::BusyClient.because("It was busy.".to_owned())];
     assert_says(&busy, &["| It was busy. | Use more cores"]);
-    assert!(verdict(&busy, None, &Tolerance::default()).0.notes.is_empty(), "the note stands once");
+    assert!(
+        verdict(&busy, None, &Tolerance::default()).0.answer.notes.entries().is_empty(),
+        "the note stands once"
+    );
 }
 
 #[test]
@@ -123,10 +127,10 @@ fn a_merge_keeps_the_cause_that_only_one_share_had() {
     let stored = serde_json::from_str(&trial_reports::bench_json(&busy)).unwrap();
 
     let merged = trial_reports::merge(&[stored, share("2/2", 100)]).unwrap();
-    let (verdict, _) = verdict(&merged, None, &Tolerance::default());
-    assert_eq!(verdict.why.as_deref(), Some("Share 1/2: It was busy."));
-    assert_eq!(verdict.fix.as_deref(), ReservationKind::BusyClient.advice());
-    assert!(verdict.notes.iter().all(|note| !note.contains("It was busy")), "{:?}", verdict.notes);
+    let answer = verdict(&merged, None, &Tolerance::default()).0.answer;
+    assert_eq!(answer.causes, ["Share 1/2: It was busy."]);
+    assert_eq!(answer.fixes, [ReservationKind::BusyClient.advice().unwrap()]);
+    assert!(!answer.notes.to_text().contains("It was busy"), "{}", answer.notes);
 }
 
 #[test]
