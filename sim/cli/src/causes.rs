@@ -35,6 +35,7 @@ pub fn search(evidence: &Evidence<'_>, options: &SearchOptions<'_>) -> Result<bo
     incident.kafka = options.kafka.or(incident.kafka);
     incident.brokers = options.brokers.or(incident.brokers);
     if incident.errors.is_empty() {
+        incident.unread.iter().for_each(|note| complain!("note: {note}"));
         return Ok(false);
     }
 

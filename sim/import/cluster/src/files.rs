@@ -4,7 +4,7 @@
 //! beside the files of MirrorMaker or Connect. A note lists the files that were passed over, and the user can name them
 //! to import them.
 
-use std::io::Read;
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use saphyr_parser::Parser;
@@ -12,15 +12,16 @@ use trial_scenarios::Supervisor;
 use trial_scenarios::server_properties::{self, Configs};
 use trial_sorted::{Sort, SortedSet};
 use trial_text::yaml::Yaml;
-use walkdir::{DirEntry, WalkDir};
 
 use crate::clients::{self, Clients, UnreadServers};
 use crate::connect::ConnectSetup;
 use crate::description::{Companions, Description, Node, first_few};
-use crate::evidence::{Evidence, Scanned, may_be_evidence};
+use crate::evidence::{Evidence, Scanned};
 use crate::images::Image;
+use crate::logs::file::may_be_evidence;
 use crate::mirrors::{self, Mirroring};
 use crate::notes::Gap;
+use crate::walk::{DirEntry, Skipped, Walk, is_visible};
 use crate::{
     FileAccount, ImportError, ImportOptions, Place, appsettings, compose, dropped, foreign, helm, kubernetes,
     properties, terraform,
@@ -417,8 +418,15 @@ impl Sources {
                 && !(is_repository && clients::is_foreign(entry))
                 && !skipped.contains(entry.path())
         };
-        for entry in WalkDir::new(folder).sort_by_file_name().into_iter().filter_entry(is_wanted) {
-            let path = entry.map_err(|error| unreadable(folder, error))?.into_path();
+        for entry in Walk::of_named(folder, &is_wanted)? {
+            let path = match entry {
+                Ok(entry) => entry.into_path(),
+                Err(skipped) => {
+                    cluster.notes.skip(&skipped);
+                    continue;
+                }
+            };
+
             // The id in a data folder's meta.properties would make it a second node.
             // The `build` among npm's scripts looks like a service of Compose's oldest format.
             if !path.is_file() || path.ends_with("meta.properties") || path.ends_with("package.json") {
@@ -438,7 +446,8 @@ impl Sources {
             } else if may_be_evidence(&path, false)
                 && let Err(error) = self.scan(&path)
             {
-                cluster.notes.harmless().push(format!("left out {}: it {}", error.place, error.what));
+                // A log is no part of a design.
+                cluster.notes.harmless().push(Skipped(error).to_string());
             }
         }
 
@@ -702,12 +711,6 @@ impl Sources {
     }
 }
 
-/// Returns false for hidden files, packages, and Trial's own results.
-pub(crate) fn is_visible(entry: &DirEntry) -> bool {
-    let name = entry.file_name().to_string_lossy();
-    entry.depth() == 0 || !(name.starts_with('.') || name == "node_modules" || name == "trial-report")
-}
-
 /// Returns true if a file that no reader took seems to describe brokers or topics, or cannot even be opened.
 fn shows_cluster(path: &Path) -> bool {
     read(path).ok().is_none_or(|text| clients::shows_cluster(&text))
@@ -786,8 +789,32 @@ pub(crate) fn without_login(address: &str) -> String {
     address.rsplit('@').next().filter(|_| address.contains("://")).unwrap_or(address).to_owned()
 }
 
-pub(crate) fn unreadable(path: &Path, error: impl std::fmt::Display) -> ImportError {
-    ImportError::new(shown(path), format!("cannot be read: {error}"))
+pub(crate) fn unreadable(path: &Path, error: io::Error) -> ImportError {
+    let advice = if error.kind() == ErrorKind::PermissionDenied { "; change its permissions" } else { "" };
+    ImportError::new(shown(path), format!("cannot be read: {error}{advice}"))
+}
+
+/// Refuses UTF-16 without a byte order mark. It decodes to letters with a NUL after each, in which no reader finds
+/// anything. A stray NUL, or the hole of a truncated log, is no reason to refuse a file.
+pub(crate) fn check_encoding(path: &Path, bytes: &[u8]) -> Result<(), ImportError> {
+    let is_wide_word =
+        |window: &[u8]| matches!(window, [b' '..=b'~', 0, b' '..=b'~', 0, b' '..=b'~', 0, b' '..=b'~']);
+    if bytes.contains(&0) && bytes.windows(7).any(is_wide_word) {
+        return Err(ImportError::new(shown(path), "has UTF-16 without a byte order mark; save it as UTF-8"));
+    }
+    Ok(())
+}
+
+/// Turns the bytes of a whole file into text.
+pub(crate) fn decode(path: &Path, bytes: &[u8]) -> Result<String, ImportError> {
+    let text = trial_text::decode_text(bytes);
+    check_encoding(path, text.as_bytes())?;
+    Ok(text)
+}
+
+/// Reads a file that is only searched. Unlike an input, it may be overwritten: it can be the result of an earlier import.
+pub(crate) fn peek(path: &Path) -> Result<String, ImportError> {
+    decode(path, &std::fs::read(path).map_err(|error| unreadable(path, error))?)
 }
 
 pub(crate) fn too_large(path: &Path) -> ImportError {
@@ -800,16 +827,17 @@ pub(crate) fn exists(path: &Path) -> bool {
 
 /// Reads a file or standard input in any of the usual encodings.
 pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
-    let text = match dropped::text(path) {
-        Some(text) => text,
-        None => trial_text::decode_text(&read_bytes(path)?),
+    let bytes = match dropped::text(path) {
+        Some(text) => text.into_bytes(),
+        None => read_bytes(path)?,
     };
+    let text = decode(path, &bytes)?;
     Ok(if appsettings::is_appsettings(path) { appsettings::without_comments(&text) } else { text })
 }
 
 pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, ImportError> {
     let source: Box<dyn Read> = match path == "-" {
-        true => Box::new(std::io::stdin()),
+        true => Box::new(io::stdin()),
         false => Box::new(trial_user_files::input::open(path).map_err(|error| unreadable(path, error))?),
     };
     let mut source = source.take(FILE_MIB_MAX << 20);

@@ -52,6 +52,7 @@ mod kubernetes;
 mod layout;
 #[cfg(not(target_family = "wasm"))]
 mod live;
+mod logs;
 mod mirrors;
 mod notes;
 mod options;
@@ -64,6 +65,7 @@ mod terraform;
 mod test_broker;
 mod tools;
 mod topics;
+mod walk;
 mod wiring;
 #[cfg(not(target_family = "wasm"))]
 pub mod workload;

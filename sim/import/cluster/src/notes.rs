@@ -2,6 +2,8 @@
 
 use trial_run_record::{Reservation, ReservationKind};
 
+use crate::walk::Skipped;
+
 /// The bearing of something that an import left out or made up. All but the first make a pass inconclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Gap {
@@ -47,6 +49,14 @@ impl Notes {
             self.unknown.push(kind.because(note.clone()));
         }
         self.lines.push(note);
+    }
+
+    /// Notes a file or folder that could not be read. Several readers may meet it.
+    pub fn skip(&mut self, skipped: &Skipped) {
+        let note = skipped.to_string().replace(char::is_control, " ");
+        if self.unknown.iter().all(|known| known.what != note) {
+            self.add(Gap::Files, note);
+        }
     }
 
     /// Returns the list to which notes are added that cannot change a verdict.

@@ -9,10 +9,9 @@
 
 use std::path::Path;
 
-use walkdir::DirEntry;
-
-use super::tree::{is_code, peek};
-use crate::files::extension;
+use super::tree::is_code;
+use crate::files::{extension, peek};
+use crate::walk::DirEntry;
 
 pub(super) const BUILDS: [&str; 8] = [
     "Cargo.toml",

@@ -1,9 +1,9 @@
 //! Walks a repository, and sorts its files into modules: the folders that each build one application.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use trial_sorted::SortedSet;
-use walkdir::WalkDir;
 
 use super::code::Source;
 use super::commands::{self, Action};
@@ -12,8 +12,9 @@ use super::creations::{self, Creation};
 use super::folders::{BUILDS, is_foreign, is_other_source_set, is_test};
 use super::settings::{self, Setting};
 use super::{resources, unread};
-use crate::files::{self, extension, shown};
+use crate::files::{self, extension, peek, shown};
 use crate::notes::{Gap, Notes};
+use crate::walk::{Skipped, Walk, is_visible};
 use crate::{ImportError, Place, appsettings, compose};
 
 /// Larger files are generated, or data.
@@ -191,22 +192,15 @@ impl Tree {
     }
 
     fn add_folder(&mut self, root: &Path) -> Result<(), ImportError> {
-        let mut entries =
-            WalkDir::new(root).sort_by_file_name().into_iter().filter_entry(|it| !is_foreign(it));
+        let mut entries = Walk::of_named(root, &|entry| !is_foreign(entry))?;
         while let Some(entry) = entries.next() {
-            let entry = match entry {
-                Ok(entry) => entry,
-                Err(error) => {
-                    self.skip(error.path().unwrap_or(root), "it cannot be read; change its permissions");
-                    continue;
-                }
-            };
+            let Some(entry) = self.or_skip(entry) else { continue };
 
             let path = entry.path();
             let is_linked = entry.path_is_symlink() && path.is_dir();
-            if entry.depth() > 0 && (!files::is_visible(&entry) || is_linked || is_other_source_set(path)) {
+            if entry.depth() > 0 && (!is_visible(&entry) || is_linked || is_other_source_set(path)) {
                 if entry.file_type().is_dir() {
-                    entries.skip_current_dir();
+                    entries.leave_folder();
                 }
                 self.search_aside(path, root);
             } else if path.is_file() {
@@ -228,8 +222,8 @@ impl Tree {
 
         // A workflow may give production a value, but its brokers and clients are those of tests.
         let is_of_workflows = top.ends_with(".github");
-        let entries = WalkDir::new(top).sort_by_file_name().into_iter().filter_entry(|it| !is_foreign(it));
-        for (index, entry) in entries.flatten().enumerate() {
+        for (index, entry) in Walk::new(top, &|entry| !is_foreign(entry)).enumerate() {
+            let Some(entry) = self.or_skip(entry) else { continue };
             let path = entry.path();
             if index == LINKED_MAX {
                 return self.skip(top, "it has too many files to search; name the folders that count");
@@ -238,7 +232,7 @@ impl Tree {
                 continue;
             }
 
-            let text = peek(path).unwrap_or_default();
+            let Some(text) = self.or_skip(peek(path).map_err(Skipped)) else { continue };
             let counts = || may_decide(path, root, &text) || Signs::of(path, root, &text) != Signs::default();
             if entry.depth() > 0 && !is_of_workflows && counts() {
                 let why = format!("{} seems to concern Kafka; name that folder too", shown(path));
@@ -246,6 +240,11 @@ impl Tree {
             }
             self.keep_text(path, root, &text);
         }
+    }
+
+    /// Notes a file or folder that could not be read.
+    fn or_skip<T>(&mut self, read: Result<T, Skipped>) -> Option<T> {
+        read.inspect_err(|skipped| self.notes.skip(skipped)).ok()
     }
 
     fn skip(&mut self, path: &Path, why: &str) {
@@ -273,18 +272,19 @@ impl Tree {
         }
         if !(is_build || is_searched(path)) {
             if creations::is_searched(path) {
-                self.add_creations(path, root, &peek(path).unwrap_or_default());
+                match peek(path) {
+                    Ok(text) => self.add_creations(path, root, &text),
+                    // A compiled program can look like UTF-16.
+                    Err(_) if ending.is_empty() && File::open(path).is_ok() => {}
+                    Err(error) => self.notes.skip(&Skipped(error)),
+                }
             }
             return Ok(());
         }
 
         let is_input = is_build || ending == "sh" || SETTINGS.contains(&&*ending) || CODE.contains(&&*ending);
-        let Some(text) = (if is_input { files::read(path).ok() } else { peek(path) }) else {
-            if is_input {
-                self.skip(path, "it cannot be read; change its permissions");
-            }
-            return Ok(());
-        };
+        let text = if is_input { files::read(path) } else { peek(path) };
+        let Some(text) = self.or_skip(text.map_err(Skipped)) else { return Ok(()) };
         if text.len() as u64 > FILE_BYTES_MAX {
             if may_decide(path, root, &text) {
                 self.skip(path, "it is larger than 1 MiB, and seems to concern Kafka; split it");
@@ -417,11 +417,6 @@ fn is_aside(path: &Path, root: &Path) -> bool {
     inner.iter().any(|folder| ASIDE.split(' ').any(|it| folder == it))
 }
 
-/// Reads a file that is only searched. Unlike an input, it may be overwritten: it can be the result of an earlier import.
-pub(super) fn peek(path: &Path) -> Option<String> {
-    Some(trial_text::decode_text(&std::fs::read(path).ok()?))
-}
-
 /// Returns true for a file that is too large to have been written by hand, or of a kind that is large only as data.
 fn is_data(path: &Path) -> bool {
     let size = path.metadata().map_or(0, |it| it.len());
@@ -436,7 +431,7 @@ fn interpreter(path: &Path) -> Option<String> {
     if path.extension().is_some() || path.metadata().ok()?.len() > FILE_BYTES_MAX {
         return None;
     }
-    let text = peek(path)?;
+    let text = peek(path).ok()?;
     Some(text.strip_prefix("#!")?.lines().next()?.trim().to_owned())
 }
 

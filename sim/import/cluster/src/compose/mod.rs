@@ -159,6 +159,11 @@ pub(crate) fn read(
     for other in others.iter().filter(|other| may_set_up_kafka(other) && replicas(other) != Ok(0)) {
         add_script(other, &other_hosts, cluster);
     }
+    for container in servers.iter().chain(&others) {
+        for skipped in container.mounts.skipped.borrow().iter() {
+            cluster.notes.skip(skipped);
+        }
+    }
 
     if let Some(plan) = cluster.wiring.as_mut().and_then(|wiring| wiring.replacement.as_mut()) {
         let containers = servers.iter().chain(&others).chain(&foreign);

@@ -12,6 +12,7 @@ use super::service::{Context, Service, cleared, host_path, is_reset, kept, repla
 use super::variables::{Scope, Usage};
 use crate::ImportError;
 use crate::files::{self, Document};
+use crate::walk::{self, Skipped};
 
 /// The longest chain of `extends` or `include`.
 const CHAIN_MAX: u32 = 16;
@@ -128,7 +129,12 @@ impl Project {
                 by_target.insert(target.clone(), contents.get(name).cloned().unwrap_or(Content::External));
             }
         }
-        Mounts { by_target, working_dir: service.working_dir.clone(), found: RefCell::default() }
+        Mounts {
+            by_target,
+            working_dir: service.working_dir.clone(),
+            found: RefCell::default(),
+            skipped: RefCell::default(),
+        }
     }
 }
 
@@ -138,6 +144,8 @@ pub(super) struct Mounts {
     working_dir: String,
     /// The user's files that have been asked for.
     pub found: RefCell<SortedSet<PathBuf>>,
+    /// The files and folders that were asked for and could not be read.
+    pub skipped: RefCell<Vec<Skipped>>,
 }
 
 impl Mounts {
@@ -171,9 +179,10 @@ impl Mounts {
             if let (Content::File(source), Ok(inner)) = (content, folder.strip_prefix(target))
                 && source.is_dir()
             {
-                paths.extend(
-                    source.join(inner).read_dir().into_iter().flatten().flatten().map(|it| it.path()),
-                );
+                match walk::list(&source.join(inner)) {
+                    Ok(listed) => paths.extend(listed),
+                    Err(skipped) => self.skipped.borrow_mut().push(skipped),
+                }
             }
         }
 
@@ -193,7 +202,9 @@ impl Mounts {
     /// The text of a mounted file.
     pub fn read(&self, path: &str) -> Option<String> {
         match self.find(path)? {
-            Content::File(path) if files::exists(&path) => files::read(&path).ok(),
+            Content::File(path) if files::exists(&path) => {
+                files::read(&path).map_err(|error| self.skipped.borrow_mut().push(Skipped(error))).ok()
+            }
             Content::Text(text) => Some(text),
             _ => None,
         }

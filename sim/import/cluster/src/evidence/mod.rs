@@ -47,7 +47,7 @@ use symptoms::Symptoms;
 use window::Window;
 
 pub(crate) use facts::Evidence;
-pub(crate) use read::{Scanned, level, may_be_evidence, plain};
+pub(crate) use read::Scanned;
 
 impl Evidence {
     /// Checks the flags before any file is read, and notes where details matter.

@@ -6,15 +6,17 @@ use trial_client::properties::ClientKind;
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
 
+use super::ClientFamily;
 use super::inputs::Inputs;
 use super::names::Entry;
 use super::settings::{Part, Scan, is_kept};
 use super::table::lowered;
-use super::{ClientFamily, entries};
 use crate::clients::{self, Client, Clients, Library, Origin, Spelling};
 use crate::description::Description;
 use crate::files::{self, Sources};
+use crate::logs::lines::unescaped;
 use crate::notes::Gap;
+use crate::walk::Skipped;
 use crate::{ImportError, ImportOptions, Place, dropped};
 
 /// The most files that are searched for settings if no reader takes them.
@@ -53,7 +55,7 @@ impl ConfigFiles {
         clients::load::add_scripted(&clients, &mut found.cluster);
         found.cluster.topics.extend(clients.topics.iter().map(|declared| declared.topic()));
         found.cluster.clients = clients;
-        found.search(&inputs.config_files);
+        found.search(&inputs.config_files, &mut inputs.unread);
         found
     }
 
@@ -75,10 +77,17 @@ impl ConfigFiles {
         }
     }
 
-    fn search(&mut self, paths: &[PathBuf]) {
+    fn search(&mut self, paths: &[PathBuf], unread: &mut Vec<String>) {
         let mut searched = 0;
         for path in paths {
-            let text = files::read(path).unwrap_or_default();
+            let text = match files::read(path) {
+                Ok(text) => text,
+                Err(error) => {
+                    unread.push(Skipped(error).to_string());
+                    continue;
+                }
+            };
+
             let entry = Entry { text: &text, lower: &lowered(&text) };
             // In a repository, other programs have timeouts and retries too.
             let is_of_kafka = paths.len() < 8 || entry.has("kafka") || entry.has("sarama");
@@ -90,7 +99,7 @@ impl ConfigFiles {
             self.mentioned_family = self.mentioned_family.or_else(|| ClientFamily::of(entry, &[]));
             self.spare.start_text();
             self.spare.read(&path.file_stem().unwrap_or_default().to_string_lossy());
-            self.spare.read(&entries::unescaped(&text));
+            self.spare.read(&unescaped(&text));
         }
     }
 

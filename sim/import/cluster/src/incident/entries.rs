@@ -1,9 +1,10 @@
 //! Cuts a text into entries: a line of a log with its stack trace, or a paragraph of a message.
 
-use std::borrow::Cow;
 use std::ops::Range;
 
 use trial_text::sieve::{around, line_end, shaped};
+
+use crate::logs::lines::LEVELS;
 
 /// A longer entry is cut in parts.
 const LINES_MAX: usize = 300;
@@ -12,43 +13,9 @@ const HEAD_BYTES: usize = 120;
 /// Lines without a time belong to different entries if they have this many first bytes in common.
 const TWIN_BYTES: usize = 16;
 
-/// The ways in which JSON, syslog, Markdown and HTML write a letter.
-const ESCAPES: [(&str, &str); 12] = [
-    ("\r\n", "\n"),
-    ("\r", "\n"),
-    ("},{\"", "}\n{\""),
-    ("\\r\\n", "\n"),
-    ("\\n", "\n"),
-    ("\\t", "\t"),
-    ("\\\"", "\""),
-    ("\\u003d", "="),
-    ("#012", "\n"),
-    ("#011", "\t"),
-    ("\\_", "_"),
-    ("&quot;", "\""),
-];
 /// The starts of lines of code that name errors which did not happen.
 const CODE: [&str; 9] =
     ["import ", "from ", "catch ", "catch(", "} catch", "except ", "case ", "if (", "if err"];
-const LEVELS: [&str; 8] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "%", "{\""];
-
-/// Undoes colours and escapes, so that every line ends with `\n`.
-pub(super) fn unescaped(text: &str) -> Cow<'_, str> {
-    let mut text = crate::evidence::plain(text);
-    for (escape, letter) in ESCAPES {
-        let mut cleaned = String::new();
-        let mut rest = &*text;
-        while let Some((before, after)) = around(rest, escape) {
-            cleaned += before;
-            cleaned += letter;
-            rest = after;
-        }
-        if rest.len() < text.len() {
-            text = (cleaned + rest).into();
-        }
-    }
-    text
-}
 
 /// Returns true for a line that a logger has begun.
 pub(super) fn is_logged(line: &str) -> bool {
@@ -58,7 +25,8 @@ pub(super) fn is_logged(line: &str) -> bool {
     }
     let bare = unquoted(head);
     let bare = bare.strip_prefix('[').unwrap_or(bare);
-    matches!(bare.as_bytes(), [b'A'..=b'Z' | b'%' | b'{', ..]) && LEVELS.iter().any(|it| bare.starts_with(it))
+    matches!(bare.as_bytes(), [b'A'..=b'Z' | b'%' | b'{', ..])
+        && LEVELS.iter().chain(&["%", "{\""]).any(|start| bare.starts_with(start))
 }
 
 /// Returns the start of the entry that has the line at `at`, but no position before `least`.

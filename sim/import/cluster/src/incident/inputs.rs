@@ -3,13 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use trial_sorted::{SortedMap, SortedSet};
-use walkdir::{DirEntry, WalkDir};
 
 use super::texts::Texts;
 use super::{IncidentSources, entries};
 use crate::clients::{CODE, SETTINGS, is_foreign};
-use crate::evidence::{Evidence, may_be_evidence};
+use crate::evidence::Evidence;
 use crate::files::{self, extension, unreadable};
+use crate::logs::file::may_be_evidence;
+use crate::walk::{DirEntry, Walk, is_visible};
 use crate::{ImportError, dropped};
 
 /// A larger file is generated, or is a log.
@@ -27,6 +28,8 @@ pub(super) struct Inputs {
     pub config_files: Vec<PathBuf>,
     /// The files that were read as texts.
     pub text_files: SortedSet<PathBuf>,
+    /// The notes on the inputs that could not be read.
+    pub unread: Vec<String>,
     pub notes: Vec<String>,
 }
 
@@ -38,6 +41,7 @@ impl Inputs {
             named: Vec::new(),
             config_files: Vec::new(),
             text_files: SortedSet::new(),
+            unread: Vec::new(),
             notes: Vec::new(),
         };
         for text in &sources.texts {
@@ -68,13 +72,12 @@ impl Inputs {
     }
 
     fn add_folder(&mut self, folder: &Path) -> Result<(), ImportError> {
-        folder.read_dir().map_err(|error| unreadable(folder, error))?;
         self.named.push(folder.to_owned());
 
-        let is_wanted = |entry: &DirEntry| files::is_visible(entry) && !is_foreign(entry);
-        for entry in WalkDir::new(folder).sort_by_file_name().into_iter().filter_entry(is_wanted) {
+        let is_wanted = |entry: &DirEntry| is_visible(entry) && !is_foreign(entry);
+        for entry in Walk::of_named(folder, &is_wanted)? {
             match entry {
-                Err(error) => self.notes.push(unreadable(folder, error).to_string()),
+                Err(skipped) => self.unread.push(skipped.to_string()),
                 Ok(entry) if !entry.path().is_file() => {}
                 Ok(entry) if is_config(entry.path()) => self.config_files.push(entry.into_path()),
                 Ok(entry) if is_text(&entry) => self.read_text(entry.path()),
@@ -91,7 +94,7 @@ impl Inputs {
         trial_user_files::input::protect(path);
 
         if let Err(error) = self.evidence.scan_aloud(path, &mut |part| self.texts.feed(part)) {
-            self.notes.push(error.to_string());
+            self.unread.push(error.to_string());
         }
         self.texts.finish();
     }
@@ -103,7 +106,7 @@ fn is_config(path: &Path) -> bool {
     let is_log = || {
         let text = files::read(path).unwrap_or_default();
         // JSON with comments is still a config, and a log's line can start with a bracket.
-        let first = text.trim_start_matches('\u{feff}').trim_start().lines().next().unwrap_or_default();
+        let first = text.trim_start().lines().next().unwrap_or_default();
         let is_plain_text = match first.chars().next() {
             Some('{' | '/') => false,
             Some('[') => !first.contains('{') && entries::is_logged(first),

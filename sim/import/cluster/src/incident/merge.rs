@@ -28,7 +28,9 @@ struct Merge {
 }
 
 pub(super) fn incident(inputs: Inputs, files: ConfigFiles) -> Incident {
-    let Inputs { texts, evidence, mut notes, .. } = inputs;
+    let Inputs { texts, evidence, mut unread, notes, .. } = inputs;
+    unread.dedup();
+    let mut notes = [unread.clone(), notes].concat();
     let logged = evidence.last_state(&mut notes);
     let errors = Vec::from_iter(texts.tally.troubles().map(|it| SeenError {
         known: &TABLE.known[it.error],
@@ -49,6 +51,7 @@ pub(super) fn incident(inputs: Inputs, files: ConfigFiles) -> Incident {
             .or(brokers(&files.cluster))
             .or(texts.facts.told_brokers)
             .or(texts.facts.live_brokers),
+        unread,
         notes,
         ..Incident::default()
     };

@@ -71,6 +71,8 @@ pub struct Incident {
     pub producer: KnownSettings,
     /// The settings of the consumer that the errors are about.
     pub consumer: KnownSettings,
+    /// Those of the notes that name an input which could not be read.
+    pub unread: Vec<String>,
     /// Inputs that could not be read, and settings that were left out, with reasons.
     pub notes: Vec<String>,
 }

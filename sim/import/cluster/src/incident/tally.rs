@@ -5,6 +5,7 @@ use trial_text::sieve::around;
 
 use super::names::Entry;
 use super::table::{Match, TABLE, Wording};
+use crate::logs::lines::level;
 
 /// The number of times that one client or group must log a routine line for it to be an error.
 const REPEATS_MIN: u64 = 4;
@@ -76,7 +77,7 @@ impl Counted {
 /// Returns true for an entry at INFO or below.
 fn is_quiet(entry: Entry<'_>) -> bool {
     let line = around(entry.text, "\n").map_or(entry.text, |(line, _)| line);
-    match crate::evidence::level(line) {
+    match level(line) {
         Some(level) => ["TRACE", "DEBUG", "INFO"].contains(&level),
         None => ["%6|", "%7|", "\"info\"", "\"debug\"", "level=info", "level=debug"]
             .iter()

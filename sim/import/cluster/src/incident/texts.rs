@@ -17,6 +17,7 @@ use super::settings::{Part, Scan};
 use super::table::{TABLE, lowered};
 use super::tally::Tally;
 use super::{ClientFamily, entries};
+use crate::logs::lines::{plain, unescaped};
 
 /// A longer text is taken for a log as a program wrote it.
 const SHORT_MAX: usize = 256 << 10;
@@ -113,7 +114,7 @@ impl Texts {
             true => pending.rfind(['\n', '\r']).map_or(0, |end| end + 1),
             false => pending.len(),
         };
-        let text = entries::unescaped(&pending[..last_line]);
+        let text = unescaped(&pending[..last_line]);
         let whole = if text.ends_with('\n') { entries::start(&text, text.len(), 0) } else { text.len() };
         // An entry that fills the whole part does not wait for more.
         let whole = if text.len() - whole > SHORT_MAX { text.len() } else { whole };
@@ -125,7 +126,7 @@ impl Texts {
     /// Ends a text.
     pub fn finish(&mut self) {
         let pending = std::mem::take(&mut self.pending);
-        let text = entries::unescaped(&pending);
+        let text = unescaped(&pending);
         if std::mem::take(&mut self.is_long) {
             self.read_long(&text);
             return;
@@ -135,7 +136,7 @@ impl Texts {
         if around(&text, "image:").or_else(|| around(&text, "kind: Kafka")).is_some()
             && self.messages.len() < 16
         {
-            self.messages.push(crate::evidence::plain(&pending).into_owned());
+            self.messages.push(plain(&pending).into_owned());
         }
     }
 

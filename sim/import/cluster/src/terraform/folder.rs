@@ -3,9 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use hcl::{Body, Expression, Structure};
-use trial_sorted::{Sort, SortedMap};
+use trial_sorted::SortedMap;
 
 use super::Source;
+use crate::walk::{self, Skipped};
 use crate::{ImportError, files};
 
 /// A block, or a local, which is kept as a block with the argument `value`.
@@ -36,7 +37,9 @@ pub(super) struct Folder {
     /// By address: `var.size`, `local.name`, `output.arn`, `module.kafka`, `data.type.name` or `type.name`.
     pub definitions: SortedMap<String, Definition>,
     /// The files that were not asked for and could not be parsed.
-    pub unread: Vec<String>,
+    pub invalid: Vec<String>,
+    /// Those that could not be read, or else the folder.
+    pub skipped: Vec<Skipped>,
 }
 
 impl Folder {
@@ -54,15 +57,27 @@ impl Folder {
         }
 
         let is_piped = named.iter().any(|source| source.path == Path::new("-"));
-        let others = files_in(path).into_iter().filter(|file| !is_piped && files::extension(file) == "tf");
-        for file in
-            others.filter(|file| named.iter().all(|source| source.path.file_name() != file.file_name()))
-        {
-            match files::read(&file).and_then(|text| parse(&file, &text)) {
-                Ok(body) if is_override(&file) => overrides.push((file, body)),
-                Ok(body) => folder.add(&file, body, named.is_empty())?,
-                Err(error) if named.is_empty() => return Err(error),
-                Err(_) => folder.unread.push(files::shown(&file)),
+        let mut others = match files_in(path) {
+            _ if is_piped => Vec::new(),
+            Ok(others) => others,
+            Err(Skipped(error)) if named.is_empty() => return Err(error),
+            Err(skipped) => {
+                folder.skipped.push(skipped);
+                Vec::new()
+            }
+        };
+        others.retain(|file| {
+            files::extension(file) == "tf"
+                && named.iter().all(|source| source.path.file_name() != file.file_name())
+        });
+
+        for file in others {
+            match files::read(&file).map(|text| parse(&file, &text)) {
+                Ok(Ok(body)) if is_override(&file) => overrides.push((file, body)),
+                Ok(Ok(body)) => folder.add(&file, body, named.is_empty())?,
+                Ok(Err(error)) | Err(error) if named.is_empty() => return Err(error),
+                Ok(Err(_)) => folder.invalid.push(files::shown(&file)),
+                Err(error) => folder.skipped.push(Skipped(error)),
             }
         }
 
@@ -129,12 +144,10 @@ fn is_override(path: &Path) -> bool {
 }
 
 /// The files of a folder, in the order of their names.
-pub(super) fn files_in(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(Path::new(".").join(folder)).into_iter().flatten().flatten();
-    let mut files: Vec<PathBuf> =
-        entries.map(|entry| folder.join(entry.file_name())).filter(|path| path.is_file()).collect();
-    files.stable_sort();
-    files
+pub(super) fn files_in(folder: &Path) -> Result<Vec<PathBuf>, Skipped> {
+    let mut paths = walk::list(folder)?;
+    paths.retain(|path| path.is_file());
+    Ok(paths)
 }
 
 pub(super) fn parse(path: &Path, text: &str) -> Result<Body, ImportError> {

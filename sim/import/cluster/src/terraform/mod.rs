@@ -161,7 +161,10 @@ fn plan(
     {
         plan.clusters.retain(|found| found.address.starts_with("module."));
     }
-    for file in &folder.unread {
+    for skipped in &folder.skipped {
+        plan.notes.skip(skipped);
+    }
+    for file in &folder.invalid {
         plan.notes.add(Gap::Files, format!("left out {file}, which is not valid HCL"));
     }
     Ok(plan)
@@ -187,7 +190,8 @@ fn inputs<'a>(
     let stem = |path: &Path| {
         path.file_name().unwrap_or_default().to_string_lossy().trim_end_matches(".json").to_owned()
     };
-    let found = files_in(root.root).into_iter().filter(|path| is_variables(path));
+    let found = files_in(root.root).inspect_err(|skipped| plan.notes.skip(skipped)).unwrap_or_default();
+    let found = found.into_iter().filter(|path| is_variables(path));
     let (mut loaded, others): (Vec<_>, Vec<_>) =
         found.partition(|path| stem(path) == "terraform.tfvars" || stem(path).ends_with(".auto.tfvars"));
     loaded.stable_sort_by_key(|path| stem(path) != "terraform.tfvars");

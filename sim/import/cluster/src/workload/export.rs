@@ -16,7 +16,7 @@ use super::history::{History, LENGTH_MAX, extent};
 use super::labels::{Labels, Matcher, label, selects_topics, terms};
 use super::names::{MetricNames, no_rates};
 use super::series::{Answer, Metric, Metrics, QueryResult, Sample, Scraping, Series};
-use crate::files::shown;
+use crate::files::{decode, shown, unreadable};
 use crate::{FileAccount, ImportError};
 
 /// The kind of a file shows within this many bytes.
@@ -70,7 +70,7 @@ pub(super) fn read(
 
     let mut cloudwatch = Export::default();
     for file in files {
-        let text = text_of(file).map_err(|what| ImportError::new(file.display(), what))?;
+        let text = text_of(file)?;
         let counts = if is_cloudwatch(&text[..text.floor_char_boundary(HEAD_BYTES)]) {
             cloudwatch.add(&text)
         } else {
@@ -133,9 +133,9 @@ pub(super) fn read(
     Ok((history, accounts))
 }
 
-fn text_of(file: &Path) -> Result<String, String> {
+fn text_of(file: &Path) -> Result<String, ImportError> {
     let bytes = std::fs::read(if file == "-" { Path::new("/dev/stdin") } else { file });
-    Ok(trial_text::decode_text(&bytes.map_err(|error| format!("cannot be read: {error}"))?))
+    decode(file, &bytes.map_err(|error| unreadable(file, error))?)
 }
 
 fn is_json(text: &str) -> bool {

@@ -102,11 +102,23 @@ fn every_layout_gives_the_same_fault() {
         let line =
             |time, text| layout.replace("DAY", "2026-01-05").replace("TIME", time).replace("TEXT", text);
         let text = line("03:01:00", STOPS) + &line("03:01:30", STARTS);
-        let wide = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        let wide = utf16(&format!("\u{feff}{text}"));
         for bytes in [text.as_bytes(), &wide] {
             assert_has(&imported(bytes), &["restart = \"broker-1\"\nfor = \"30s\"", "2026-01-05T03:01:00"]);
         }
     }
+}
+
+#[test]
+fn a_log_in_utf_16_without_a_mark_is_refused_for_that() {
+    let text = log(&[("01:00", STOPS), ("01:30", STARTS)]);
+    for named in [&[][..], &["server.log"]] {
+        let refusal = import_named(&[("server.log", utf16(&text))], named, &ImportOptions::default());
+        assert_has(&refusal, &["server.log", NO_MARK, "![cluster]"]);
+    }
+
+    // A log that was truncated under its writer starts with a hole.
+    assert_eq!(faults(&imported("\0".repeat(300) + &text)), "restart = broker-1");
 }
 
 #[test]

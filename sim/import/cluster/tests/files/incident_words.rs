@@ -182,13 +182,23 @@ fn an_error_is_found_in_any_form() {
         serde_json::json!({ "log": FAILED, "stream": "stdout" }).to_string(),
     ];
     let forms = texts.map(String::into_bytes).into_iter();
-    let utf16 = FAILED.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let wide = utf16(&format!("\u{feff}{FAILED}"));
 
-    for form in forms.chain([utf16, packed.finish().unwrap()]) {
+    for form in forms.chain([wide, packed.finish().unwrap()]) {
         let incident = of_files(&[("app.log", &form)]);
         assert_eq!(errors(&incident), "commit-failed@g", "{}", String::from_utf8_lossy(&form));
         assert_eq!(Vec::from_iter(incident.phrases), ["Assigns itself"]);
     }
+}
+
+#[test]
+fn files_in_utf_16_without_a_mark_are_named() {
+    let incident = of_files(&[("app.log", utf16(FAILED)), ("application.yml", utf16("acks: 0"))]);
+
+    assert_eq!(errors(&incident), "");
+    let [log, settings] = &incident.unread[..] else { panic!("{:?}", incident.unread) };
+    assert_has(log, &["app.log", NO_MARK]);
+    assert_has(settings, &["application.yml", NO_MARK]);
 }
 
 #[test]

@@ -70,6 +70,12 @@ fn assert_has(text: &str, wanted: &[&str]) {
     }
 }
 
+const NO_MARK: &str = "has UTF-16 without a byte order mark; save it as UTF-8";
+
+fn utf16(text: &str) -> Vec<u8> {
+    text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
 fn zone_failure() -> ImportOptions {
     ImportOptions { failure: Some(FailingPart::Zone(None)), ..ImportOptions::default() }
 }
@@ -131,7 +137,7 @@ fn strimzi_pools_and_topics_belong_to_their_cluster() {
     let imported = import(&[("all.yaml", STRIMZI)], &ImportOptions::default());
     expect_file!["../golden/strimzi.toml"].assert_eq(&imported);
     let windows = format!("\u{feff}{}", STRIMZI.replace('\n', "\r\n"));
-    let wide: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let wide = utf16(&windows);
     assert_eq!(import(&[("all.yaml", wide)], &ImportOptions::default()), imported);
 }
 

@@ -2,7 +2,7 @@
 
 use trial_import::{FailingPart, ImportOptions};
 
-use super::{assert_has, import};
+use super::{assert_has, import, utf16};
 
 const PROPERTIES: &str = "
 clusters = east, west
@@ -46,7 +46,7 @@ fn properties_give_clusters_flows_a_loss_and_a_failover() {
     );
 
     let windows = format!("\u{feff}{}", PROPERTIES.replace('\n', "\r\n"));
-    let wide: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let wide = utf16(&windows);
     assert_eq!(import(&[("mm2.properties", wide)], &losing(None)), imported);
 }
 

@@ -2,8 +2,8 @@
 
 use trial_import::ImportOptions;
 
-use super::assert_has;
 use super::clients::{BOOT, CODE, ONE_BROKER, flat, plain};
+use super::{NO_MARK, assert_has, import, import_named, utf16};
 
 const FILES: &str = "kind = files-skipped";
 const CLIENT: &str = "kind = client-skipped";
@@ -88,6 +88,78 @@ fn a_skipped_file_counts_if_it_concerns_kafka() {
     let with = |other| beside_sound(&[("compose.yaml", ONE_BROKER), (other, ONE_BROKER)]);
     assert_has(&with("compose.prod.yaml"), &[FILES, "name the one to test"]);
     assert_has(&with("compose.test.yaml"), &[NOTHING]);
+}
+
+#[test]
+fn a_file_in_utf_16_without_a_mark_is_skipped_or_refused() {
+    let options = ImportOptions::default();
+    let weak_code = "from kafka import KafkaProducer\nKafkaProducer(acks=0)";
+    let big_endian = WEAK.encode_utf16().flat_map(u16::to_be_bytes).collect();
+    let appended = [b"a=1\n".to_vec(), utf16("DURABILITY=0")].concat();
+    for (name, bytes) in [
+        ("mail/application.properties", utf16(WEAK)),
+        ("mail/application.yml", utf16(&format!("#{}\n{WEAK}", "说明".repeat(300)))),
+        ("mail/application.yaml", big_endian),
+        ("mail/Mail.java", utf16("class Mail { KafkaProducer out; }")),
+        ("mail/mail.py", utf16(weak_code)),
+        ("mail/mail.rb", utf16("require 'kafka'")),
+        (".services/mail.py", utf16(weak_code)),
+        ("shop/.env", appended),
+    ] {
+        let mut files = Vec::from_iter(SOUND.map(|(name, text)| (name, Vec::from(text))));
+        files.push((name, bytes.clone()));
+        let note = format!("left out ./{name}: it {NO_MARK}");
+        let scenario = import(&files, &options);
+        let (_, unknown) = scenario.split_once("[[unknown]]").expect(&scenario);
+        assert_has(unknown, &["files-skipped", &note]);
+
+        assert_has(&import_named(&files, &[name], &options), &[NO_MARK, "![cluster]"]);
+
+        // Without clients, a file of settings could be the cluster's.
+        let scenario = import(&[("compose.yaml", ONE_BROKER.into()), (name, bytes)], &options);
+        assert_has(&scenario, &[NO_MARK]);
+        assert!(scenario.contains("files-skipped") || !scenario.contains("[cluster]"), "{scenario}");
+    }
+
+    assert_has(&beside_sound(&[("web/split.js", "line.split('\0')")]), &[NOTHING]);
+}
+
+#[test]
+fn a_mounted_script_that_cannot_be_read_is_skipped() {
+    let setup = "services:\n  setup: { image: alpine, command: sh /go.sh, volumes: ['./go.sh:/go.sh'] }";
+    let files = [
+        ("compose.yaml", ONE_BROKER.into()),
+        ("more.yaml", setup.into()),
+        ("go.sh", utf16("kafka-topics --create --topic a --replication-factor 1")),
+    ];
+    let scenario = import_named(&files, &["compose.yaml", "more.yaml"], &ImportOptions::default());
+    assert_has(&scenario, &["files-skipped", NO_MARK]);
+}
+
+/// Permissions do not stop root, but a path that is too long does.
+#[cfg(unix)]
+#[test]
+fn a_folder_that_cannot_be_read_is_skipped_once() {
+    trial_parts::install();
+    for (name, has_clients) in [("data", true), (".data", true), ("data", false)] {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        let (file, text) = if has_clients { ("application.yml", WEAK) } else { ("compose.yaml", ONE_BROKER) };
+        std::fs::write(root.join(file), text).unwrap();
+        std::os::unix::fs::symlink("nowhere", root.join(".dead")).unwrap();
+
+        std::fs::create_dir(root.join(name)).unwrap();
+        for _ in 0..20 {
+            std::fs::create_dir(root.join("next")).unwrap();
+            std::fs::rename(root.join(name), root.join("next").join("a".repeat(250))).unwrap();
+            std::fs::rename(root.join("next"), root.join(name)).unwrap();
+        }
+
+        let imported = trial_import::from_files(&[root.to_owned()], &ImportOptions::default()).unwrap();
+        let unknown = imported.design.unknown;
+        assert!(matches!(&unknown[..], [only] if only.what.contains("a: it cannot be read")), "{unknown:?}");
+        assert_eq!(imported.notes.iter().filter(|note| note.contains("cannot be read")).count(), 1);
+    }
 }
 
 #[cfg(unix)]

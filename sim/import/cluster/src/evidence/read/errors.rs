@@ -8,11 +8,12 @@ use std::ops::Range;
 
 use trial_text::sieve::{Sieve, around, line_end};
 
-use super::{LEVELS, Reader, is_of_log};
+use super::Reader;
 use crate::evidence::unplaced::UNNAMED;
 use crate::incident::ClientFamily;
 use crate::incident::names::Entry;
 use crate::incident::table::{Match, TABLE, Wording, lowered};
+use crate::logs::lines::{is_of_log, level};
 
 const MARKS: [&str; 5] = ["ERROR", "FATAL", "WARN", "Exception", "java.lang."];
 /// A class of any other package could be a word of the user's data.
@@ -148,12 +149,6 @@ fn is_of_client(entry: Entry<'_>) -> bool {
     ["[producer clientid=", "[consumer clientid=", "[consumer instanceid=", "[thrd:", "rdkafka#"]
         .iter()
         .any(|mark| entry.has(mark))
-}
-
-/// Returns the first level in a text.
-pub(crate) fn level(text: &str) -> Option<&'static str> {
-    let levels = LEVELS.iter().filter_map(|level| Some((around(text, level)?.0.len(), *level)));
-    levels.min().map(|(_, level)| level)
 }
 
 /// Returns the first class of an exception, without its package.

@@ -11,7 +11,8 @@ use trial_sorted::{Sort, SortedMap};
 use trial_text::sieve::{around, line_end};
 
 use super::json::{Finder, LogEvent};
-use super::{HELD_MAX, Reader, is_of_log, label, plain};
+use super::{HELD_MAX, Reader, label};
+use crate::logs::lines::{is_of_log, plain};
 
 /// The length of the largest value that is parsed whole.
 const VALUE_MAX: usize = 16 << 20;

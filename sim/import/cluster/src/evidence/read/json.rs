@@ -17,8 +17,8 @@ use std::borrow::Cow;
 use serde_json::Value;
 use trial_text::sieve::Sieve;
 
-use super::is_of_log;
 use super::stamp::Stamps;
+use crate::logs::lines::{is_of_log, level};
 
 /// A message with the time and the source that the export gives it.
 #[derive(Clone, Default)]
@@ -105,8 +105,7 @@ impl Finder<'_> {
             return;
         }
 
-        event.level =
-            fields.all(Role::Level).find_map(|text| super::errors::level(&text.to_ascii_uppercase()));
+        event.level = fields.all(Role::Level).find_map(|text| level(&text.to_ascii_uppercase()));
         event.message = message.trim_end().to_owned();
         // Some phrases need the logger, where Kafka's own layout has it.
         if let Some(logger) = fields.all(Role::Logger).next().filter(|_| !message.contains(" =")) {

@@ -1,4 +1,4 @@
-//! Streams a file, whatever its compression and encoding, and hands its lines to the reader of their format.
+//! Hands the lines of a file to the reader of their format.
 //!
 //! A binary metadata log is dumped batch by batch, so that it takes the same path as the text of `kafka-dump-log`.
 //!
@@ -24,27 +24,26 @@ pub(super) mod stamp;
 mod tools;
 
 use std::borrow::Cow;
-use std::fs::File;
-use std::io::{self, BufReader, Cursor, Read};
+use std::io::{self, Read};
 use std::path::Path;
 use std::sync::LazyLock;
 
-use flate2::read::MultiGzDecoder;
 use trial_log::dump::{Decoder, Dump, DumpOptions};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::decode_text;
 use trial_text::format::counted;
-use trial_text::sieve::{Sieve, around, captures, line_end, shaped};
+use trial_text::sieve::{Sieve, around, captures, line_end};
 use trial_wire::Batch;
 use trial_wire::batch::{HEADER_LEN, RECORDS_MAX};
 
 use super::facts::Evidence;
-use crate::files::{FILE_MIB_MAX, exists, extension, shown, too_large, unreadable};
+use crate::files::{FILE_MIB_MAX, exists, shown, too_large};
 use crate::incident::names::Entry;
 use crate::incident::table::{TABLE, lowered, opening};
-use crate::{FileAccount, ImportError, dropped};
-pub(crate) use errors::level;
+use crate::logs::file::{LogFile, LogPart};
+use crate::logs::lines::{LEVELS, is_of_log, plain};
+use crate::{FileAccount, ImportError};
 use phrases::{PHRASES, Phrase, TELLING};
 
 const CHUNK: u64 = 1 << 20;
@@ -52,7 +51,6 @@ const CHUNK: u64 = 1 << 20;
 const HELD_MAX: usize = 64 << 20;
 /// The value of a NoOpRecord, and the record's count of headers.
 const NO_OP: [u8; 5] = [1, 20, 0, 0, 0];
-const LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
 
 /// Finds phrases and errors in one pass over a text in lower case, since that pass takes most of the time.
 static FIRST_SIEVE: LazyLock<Sieve> = LazyLock::new(|| {
@@ -68,19 +66,6 @@ pub(crate) enum Scanned {
     QuietExport,
     /// It has none. A pipe comes back as text, since it cannot be read again.
     Other(Option<String>),
-}
-
-/// Tells whether a file can be evidence. In a folder, scripts and manuals that only quote Kafka must not count.
-pub(crate) fn may_be_evidence(path: &Path, is_named: bool) -> bool {
-    match &*extension(path) {
-        "yaml" | "yml" | "properties" | "tf" | "tfvars" => false,
-        "" | "log" | "txt" | "out" | "err" | "gz" | "csv" | "tsv" | "json" | "jsonl" | "ndjson" | "dump"
-        | "describe" | "checkpoint" => true,
-        other => {
-            let is_rotated = path.file_name().is_some_and(|name| name.to_string_lossy().contains(".log"));
-            is_named || is_rotated || other.starts_with(|c: char| c.is_ascii_digit())
-        }
-    }
 }
 
 /// The state of reading one file.
@@ -117,21 +102,22 @@ struct Tally {
 impl Evidence {
     /// Adds the facts of a file, or of standard input.
     pub fn scan(&mut self, path: &Path) -> Result<(Scanned, FileAccount), ImportError> {
-        let (head, mut source) = open(path)?;
+        let mut file = LogFile::open(path)?;
+        let head = decode_text(&file.head);
         let known = self.lines;
         let is_stream = path == "-" || !exists(path);
         let mut kept = is_stream.then(String::new);
         let mut reader = Reader::new(self, path);
-        let is_segment = is_segment(&head);
+        let is_segment = is_segment(&file.head);
         let read = if is_segment {
-            reader.segment(&mut BufReader::new(source))
+            reader.segment(&mut file.source)
         } else {
-            reader.text(&head, &mut source, &mut kept, &mut |_| {})
+            reader.text(&mut file, &mut kept, &mut |_| {})
         };
         reader.finish();
         let Reader { properties, tally, export, .. } = reader;
 
-        let is_log = export.is_log || decode_text(&head).lines().any(is_of_log);
+        let is_log = export.is_log || head.lines().any(is_of_log);
         let account = |format, unit| FileAccount::new(shown(path), format, tally.total, unit);
         let account = match self.lines > known {
             true if is_segment => account("the metadata log", "record"),
@@ -150,9 +136,11 @@ impl Evidence {
             return Ok((Scanned::Evidence(properties), account));
         }
 
-        self.quiet_logs.extend(is_log.then(|| shown(path)));
+        if is_log {
+            self.quiet_logs.push(shown(path));
+        }
         match kept {
-            _ if export.is_log && export.values > 1 && decode_text(&head).starts_with(['{', '[']) => {
+            _ if export.is_log && export.values > 1 && head.starts_with(['{', '[']) => {
                 Ok((Scanned::QuietExport, account))
             }
             None if is_stream => Err(too_large(path)),
@@ -162,13 +150,13 @@ impl Evidence {
 
     /// Adds the facts of a file about its cluster, and leaves its errors to `listener`, which gets the text in parts.
     pub fn scan_aloud(&mut self, path: &Path, listener: &mut dyn FnMut(&str)) -> Result<(), ImportError> {
-        let (head, mut source) = open(path)?;
+        let mut file = LogFile::open(path)?;
         let mut reader = Reader { reads_errors: false, ..Reader::new(self, path) };
-        let read = if is_segment(&head) {
-            reader.segment(&mut BufReader::new(source))
+        let read = if is_segment(&file.head) {
+            reader.segment(&mut file.source)
         } else {
             // With a text to keep, the reader notices a device that never ends.
-            reader.text(&head, &mut source, &mut (!exists(path)).then(String::new), listener)
+            reader.text(&mut file, &mut (!exists(path)).then(String::new), listener)
         };
         reader.finish();
         read.map_err(|error| {
@@ -177,45 +165,12 @@ impl Evidence {
     }
 }
 
-/// Returns the first bytes of a file or of standard input, and a reader of all, without compression.
-fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn Read>), ImportError> {
-    let source: Box<dyn Read> = match dropped::text(path) {
-        Some(text) => Box::new(Cursor::new(text)),
-        None if path == "-" => Box::new(io::stdin()),
-        None => Box::new(File::open(path).map_err(|error| unreadable(path, error))?),
-    };
-    let (mut head, mut source) = peek(source).map_err(|error| unreadable(path, error))?;
-    if head.starts_with(&[0x1f, 0x8b]) {
-        (head, source) =
-            peek(Box::new(MultiGzDecoder::new(source))).map_err(|error| unreadable(path, error))?;
-    }
-    let is_packed =
-        [&b"PK\x03\x04"[..], b"\x28\xb5\x2f\xfd", b"\xfd7zXZ", b"BZh9"].iter().any(|it| head.starts_with(it));
-    if is_packed || head.get(257..262) == Some(b"ustar") {
-        return Err(ImportError::new(shown(path), "is an archive; unpack it, and import the folder"));
-    }
-    Ok((head, source))
-}
-
 fn openings() -> impl Iterator<Item = &'static str> {
     PHRASES.iter().map(|(template, _)| opening(template))
 }
 
 fn is_segment(head: &[u8]) -> bool {
     head.starts_with(&[0, 0]) && Batch::peek(head).is_ok()
-}
-
-fn is_of_log(line: &str) -> bool {
-    LEVELS.iter().any(|level| line.contains(level))
-        && !shaped(line, "00:00:00").is_empty()
-        && !line.starts_with('#')
-}
-
-/// Returns the first bytes of a source, and the whole source again.
-fn peek(mut source: Box<dyn Read>) -> io::Result<(Vec<u8>, Box<dyn Read>)> {
-    let mut head = Vec::new();
-    source.by_ref().take(512).read_to_end(&mut head)?;
-    Ok((head.clone(), Box::new(Cursor::new(head).chain(source))))
 }
 
 impl<'a> Reader<'a> {
@@ -285,32 +240,21 @@ impl<'a> Reader<'a> {
     /// Reads whole lines in chunks. `kept` gets the text for as long as it shows no evidence.
     fn text(
         &mut self,
-        head: &[u8],
-        source: &mut dyn Read,
+        file: &mut LogFile,
         kept: &mut Option<String>,
         listener: &mut dyn FnMut(&str),
     ) -> io::Result<()> {
-        let byte_order: &[u8] = match head {
-            [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => &[0xff, 0xfe],
-            [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => &[0xfe, 0xff],
-            _ => &[0xef, 0xbb, 0xbf],
-        };
         let known = self.evidence.lines;
         let mut pending = String::new();
-        let mut bytes = byte_order.to_vec();
         let mut is_first = true;
         loop {
-            bytes.truncate(byte_order.len());
             // A value of JSON that has not ended is parsed again, so each try gets twice the text.
-            let wanted = CHUNK.max(pending.len().next_multiple_of(2) as u64);
-            let read = source.take(wanted).read_to_end(&mut bytes);
-            let is_last = !read.as_ref().is_ok_and(|read| *read as u64 == wanted);
-            let chunk = match std::str::from_utf8(&bytes) {
-                Ok(text) => text.trim_start_matches('\u{feff}'),
-                Err(_) => &decode_text(&bytes),
-            };
-            listener(chunk);
-            pending += chunk;
+            let wanted = CHUNK.max(pending.len() as u64);
+            let LogPart { text: chunk, end } = file.next_part(wanted);
+            let is_last = end.is_some();
+            listener(&chunk);
+            pending += &chunk;
+
             // A device such as /dev/zero never ends.
             if kept
                 .as_ref()
@@ -327,10 +271,10 @@ impl<'a> Reader<'a> {
 
             kept.take_if(|text| self.evidence.lines > known || text.len() as u64 > FILE_MIB_MAX << 20);
             if let Some(text) = kept {
-                *text += chunk;
+                *text += &chunk;
             }
-            if is_last {
-                return read.map(drop);
+            if let Some(end) = end {
+                return end;
             }
         }
     }
@@ -451,29 +395,6 @@ impl<'a> Reader<'a> {
             self.evidence.notes.insert(format!("skipped JSON in {} that is invalid or cut off", self.name));
         }
     }
-}
-
-/// Removes a terminal's colours, and the no-break spaces of a text that was copied from a web page.
-pub(crate) fn plain(text: &str) -> Cow<'_, str> {
-    let mut text = Cow::from(text);
-    for (mark, is_colour) in [("\x1b[", true), ("\u{a0}", false)] {
-        let mut cleaned = String::new();
-        let mut rest = &*text;
-        while let Some((before, after)) = around(rest, mark) {
-            cleaned += before;
-            rest = after;
-            match is_colour {
-                true => {
-                    rest = rest.trim_start_matches(|c| matches!(c, '0'..='9' | ';')).get(1..).unwrap_or(after)
-                }
-                false => cleaned += " ",
-            }
-        }
-        if rest.len() < text.len() {
-            text = (cleaned + rest).into();
-        }
-    }
-    text
 }
 
 /// Returns the prefix with which Compose, kubectl or logcli names the container of a line.

@@ -6,9 +6,10 @@
 use trial_scenarios::server_properties::Configs;
 use trial_text::sieve::{around, shaped};
 
+use super::Reader;
 use super::phrases::Phrase;
-use super::{Reader, is_of_log};
 use crate::evidence::facts::commonest;
+use crate::logs::lines::is_of_log;
 
 /// A longer text is taken for a file as Kafka wrote it.
 pub(super) const LENGTH_MAX: usize = 256 << 10;

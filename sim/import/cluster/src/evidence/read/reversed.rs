@@ -3,12 +3,13 @@
 use trial_text::sieve::shaped;
 
 use super::stamp::Stamps;
+use crate::logs::lines::is_of_log;
 
 /// The number of lines that tell a log's direction.
 const SAMPLE: usize = 5_000;
 
 pub(super) fn is_newest_first(text: &str, stamps: &mut Stamps) -> bool {
-    let lines = text.lines().take(SAMPLE).filter(|line| super::is_of_log(line));
+    let lines = text.lines().take(SAMPLE).filter(|line| is_of_log(line));
     let times = Vec::from_iter(lines.filter_map(|line| Some(stamps.of_line(line, line.len())?.at)));
     let falls = times.windows(2).filter(|two| two[0] > two[1]).count();
     let rises = times.windows(2).filter(|two| two[0] < two[1]).count();
