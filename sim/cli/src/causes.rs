@@ -4,9 +4,9 @@ use anyhow::Result;
 use trial_commands::out::status::Status;
 use trial_commands::out::{self, complain, say};
 use trial_commands::why::evidence::{Evidence, SearchOptions};
+use trial_diagnosis::incident::{Incident, IncidentSources, SeenError, known_errors};
 use trial_diagnosis::{Diagnosis, Search, clues, incident_of};
 use trial_import::ImportOptions;
-use trial_import::incident::{Incident, IncidentSources, SeenError, known_errors};
 use trial_reports::layout::Length;
 use trial_user_files::OutputFolder;
 

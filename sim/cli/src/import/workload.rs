@@ -10,7 +10,7 @@ use trial_commands::flags::remote::RemoteArgs;
 use trial_commands::input;
 use trial_commands::out::complain;
 use trial_commands::out::status::Status;
-use trial_import::workload::{MetricFilter, MetricSource, Workload, is_export};
+use trial_import_metrics::{MetricFilter, MetricSource, Workload, is_export};
 use trial_node::Span;
 use trial_remote_cluster::{ApiAccess, HttpApi};
 use trial_text::format::{bytes, counted};

@@ -1,5 +1,6 @@
 //! A cluster as its source describes it, before anything is adapted to the simulator.
 
+use trial_import_inputs::first_few;
 use trial_metadata::feature::features;
 use trial_node::{Behavior, KafkaVersion};
 use trial_scenarios::Supervisor;
@@ -16,7 +17,7 @@ use crate::wiring::{Security, Wiring};
 use crate::{ImportError, ImportOptions};
 
 /// The most brokers that a scenario can have.
-pub(crate) const BROKERS_MAX: u32 = 99;
+pub const BROKERS_MAX: u32 = 99;
 /// The brokers of a cluster that no file describes.
 pub(crate) const BROKERS_ASSUMED: u32 = 3;
 /// The features that change what a run does.
@@ -29,7 +30,7 @@ pub(crate) const FEATURES: [&str; 5] = [
 ];
 
 /// The internal topics, and the prefix of the broker configs that create them.
-pub(crate) const INTERNAL_TOPICS: [(&str, &str); 3] = [
+pub const INTERNAL_TOPICS: [(&str, &str); 3] = [
     ("__consumer_offsets", "offsets.topic"),
     ("__share_group_state", "share.coordinator.state.topic"),
     ("__transaction_state", "transaction.state.log"),
@@ -119,22 +120,29 @@ pub(crate) struct Node {
 
 /// A topic. Without counts, the brokers' defaults apply.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Topic {
+pub struct Topic {
+    /// Its name in Kafka.
     pub name: String,
+    /// The number of partitions.
     pub partitions: Option<u32>,
+    /// The replication factor.
     pub replicas: Option<u32>,
     /// The node ids of each partition's replicas, if they are known.
     pub assignments: Vec<Vec<i32>>,
+    /// Its own configs.
     pub config: Configs,
 }
 
 /// A consumer group.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Group {
+pub struct Group {
+    /// The `group.id`.
     pub id: String,
+    /// The number of members.
     pub members: u32,
     /// True for `group.protocol=consumer`.
     pub consumer_protocol: bool,
+    /// The topics that it reads.
     pub topics: SortedSet<String>,
 }
 
@@ -316,7 +324,7 @@ impl Description {
 }
 
 /// Reads the major and minor number at the start of a version.
-pub(crate) fn release(version: &str) -> Option<(u32, u32)> {
+pub fn release(version: &str) -> Option<(u32, u32)> {
     let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
     Some((numbers.next()??, numbers.next().flatten().unwrap_or(u32::MAX)))
 }
@@ -328,9 +336,4 @@ pub(crate) fn number(config: &Configs, name: &str) -> Option<u32> {
 /// Returns a note on settings that are left out. It names them all, since any may be the one that matters.
 pub(crate) fn settings_note(why: &str, names: &[String]) -> Option<String> {
     (!names.is_empty()).then(|| format!("left out ({why}): {}", names.join(", ")))
-}
-
-/// Joins the first few names and counts the rest.
-pub(crate) fn first_few(names: &[String]) -> String {
-    trial_text::format::listed(names, 8)
 }

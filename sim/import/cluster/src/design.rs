@@ -1,10 +1,11 @@
 //! The relation of an imported scenario to the user's files, for a campaign that answers in their words.
 
+use trial_import_inputs::first_few;
 use trial_run_record::Reservation;
 use trial_sorted::SortedSet;
 use trial_text::format::counted;
 
-use crate::description::{Description, first_few};
+use crate::description::Description;
 use crate::layout::Layout;
 use crate::{Defect, Origins};
 

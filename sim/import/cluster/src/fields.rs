@@ -6,7 +6,7 @@ use trial_scenarios::server_properties::Configs;
 use trial_text::yaml::Yaml;
 
 use crate::ImportError;
-use crate::files::Document;
+use crate::documents::Document;
 
 /// A scalar's text. Without quotes, `0x10`, `010`, `1_000`, `1e3` and `1.0` are numbers.
 pub(crate) fn scalar(value: &Yaml) -> Option<String> {

@@ -1,6 +1,6 @@
 //! Names the formats that describe a Kafka cluster but are not read, each with the way out.
 
-use crate::files::Document;
+use crate::documents::Document;
 use crate::images::Image;
 use crate::kubernetes;
 

@@ -220,6 +220,11 @@ impl Maker {
     }
 }
 
+/// Converts a version of Confluent Platform, and leaves one of Apache Kafka as it is.
+pub fn apache_release(version: (u32, u32)) -> (u32, u32) {
+    if version.0 < 5 { version } else { kafka_in_confluent(version) }
+}
+
 /// Returns the release of Kafka in one of Confluent Platform. A minor number of `u32::MAX` is the newest of its line.
 pub(crate) fn kafka_in_confluent((major, minor): (u32, u32)) -> (u32, u32) {
     match major {

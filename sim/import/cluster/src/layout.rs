@@ -1,11 +1,12 @@
 //! Turns a source's nodes into a scenario's `[cluster]`, filling the gaps with stated assumptions.
 
+use trial_import_inputs::first_few;
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::{Configs, LeftOut};
 use trial_sorted::{Sort, SortedSet};
 use trial_text::format::counted;
 
-use crate::description::{BROKERS_MAX, Description, Node, first_few, number};
+use crate::description::{BROKERS_MAX, Description, Node, number};
 use crate::notes::Gap;
 use crate::topics::decides_durability;
 use crate::{FailingPart, ImportError, ImportOptions};

@@ -14,9 +14,8 @@
 //! `wiring` adds ids, security and ports, if a Compose project is to be served.
 //! `mirrors` describes one cluster for each of MirrorMaker's aliases.
 //! `evidence` reads an incident's logs, and adds what happened.
-//! `incident` reads the errors and settings in whatever a user has, for a search for their causes.
+//! `stated` tells what files and logs say, without a scenario, for a search for an error's causes.
 //! `test_broker` reads the broker that a test asks of Spring or Testcontainers.
-//! `workload` writes a list of topics with their rates, in place of a scenario.
 //!
 //! Architecture invariant: a config's value reaches the output only if Trial acts on that config. Secrets stay
 //! out without anyone having to recognize them. Only a served project keeps its users' passwords and its keys,
@@ -32,27 +31,23 @@
 //! `min.insync.replicas`, unclean election and cleanup policy, then those that groups read. Each gets up to
 //! three of its groups, with up to three members. The other topics exist but stay idle.
 
-mod account;
 mod appsettings;
 mod clients;
 mod compose;
 mod connect;
 mod description;
 mod design;
-mod dropped;
+mod documents;
 mod evidence;
 mod examples;
 mod fields;
-mod files;
 mod foreign;
 mod helm;
 mod images;
-pub mod incident;
 mod kubernetes;
 mod layout;
 #[cfg(not(target_family = "wasm"))]
 mod live;
-mod logs;
 mod mirrors;
 mod notes;
 mod options;
@@ -60,38 +55,37 @@ mod origins;
 mod properties;
 mod sections;
 mod services;
-mod shell;
+mod sources;
+pub mod stated;
 mod terraform;
 mod test_broker;
 mod tools;
 mod topics;
-mod walk;
 mod wiring;
-#[cfg(not(target_family = "wasm"))]
-pub mod workload;
 mod write;
 
 use std::path::{Path, PathBuf};
 
+use trial_import_inputs::dropped;
 use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 use trial_scenarios::ports::PortPlan;
 use trial_scenarios::server_properties::LeftOut;
+use trial_sorted::{Sort, SortedMap};
 
 use clients::Clients;
 use connect::ConnectSetup;
 use description::Description;
-use files::Sources;
 use layout::Layout;
 use notes::Gap;
+use sources::Sources;
 
-pub use account::FileAccount;
 pub use compose::{OVERRIDE_MARK, ReplacedService, Replacement, ServiceRole};
 pub use design::Design;
-pub use dropped::from_contents;
 pub use options::{ContainerOptions, FailingPart, ImportOptions, PARTITIONS_DEFAULT, ServeOptions};
 pub use origins::{Advice, Defect, Origins, Place};
 pub use test_broker::{StandIn, TestBroker};
+pub use trial_import_inputs::{FileAccount, ImportError};
 
 /// A scenario that has been checked.
 #[derive(Clone, Debug)]
@@ -112,22 +106,6 @@ pub struct Imported {
     pub replacement: Option<Replacement>,
     /// The relation of the scenario to the files.
     pub design: Design,
-}
-
-/// The reason why there is no scenario.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{place}: {what}")]
-pub struct ImportError {
-    /// The file and line, node, topic or flag at fault.
-    pub place: String,
-    /// The problem and how to fix it.
-    pub what: String,
-}
-
-impl ImportError {
-    fn new(place: impl ToString, what: impl ToString) -> ImportError {
-        ImportError { place: place.to_string(), what: what.to_string() }
-    }
 }
 
 /// Lists the files that `docker compose` reads when it runs in `folder`.
@@ -157,6 +135,23 @@ pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported
     let mut sources = Sources::gather(paths, options, clients)?;
     files.append(&mut sources.accounts);
     Ok(Imported { files, ..from_sources(sources, options)? })
+}
+
+/// Imports the texts of files, by their names. A compose file finds its `.env` and mounted files among them.
+///
+/// # Errors
+/// [`ImportError`].
+pub fn from_contents(
+    files: SortedMap<String, String>,
+    options: &ImportOptions,
+) -> Result<Imported, ImportError> {
+    let is_companion = |name: &&String| files.len() > 1 && (name.ends_with(".env") || name.ends_with(".sh"));
+    let mut names = Vec::from_iter(files.keys().filter(|name| !is_companion(name)));
+    // A drop has no order, and later files win.
+    names.stable_sort_by_key(|name| (name.contains(".override."), name.len()));
+    let paths = Vec::from_iter(names.into_iter().map(PathBuf::from));
+
+    dropped::with(files, || from_files(&paths, options))
 }
 
 fn from_sources(mut sources: Sources, options: &ImportOptions) -> Result<Imported, ImportError> {
@@ -220,7 +215,7 @@ fn from_configs(mut sources: Sources, options: &ImportOptions) -> Result<Importe
     if cluster.nodes.is_empty() && cluster.obstacle.is_none() && !connect.names().is_empty() {
         cluster.assume_nodes("the cluster", options.brokers.unwrap_or(description::BROKERS_ASSUMED));
     }
-    files::check_found(&cluster, &quiet_logs)?;
+    sources::check_found(&cluster, &quiet_logs)?;
     convert(cluster, connect, options)
 }
 

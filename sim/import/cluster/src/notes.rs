@@ -1,8 +1,7 @@
 //! The notes of an import, each with what it means for a verdict.
 
+use trial_import_inputs::walk::Skipped;
 use trial_run_record::{Reservation, ReservationKind};
-
-use crate::walk::Skipped;
 
 /// The bearing of something that an import left out or made up. All but the first make a pass inconclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,12 +2,13 @@
 
 mod security;
 
+use trial_import_inputs::first_few;
+use trial_import_shell::{Invocation, Trace, is_known, name_length};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
 
-use crate::description::{Description, Topic, first_few};
+use crate::description::{Description, Topic};
 use crate::notes::{Gap, Notes};
-use crate::shell::{Invocation, Trace, is_known, name_length};
 
 /// Parts of the names of the tools.
 pub(crate) const TOOLS: [&str; 4] = ["kafka-topics", "kafka-configs", "kafka-acls", "kafka-storage"];

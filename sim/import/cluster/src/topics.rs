@@ -1,9 +1,9 @@
 //! Chooses the topics of a scenario, and orders them so that the load on the first few says the most.
 
+use trial_import_inputs::patterns::{check_patterns, is_selected};
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::LeftOut;
 use trial_sorted::{Sort, SortedMap, SortedSet};
-use trial_text::wildcard::matches;
 
 use crate::description::{Description, Topic, number};
 use crate::layout::Layout;
@@ -93,20 +93,6 @@ fn select(cluster: &mut Description, patterns: &[String]) -> Result<(), ImportEr
     cluster.leave_out(Gap::Harmless, "topics with reserved or invalid names", &illegal);
     check_patterns(patterns, &Vec::from_iter(cluster.topics.iter().map(|topic| topic.name.as_str())))?;
     cluster.topics.retain(|topic| is_selected(patterns, &topic.name));
-    Ok(())
-}
-
-pub(crate) fn is_selected(patterns: &[String], name: &str) -> bool {
-    patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, name))
-}
-
-/// Refuses a pattern that matches none of the `names`.
-pub(crate) fn check_patterns(patterns: &[String], names: &[&str]) -> Result<(), ImportError> {
-    if let Some(pattern) = patterns.iter().find(|pattern| !names.iter().any(|name| matches(pattern, name))) {
-        let near = trial_text::nearest(pattern, names.iter().copied());
-        let hint = near.map_or("`*` stands for any text".to_owned(), |near| format!("did you mean {near}?"));
-        return Err(ImportError::new(format!("--topic {pattern}"), format!("matches no topic; {hint}")));
-    }
     Ok(())
 }
 

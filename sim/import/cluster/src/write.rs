@@ -5,6 +5,7 @@
 //! broker` the leader of the first partition. With `--fail region`, the power never returns.
 
 use toml::{Table, Value};
+use trial_import_inputs::first_few;
 use trial_node::Span;
 use trial_run_record::Reservation;
 use trial_runner::ReadScenario;
@@ -15,7 +16,7 @@ use trial_sorted::{Sort, SortedSet};
 use trial_text::format::counted;
 
 use crate::clients::load;
-use crate::description::{Description, Group, Node, Topic, first_few, number};
+use crate::description::{Description, Group, Node, Topic, number};
 use crate::layout::Layout;
 use crate::notes::Gap;
 use crate::topics::{LOADED_MAX, durability};

@@ -1,7 +1,7 @@
 //! Searches for the causes of an error that someone has only seen in a log.
 //!
 //! ```text
-//! Incident: the errors and settings that the user has
+//! incident: the errors and settings that the user has
 //!    -> rank: the mechanisms that can give these errors, the likeliest first
 //!    -> setup: the user's settings, with a mechanism's assumptions where they leave room
 //!    -> stage: a short scenario
@@ -16,6 +16,7 @@
 
 mod diagnosis;
 mod formula;
+pub mod incident;
 mod mechanism;
 mod rank;
 mod scenario;

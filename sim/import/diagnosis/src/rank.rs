@@ -5,10 +5,10 @@
 
 use std::cmp::Reverse;
 
-use trial_import::incident::{Incident, SeenError};
 use trial_sorted::Sort;
 
 use crate::formula::Values;
+use crate::incident::{Incident, SeenError};
 use crate::mechanism::{Mechanism, mechanisms};
 use crate::setup::client_name;
 

@@ -1,9 +1,10 @@
 //! Takes an incident from a scenario whose `[[symptom]]` entries its run did not have.
 
 use toml::{Table, Value};
-use trial_import::incident::{Incident, KnownSettings, SeenError, known_errors};
 use trial_reports::{IncidentSymptom, SymptomKind};
 use trial_scenarios::{Scenario, properties};
+
+use crate::incident::{Incident, KnownSettings, SeenError, known_errors};
 
 /// Returns the errors that stand for `symptoms`, with the settings of the scenario's cluster and of the clients concerned.
 pub fn incident_of(scenario: &Scenario, symptoms: &[IncidentSymptom]) -> Incident {

@@ -6,7 +6,6 @@
 //! also tries the rarer causes.
 
 use toml::Table;
-use trial_import::incident::{Incident, SeenError};
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunError, RunSpec};
 use trial_scenarios::Setting;
@@ -14,6 +13,7 @@ use trial_text::format::listed;
 
 use crate::diagnosis::{Cause, Diagnosis, LoggedError, Replay, RuledOut};
 use crate::formula::FormulaError;
+use crate::incident::{Incident, SeenError};
 use crate::mechanism::Mechanism;
 use crate::rank::{explained, ranked};
 use crate::setup::{Part, Setup, is_taken};

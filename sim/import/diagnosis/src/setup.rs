@@ -1,13 +1,13 @@
 //! The cluster and clients that a mechanism runs on: the user's settings, and assumptions where those leave room.
 
 use toml::{Table, Value};
-use trial_import::incident::{ClientFamily, Incident, KnownSettings};
 use trial_reports::words::shell_word;
 use trial_scenarios::{ConfigLink, TOPIC_CONFIGS, broker_configs, is_topic_name};
 use trial_service_api::ClientKind;
 use trial_sorted::SortedMap;
 
 use crate::formula::{FormulaError, Values};
+use crate::incident::{ClientFamily, Incident, KnownSettings};
 use crate::mechanism::Parts;
 
 /// More brokers and partitions make a run slower, and no mechanism different.

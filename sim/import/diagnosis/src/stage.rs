@@ -2,11 +2,11 @@
 
 use toml::{Table, Value};
 use trial_faults::FaultPlan;
-use trial_import::incident::{Incident, KnownSettings};
 use trial_scenarios::write::{render, section, tables_mut};
 use trial_sorted::SortedSet;
 
 use crate::formula::{FormulaError, Values};
+use crate::incident::{Incident, KnownSettings};
 use crate::setup::{Settings, Setup};
 
 /// The keys that a mechanism's `run` may leave out. Only its symptoms judge a run, since a fix for the error need not

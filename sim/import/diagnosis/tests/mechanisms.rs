@@ -1,8 +1,8 @@
 //! Holds the mechanisms to what they claim, and the search to its rules.
 
+use trial_diagnosis::incident::{Incident, IncidentSources, SeenError, known_errors};
 use trial_diagnosis::{Diagnosis, Mechanism, Search, clues, mechanisms, try_mechanism};
 use trial_import::ImportOptions;
-use trial_import::incident::{Incident, IncidentSources, SeenError, known_errors};
 use trial_reports::layout::Length;
 use trial_sorted::SortedSet;
 

@@ -30,7 +30,10 @@ const BESIDE: &[&[&str]] = &[
     &["sim/contracts", "sim/operations", "sim/unit-test-rig"],
     &["reports/size"],
     &["sim/apps", "sim/sql-shell", "bench/real", "bench/rabbitmq", "bench/sizing"],
-    &["sim/import"],
+    &["sim/import/inputs", "sim/import/shell"],
+    &["sim/import/logs"],
+    &["sim/import/cluster", "sim/import/metrics"],
+    &["sim/import/diagnosis"],
     &["sim/cli/parts"],
     &["sim/cli"],
 ];

@@ -434,7 +434,7 @@ impl Client {
 }
 
 /// Returns false for a name that must not reach the scenario, whatever prefix it has.
-pub(crate) fn is_copied(name: &str) -> bool {
+pub fn is_copied(name: &str) -> bool {
     let starts = [0].into_iter().chain(name.match_indices(['.', '_', '-']).map(|(at, _)| at + 1));
     !starts.map(|at| folded(&name[at..])).any(|rest| NOT_COPIED.iter().any(|it| rest.starts_with(it)))
 }

@@ -11,13 +11,13 @@
 use std::path::Path;
 
 use trial_client::properties::{ClientKind, advice_if_unknown};
+use trial_import_inputs::files::{extension, shown};
 use trial_text::folded;
 
 use super::settings::{Setting, Settings};
 use super::tokens::{self, Call, Kind, Token, bracketed, expression};
 use super::{DeclaredTopic, Given};
 use crate::Place;
-use crate::files::{extension, shown};
 
 /// The most names that are followed for one value.
 const STEPS_MAX: u32 = 200;

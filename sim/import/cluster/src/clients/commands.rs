@@ -5,8 +5,9 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files::extension;
+
 use super::unread::{is_comment, letters};
-use crate::files::extension;
 
 /// The parts of the names of checks and of help texts, in lower case and without `-`, `_` or spaces.
 const OF_CHECKS: &str = "smoke healthcheck liveness readiness probe: waitfor description: usage()";

@@ -13,6 +13,8 @@
 
 use std::path::{Path, PathBuf};
 
+use trial_import_inputs::files;
+use trial_import_shell::name_length;
 use trial_sorted::Sort;
 use trial_text::folded;
 use trial_text::yaml::Yaml;
@@ -21,7 +23,7 @@ use super::dockerfile;
 use super::settings::{Setting, Settings};
 use super::tree::{Module, env_file};
 use crate::Place;
-use crate::files::{self, Document};
+use crate::documents::Document;
 use crate::images::Image;
 
 /// The settings that choose an application's profiles.
@@ -114,7 +116,7 @@ pub(super) fn with_springs_placeholders(text: &str) -> String {
     let mut pieces = text.split('$');
     let mut rewritten = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
-        rewritten += &match piece.split_at(crate::shell::name_length(piece)) {
+        rewritten += &match piece.split_at(name_length(piece)) {
             ("", rest) => match rest.split_once(":-") {
                 Some((name, default)) if !name.contains('}') => format!("${name}:{default}"),
                 _ => format!("${rest}"),

@@ -6,6 +6,7 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files::{extension, shown};
 use trial_text::folded;
 
 use super::commands::{self, commands};
@@ -13,7 +14,6 @@ use super::tree::is_code;
 use super::unread::{is_comment, letters};
 use super::{DeclaredTopic, Setting};
 use crate::Place;
-use crate::files::{extension, shown};
 
 /// The endings of the files that are searched for these signs alone. Makefiles and justfiles have none.
 const ENDINGS: [&str; 9] = ["", "csv", "cue", "j2", "jsonnet", "just", "make", "mk", "tsv"];

@@ -2,10 +2,12 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files;
+
 use super::containers::{Launch, with_springs_placeholders};
 use super::settings::{Setting, Settings};
 use super::tree::small_text;
-use crate::{Place, files};
+use crate::Place;
 
 /// Reads the last stage. `arguments` replace the defaults of `ARG`.
 pub(super) fn read(path: &Path, arguments: &[Setting]) -> Launch {

@@ -9,6 +9,7 @@
 
 use std::path::Path;
 
+use trial_import_inputs::is_appsettings;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::folded;
 
@@ -76,7 +77,7 @@ fn is_same(one: &str, other: &str) -> bool {
 impl Alternatives<'_> {
     /// Returns the variable by which a .NET application's container chooses, unless the user does.
     fn containers_choice<'a>(&self, app: &Application<'a>) -> Option<&'a Setting> {
-        let applies = app.chosen.is_empty() && appsettings::is_appsettings(&self.0[0].1.path);
+        let applies = app.chosen.is_empty() && is_appsettings(&self.0[0].1.path);
         let set = |name: &&str| app.module.environment.iter().rfind(|it| it.key == *name);
         let choice = appsettings::ENVIRONMENT_VARIABLES.iter().find_map(set)?;
 

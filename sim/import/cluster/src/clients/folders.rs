@@ -9,9 +9,10 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files::{extension, peek};
+use trial_import_inputs::walk::DirEntry;
+
 use super::tree::is_code;
-use crate::files::{extension, peek};
-use crate::walk::DirEntry;
 
 pub(super) const BUILDS: [&str; 8] = [
     "Cargo.toml",
@@ -41,7 +42,7 @@ fn is_among(names: &str, name: &str) -> bool {
 }
 
 /// Returns true for a folder whose files are not what the repository deploys.
-pub(crate) fn is_foreign(entry: &DirEntry) -> bool {
+pub fn is_foreign(entry: &DirEntry) -> bool {
     let folder = entry.path();
     // Java's packages may have any name.
     let mut inner = folder.ancestors().take(entry.depth());

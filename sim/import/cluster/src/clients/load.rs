@@ -11,6 +11,8 @@
 
 use toml::Table;
 use trial_client::properties::ClientKind;
+use trial_import_inputs::files::shown;
+use trial_import_inputs::first_few;
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::{DraftSection, Entry};
 use trial_sorted::{Sort, SortedSet};
@@ -18,12 +20,12 @@ use trial_sorted::{Sort, SortedSet};
 use super::client::{AT_RUN_TIME, Offsets, STORE};
 use super::creations::Durability;
 use super::{Client, Clients, DeclaredTopic, Setting};
-use crate::description::{Description, Topic, first_few, number};
+use crate::description::{Description, Topic, number};
 use crate::layout::Layout;
 use crate::notes::Gap;
 use crate::topics::{LOADED_MAX, durability};
 use crate::write::{KEYS, MEMBERS_MAX, typed};
-use crate::{Place, shell, tools};
+use crate::{Place, tools};
 
 /// The records per second of each producer.
 const RATE: u32 = 10;
@@ -154,7 +156,7 @@ impl DeclaredTopic {
 /// Returns the files whose topics are all taken, or named in a note.
 pub(crate) fn add_scripted(clients: &Clients, cluster: &mut Description) -> Vec<String> {
     let mut followed = Vec::new();
-    let shell = shell::Container {
+    let shell = trial_import_shell::Container {
         environment: &Configs::new(),
         read: &|_| None,
         list: &|_| Vec::new(),
@@ -163,12 +165,12 @@ pub(crate) fn add_scripted(clients: &Clients, cluster: &mut Description) -> Vec<
     for (path, text) in &clients.scripts {
         let mut found = Description::default();
         let trace = shell.follow(&["bash", "-c", text].map(str::to_owned));
-        tools::apply(&crate::files::shown(path), &trace, &[], &mut found);
+        tools::apply(&shown(path), &trace, &[], &mut found);
 
         let is_whole = !found.topics.is_empty() && found.notes.unknown().is_empty();
         found.topics.retain(|new| cluster.topics.iter().all(|known| known.name != new.name));
         if is_whole || !found.topics.is_empty() {
-            followed.push(Place::new(&crate::files::shown(path), 1).file);
+            followed.push(Place::new(&shown(path), 1).file);
         }
         if !found.topics.is_empty() {
             cluster.notes.append(found.notes);

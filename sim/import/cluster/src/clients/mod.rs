@@ -45,6 +45,8 @@ mod unread;
 use std::path::{Path, PathBuf};
 
 use trial_client::properties::ClientKind;
+use trial_import_inputs::files::shown;
+use trial_import_inputs::first_few;
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::folded;
 use trial_text::format::counted;
@@ -54,15 +56,14 @@ use self::creations::Creation;
 use self::profiles::Profiled;
 use self::settings::Settings;
 use self::tree::{Module, SettingsFile, Tree};
-use crate::description::first_few;
-use crate::files::shown;
 use crate::notes::{Gap, Notes};
 use crate::topics::decides_durability;
 use crate::{Defect, FileAccount, ImportError, ImportOptions, Place};
 
-pub(crate) use self::client::{Client, Library, Origin, Spelling, is_copied, is_valid};
+pub use self::client::is_copied;
+pub(crate) use self::client::{Client, Library, Origin, Spelling, is_valid};
 pub(crate) use self::environments::is_before_production;
-pub(crate) use self::folders::is_foreign;
+pub use self::folders::is_foreign;
 pub(crate) use self::settings::Setting;
 pub(crate) use self::tree::{CODE, SETTINGS, UnreadServers};
 pub(crate) use self::unread::shows_cluster;

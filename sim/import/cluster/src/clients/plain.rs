@@ -11,6 +11,8 @@
 //! `subscribe`, or a key that ends in `topic`.
 
 use trial_client::properties::{ClientKind, advice_if_unknown};
+use trial_import_inputs::files::{extension, shown};
+use trial_import_inputs::{first_few, is_appsettings};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{Sort, SortedSet};
 use trial_text::folded;
@@ -22,8 +24,6 @@ use super::settings::{Setting, Settings};
 use super::tokens::{Kind, Token, bracketed};
 use super::tree::{Module, SettingsFile};
 use super::{Application, Clients, Given, environments, profiles, unread};
-use crate::description::first_few;
-use crate::files::{extension, shown};
 use crate::notes::Gap;
 use crate::{Place, appsettings, mirrors, properties};
 
@@ -152,7 +152,7 @@ impl<'a> ClientFile<'a> {
             return None;
         }
 
-        let is_dotnets = appsettings::is_appsettings(&file.path);
+        let is_dotnets = is_appsettings(&file.path);
         let overrides =
             module.environment.iter().filter(|it| is_dotnets && appsettings::overrides_client(&it.key));
         let all = settings.entries.iter().chain(overrides);

@@ -6,13 +6,13 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files::{extension, without_login};
 use trial_sorted::{Sort, SortedSet};
 use trial_text::folded;
 
 use super::environments::is_before_production;
 use super::settings::{Setting, Settings};
 use super::tree::{Module, SettingsFile, Tree};
-use crate::files::{extension, without_login};
 
 /// The names of the files that the frameworks read by themselves, in rising precedence.
 const BASE_NAMES: [&str; 3] = ["microprofile-config", "bootstrap", "application"];

@@ -5,9 +5,10 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files::extension;
+
 use super::tree::is_code;
 use super::unread::{is_comment, letters};
-use crate::files::extension;
 use crate::images::Image;
 
 /// The parts of a type's name that show Kafka, or a product that speaks its protocol.

@@ -9,10 +9,11 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files::{self, extension};
 use trial_text::yaml::{Yaml, YamlValue};
 use trial_text::{folded, properties};
 
-use crate::files::{self, extension};
+use crate::documents::{Document, documents};
 use crate::{ImportError, Place};
 
 /// The most placeholders that one value may need. It ends cycles too.
@@ -169,12 +170,12 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Vec<Vec<Setting>>, Import
         return of_properties(&file, text, extension(path) == "properties");
     }
 
-    let flat = |document: files::Document| {
+    let flat = |document: Document| {
         let mut settings = Vec::new();
         flatten(&file, "", &document.yaml, &mut settings);
         settings
     };
-    Ok(files::documents(path, &without_build_variables(text))?.into_iter().map(flat).collect())
+    Ok(documents(path, &without_build_variables(text))?.into_iter().map(flat).collect())
 }
 
 /// Turns Maven's `@name@`, which is no YAML until the build has replaced it, into a placeholder.

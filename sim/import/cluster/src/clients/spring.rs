@@ -6,6 +6,7 @@
 //! `properties.auto-offset-reset` has no effect, and gets a note.
 
 use trial_client::properties::{ClientKind, Translation};
+use trial_import_inputs::first_few;
 use trial_text::folded;
 
 use super::client::{Client, Spelling};
@@ -122,7 +123,7 @@ fn read_producers(app: &Application<'_>, place: &Place, clients: &mut Clients) {
     let shared = app.scopes().filter(|it| !builds(it)).flat_map(Scope::written);
     let shared = Vec::from_iter(shared.chain(default_topic.map(|it| it.value)));
     if factories.len() > 1 && !shared.is_empty() {
-        let (owner, topics) = (&app.module.name, crate::description::first_few(&shared));
+        let (owner, topics) = (&app.module.name, first_few(&shared));
         clients.assume(Gap::Harmless, format!("that each producer factory of {owner} writes to {topics}"));
     }
 

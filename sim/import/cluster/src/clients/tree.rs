@@ -3,6 +3,9 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use trial_import_inputs::files::{self, extension, peek, shown};
+use trial_import_inputs::is_appsettings;
+use trial_import_inputs::walk::{Skipped, Walk, is_visible};
 use trial_sorted::SortedSet;
 
 use super::code::Source;
@@ -12,10 +15,9 @@ use super::creations::{self, Creation};
 use super::folders::{BUILDS, is_foreign, is_other_source_set, is_test};
 use super::settings::{self, Setting};
 use super::{resources, unread};
-use crate::files::{self, extension, peek, shown};
+use crate::documents::documents;
 use crate::notes::{Gap, Notes};
-use crate::walk::{Skipped, Walk, is_visible};
-use crate::{ImportError, Place, appsettings, compose};
+use crate::{ImportError, Place, compose};
 
 /// Larger files are generated, or data.
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -36,7 +38,7 @@ const LINKED_MAX: usize = 20_000;
 /// Returns true for an application's own settings, if they concern Kafka and are no template.
 fn is_needed_for_kafka(file: &SettingsFile, text: &str) -> bool {
     let lower = text.to_lowercase();
-    let concerns_kafka = match appsettings::is_appsettings(&file.path) {
+    let concerns_kafka = match is_appsettings(&file.path) {
         true => ["kafka", "bootstrapservers", "\"acks", "offset"].iter().any(|word| lower.contains(word)),
         false => file.stem().starts_with("application") && text.contains("kafka"),
     };
@@ -352,7 +354,7 @@ impl Tree {
         text: &str,
     ) -> Result<(), ImportError> {
         let is_yaml = matches!(&*extension(path), "yaml" | "yml");
-        let document = is_yaml.then(|| files::documents(path, text).ok()?.into_iter().next()).flatten();
+        let document = is_yaml.then(|| documents(path, text).ok()?.into_iter().next()).flatten();
         if let Some(document) = document.filter(|it| compose::is_compose(&it.yaml)) {
             self.services.add(&document, is_named);
             return Ok(());
@@ -420,9 +422,8 @@ fn is_aside(path: &Path, root: &Path) -> bool {
 /// Returns true for a file that is too large to have been written by hand, or of a kind that is large only as data.
 fn is_data(path: &Path) -> bool {
     let size = path.metadata().map_or(0, |it| it.len());
-    let is_written = is_code(path)
-        || appsettings::is_appsettings(path)
-        || matches!(&*extension(path), "properties" | "yaml" | "yml");
+    let is_written =
+        is_code(path) || is_appsettings(path) || matches!(&*extension(path), "properties" | "yaml" | "yml");
     size >= files::FILE_MIB_MAX << 20 || (size > FILE_BYTES_MAX && !is_written)
 }
 

@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use trial_client::properties::ClientKind;
+use trial_import_inputs::files::{extension, shown};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::folded;
 
@@ -23,7 +24,6 @@ use super::tokens::{Call, Kind, Token};
 use super::tree::Module;
 use super::{Client, Clients};
 use crate::Place;
-use crate::files::{extension, shown};
 use crate::notes::Gap;
 
 /// The libraries whose defaults Trial does not know, by a part of the name under which code imports them.

@@ -7,6 +7,8 @@
 
 use std::cell::RefCell;
 
+use trial_import_inputs::files;
+use trial_import_shell::{Invocation, Trace};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
 
@@ -17,9 +19,8 @@ use crate::description::{Description, Topic};
 use crate::images::{Image, Maker};
 use crate::notes::Gap;
 use crate::origins::{ConfigWay, ServiceStart};
-use crate::shell::{self, Invocation, Trace};
 use crate::tools::TOOLS;
-use crate::{ImportError, files, properties};
+use crate::{ImportError, documents, properties};
 
 /// Parts of the commands that start a broker. All but the first are images' own scripts.
 const LAUNCHERS: [&str; 6] =
@@ -55,7 +56,7 @@ impl Container {
         }
 
         let programs = [&LAUNCHERS[..], &TOOLS].concat();
-        let shell = shell::Container {
+        let shell = trial_import_shell::Container {
             environment: &environment,
             read: &|path| mounts.read(path),
             list: &|folder| mounts.list(folder),
@@ -340,7 +341,7 @@ impl Container {
         let source = match self.mounts.find(path) {
             Some(Content::Text(text)) => return properties::embedded(&format!("{name}: {path}"), &text),
             Some(Content::File(file)) if files::exists(&file) => {
-                return files::configs(&file, &files::read(&file)?);
+                return documents::configs(&file, &files::read(&file)?);
             }
             Some(Content::File(file)) => file.display().to_string(),
             Some(Content::External) | None => path.to_owned(),

@@ -6,10 +6,11 @@
 
 use std::path::{Path, PathBuf};
 
+use trial_import_inputs::files;
 use trial_scenarios::server_properties::Configs;
 
 use super::variables::{Scope, Usage};
-use crate::files::{self, Document};
+use crate::documents::Document;
 use crate::{ImportError, ImportOptions};
 
 /// The files that Compose looks for, in its order.

@@ -34,13 +34,14 @@ mod variables;
 
 use std::rc::Rc;
 
+use trial_import_inputs::{files, first_few};
 use trial_scenarios::START_SCRIPT_OF;
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{Sort, SortedSet};
 use trial_text::yaml::Yaml;
 
-use crate::description::{BROKERS_MAX, Description, Node, first_few};
-use crate::files::{self, Document};
+use crate::description::{BROKERS_MAX, Description, Node};
+use crate::documents::Document;
 use crate::notes::Gap;
 use crate::properties::{self, QUORUM_LISTS};
 use crate::{ImportError, ImportOptions, tools};

@@ -4,6 +4,8 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use trial_import_inputs::files;
+use trial_import_inputs::walk::{self, Skipped};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::yaml::Yaml;
 
@@ -11,8 +13,7 @@ use super::environment;
 use super::service::{Context, Service, cleared, host_path, is_reset, kept, replaces, short_or};
 use super::variables::{Scope, Usage};
 use crate::ImportError;
-use crate::files::{self, Document};
-use crate::walk::{self, Skipped};
+use crate::documents::{Document, documents};
 
 /// The longest chain of `extends` or `include`.
 const CHAIN_MAX: u32 = 16;
@@ -112,7 +113,7 @@ impl Project {
         let variables = Rc::new(environment::with_files(&context.variables, &env_files, &mut self.usage)?);
         let context = Context { folder, variables };
         for path in files.iter().filter(|path| files::exists(path)) {
-            for document in files::documents(path, &files::read(path)?)? {
+            for document in documents(path, &files::read(path)?)? {
                 self.add(&document, &context, depth + 1)?;
             }
         }
@@ -257,7 +258,7 @@ fn apply(
             let (documents, context) = match path {
                 Some(path) => {
                     let context = Context { folder: path.with_file_name(""), ..context.clone() };
-                    (files::documents(&path, &files::read(&path)?)?, context)
+                    (documents(&path, &files::read(&path)?)?, context)
                 }
                 None => (vec![file.clone()], context.clone()),
             };

@@ -24,7 +24,7 @@ use super::broker::Container;
 use super::companions;
 use super::variables::Usage;
 use crate::description::Description;
-use crate::files::Document;
+use crate::documents::Document;
 use crate::{ContainerOptions, ImportError};
 
 /// The top-level field by which Trial knows its own override file.

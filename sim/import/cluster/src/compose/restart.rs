@@ -1,11 +1,12 @@
 //! Turns the restart policies of the brokers' services into a supervisor.
 
+use trial_import_inputs::first_few;
 use trial_scenarios::Supervisor;
 use trial_text::quantity::parse_span;
 
 use super::broker::Container;
 use super::service::Service;
-use crate::description::{Description, first_few};
+use crate::description::Description;
 
 /// Gives the cluster a supervisor if all its servers have a restart policy.
 pub(super) fn add_supervisor(servers: &[Container], cluster: &mut Description) {

@@ -1,12 +1,12 @@
 //! Collects the [`Wiring`] of a project that is to be served.
 
+use trial_import_shell::is_known;
 use trial_sorted::SortedSet;
 
 use super::broker::Container;
 use super::{Replacement, listeners, ports};
 use crate::description::Description;
 use crate::notes::Gap;
-use crate::shell::is_known;
 use crate::wiring::{Security, Wiring};
 use crate::{ImportError, ServeOptions};
 

@@ -3,13 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use trial_import_inputs::files;
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::yaml::{Yaml, YamlValue};
 
 use super::variables::{Scope, Usage};
+use crate::ImportError;
 use crate::fields::scalar;
-use crate::{ImportError, files};
 
 /// The surroundings of a definition.
 #[derive(Clone)]

@@ -3,13 +3,13 @@
 //! Such a connector reaches no real database or other system, so of the sources only Datagen writes records. None of a
 //! script's records, schemas or SQL are sent.
 
+use trial_import_shell::{Upload, is_known};
 use trial_service_api::ConfigFile;
 
 use super::broker::Container;
 use super::project::Content;
 use crate::connect::Connector;
 use crate::description::{Companions, Description};
-use crate::shell::{Upload, is_known};
 
 /// Returns true if the container's script sends Connect a connector.
 pub(super) fn has_connectors(container: &Container) -> bool {

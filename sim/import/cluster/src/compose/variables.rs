@@ -2,14 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use trial_import_inputs::files;
+use trial_import_shell::name_length;
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
 use trial_text::yaml::YamlValue;
 
 use super::service::is_reset;
-use crate::files::Document;
-use crate::shell::name_length;
-use crate::{ImportError, files};
+use crate::ImportError;
+use crate::documents::Document;
 
 /// The deepest nesting of defaults that is substituted.
 const NESTING_MAX: u32 = 16;

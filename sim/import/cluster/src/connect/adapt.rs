@@ -7,10 +7,10 @@
 use std::path::{Component, Path, PathBuf};
 
 use trial_connect_api::has_placeholder;
+use trial_import_inputs::files;
 use trial_java::json::Json;
 
 use super::Connector;
-use crate::files;
 
 const RENAMED_IN_DEBEZIUM: [(&str, &str); 5] = [
     ("database.server.name", "topic.prefix"),

@@ -13,8 +13,8 @@ use trial_service_api::ConfigFile;
 use trial_text::yaml::Yaml;
 
 use crate::ImportError;
+use crate::documents::Document;
 use crate::fields::{configs, count, scalar, switch};
-use crate::files::Document;
 use crate::kubernetes;
 
 pub(crate) use write::{add_to, add_workers};

@@ -6,12 +6,12 @@
 
 use toml::Table;
 use trial_connect_api::{NeededTable, Placement, Settings, TABLES_OF, Transforms, WholePattern};
+use trial_import_inputs::first_few;
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::DraftSection;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::Connector;
-use crate::description::first_few;
 use crate::sections::TableSpec;
 use crate::{examples, sections};
 

@@ -3,6 +3,7 @@
 use trial_connect_api::{Converter, ConverterRole, Settings, Validation, is_harmless};
 use trial_connect_worker::task::{self, TaskSettings};
 use trial_connect_worker::{ConnectDeployment, WorkerSettings, wrong_connector};
+use trial_import_inputs::first_few;
 use trial_node::Span;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;
@@ -13,7 +14,6 @@ use trial_text::format::counted;
 use super::adapt::{adapt, is_template};
 use super::tables::Databases;
 use super::{ConnectSetup, Connector, WORKERS_MAX, Workers, may_be_copied};
-use crate::description::first_few;
 use crate::sections;
 use crate::write::Outline;
 

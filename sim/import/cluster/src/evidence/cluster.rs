@@ -4,6 +4,7 @@
 //! the ids. If the evidence names no controller, the run gets three dedicated ones. The run starts with empty topics
 //! and full ISRs. It gets the real leaders by making them the preferred ones, unless it replays a preferred election.
 
+use trial_import_inputs::first_few;
 use trial_metadata::config::ConfigScope;
 use trial_metadata::feature::{METADATA_VERSION_FEATURE, features};
 use trial_node::{Behavior, KafkaVersion};
@@ -16,9 +17,7 @@ use super::infer::{Step, Story};
 use super::merge::PARTITIONS_MAX;
 use super::state::{Partition, State};
 use super::window::Window;
-use crate::description::{
-    BROKERS_MAX, Description, FEATURES, INTERNAL_TOPICS, Node, Topic, first_few, number,
-};
+use crate::description::{BROKERS_MAX, Description, FEATURES, INTERNAL_TOPICS, Node, Topic, number};
 use crate::notes::Gap;
 use crate::properties::{self, QUORUM_LISTS};
 

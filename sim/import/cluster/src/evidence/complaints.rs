@@ -18,6 +18,9 @@
 //! line has no date. A time without a zone is taken to be on the servers' clock. Without such an incident every error
 //! counts, whatever `--from` and `--until` say.
 
+use trial_import_logs::names::Entry;
+use trial_import_logs::table::{Match, TABLE};
+use trial_import_logs::tally::Tally;
 use trial_node::Span;
 use trial_run_record::{IncidentSymptom, SymptomKind};
 use trial_sorted::{SortedMap, SortedSet};
@@ -27,9 +30,6 @@ use super::symptoms::Symptoms;
 use super::unplaced::Unplaced;
 use super::window::Window;
 use crate::description::{Description, Topic};
-use crate::incident::names::Entry;
-use crate::incident::table::{Match, TABLE};
-use crate::incident::tally::Tally;
 use crate::write::Outline;
 
 /// Errors that follow each other within this time belong to one outage.

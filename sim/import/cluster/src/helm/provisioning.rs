@@ -5,7 +5,7 @@ use super::values::Values;
 use crate::description::{BROKERS_MAX, Description, Topic};
 use crate::fields::{configs, count};
 use crate::notes::Gap;
-use crate::{ImportError, shell, tools};
+use crate::{ImportError, tools};
 
 const PARTITIONS_MAX: u32 = i32::MAX as u32;
 
@@ -53,7 +53,7 @@ pub(super) fn read(values: &Values, cluster: &mut Description) -> Result<(), Imp
 
 fn run_scripts(values: &Values, fields: &[&str], cluster: &mut Description) {
     let environment = environment(&values.at(&["provisioning", "extraEnvVars"]));
-    let container = shell::Container {
+    let container = trial_import_shell::Container {
         environment: &environment,
         read: &|_| None,
         list: &|_| Vec::new(),

@@ -2,12 +2,13 @@
 
 use std::ops::RangeInclusive;
 
+use trial_import_inputs::files;
 use trial_sorted::SortedMap;
 use trial_text::yaml::{Yaml, YamlValue};
 
 use super::layouts::OLD_SETTINGS;
 use crate::description::release;
-use crate::files::Document;
+use crate::documents::Document;
 use crate::{ImportError, fields, kubernetes};
 
 /// The chart's keys at the top level and for pods, in any version, besides [`OLD_SETTINGS`].
@@ -157,7 +158,7 @@ fn of_release(spec: &Yaml) -> Option<(Yaml, Option<u32>)> {
 /// The version on which the `Chart.yaml` beside a parent chart's values depends.
 fn dependency_version(values: &Document) -> Option<u32> {
     let path = Some(values.beside("Chart.yaml")).filter(|path| path.is_file())?;
-    let chart = Yaml::documents(&crate::files::read(&path).ok()?).ok()?.pop()?;
+    let chart = Yaml::documents(&files::read(&path).ok()?).ok()?.pop()?;
     let dependencies = chart.at(&["dependencies"]);
     let kafka = dependencies
         .items()

@@ -6,8 +6,8 @@ use super::{
     ZONE_LABELS, agree, kind, name, namespace, pinned_zones, title, unused_fields, warn_of_unused_racks,
 };
 use crate::description::{BROKERS_MAX, Description, Node, Topic};
+use crate::documents::Document;
 use crate::fields::{configs, count};
-use crate::files::Document;
 use crate::images::Image;
 use crate::notes::Gap;
 use crate::{ImportError, properties};

@@ -7,7 +7,7 @@ use trial_sorted::SortedSet;
 use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description};
-use crate::files::Document;
+use crate::documents::Document;
 use crate::notes::Gap;
 use crate::{ImportError, ImportOptions};
 

@@ -8,8 +8,8 @@ use super::{
 };
 use crate::ImportError;
 use crate::description::{BROKERS_MAX, Description, Node, Topic, release};
+use crate::documents::Document;
 use crate::fields::{configs, count};
-use crate::files::Document;
 use crate::notes::Gap;
 
 /// The starts of the configs that the operator drops from `spec.kafka.config`.

@@ -5,7 +5,7 @@
 
 use super::Site;
 use crate::description::{BROKERS_ASSUMED, BROKERS_MAX, Description};
-use crate::files::Sources;
+use crate::sources::Sources;
 use crate::{ImportError, ImportOptions};
 
 /// Describes a site. Its topics are those that the files give it, if any.

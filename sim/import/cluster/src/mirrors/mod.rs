@@ -25,7 +25,7 @@ use trial_sorted::SortedSet;
 
 use crate::ImportError;
 use crate::connect::{ConnectSetup, Connector};
-use crate::files::Document;
+use crate::documents::Document;
 
 pub(crate) use connectors::is_of_mirror;
 pub(crate) use properties::is_of_mirror_maker;

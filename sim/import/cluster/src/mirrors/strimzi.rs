@@ -8,8 +8,8 @@ use super::{Mirroring, Site};
 use crate::ImportError;
 use crate::connect::{strimzi_config, strimzi_workers};
 use crate::description::settings_note;
+use crate::documents::Document;
 use crate::fields::configs;
-use crate::files::Document;
 
 /// The fields of a mirror that override a setting of its connectors.
 const PATTERNS: [(&str, &str); 6] = [

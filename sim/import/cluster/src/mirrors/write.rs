@@ -1,6 +1,7 @@
 //! Drafts a scenario of mirrored clusters, with a load on one of them and its loss.
 
 use trial_connect_api::Settings;
+use trial_import_inputs::first_few;
 use trial_mirror_maker::FlowSettings;
 use trial_node::Span;
 use trial_scenarios::server_properties::LeftOut;
@@ -10,10 +11,10 @@ use trial_text::format::counted;
 
 use super::{Flow, Mirroring, clusters};
 use crate::connect::ConnectSetup;
-use crate::description::{Description, Group, Topic, first_few};
-use crate::files::Sources;
+use crate::description::{Description, Group, Topic};
 use crate::layout::Layout;
 use crate::notes::Gap;
+use crate::sources::Sources;
 use crate::write::{self, Outline};
 use crate::{FailingPart, ImportError, ImportOptions, Imported, examples, sections, topics};
 

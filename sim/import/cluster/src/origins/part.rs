@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files::shown;
 use trial_text::folded;
 use trial_text::yaml::{Yaml, YamlValue};
 
 use super::{Advice, Place};
-use crate::files::shown;
 
 /// The most lines of one part, in which YAML's aliases can multiply.
 const LINES_MAX: usize = 20_000;

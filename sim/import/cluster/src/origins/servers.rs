@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use trial_import_inputs::files;
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
@@ -13,7 +14,7 @@ use trial_text::yaml::Yaml;
 use super::part::{Part, words};
 use super::service::{BrokerService, ServiceStart};
 use super::{Advice, Place};
-use crate::files::{self, Document};
+use crate::documents::Document;
 use crate::kubernetes;
 
 /// The most lines between a topic's name and its settings in a script, a chart's values or Terraform.

@@ -9,11 +9,11 @@
 
 use std::path::{Path, PathBuf};
 
+use trial_import_inputs::files;
 use trial_text::yaml::{Yaml, YamlValue};
 
 use super::Advice;
 use super::part::{Found, Part, words};
-use crate::files;
 
 /// The way in which a new config reaches a container's broker.
 #[derive(Clone, Debug)]

@@ -7,11 +7,11 @@ use hcl::expr::{
     UnaryOperator,
 };
 use hcl::template::{Directive, Element, Strip, Template};
+use trial_import_inputs::files;
 
 use super::functions;
 use super::module::Module;
 use super::value::{Fields, Value};
-use crate::files;
 
 /// The names that an expression can see.
 #[derive(Clone)]

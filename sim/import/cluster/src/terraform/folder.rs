@@ -3,11 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use hcl::{Body, Expression, Structure};
+use trial_import_inputs::files;
+use trial_import_inputs::walk::{self, Skipped};
 use trial_sorted::SortedMap;
 
 use super::Source;
-use crate::walk::{self, Skipped};
-use crate::{ImportError, files};
+use crate::ImportError;
 
 /// A block, or a local, which is kept as a block with the argument `value`.
 pub(super) struct Definition {

@@ -17,12 +17,13 @@ mod value;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use trial_import_inputs::files;
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::clients::is_before_production;
 use crate::description::Description;
 use crate::notes::Gap;
-use crate::{ImportError, ImportOptions, files};
+use crate::{ImportError, ImportOptions};
 use folder::{Folder, files_in};
 use module::{Evaluation, Module};
 use plan::FoundResources;

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use trial_import_inputs::files;
 use trial_scenarios::machines::MachineCatalog;
 use trial_scenarios::server_properties::Configs;
 use trial_text::format::counted;
@@ -11,7 +12,7 @@ use super::value::Value;
 use crate::description::{BROKERS_MAX, Description, Machine, Node, Topic, release};
 use crate::notes::Gap;
 use crate::topics::decides_durability;
-use crate::{ImportError, ImportOptions, files, properties};
+use crate::{ImportError, ImportOptions, properties};
 
 /// MSK runs three controllers or ZooKeeper servers, and does not say where.
 const CONTROLLERS: u32 = 3;

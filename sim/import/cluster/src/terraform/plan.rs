@@ -3,15 +3,16 @@
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use trial_import_inputs::files;
 use trial_sorted::SortedSet;
 
 use super::folder::Definition;
 use super::module::{Instance, Module};
 use super::msk::MskCluster;
 use super::value::{Fields, Value};
+use crate::ImportError;
 use crate::foreign::LIVE;
 use crate::notes::Notes;
-use crate::{ImportError, files};
 
 /// The deepest nesting of modules that is followed.
 const MODULES_DEEP_MAX: usize = 8;

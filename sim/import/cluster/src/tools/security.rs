@@ -1,10 +1,10 @@
 //! The users and ACLs that scripts create. Only a cluster that is served gets them.
 
+use trial_import_shell::is_known;
 use trial_scenarios::write::{DraftSection, Entry};
 
 use super::{Arguments, Script, added_configs};
 use crate::notes::Gap;
-use crate::shell::is_known;
 
 /// The options of `kafka-acls` that take a value, and those that take none.
 pub(super) const OF_ACLS: [&str; 2] = [

@@ -2,20 +2,15 @@
 
 mod client_settings;
 mod clients;
-mod cloudwatch;
 mod compose;
 mod connect;
 mod containers;
 mod evidence;
 mod helm;
-mod incident_settings;
-mod incident_words;
 mod log_forms;
 mod mirror_readers;
 mod mirrors;
 mod operators;
-mod prometheus;
-mod prometheus_brokers;
 mod served;
 mod settings;
 mod symptoms;

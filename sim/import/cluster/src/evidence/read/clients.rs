@@ -1,14 +1,14 @@
 //! Turns the known errors of an entry into complaints.
 
+use trial_import_logs::family::ClientFamily;
+use trial_import_logs::names::Entry;
+use trial_import_logs::table::{Match, TABLE, Wording, lowered};
 use trial_run_record::SymptomKind::{self, FailedSends, PollTimeout, RefusedWrites};
 use trial_text::sieve::around;
 
 use super::Reader;
 use super::stamp::Stamp;
 use crate::evidence::complaints::{Complaint, is_of_producer};
-use crate::incident::ClientFamily;
-use crate::incident::names::Entry;
-use crate::incident::table::{Match, TABLE, Wording, lowered};
 
 /// The words with which clients report a send after all of its retries.
 const FINAL: [&str; 8] = [

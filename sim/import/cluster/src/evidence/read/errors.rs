@@ -6,14 +6,14 @@
 
 use std::ops::Range;
 
+use trial_import_logs::family::ClientFamily;
+use trial_import_logs::lines::{is_of_log, level};
+use trial_import_logs::names::Entry;
+use trial_import_logs::table::{Match, TABLE, Wording, lowered};
 use trial_text::sieve::{Sieve, around, line_end};
 
 use super::Reader;
 use crate::evidence::unplaced::UNNAMED;
-use crate::incident::ClientFamily;
-use crate::incident::names::Entry;
-use crate::incident::table::{Match, TABLE, Wording, lowered};
-use crate::logs::lines::{is_of_log, level};
 
 const MARKS: [&str; 5] = ["ERROR", "FATAL", "WARN", "Exception", "java.lang."];
 /// A class of any other package could be a word of the user's data.

@@ -7,12 +7,12 @@
 //! gets a note if it lacks some of its hits.
 
 use serde_json::{Deserializer, Value};
+use trial_import_logs::lines::{is_of_log, plain};
 use trial_sorted::{Sort, SortedMap};
 use trial_text::sieve::{around, line_end};
 
 use super::json::{Finder, LogEvent};
 use super::{HELD_MAX, Reader, label};
-use crate::logs::lines::{is_of_log, plain};
 
 /// The length of the largest value that is parsed whole.
 const VALUE_MAX: usize = 16 << 20;

@@ -15,10 +15,10 @@
 use std::borrow::Cow;
 
 use serde_json::Value;
+use trial_import_logs::lines::{is_of_log, level};
 use trial_text::sieve::Sieve;
 
 use super::stamp::Stamps;
-use crate::logs::lines::{is_of_log, level};
 
 /// A message with the time and the source that the export gives it.
 #[derive(Clone, Default)]

@@ -11,6 +11,7 @@ use super::records::{id, partition_fields, registration_change};
 use super::stamp::Stamp;
 use crate::evidence::clock::whole_zone;
 use crate::evidence::facts::{Event, Fact, Origin, Owner, PartitionFact, Sign, Stage, fingerprint};
+use crate::images::apache_release;
 
 /// The marks before the id of the node that writes a line.
 const WRITERS: [&str; 9] = [
@@ -153,7 +154,7 @@ impl Entry<'_> {
                 self.disk_sign(Sign::DiskFull);
             }
             Meaning::Version => {
-                self.stream.release = Some(apache(values[1].parse().ok()?, values[2].parse().ok()?))
+                self.stream.release = Some(apache_release((values[1].parse().ok()?, values[2].parse().ok()?)))
             }
             Meaning::StartTime => {
                 let ahead = self.stamp.at - integer(values[0]).filter(|at| *at > 0)?;
@@ -415,11 +416,6 @@ impl Entry<'_> {
         self.evidence.lines += 1;
         self.evidence.add(Fact { at: self.stamp.at, origin, is_standing: self.is_standing, event });
     }
-}
-
-/// Converts a version of Confluent Platform, and leaves one of Apache Kafka as it is.
-fn apache(major: u32, minor: u32) -> (u32, u32) {
-    if major < 5 { (major, minor) } else { crate::images::kafka_in_confluent((major, minor)) }
 }
 
 fn word(text: &str) -> &str {

@@ -28,6 +28,11 @@ use std::io::{self, Read};
 use std::path::Path;
 use std::sync::LazyLock;
 
+use trial_import_inputs::files::{FILE_MIB_MAX, exists, shown, too_large};
+use trial_import_logs::file::{LogFile, LogPart};
+use trial_import_logs::lines::{LEVELS, is_of_log, plain};
+use trial_import_logs::names::Entry;
+use trial_import_logs::table::{TABLE, lowered, opening};
 use trial_log::dump::{Decoder, Dump, DumpOptions};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
@@ -38,11 +43,6 @@ use trial_wire::Batch;
 use trial_wire::batch::{HEADER_LEN, RECORDS_MAX};
 
 use super::facts::Evidence;
-use crate::files::{FILE_MIB_MAX, exists, shown, too_large};
-use crate::incident::names::Entry;
-use crate::incident::table::{TABLE, lowered, opening};
-use crate::logs::file::{LogFile, LogPart};
-use crate::logs::lines::{LEVELS, is_of_log, plain};
 use crate::{FileAccount, ImportError};
 use phrases::{PHRASES, Phrase, TELLING};
 

@@ -3,13 +3,13 @@
 //! Lines that a terminal or a mail has wrapped are joined only in a text of up to 256 KiB. A note says so, and another
 //! reports lines that look cut off.
 
+use trial_import_logs::lines::is_of_log;
 use trial_scenarios::server_properties::Configs;
 use trial_text::sieve::{around, shaped};
 
 use super::Reader;
 use super::phrases::Phrase;
 use crate::evidence::facts::commonest;
-use crate::logs::lines::is_of_log;
 
 /// A longer text is taken for a file as Kafka wrote it.
 pub(super) const LENGTH_MAX: usize = 256 << 10;

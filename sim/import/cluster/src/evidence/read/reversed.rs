@@ -1,9 +1,9 @@
 //! Turns round a log that has its newest line first.
 
+use trial_import_logs::lines::is_of_log;
 use trial_text::sieve::shaped;
 
 use super::stamp::Stamps;
-use crate::logs::lines::is_of_log;
 
 /// The number of lines that tell a log's direction.
 const SAMPLE: usize = 5_000;

@@ -1,4 +1,0 @@
-//! The parts that all readers of logs share.
-
-pub(crate) mod file;
-pub(crate) mod lines;
