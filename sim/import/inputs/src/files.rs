@@ -40,7 +40,9 @@ pub fn unreadable(path: &Path, error: io::Error) -> ImportError {
 pub fn check_encoding(path: &Path, bytes: &[u8]) -> Result<(), ImportError> {
     let is_wide_word =
         |window: &[u8]| matches!(window, [b' '..=b'~', 0, b' '..=b'~', 0, b' '..=b'~', 0, b' '..=b'~']);
-    if bytes.contains(&0) && bytes.windows(7).any(is_wide_word) {
+    // A program or a segment may hold such words too, but its header has more NULs in a row than any text.
+    let is_binary = bytes.windows(3).take(64).any(|window| window == [0; 3]);
+    if !is_binary && bytes.contains(&0) && bytes.windows(7).any(is_wide_word) {
         return Err(ImportError::new(shown(path), "has UTF-16 without a byte order mark; save it as UTF-8"));
     }
     Ok(())

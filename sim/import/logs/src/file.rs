@@ -7,6 +7,7 @@ use std::path::Path;
 use flate2::read::MultiGzDecoder;
 use trial_import_inputs::files::{check_encoding, extension, shown, unreadable};
 use trial_import_inputs::{ImportError, dropped};
+use trial_text::sieve::around;
 use trial_text::{decode_text, utf8_stream};
 
 /// The kind of a file shows within this many bytes.
@@ -49,10 +50,7 @@ impl LogFile {
         if ARCHIVES.iter().any(|start| head.starts_with(start)) || head.get(257..262) == Some(b"ustar") {
             return Err(ImportError::new(shown(path), "is an archive; unpack it, and import the folder"));
         }
-        // A segment starts with an offset, and its records may hold any text.
-        if !head.starts_with(&[0, 0]) {
-            check_encoding(path, head)?;
-        }
+        check_encoding(path, head)?;
         Ok(file)
     }
 
@@ -80,7 +78,13 @@ impl LogFile {
             Ok(()) if bytes.len() as u64 >= bytes_min => None,
             outcome => Some(outcome),
         };
-        LogPart { text: decode_text(&bytes), end }
+
+        // Decoding leaves such a text as it is, but needs a minute per gigabyte if its lines are not ASCII.
+        let text = match str::from_utf8(&bytes) {
+            Ok(text) if around(text, "\u{feff}").is_none() => text.to_owned(),
+            _ => decode_text(&bytes),
+        };
+        LogPart { text, end }
     }
 
     fn read_lines(&mut self, bytes_min: u64, bytes: &mut Vec<u8>) -> io::Result<()> {

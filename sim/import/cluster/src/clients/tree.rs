@@ -1,6 +1,5 @@
 //! Walks a repository, and sorts its files into modules: the folders that each build one application.
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use trial_import_inputs::files::{self, extension, peek, shown};
@@ -273,13 +272,10 @@ impl Tree {
             return Ok(());
         }
         if !(is_build || is_searched(path)) {
-            if creations::is_searched(path) {
-                match peek(path) {
-                    Ok(text) => self.add_creations(path, root, &text),
-                    // A compiled program can look like UTF-16.
-                    Err(_) if ending.is_empty() && File::open(path).is_ok() => {}
-                    Err(error) => self.notes.skip(&Skipped(error)),
-                }
+            if creations::is_searched(path)
+                && let Some(text) = self.or_skip(peek(path).map_err(Skipped))
+            {
+                self.add_creations(path, root, &text);
             }
             return Ok(());
         }

@@ -121,7 +121,8 @@ fn a_file_in_utf_16_without_a_mark_is_skipped_or_refused() {
         assert!(scenario.contains("files-skipped") || !scenario.contains("[cluster]"), "{scenario}");
     }
 
-    assert_has(&beside_sound(&[("web/split.js", "line.split('\0')")]), &[NOTHING]);
+    let others = [("web/split.js", "line.split('\0')"), ("tools/program", "\x7fELF\0\0\0\0w\0i\0d\0e\0")];
+    assert_has(&beside_sound(&others), &[NOTHING]);
 }
 
 #[test]
@@ -526,8 +527,8 @@ fn a_creation_that_is_read_or_sound_or_only_told_of_decides_nothing() {
     let scenario = beside_sound(&[
         ("README", CREATE),
         ("README.md", CREATE),
-        ("docs/Makefile", CREATE),
-        ("docs/create.py", &format!("{ADMIN}\nNewTopic(name(), 3, 1)")),
+        ("doc/Makefile", CREATE),
+        ("doc/create.py", &format!("{ADMIN}\nNewTopic(name(), 3, 1)")),
         ("trial.toml", "[[topic]]\nname = 'orders'\nreplication_factor = 1"),
         ("tests/Makefile", CREATE),
         ("dev/Makefile", CREATE),
