@@ -410,12 +410,17 @@ impl Sources {
             if cluster.clients.has_file(&path) || (is_repository && shown(&path).contains("-lock.")) {
                 has_configs = true;
             } else if matches!(&*extension(&path), "yaml" | "yml" | "json" | "properties" | "tf") {
-                let error = self.add_file(&path, false, cluster).err();
-                if let Some(error) = error {
-                    if shows_cluster(&path) {
-                        self.malformed_cluster.push(error.place.clone());
+                match self.add_file(&path, false, cluster) {
+                    Ok(()) => {}
+                    Err(error) if is_repository && read(&path).is_err() => {
+                        cluster.notes.skip(&Skipped(error))
                     }
-                    self.malformed.push(error);
+                    Err(error) => {
+                        if shows_cluster(&path) {
+                            self.malformed_cluster.push(error.place.clone());
+                        }
+                        self.malformed.push(error);
+                    }
                 }
                 has_configs |= self.evidence.files.last() != Some(&shown(&path));
             } else if may_be_evidence(&path, false)

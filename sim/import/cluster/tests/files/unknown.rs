@@ -111,7 +111,7 @@ fn a_file_in_utf_16_without_a_mark_is_skipped_or_refused() {
         let note = format!("left out ./{name}: it {NO_MARK}");
         let scenario = import(&files, &options);
         let (_, unknown) = scenario.split_once("[[unknown]]").expect(&scenario);
-        assert_has(unknown, &["files-skipped", &note]);
+        assert_has(unknown, &["files-skipped", &note, "![[unknown]]"]);
 
         assert_has(&import_named(&files, &[name], &options), &[NO_MARK, "![cluster]"]);
 
