@@ -4,9 +4,9 @@ use anyhow::Result;
 use trial_commands::out::status::Status;
 use trial_commands::out::{self, complain, say};
 use trial_commands::why::evidence::{Evidence, SearchOptions};
+use trial_diagnosis::incident::{Incident, IncidentSources, SeenError, known_errors};
 use trial_diagnosis::{Diagnosis, Search, clues, incident_of};
 use trial_import::ImportOptions;
-use trial_import::incident::{Incident, IncidentSources, SeenError, known_errors};
 use trial_reports::layout::Length;
 use trial_user_files::OutputFolder;
 
@@ -35,6 +35,7 @@ pub fn search(evidence: &Evidence<'_>, options: &SearchOptions<'_>) -> Result<bo
     incident.kafka = options.kafka.or(incident.kafka);
     incident.brokers = options.brokers.or(incident.brokers);
     if incident.errors.is_empty() {
+        incident.unread.iter().for_each(|note| complain!("note: {note}"));
         return Ok(false);
     }
 

@@ -1,5 +1,6 @@
 //! The notes of an import, each with what it means for a verdict.
 
+use trial_import_inputs::walk::Skipped;
 use trial_run_record::{Reservation, ReservationKind};
 
 /// The bearing of something that an import left out or made up. All but the first make a pass inconclusive.
@@ -47,6 +48,14 @@ impl Notes {
             self.unknown.push(kind.because(note.clone()));
         }
         self.lines.push(note);
+    }
+
+    /// Notes a file or folder that could not be read. Several readers may meet it.
+    pub fn skip(&mut self, skipped: &Skipped) {
+        let note = skipped.to_string().replace(char::is_control, " ");
+        if self.unknown.iter().all(|known| known.what != note) {
+            self.add(Gap::Files, note);
+        }
     }
 
     /// Returns the list to which notes are added that cannot change a verdict.

@@ -34,13 +34,14 @@ mod variables;
 
 use std::rc::Rc;
 
+use trial_import_inputs::{files, first_few};
 use trial_scenarios::START_SCRIPT_OF;
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{Sort, SortedSet};
 use trial_text::yaml::Yaml;
 
-use crate::description::{BROKERS_MAX, Description, Node, first_few};
-use crate::files::{self, Document};
+use crate::description::{BROKERS_MAX, Description, Node};
+use crate::documents::Document;
 use crate::notes::Gap;
 use crate::properties::{self, QUORUM_LISTS};
 use crate::{ImportError, ImportOptions, tools};
@@ -158,6 +159,11 @@ pub(crate) fn read(
     }
     for other in others.iter().filter(|other| may_set_up_kafka(other) && replicas(other) != Ok(0)) {
         add_script(other, &other_hosts, cluster);
+    }
+    for container in servers.iter().chain(&others) {
+        for skipped in container.mounts.skipped.borrow().iter() {
+            cluster.notes.skip(skipped);
+        }
     }
 
     if let Some(plan) = cluster.wiring.as_mut().and_then(|wiring| wiring.replacement.as_mut()) {

@@ -4,6 +4,8 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use trial_import_inputs::files;
+use trial_import_inputs::walk::{self, Skipped};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::yaml::Yaml;
 
@@ -11,7 +13,7 @@ use super::environment;
 use super::service::{Context, Service, cleared, host_path, is_reset, kept, replaces, short_or};
 use super::variables::{Scope, Usage};
 use crate::ImportError;
-use crate::files::{self, Document};
+use crate::documents::{Document, documents};
 
 /// The longest chain of `extends` or `include`.
 const CHAIN_MAX: u32 = 16;
@@ -111,7 +113,7 @@ impl Project {
         let variables = Rc::new(environment::with_files(&context.variables, &env_files, &mut self.usage)?);
         let context = Context { folder, variables };
         for path in files.iter().filter(|path| files::exists(path)) {
-            for document in files::documents(path, &files::read(path)?)? {
+            for document in documents(path, &files::read(path)?)? {
                 self.add(&document, &context, depth + 1)?;
             }
         }
@@ -128,7 +130,12 @@ impl Project {
                 by_target.insert(target.clone(), contents.get(name).cloned().unwrap_or(Content::External));
             }
         }
-        Mounts { by_target, working_dir: service.working_dir.clone(), found: RefCell::default() }
+        Mounts {
+            by_target,
+            working_dir: service.working_dir.clone(),
+            found: RefCell::default(),
+            skipped: RefCell::default(),
+        }
     }
 }
 
@@ -138,6 +145,8 @@ pub(super) struct Mounts {
     working_dir: String,
     /// The user's files that have been asked for.
     pub found: RefCell<SortedSet<PathBuf>>,
+    /// The files and folders that were asked for and could not be read.
+    pub skipped: RefCell<Vec<Skipped>>,
 }
 
 impl Mounts {
@@ -171,9 +180,10 @@ impl Mounts {
             if let (Content::File(source), Ok(inner)) = (content, folder.strip_prefix(target))
                 && source.is_dir()
             {
-                paths.extend(
-                    source.join(inner).read_dir().into_iter().flatten().flatten().map(|it| it.path()),
-                );
+                match walk::list(&source.join(inner)) {
+                    Ok(listed) => paths.extend(listed),
+                    Err(skipped) => self.skipped.borrow_mut().push(skipped),
+                }
             }
         }
 
@@ -193,7 +203,9 @@ impl Mounts {
     /// The text of a mounted file.
     pub fn read(&self, path: &str) -> Option<String> {
         match self.find(path)? {
-            Content::File(path) if files::exists(&path) => files::read(&path).ok(),
+            Content::File(path) if files::exists(&path) => {
+                files::read(&path).map_err(|error| self.skipped.borrow_mut().push(Skipped(error))).ok()
+            }
             Content::Text(text) => Some(text),
             _ => None,
         }
@@ -246,7 +258,7 @@ fn apply(
             let (documents, context) = match path {
                 Some(path) => {
                     let context = Context { folder: path.with_file_name(""), ..context.clone() };
-                    (files::documents(&path, &files::read(&path)?)?, context)
+                    (documents(&path, &files::read(&path)?)?, context)
                 }
                 None => (vec![file.clone()], context.clone()),
             };

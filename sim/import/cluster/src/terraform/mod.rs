@@ -17,12 +17,13 @@ mod value;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use trial_import_inputs::files;
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::clients::is_before_production;
 use crate::description::Description;
 use crate::notes::Gap;
-use crate::{ImportError, ImportOptions, files};
+use crate::{ImportError, ImportOptions};
 use folder::{Folder, files_in};
 use module::{Evaluation, Module};
 use plan::FoundResources;
@@ -161,7 +162,10 @@ fn plan(
     {
         plan.clusters.retain(|found| found.address.starts_with("module."));
     }
-    for file in &folder.unread {
+    for skipped in &folder.skipped {
+        plan.notes.skip(skipped);
+    }
+    for file in &folder.invalid {
         plan.notes.add(Gap::Files, format!("left out {file}, which is not valid HCL"));
     }
     Ok(plan)
@@ -187,7 +191,8 @@ fn inputs<'a>(
     let stem = |path: &Path| {
         path.file_name().unwrap_or_default().to_string_lossy().trim_end_matches(".json").to_owned()
     };
-    let found = files_in(root.root).into_iter().filter(|path| is_variables(path));
+    let found = files_in(root.root).inspect_err(|skipped| plan.notes.skip(skipped)).unwrap_or_default();
+    let found = found.into_iter().filter(|path| is_variables(path));
     let (mut loaded, others): (Vec<_>, Vec<_>) =
         found.partition(|path| stem(path) == "terraform.tfvars" || stem(path).ends_with(".auto.tfvars"));
     loaded.stable_sort_by_key(|path| stem(path) != "terraform.tfvars");

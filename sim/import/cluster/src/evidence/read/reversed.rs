@@ -1,5 +1,6 @@
 //! Turns round a log that has its newest line first.
 
+use trial_import_logs::lines::is_of_log;
 use trial_text::sieve::shaped;
 
 use super::stamp::Stamps;
@@ -8,7 +9,7 @@ use super::stamp::Stamps;
 const SAMPLE: usize = 5_000;
 
 pub(super) fn is_newest_first(text: &str, stamps: &mut Stamps) -> bool {
-    let lines = text.lines().take(SAMPLE).filter(|line| super::is_of_log(line));
+    let lines = text.lines().take(SAMPLE).filter(|line| is_of_log(line));
     let times = Vec::from_iter(lines.filter_map(|line| Some(stamps.of_line(line, line.len())?.at)));
     let falls = times.windows(2).filter(|two| two[0] > two[1]).count();
     let rises = times.windows(2).filter(|two| two[0] < two[1]).count();
