@@ -232,7 +232,8 @@ impl RunRecord {
         let own = self
             .with_clusters()
             .flat_map(|it| it.services.presentations())
-            .flat_map(|service| service.record_counts());
+            .flat_map(|service| service.record_counts())
+            .map(|(records, _, fate)| (records, fate));
         let mishandled = self.mishandled.iter().filter_map(|it| match it.how {
             Mishandling::Late => Some((it.count, "dropped as late")),
             Mishandling::Failed => Some((it.count, "not processed")),

@@ -6,16 +6,16 @@ use std::sync::Arc;
 use serde::de::{DeserializeOwned, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::Work;
 use crate::layout::{Section, Summary};
+use crate::{Mishandling, Work};
 
 /// Shows a service's figures to people.
 pub trait Presentation: fmt::Debug + Send + Sync {
     /// Adds lines to the summary that a run prints.
     fn summarize(&self, summary: &mut Summary);
 
-    /// Counts the records that went wrong in the service, each with its fate, such as `skipped by mirrors`.
-    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+    /// Counts the records that went wrong in the service, by kind, each with words such as `skipped by mirrors`.
+    fn record_counts(&self) -> Vec<(u64, Mishandling, &'static str)> {
         Vec::new()
     }
 

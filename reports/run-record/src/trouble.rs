@@ -196,7 +196,7 @@ pub enum Mishandling {
     Surplus,
     /// Not processed because of an error.
     Failed,
-    /// Delivered again by a share group.
+    /// Delivered again, as by a share group.
     Repeated,
 }
 

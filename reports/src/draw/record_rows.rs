@@ -24,6 +24,14 @@ pub(super) enum RowKind {
 }
 
 impl RowKind {
+    fn of(how: Mishandling) -> RowKind {
+        match how {
+            Mishandling::Late | Mishandling::Dropped => RowKind::Lost,
+            Mishandling::Surplus | Mishandling::Repeated => RowKind::Duplicated,
+            Mishandling::Failed => RowKind::Failed,
+        }
+    }
+
     pub fn class(self) -> &'static str {
         match self {
             RowKind::Lost => "lost",
@@ -258,9 +266,9 @@ pub(super) fn of_consumers(record: &RunRecord) -> Vec<(String, Vec<RecordRow>)> 
 pub(super) fn found_by_checks(record: &RunRecord) -> Vec<RecordRow> {
     let Some(check) = record.violations.first() else { return Vec::new() };
     let services = record.with_clusters().flat_map(|own| own.services.presentations());
-    let counts = services.flat_map(|service| service.record_counts()).filter(|(records, _)| *records > 0);
-    let row = |(records, fate)| RecordRow {
-        kind: RowKind::Lost,
+    let counts = services.flat_map(|service| service.record_counts()).filter(|(records, ..)| *records > 0);
+    let row = |(records, how, fate)| RecordRow {
+        kind: RowKind::of(how),
         periods: vec![(check.at_ns, check.at_ns)],
         wordings: vec![format!("{} {fate}", counted(records, "record"))],
     };
@@ -269,16 +277,16 @@ pub(super) fn found_by_checks(record: &RunRecord) -> Vec<RecordRow> {
 
 /// Marks the first record that a service mishandled. The times of the others are not known.
 fn of_service(mishandled: &Mishandled) -> Option<RecordRow> {
-    let (kind, fate) = match mishandled.how {
-        Mishandling::Late => (RowKind::Lost, "dropped as late"),
-        Mishandling::Dropped => (RowKind::Lost, "dropped"),
-        Mishandling::Surplus => (RowKind::Duplicated, "duplicated"),
-        Mishandling::Repeated => (RowKind::Duplicated, "delivered again"),
-        Mishandling::Failed => (RowKind::Failed, "not processed"),
+    let fate = match mishandled.how {
+        Mishandling::Late => "dropped as late",
+        Mishandling::Dropped => "dropped",
+        Mishandling::Surplus => "duplicated",
+        Mishandling::Repeated => "delivered again",
+        Mishandling::Failed => "not processed",
     };
     let first = if mishandled.count > 1 { "the first of " } else { "" };
     let words = format!("{first}{} {fate}", counted(mishandled.count, "record"));
-    RecordRow::new(kind, vec![(mishandled.first_ns, mishandled.first_ns)], vec![words])
+    RecordRow::new(RowKind::of(mishandled.how), vec![(mishandled.first_ns, mishandled.first_ns)], vec![words])
 }
 
 /// Returns the row of a group's rebalances, without those that formed it before the load began.

@@ -1,10 +1,11 @@
 //! Tests run reports against sample records.
 
 use expect_test::expect_file;
+use trial_reports::layout::Summary;
 use trial_reports::{
-    Anomaly, AnomalyKind, FaultSpan, Junit, JunitCase, RunRecord, ViolationCount, ViolationRecord,
-    history_edn, history_ndjson, latency_csv, run_files, series_csv, timeline_csv, timeline_html, to_html,
-    to_json,
+    Anomaly, AnomalyKind, FaultSpan, Junit, JunitCase, Mishandling, Presentation, RunRecord, ServiceRecord,
+    ViolationCount, ViolationRecord, history_edn, history_ndjson, latency_csv, run_files, series_csv,
+    timeline_csv, timeline_html, to_html, to_json,
 };
 use trial_sorted::SortedSet;
 
@@ -172,6 +173,29 @@ fn every_broker_of_a_huge_run_has_a_lane_and_faults_do_not_cover_them() {
 fn lane<'a>(html: &'a str, name: &str) -> &'a str {
     let (_, rest) = html.split_once(&format!("<g data-lane=\"{name}\">")).expect(name);
     rest.split_once("</g>").unwrap().0
+}
+
+#[test]
+fn what_a_service_duplicated_is_not_drawn_as_lost() {
+    #[derive(Debug, serde::Serialize)]
+    struct Mirror;
+
+    impl Presentation for Mirror {
+        fn summarize(&self, _: &mut Summary) {}
+
+        fn record_counts(&self) -> Vec<(u64, Mishandling, &'static str)> {
+            vec![(2, Mishandling::Dropped, "skipped"), (3, Mishandling::Surplus, "duplicated")]
+        }
+    }
+
+    let mut record = records::unclean();
+    record.services.0.push(ServiceRecord::new("mirror", Mirror));
+    let html = timeline_html(&record);
+    let bars = lane(&html, "found by checks").split("<rect class=\"records ").skip(1).map(|bar| {
+        let (class, rest) = bar.split_once('"').unwrap();
+        (class, rest.split_once("<title>").unwrap().1.split_once(',').unwrap().0)
+    });
+    assert_eq!(Vec::from_iter(bars), [("lost", "2 records skipped"), ("duplicated", "3 records duplicated")]);
 }
 
 #[test]

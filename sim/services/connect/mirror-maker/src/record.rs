@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_node::{Span, Time};
 use trial_run_record::layout::{Block, Column, LagChart, Section, Summary, Table};
-use trial_run_record::{Presentation, Work};
+use trial_run_record::{Mishandling, Presentation, Work};
 use trial_text::format::{count, counted, span};
 
 /// The most points of a series. A longer run gets coarser ones.
@@ -202,12 +202,12 @@ impl MirrorRecord {
 }
 
 impl Presentation for MirrorRecords {
-    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+    fn record_counts(&self) -> Vec<(u64, Mishandling, &'static str)> {
         let each = self.0.iter().flat_map(|MirrorRecord { total, .. }| {
             [
-                (total.missing, "skipped by mirrors"),
-                (total.duplicates, "duplicated by mirrors"),
-                (total.aborted, "aborted but mirrored"),
+                (total.missing, Mishandling::Dropped, "skipped by mirrors"),
+                (total.duplicates, Mishandling::Surplus, "duplicated by mirrors"),
+                (total.aborted, Mishandling::Surplus, "aborted but mirrored"),
             ]
         });
         each.collect()

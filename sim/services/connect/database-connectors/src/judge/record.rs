@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_run_record::layout::{Block, Section, Summary};
-use trial_run_record::{Presentation, Work};
+use trial_run_record::{Mishandling, Presentation, Work};
 use trial_text::format::{count, counted};
 
 /// The figures of a scenario's tables: first the tables, then the sources, then each sink with its copies.
@@ -154,12 +154,15 @@ impl Figures {
 }
 
 impl Presentation for TablesRecord {
-    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+    fn record_counts(&self) -> Vec<(u64, Mishandling, &'static str)> {
         let each = self.0.iter().flat_map(|figures| match figures {
             Figures::Source(it) => {
-                vec![(it.missed, "missed by sources"), (it.duplicates, "duplicated by sources")]
+                vec![
+                    (it.missed, Mishandling::Dropped, "missed by sources"),
+                    (it.duplicates, Mishandling::Surplus, "duplicated by sources"),
+                ]
             }
-            Figures::Sink(it) => vec![(it.skipped, "skipped by sinks")],
+            Figures::Sink(it) => vec![(it.skipped, Mishandling::Dropped, "skipped by sinks")],
             Figures::Table(_) | Figures::Copy(_) => Vec::new(),
         });
         each.collect()

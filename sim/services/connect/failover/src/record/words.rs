@@ -1,7 +1,7 @@
 //! Puts the figures into the first lines of the summary, and on top of the report's page.
 
 use trial_run_record::layout::{Block, Column, Section, Summary, Table};
-use trial_run_record::{Presentation, Work};
+use trial_run_record::{Mishandling, Presentation, Work};
 use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment, span};
 
@@ -167,13 +167,21 @@ fn list<T, K: Ord>(
 }
 
 impl Presentation for FailoverRecord {
-    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+    fn record_counts(&self) -> Vec<(u64, Mishandling, &'static str)> {
         let topics = self.0.iter().flat_map(|step| &step.topics);
         let groups = self.0.iter().flat_map(|step| &step.groups);
         vec![
-            (topics.filter_map(|it| it.lost.value()).sum(), "lost in failover"),
-            (groups.clone().filter_map(|it| it.skipped.value()).sum(), "skipped in failover"),
-            (groups.filter_map(|it| it.read_again.value()).sum(), "read again after failover"),
+            (topics.filter_map(|it| it.lost.value()).sum(), Mishandling::Dropped, "lost in failover"),
+            (
+                groups.clone().filter_map(|it| it.skipped.value()).sum(),
+                Mishandling::Dropped,
+                "skipped in failover",
+            ),
+            (
+                groups.filter_map(|it| it.read_again.value()).sum(),
+                Mishandling::Repeated,
+                "read again after failover",
+            ),
         ]
     }
 

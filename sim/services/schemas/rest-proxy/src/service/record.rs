@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_run_record::layout::{Block, Section, Summary};
-use trial_run_record::{Expectation, ExpectationId, Presentation, Subject, Work};
+use trial_run_record::{Expectation, ExpectationId, Mishandling, Presentation, Subject, Work};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRest;
@@ -93,8 +93,8 @@ impl RestRecord {
 }
 
 impl Presentation for RestRecord {
-    fn record_counts(&self) -> Vec<(u64, &'static str)> {
-        vec![(self.skipped, "skipped by REST clients")]
+    fn record_counts(&self) -> Vec<(u64, Mishandling, &'static str)> {
+        vec![(self.skipped, Mishandling::Dropped, "skipped by REST clients")]
     }
 
     fn work(&self) -> Vec<Work> {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_node::Time;
 use trial_run_record::layout::{Block, Section, Summary};
-use trial_run_record::{Expectation, ExpectationId, Presentation, Subject, Work};
+use trial_run_record::{Expectation, ExpectationId, Mishandling, Presentation, Subject, Work};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRegistry;
@@ -152,8 +152,8 @@ impl RegistryRecord {
 }
 
 impl Presentation for RegistryRecord {
-    fn record_counts(&self) -> Vec<(u64, &'static str)> {
-        vec![(self.unreadable, "unreadable")]
+    fn record_counts(&self) -> Vec<(u64, Mishandling, &'static str)> {
+        vec![(self.unreadable, Mishandling::Failed, "unreadable")]
     }
 
     fn work(&self) -> Vec<Work> {
