@@ -138,6 +138,8 @@ pub struct LiveFault {
     pub what: String,
     /// The hosts that it names.
     pub hosts: Vec<String>,
+    /// The groups of hosts that cannot reach each other, if it splits the network.
+    pub sides: Vec<Vec<String>>,
     /// Start, in ns of simulated time.
     pub since_ns: u64,
 }

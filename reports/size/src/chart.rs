@@ -1,20 +1,17 @@
 //! Draws p99 against load and price against p99.
 
+use maud::html;
 use trial_reports::bytes_rate;
-use trial_reports::draw::axis::ValueAxis;
-use trial_reports::draw::labels::log_label;
-use trial_reports::layout::esc;
+use trial_reports::draw::Canvas;
+use trial_reports::draw::axis::{ValueAxis, log_ns};
+use trial_reports::draw::chart::{Curve, CurveStyle, Ink, Point};
+use trial_reports::draw::plot::{Dot, Plot};
 use trial_text::format::precise_span;
 
-use crate::plot::{Plot, Point, legend};
 use crate::{GoalVerdict, SizeRecord, SizingRun, dollars};
 
 /// The length of a bar that reaches the goal.
 const BAR: usize = 30;
-
-fn height(ns: f64) -> f64 {
-    ns.max(1.0).log10()
-}
 
 /// Draws a line with its band for each state, the goal and the peak load.
 pub(super) fn p99_against_load(record: &SizeRecord) -> String {
@@ -32,111 +29,89 @@ pub(super) fn p99_against_load(record: &SizeRecord) -> String {
     let latencies = || ends().chain(record.p99_goal_ns);
     let (low, high) = latencies().min().zip(latencies().max()).unwrap_or((1_000_000, 1_000_000_000));
     let load = |rate: f64| rate * record.record_bytes as f64;
-    let highest = runs().filter(|run| run.p99_ns.is_some()).map(|run| run.rate).fold(record.rate, f64::max);
-    let mut plot = Plot::new(
-        ValueAxis::linear(load(highest) * 1.1),
-        ValueAxis::log10(low - low / 5, high.saturating_add(high / 5)),
-    );
+    let highest = runs().map(|run| run.rate).fold(record.rate, f64::max);
 
-    let mut names = Vec::new();
-    for (curve, ink) in record.curves.iter().zip(["first", "second", "third"]) {
+    let x = ValueAxis::of_counts(load(highest), bytes_rate);
+    let y = ValueAxis::of_latencies(low - low / 5, high.saturating_add(high / 5));
+    let mut plot = Plot::new("p99 against load", x, y);
+    plot.across = record.p99_goal_ns.map(|goal| (log_ns(goal), "goal"));
+    plot.upright = Some((load(record.rate), "your peak"));
+
+    for (curve, ink) in record.curves.iter().zip([Ink::First, Ink::Second, Ink::Third]) {
         let points = |factor: &dyn Fn(&SizingRun) -> f64| -> Vec<Point> {
             let point = |run: &SizingRun| {
-                Some(Point { x: load(run.rate), y: height(record.charted_p99(run)? as f64 * factor(run)) })
+                Some((load(run.rate), log_ns((record.charted_p99(run)? as f64 * factor(run)) as u64)))
             };
             curve.runs.iter().map_while(point).collect()
         };
-        let line = points(&|_| 1.0);
-        plot.area(ink, &[points(&good), points(&bad).into_iter().rev().collect()].concat());
-        plot.line(ink, &line);
-        if let Some((last, overloaded)) = line.last().zip(curve.runs.get(line.len())) {
-            plot.line(&format!("{ink} dashed"), &[*last, Point { x: load(overloaded.rate), y: plot.y.high }]);
-        }
-        for (point, run) in line.iter().zip(&curve.runs) {
-            plot.dot(
-                ink,
-                *point,
-                "",
-                &format!("At {} the cluster {}", record.load(run.rate), record.outcome(run)),
-            );
-        }
-        names.push((ink, curve.state.describe()));
-    }
-    if let Some(goal) = record.p99_goal_ns {
-        plot.across(height(goal as f64), "goal");
-    }
-    plot.upright(load(record.rate), "your peak");
+        let band = [points(&good), points(&bad).into_iter().rev().collect()].concat();
+        plot.curves.push(Curve::new("", ink, CurveStyle::Band, band));
 
-    let name = record.p99_name();
-    let shaded = if record.band.is_some() {
-        " The shaded band shows the model's usual errors on real machines."
-    } else {
-        ""
-    };
-    let svg = plot.to_html("p99 against load", &|at| bytes_rate(*at), &log_label);
-    format!(
-        "{}{svg}<p class=\"note\">The simulated {name} as the load rises.{shaded} A dashed line leads to the first load \
-         that overloads the cluster.</p>\n",
-        legend(&names)
-    )
+        let line = points(&|_| 1.0);
+        if let Some((last, overloaded)) = line.last().zip(curve.runs.get(line.len())) {
+            let ends = vec![*last, (load(overloaded.rate), plot.y.high)];
+            plot.curves.push(Curve::new("", ink, CurveStyle::Dashed, ends));
+        }
+        for (at, run) in line.iter().zip(&curve.runs) {
+            let tooltip = format!("At {} the cluster {}", record.load(run.rate), record.outcome(run));
+            plot.dots.push(Dot { at: *at, ink, tooltip, ..Dot::default() });
+        }
+        plot.curves.push(Curve::new(curve.state.describe(), ink, CurveStyle::Line(2), line));
+    }
+
+    let mut note = format!("The simulated {} as the load rises.", record.p99_name());
+    if record.band.is_some() {
+        note += " The shaded band shows the model's usual errors on real machines.";
+    }
+    if plot.curves.iter().any(|curve| curve.style == CurveStyle::Dashed) {
+        note += " A dashed line leads to the first load that overloads the cluster.";
+    }
+    with_note(&plot, &note)
 }
 
 /// Draws a dot for the answer, each alternative and each simulated service. `None` without two of them.
 pub(super) fn price_against_p99(record: &SizeRecord) -> Option<String> {
-    let ours = (
-        "answer",
-        "answer".to_owned(),
-        &record.cluster.name,
-        record.cluster.usd_per_month,
-        record.runs.last(),
-    );
-    let others = record.alternatives.iter().zip(1..).map(|(other, number): (_, u32)| {
-        let class = if other.run.verdict == GoalVerdict::Holds { "first" } else { "first hollow" };
-        (class, number.to_string(), &other.cluster.name, other.cluster.usd_per_month, Some(&other.run))
-    });
-    let services = record
-        .managed
-        .iter()
-        .map(|it| ("second", it.offer.clone(), &it.size, it.usd_per_month, it.run.as_ref()));
-    let dots = [ours].into_iter().chain(others).chain(services);
-    let dots: Vec<_> = dots
-        .filter_map(|(class, label, name, usd, run)| {
-            Some((class, label, name, usd?, record.charted_p99(run?)?))
-        })
-        .collect();
+    let mut dots = Vec::new();
+    let mut latencies = Vec::from_iter(record.p99_goal_ns);
+    let mut add = |dot: Dot, name: &str, usd: Option<f64>, run: Option<&SizingRun>| {
+        if let Some((usd, p99)) = usd.zip(run.and_then(|run| record.charted_p99(run))) {
+            let tooltip = format!("{name}: {} a month, {}", dollars(usd), precise_span(p99));
+            dots.push(Dot { at: (log_ns(p99), usd), tooltip, ..dot });
+            latencies.push(p99);
+        }
+    };
+
+    let answer = Dot { kind: "the answer", label: "answer".to_owned(), ..Dot::default() };
+    add(answer, &record.cluster.name, record.cluster.usd_per_month, record.runs.last());
+    for (index, other) in record.alternatives.iter().enumerate() {
+        let is_hollow = other.run.verdict != GoalVerdict::Holds;
+        let kind = if is_hollow { "misses its goal" } else { "meets its goal" };
+        let dot = Dot { kind, label: (index + 1).to_string(), ink: Ink::First, is_hollow, ..Dot::default() };
+        add(dot, &other.cluster.name, other.cluster.usd_per_month, Some(&other.run));
+    }
+    for service in &record.managed {
+        let dot = Dot { kind: "managed", label: service.offer.clone(), ink: Ink::Second, ..Dot::default() };
+        add(dot, &service.size, service.usd_per_month, service.run.as_ref());
+    }
     if dots.len() < 2 {
         return None;
     }
 
-    let latencies = || dots.iter().map(|(.., p99)| *p99).chain(record.p99_goal_ns);
-    let (low, high) = latencies().min().zip(latencies().max())?;
-    let dearest = dots.iter().map(|(.., usd, _)| *usd).fold(0.0, f64::max);
-    let mut plot = Plot::new(
-        ValueAxis::log10(low - low / 10, high.saturating_add(high / 5)),
-        ValueAxis::linear(dearest),
+    let (low, high) = (*latencies.iter().min()?, *latencies.iter().max()?);
+    let x = ValueAxis::of_latencies(low - low / 10, high.saturating_add(high / 5));
+    let y =
+        ValueAxis::of_counts(dots.iter().map(|Dot { at: (_, usd), .. }| *usd).fold(0.0, f64::max), dollars);
+    let upright = record.p99_goal_ns.map(|goal| (log_ns(goal), "goal"));
+    let note = format!(
+        "The price of a month against the simulated {} at the peak: lower is cheaper, and further left is faster. \
+         The numbers are those of the table; overloaded clusters have no dot.",
+        record.p99_name()
     );
-    if let Some(goal) = record.p99_goal_ns {
-        plot.upright(height(goal as f64), "goal");
-    }
-    for (class, label, name, usd, p99) in &dots {
-        let title = format!("{name}: {} a month, {}", dollars(*usd), precise_span(*p99));
-        plot.dot(class, Point { x: height(*p99 as f64), y: *usd }, label, &title);
-    }
+    Some(with_note(&Plot { dots, upright, ..Plot::new("price against p99", x, y) }, &note))
+}
 
-    let mut names = vec![
-        ("answer", "the answer"),
-        ("first", "meets its goal"),
-        ("first hollow", "misses it"),
-        ("second", "managed"),
-    ];
-    names.retain(|(class, _)| dots.iter().any(|(used, ..)| used == class));
-    let svg = plot.to_html("price against p99", &log_label, &|usd| dollars(*usd));
-    Some(format!(
-        "{}{svg}<p class=\"note\">The price of a month against the simulated {} at the peak: lower is cheaper, and further \
-         left is faster. The numbers are those of the table; overloaded clusters have no dot.</p>\n",
-        legend(&names),
-        esc(record.p99_name())
-    ))
+fn with_note(plot: &Plot, note: &str) -> String {
+    html! { (plot.legend()) (plot.draw(Canvas::WIDE)) p.note { (note) } "\n" }.into_string()
 }
 
 /// Draws a bar for each run's p99, with the goal as a vertical line.

@@ -1,6 +1,7 @@
 //! The picture that opens the page: the bill, and each resource's use against its limit.
 
-use trial_reports::layout::esc;
+use maud::{Markup, html};
+use trial_reports::draw::markup::Printable;
 use trial_text::format::precise_span;
 
 use crate::outline::cost_class;
@@ -35,24 +36,24 @@ struct Gauge {
 }
 
 pub(super) fn lead(record: &SizeRecord) -> String {
-    format!("<div class=\"lead\">\n{}{}</div>\n", limits(record), bill(record))
+    html! { div.lead { (limits(record)) (bill(record)) } "\n" }.into_string()
 }
 
-fn bill(record: &SizeRecord) -> String {
-    let Some(total) = record.cluster.usd_per_month.filter(|total| *total > 0.0) else { return String::new() };
+fn bill(record: &SizeRecord) -> Markup {
+    let Some(total) = record.cluster.usd_per_month.filter(|total| *total > 0.0) else { return html! {} };
     let dearest = record.costs.iter().map(|cost| cost.usd_per_month).fold(1.0, f64::max);
     let bars = record.costs.iter().map(|cost| {
         bar(&cost.item, &dollars(cost.usd_per_month), cost_class(cost.kind), cost.usd_per_month / dearest)
     });
-    format!(
-        "<figure>\n<h3>Cost <small>{} a month</small></h3>\n<ul class=\"gauges\" aria-label=\"where the money goes\">\n\
-         {}</ul>\n</figure>\n",
-        dollars(total),
-        String::from_iter(bars)
-    )
+    html! {
+        figure {
+            h3 { "Cost " small { (dollars(total)) " a month" } }
+            ul.gauges aria-label="where the money goes" { @for bar in bars { (bar) } }
+        }
+    }
 }
 
-fn limits(record: &SizeRecord) -> String {
+fn limits(record: &SizeRecord) -> Markup {
     let bars = gauges(record).into_iter().map(|Gauge { name, figure, share }| {
         let class = match share {
             _ if share > 1.0 => "over",
@@ -63,21 +64,18 @@ fn limits(record: &SizeRecord) -> String {
     });
     let basis =
         if record.runs.is_empty() { "calculated for the peak" } else { "the highest in any run at the peak" };
-    format!(
-        "<figure>\n<h3>Use against the limit <small>{basis}</small></h3>\n\
-         <ul class=\"gauges limited\" style=\"--limit:{:.0}%\" aria-label=\"use against the limit\">\n{}</ul>\n</figure>\n",
-        LIMIT_AT * 100.0,
-        String::from_iter(bars)
-    )
+    let limit = format!("--limit:{:.0}%", LIMIT_AT * 100.0);
+    html! {
+        figure {
+            h3 { "Use against the limit " small { (basis) } }
+            ul.gauges.limited style=(limit) aria-label="use against the limit" { @for bar in bars { (bar) } }
+        }
+    }
 }
 
-fn bar(name: &str, figure: &str, class: &str, share: f64) -> String {
-    let width = share.clamp(0.0, 1.0) * 100.0;
-    format!(
-        "<li><span>{}</span><b>{}</b><div><i class=\"{class}\" style=\"width:{width:.1}%\"></i></div></li>\n",
-        esc(name),
-        esc(figure)
-    )
+fn bar(name: &str, figure: &str, class: &str, share: f64) -> Markup {
+    let width = format!("width:{:.1}%", share.clamp(0.0, 1.0) * 100.0);
+    html! { li { span { (Printable(name)) } b { (figure) } div { i class=(class) style=(width) {} } } "\n" }
 }
 
 fn gauges(record: &SizeRecord) -> Vec<Gauge> {

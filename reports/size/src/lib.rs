@@ -9,7 +9,6 @@ mod opening;
 mod outline;
 mod page;
 mod plans;
-mod plot;
 mod record;
 mod strimzi;
 mod text;

@@ -86,6 +86,21 @@ fn the_band_and_the_chance_are_shown() {
 }
 
 #[test]
+fn the_caption_names_a_dashed_line_only_if_one_is_drawn() {
+    let dashes = |record: &SizeRecord| {
+        let page = to_html(record);
+        [page.contains("stroke-dasharray=\""), page.contains("A dashed line")]
+    };
+    let mut record = earlier();
+    assert_eq!(dashes(&record), [true, true]);
+
+    for curve in &mut record.curves {
+        curve.runs.retain(|run| run.p99_ns.is_some());
+    }
+    assert_eq!(dashes(&record), [false, false]);
+}
+
+#[test]
 fn users_text_stays_text_on_the_page() {
     let mut record = with_pod(earlier());
     let text = || MARKUP.to_owned();

@@ -1,12 +1,14 @@
 //! Draws a test case from top to bottom: its input, the application's steps around the fault, and its output
 //! below that of the control run. Each id has a column, so a missing or a second output stands out.
 
+use maud::{Markup, html};
 use trial_run_record::promise::HarmKind;
 use trial_text::format::{count, counted, moment};
 
 use super::{Step, Traced, TryRecord};
-use crate::draw::lanes::{BOLD_LETTER, LETTER, text};
-use crate::layout::{by_screen, esc, shortened, unmarked, wrap};
+use crate::draw::lanes::{BOLD_LETTER, LETTER};
+use crate::draw::markup::{Printable, joined, px, text};
+use crate::layout::{by_screen, shortened, unmarked, wrap};
 
 pub(super) const STYLE: &str = "\
 svg.sequence { display: block; width: 100%; height: auto; }
@@ -54,14 +56,14 @@ pub(super) fn draw(case: &TryRecord) -> Option<String> {
         return None;
     }
     let [wide, narrow] = [WIDE, NARROW].map(|screen| Picture::new(case, screen).draw());
-    Some(by_screen(&wide, &narrow))
+    Some(by_screen(&wide.0, &narrow.0))
 }
 
 struct Picture<'a> {
     case: &'a TryRecord,
     screen: Screen,
     records: &'a [Traced],
-    body: String,
+    parts: Vec<Markup>,
     /// The top of the next part.
     y: f64,
 }
@@ -72,10 +74,10 @@ impl<'a> Picture<'a> {
         let first_wrong = all.iter().position(|record| record.harm.is_some()).unwrap_or(0);
         let start = first_wrong.saturating_sub(2).min(all.len().saturating_sub(screen.columns));
         let records = &all[start..all.len().min(start + screen.columns)];
-        Picture { case, screen, records, body: String::new(), y: 0.0 }
+        Picture { case, screen, records, parts: Vec::new(), y: 0.0 }
     }
 
-    fn draw(mut self) -> String {
+    fn draw(mut self) -> Markup {
         let sample = &self.case.account.sample;
         self.heading(&format!("Input: {}", sample.input), &format!("a sample, by {}", sample.matched_by));
         self.row("input", &|record| vec![("", record.name.clone()); usize::from(record.is_input)]);
@@ -98,13 +100,14 @@ impl<'a> Picture<'a> {
         self.row("output", &marked_outputs);
         self.totals();
 
-        format!(
-            "<svg class=\"sequence\" viewBox=\"0 0 {} {:.0}\" role=\"img\" aria-label=\"The input, the fault, and the \
-             outputs without and with it\">\n{}</svg>\n",
-            self.screen.width,
-            self.y + GAP,
-            self.body
-        )
+        let view_box = format!("0 0 {} {:.0}", self.screen.width, self.y + GAP);
+        let what = "The input, the fault, and the outputs without and with it";
+        html! {
+            svg.sequence viewBox=(view_box) role="img" aria-label=(what) {
+                @for part in &self.parts { "\n" (part) }
+            }
+            "\n"
+        }
     }
 
     fn heading(&mut self, title: &str, aside: &str) {
@@ -113,12 +116,12 @@ impl<'a> Picture<'a> {
         let title = shortened(&unmarked(title), room);
         let left = room - title.chars().count();
         let aside = if left > 8 { shortened(&unmarked(aside), left + 2) } else { String::new() };
-        self.body += &format!(
-            "<text x=\"0\" y=\"{:.1}\"><tspan class=\"part\">{}</tspan><tspan class=\"detail\" dx=\"8\">{}</tspan></text>\n",
-            self.y - 4.0,
-            esc(&title),
-            esc(&aside)
-        );
+        self.parts.push(html! {
+            text x="0" y=(px(self.y - 4.0)) {
+                tspan.part { (Printable(&title)) }
+                tspan.detail dx="8" { (Printable(&aside)) }
+            }
+        });
     }
 
     /// Draws each record's boxes, given by class and label, below each other in its column.
@@ -126,25 +129,25 @@ impl<'a> Picture<'a> {
         let pitch = self.screen.width / self.screen.columns as f64;
         let width = pitch - GAP;
         let mut height = 1;
-        self.body += &format!("<g data-row=\"{name}\">");
+        let mut shapes = Vec::new();
         for (column, record) in self.records.iter().enumerate() {
             let is_allowed = record.harm.is_some_and(|harm| !self.is_forbidden(harm));
             for (level, (class, label)) in boxes(record).iter().enumerate() {
                 let allowed = if is_allowed && !class.is_empty() { " allowed" } else { "" };
                 let (x, y) = (1.0 + column as f64 * pitch, self.y + GAP + level as f64 * (BOX_HEIGHT + GAP));
-                self.body += &format!(
-                    "<g class=\"{}\"><title>{}</title><rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{width:.1}\" \
-                     height=\"{BOX_HEIGHT}\" rx=\"3\"/><text x=\"{:.1}\" y=\"{:.1}\">{}</text></g>",
-                    format!("record {class}{allowed}").trim_end(),
-                    esc(&shortened(&record.name, 100)),
-                    x + width / 2.0,
-                    y + 14.0,
-                    esc(&tail(label, (width / BOX_LETTER) as usize))
-                );
+                shapes.push(html! {
+                    g class=(format!("record {class}{allowed}").trim_end()) {
+                        title { (Printable(shortened(&record.name, 100))) }
+                        rect x=(px(x)) y=(px(y)) width=(px(width)) height=(BOX_HEIGHT) rx="3" {}
+                        text x=(px(x + width / 2.0)) y=(px(y + 14.0)) {
+                            (Printable(tail(label, (width / BOX_LETTER) as usize)))
+                        }
+                    }
+                });
                 height = height.max(level + 1);
             }
         }
-        self.body += "</g>\n";
+        self.parts.push(html! { g data-row=(name) { (joined(&shapes)) } });
         self.y += height as f64 * (BOX_HEIGHT + GAP);
     }
 
@@ -180,27 +183,25 @@ impl<'a> Picture<'a> {
 
         for (class, words) in lines {
             self.y += LINE + GAP;
-            self.body += &text(class, 0.0, self.y - GAP, &words);
+            self.parts.push(text(class, 0.0, self.y - GAP, &words));
         }
     }
 
     fn steps_across(&mut self, steps: &[Step]) {
         let pitch = self.screen.width / steps.len().max(5) as f64;
         let axis = self.y + LINE + 10.0;
-        self.body += &format!(
-            "<path class=\"course\" d=\"M0,{axis} H{} m-7,-4 l7,4 -7,4\"/>\n",
-            self.screen.width - 1.0
-        );
+        let arrow = format!("M0,{axis} H{} m-7,-4 l7,4 -7,4", self.screen.width - 1.0);
+        self.parts.push(html! { path.course d=(arrow) {} });
 
         let mut lines_max = 0;
         for (index, step) in steps.iter().enumerate() {
             let x = index as f64 * pitch;
-            let mut shapes = text("time", x, axis - 11.0, &time(step)) + &mark(step, x + 7.0, axis);
+            let mut shapes = vec![text("time", x, axis - 11.0, &time(step)), mark(step, x + 7.0, axis)];
             let what = fitted(&step.what, (pitch - 8.0) / BOLD_LETTER).into_iter().map(|line| ("what", line));
             let clauses = step.detail.split(", ").flat_map(|clause| fitted(clause, (pitch - 8.0) / LETTER));
             let detail = clauses.map(|line| ("detail", line));
             for (number, (class, line)) in what.chain(detail).enumerate() {
-                shapes += &text(class, x, axis + 7.0 + LINE * (number + 1) as f64, &line);
+                shapes.push(text(class, x, axis + 7.0 + LINE * (number + 1) as f64, &line));
                 lines_max = lines_max.max(number + 1);
             }
             self.add_step(step, &shapes);
@@ -212,39 +213,36 @@ impl<'a> Picture<'a> {
         const AXIS: f64 = 66.0;
         const LEFT: f64 = 78.0;
         let room = (self.screen.width - LEFT) / BOLD_LETTER;
-        let axis_at = self.body.len();
+        let axis_at = self.parts.len();
         let top = self.y + GAP;
 
         for step in steps {
             self.y += LINE + 2.0;
-            let mut shapes = text("time", 0.0, self.y - 2.0, &time(step));
-            shapes += &mark(step, AXIS, self.y - 6.0);
+            let mut shapes =
+                vec![text("time", 0.0, self.y - 2.0, &time(step)), mark(step, AXIS, self.y - 6.0)];
 
             let lines = fitted(&step.what, room);
             for (number, line) in lines.iter().enumerate() {
                 self.y += if number > 0 { LINE } else { 0.0 };
-                shapes += &text("what", LEFT, self.y - 2.0, line);
+                shapes.push(text("what", LEFT, self.y - 2.0, line));
             }
             // The detail loses its last clauses until it fits beside the words.
             let x = LEFT + BOLD_LETTER * lines.last().map_or(0, |line| line.chars().count()) as f64 + 6.0;
             let mut shorter =
-                std::iter::successors(Some(step.detail.as_str()), |it| Some(it.rsplit_once(", ")?.0));
+                std::iter::successors(Some(step.detail.as_str()), |words| Some(words.rsplit_once(", ")?.0));
             if let Some(detail) = shorter
                 .find(|words| x + LETTER * stretch(words) * words.chars().count() as f64 <= self.screen.width)
             {
-                shapes += &text("detail", x, self.y - 2.0, detail);
+                shapes.push(text("detail", x, self.y - 2.0, detail));
             }
             self.add_step(step, &shapes);
         }
-        self.body.insert_str(
-            axis_at,
-            &format!("<path class=\"course\" d=\"M{AXIS},{top:.1} V{:.1}\"/>\n", self.y),
-        );
+        let course = format!("M{AXIS},{top:.1} V{:.1}", self.y);
+        self.parts.insert(axis_at, html! { path.course d=(course) {} });
     }
 
-    fn add_step(&mut self, step: &Step, shapes: &str) {
-        self.body +=
-            &format!("<g class=\"{}\">{shapes}</g>\n", if step.is_fault { "step fault" } else { "step" });
+    fn add_step(&mut self, step: &Step, shapes: &[Markup]) {
+        self.parts.push(html! { g.step.fault[step.is_fault] { (joined(shapes)) } });
     }
 }
 
@@ -256,11 +254,13 @@ fn time(step: &Step) -> String {
     }
 }
 
-fn mark(step: &Step, x: f64, y: f64) -> String {
-    if step.is_fault {
-        format!("<path class=\"cross\" d=\"M{x:.1},{y:.1} m-5,-5 l10,10 m0,-10 l-10,10\"/>")
-    } else {
-        format!("<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"4\"/>")
+fn mark(step: &Step, x: f64, y: f64) -> Markup {
+    html! {
+        @if step.is_fault {
+            path.cross d=(format!("M{x:.1},{y:.1} m-5,-5 l10,10 m0,-10 l-10,10")) {}
+        } @else {
+            circle cx=(px(x)) cy=(px(y)) r="4" {}
+        }
     }
 }
 

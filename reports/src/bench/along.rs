@@ -1,13 +1,15 @@
 //! Charts the measurement of one run over time. The warm-up is left out, because its peaks would set the scale.
 
+use maud::html;
+use trial_text::format::count;
+
 use super::charts::{axis_rate, figure};
 use super::figures::total;
 use super::{BenchInterval, BenchRun, LoadResult};
 use crate::draw::Canvas;
-use crate::draw::axis::{TimeAxis, ValueAxis};
-use crate::draw::chart::{Curve, CurveStyle, Ink, along_time};
-use crate::draw::labels::{legend, log_label};
-use trial_text::format::count;
+use crate::draw::axis::{TimeAxis, ValueAxis, log_ns};
+use crate::draw::chart::{Curve, CurveStyle, Ink, along_time, keys};
+use crate::draw::markup::legend;
 
 /// Longer series are downsampled by merging intervals.
 const POINTS_MAX: usize = 140;
@@ -34,12 +36,13 @@ pub(super) fn throughput(load: &LoadResult) -> String {
         (Ink::Second, CurveStyle::Line(5), if groups > 1.0 { "read per group" } else { "read" }, &read),
         (Ink::First, CurveStyle::Line(2), "acknowledged", &|at| per_second(at, |at| at.acked_records)),
     ];
-    linear(("Throughput", "records/s, after the warm-up"), load, &quantities, &|rate| axis_rate(*rate))
+    let y = ValueAxis::linear(highest(load, &quantities), axis_rate);
+    drawn(("Throughput", "records/s, after the warm-up"), load, &quantities, &y)
 }
 
 pub(super) fn latency(load: &LoadResult) -> String {
     let worst = |joined: Joined<'_>, ns: fn(&BenchInterval) -> Option<u64>| {
-        joined.iter().filter_map(ns).max().map(|ns| (ns.max(1) as f64).log10())
+        joined.iter().filter_map(ns).max().map(log_ns)
     };
     let quantities: [Quantity<'_>; 3] = [
         (Ink::Second, CurveStyle::Line(5), "end-to-end p99", &|at| worst(at, |at| at.end_to_end_p99_ns)),
@@ -49,7 +52,7 @@ pub(super) fn latency(load: &LoadResult) -> String {
     let each = |at: &BenchInterval| [at.produce_p50_ns, at.produce_p99_ns, at.end_to_end_p99_ns];
     let all = || measured(load).iter().flat_map(each).flatten();
     let Some((min, max)) = all().min().zip(all().max()) else { return String::new() };
-    drawn(("Latency", "logarithmic"), load, &quantities, &ValueAxis::log10(min, max), &log_label)
+    drawn(("Latency", "logarithmic"), load, &quantities, &ValueAxis::of_latencies(min, max))
 }
 
 pub(super) fn backlog(load: &LoadResult) -> String {
@@ -59,11 +62,11 @@ pub(super) fn backlog(load: &LoadResult) -> String {
         (Ink::First, CurveStyle::Line(2), "not yet acknowledged", &|at| last(at, |at| at.backlog)),
     ];
     let shown = &quantities[usize::from(load.groups.is_empty())..];
-    let label = |records: &f64| match *records {
-        ..10_000.0 => count(*records as u64),
-        _ => axis_rate(*records).replace("/s", ""),
+    let label = |records: f64| match records {
+        ..10_000.0 => count(records as u64),
+        _ => axis_rate(records).replace("/s", ""),
     };
-    linear(("Backlog", "records"), load, shown, &label)
+    drawn(("Backlog", "records"), load, shown, &ValueAxis::of_counts(highest(load, shown), label))
 }
 
 /// Charts the CPU of the load generator; empty if it was not measured.
@@ -72,7 +75,8 @@ pub(super) fn client(run: &BenchRun) -> String {
     let most =
         |at: Joined<'_>| at.iter().filter_map(|at| at.client_cpu_permille).max().map(|n| n as f64 / 1e3);
     let busy: [Quantity<'_>; 1] = [(Ink::First, CurveStyle::Line(2), "cores in use", &most)];
-    linear(("CPU of the load generator", "cores"), load, &busy, &|cores| format!("{cores:.1}"))
+    let y = ValueAxis::linear(highest(load, &busy), |cores| format!("{cores:.1}"));
+    drawn(("CPU of the load generator", "cores"), load, &busy, &y)
 }
 
 fn measured(load: &LoadResult) -> &[BenchInterval] {
@@ -86,15 +90,9 @@ fn points(load: &LoadResult) -> impl Iterator<Item = Joined<'_>> {
     series.chunks(series.len().div_ceil(POINTS_MAX).max(1))
 }
 
-/// Charts quantities on a linear scale from 0.
-fn linear(
-    title: (&str, &str),
-    load: &LoadResult,
-    quantities: &[Quantity<'_>],
-    label: &dyn Fn(&f64) -> String,
-) -> String {
+fn highest(load: &LoadResult, quantities: &[Quantity<'_>]) -> f64 {
     let values = points(load).flat_map(|at| quantities.iter().filter_map(move |(.., value)| value(at)));
-    drawn(title, load, quantities, &ValueAxis::linear(values.fold(0.0, f64::max)), label)
+    values.fold(0.0, f64::max)
 }
 
 /// Draws a figure, or nothing if no quantity has a value.
@@ -103,35 +101,21 @@ fn drawn(
     load: &LoadResult,
     quantities: &[Quantity<'_>],
     y: &ValueAxis,
-    label: &dyn Fn(&f64) -> String,
 ) -> String {
     let series = measured(load);
     let Some((first, last)) = series.first().zip(series.last()) else { return String::new() };
     let start_of = |at: &BenchInterval| at.from_ns.saturating_sub(first.from_ns);
     let end_of = |at: &BenchInterval| start_of(at).saturating_add(at.length_ns);
 
-    let mut key = Vec::new();
     let mut curves = Vec::new();
-    for &(ink, curve_style, name, value) in quantities {
-        let mut segments = vec![Vec::new()];
-        for at in points(load) {
-            let Some(value) = value(at) else {
-                segments.push(Vec::new());
-                continue;
-            };
-            let ends = [start_of(&at[0]), end_of(&at[at.len() - 1])];
-            segments.last_mut().expect("a segment is open").extend(ends.map(|ns| (ns as f64, value)));
-        }
-        segments.retain(|segment| !segment.is_empty());
-        if !segments.is_empty() {
-            key.push((ink, curve_style, name));
-            curves.push(Curve { ink, curve_style, segments });
-        }
+    for &(ink, style, name, value) in quantities {
+        let steps = points(load).map(|at| ((start_of(&at[0]), end_of(&at[at.len() - 1])), value(at)));
+        curves.push(Curve::steps(name, ink, style, &Vec::from_iter(steps)));
     }
-    if curves.is_empty() {
+    if curves.iter().all(|curve| curve.segments.is_empty()) {
         return String::new();
     }
 
     let time = TimeAxis::new(end_of(last)).on(Canvas::NARROW);
-    figure(name, scale, &(along_time(name, time, &[], y, label, &curves) + &legend(&key)))
+    figure(name, scale, &html! { (along_time(name, time, &[], y, &curves)) (legend(&keys(&curves))) })
 }

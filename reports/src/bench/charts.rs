@@ -1,28 +1,26 @@
 //! Frames a benchmark's charts, and draws latency by percentile.
 
+use maud::{Markup, PreEscaped, html};
+use trial_sorted::Sort;
+
 use super::figures::rate;
 use super::tables::curve;
 use super::{Histogram, LoadResult};
 use crate::draw::Canvas;
-use crate::draw::axis::ValueAxis;
-use crate::draw::chart::{Curve, CurveStyle, Ink, by_percentile};
-use crate::draw::labels::{legend, log_label, nines};
-use crate::layout::{by_screen, esc};
-use trial_sorted::Sort;
+use crate::draw::axis::{ValueAxis, log_ns};
+use crate::draw::chart::{Curve, CurveStyle, Ink};
+use crate::draw::markup::Printable;
+use crate::draw::plot::Plot;
 
 /// Gives a chart its heading, with its unit or scale in small print.
-pub(super) fn figure(name: &str, scale: &str, chart: &str) -> String {
-    format!("<figure>\n<h4>{} <small>{}</small></h4>\n{chart}</figure>\n", esc(name), esc(scale))
+pub(super) fn figure(name: &str, scale: &str, chart: &Markup) -> String {
+    html! { figure { h4 { (Printable(name)) " " small { (Printable(scale)) } } "\n" (chart) } "\n" }
+        .into_string()
 }
 
 /// Sets figures side by side, or on a phone one below the other.
 pub(super) fn figures(each: &[String]) -> String {
-    format!("<div class=\"figures\">\n{}</div>\n", each.concat())
-}
-
-/// Draws a chart on `canvas`, and again for a phone if that is too wide for one.
-pub(super) fn sized(canvas: Canvas, draw: &dyn Fn(Canvas) -> String) -> String {
-    if canvas == Canvas::NARROW { draw(canvas) } else { by_screen(&draw(canvas), &draw(Canvas::NARROW)) }
+    html! { div.figures { (PreEscaped(each.concat())) } "\n" }.into_string()
 }
 
 /// Charts a workload's latencies by percentile.
@@ -30,7 +28,7 @@ pub(crate) fn percentiles(load: &LoadResult) -> String {
     let mut groups: Vec<_> = load.groups.iter().filter(|group| group.end_to_end.count() > 0).collect();
     groups.stable_sort_by_key(|group| group.end_to_end.at_quantile(0.99));
     let named = |group: &super::GroupResult| match group.name.as_str() {
-        name if groups.len() > 1 && !name.is_empty() => format!("end to end, {}", esc(name)),
+        name if groups.len() > 1 && !name.is_empty() => format!("end to end, {name}"),
         _ => "end to end".to_owned(),
     };
     let line = |ink, name: String, histogram: &Histogram| (ink, CurveStyle::Line(2), name, curve(histogram));
@@ -55,13 +53,13 @@ pub(crate) fn percentiles(load: &LoadResult) -> String {
 /// Charts up to three named latencies by percentile.
 pub fn latency_chart<'a>(latencies: impl Iterator<Item = (String, &'a Histogram)>) -> String {
     let line = |((name, latency), ink): ((String, &Histogram), Ink)| {
-        (ink, CurveStyle::Line(2), esc(&name).to_string(), curve(latency))
+        (ink, CurveStyle::Line(2), name, curve(latency))
     };
     let curves = latencies.zip([Ink::First, Ink::Second, Ink::Third]).map(line);
     quantile_curves(Canvas::WIDE, &Vec::from_iter(curves))
 }
 
-/// A percentile curve: colour, style, name as HTML, and points (quantile in millionths, ns).
+/// A percentile curve: colour, style, name, and points (quantile in millionths, ns).
 pub(crate) type QuantileCurve = (Ink, CurveStyle, String, Vec<(u32, u64)>);
 
 /// Draws percentile curves in one chart.
@@ -73,26 +71,15 @@ pub(crate) fn quantile_curves(canvas: Canvas, curves: &[QuantileCurve]) -> Strin
     };
 
     let rarest = points().map(|(ppm, _)| *ppm).max().unwrap_or(0);
-    let (x, x_label) = nines(1_000_000 / u64::from(1_000_000 - rarest.min(999_999)));
-    let y = ValueAxis::log10(min, max);
-    let place = |(ppm, ns): &(u32, u64)| {
-        (6.0 - f64::from(1_000_000 - ppm.min(&999_999)).log10(), (*ns.max(&1) as f64).log10())
-    };
+    let x = ValueAxis::of_percentiles(1_000_000 / u64::from(1_000_000 - rarest.min(999_999)));
+    let place =
+        |(ppm, ns): &(u32, u64)| (6.0 - f64::from(1_000_000 - ppm.min(&999_999)).log10(), log_ns(*ns));
 
-    let mut lines = Vec::new();
-    let mut names = Vec::new();
-    for (ink, curve_style, name, points) in curves.iter().filter(|(.., points)| !points.is_empty()) {
-        lines.push(Curve {
-            ink: *ink,
-            curve_style: *curve_style,
-            segments: vec![points.iter().map(place).collect()],
-        });
-        names.push((*ink, *curve_style, name.as_str()));
+    let mut plot = Plot::new("Latency by percentile", x, ValueAxis::of_latencies(min, max));
+    for (ink, style, name, points) in curves {
+        plot.curves.push(Curve::new(name, *ink, *style, points.iter().map(place).collect()));
     }
-
-    let what = "Latency by percentile";
-    let chart = sized(canvas, &|canvas| by_percentile(what, canvas, &x, &x_label, &y, &log_label, &lines));
-    figure(what, "logarithmic", &(chart + &legend(&names)))
+    figure(plot.what, "logarithmic", &html! { (plot.draw(canvas)) (plot.legend()) })
 }
 
 /// Formats a rate for an axis, without trailing zeros after the decimal point.

@@ -2,6 +2,7 @@
 
 mod across;
 mod along;
+mod bars;
 mod charts;
 mod combine;
 mod compare;

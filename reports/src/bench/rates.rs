@@ -1,16 +1,14 @@
 //! Draws latency against rate, for the runs of a search for the highest rate.
 
+use maud::html;
 use trial_sorted::{Sort, SortedSet};
 
-use super::charts::{axis_rate, figure, sized};
+use super::charts::{axis_rate, figure};
 use super::{BenchRecord, LoadResult, RunState};
 use crate::draw::Canvas;
-use crate::draw::axis::ValueAxis;
-use crate::draw::chart::{Curve, CurveStyle, Ink, by_percentile};
-use crate::draw::labels::{legend, log_label};
-
-/// Half the width of the mark on a measured point, as a share of the axis.
-const MARK: f64 = 0.004;
+use crate::draw::axis::{ValueAxis, log_ns};
+use crate::draw::chart::{Curve, CurveStyle, Ink};
+use crate::draw::plot::{Dot, Plot};
 
 /// A rate in records per second, and a latency in ns.
 type Point = (f64, u64);
@@ -49,37 +47,27 @@ pub(super) fn latency_by_rate(record: &BenchRecord, workload: &str) -> Option<St
 
     let all =
         || lines.iter().map(|(.., points)| points).chain(band.iter().flatten()).flatten().map(|(_, ns)| *ns);
-    let y = ValueAxis::log10(all().min()?, all().max()?);
+    let y = ValueAxis::of_latencies(all().min()?, all().max()?);
     let too_high = overloaded.into_iter().find(|offered| *offered > highest);
-    let x = ValueAxis::linear(too_high.unwrap_or(highest) as f64 / 1e3);
+    let x = ValueAxis::linear(too_high.unwrap_or(highest) as f64 / 1e3, axis_rate);
 
-    let place = |(rate, ns): &Point| (*rate, (*ns.max(&1) as f64).log10());
-    let mut curves = Vec::new();
-    let mut key = Vec::new();
+    let place = |(rate, ns): &Point| (*rate, log_ns(*ns));
+    let mut plot = Plot::new("Produce latency by rate", x, y);
     if let Some(offered) = too_high {
-        let segments = vec![vec![(offered as f64 / 1e3, y.high), (x.high, y.high)]];
-        curves.push(Curve { ink: Ink::Fault, curve_style: CurveStyle::Area, segments });
-        key.push((Ink::Fault, CurveStyle::Area, "fell behind"));
+        let corners = vec![(offered as f64 / 1e3, plot.y.high), (plot.x.high, plot.y.high)];
+        plot.curves.push(Curve::new("fell behind", Ink::Fault, CurveStyle::Area, corners));
     }
-    for (ink, name, points) in lines.iter().filter(|(.., points)| !points.is_empty()) {
-        let line: Vec<_> = points.iter().map(place).collect();
-        let marks =
-            line.iter().map(|(rate, at)| vec![(rate - MARK * x.high, *at), (rate + MARK * x.high, *at)]);
-        curves.push(Curve { ink: *ink, curve_style: CurveStyle::Line(9), segments: marks.collect() });
-        curves.push(Curve { ink: *ink, curve_style: CurveStyle::Line(2), segments: vec![line] });
-        key.push((*ink, CurveStyle::Line(2), *name));
+    for (ink, name, points) in &lines {
+        plot.curves.push(Curve::new(name, *ink, CurveStyle::Line(2), points.iter().map(place).collect()));
+        plot.dots.extend(points.iter().map(|point| Dot { at: place(point), ink: *ink, ..Dot::default() }));
     }
-    if let Some(ends) = &band
-        && !ends[0].is_empty()
-    {
-        let segments = ends.iter().map(|points| points.iter().map(place).collect()).collect();
-        curves.push(Curve { ink: Ink::First, curve_style: CurveStyle::Dashed, segments });
-        key.push((Ink::First, CurveStyle::Dashed, "expected p99 of a real cluster"));
+    for (points, name) in band.iter().flatten().zip(["expected p99 of a real cluster", ""]) {
+        plot.curves.push(Curve::new(
+            name,
+            Ink::First,
+            CurveStyle::Dashed,
+            points.iter().map(place).collect(),
+        ));
     }
-
-    let what = "Produce latency by rate";
-    let chart = sized(Canvas::WIDE, &|canvas| {
-        by_percentile(what, canvas, &x, &|rate| axis_rate(*rate), &y, &log_label, &curves)
-    });
-    Some(figure(what, "logarithmic, by records/s", &(chart + &legend(&key))))
+    Some(figure(plot.what, "logarithmic, by records/s", &html! { (plot.draw(Canvas::WIDE)) (plot.legend()) }))
 }

@@ -1,10 +1,16 @@
 //! The figures in which the settings of a sweep differ, for its table and its chart.
 
+use maud::html;
+use trial_text::format::{listed, precise_span};
+
+use super::bars::{self, Measure};
 use super::charts::figure;
 use super::figures::{NONE, bytes_rate, total};
-use super::{BenchRecord, BenchRun, Histogram, RunState, TargetKind, Windows};
-use crate::layout::{Grid, esc, one_line};
-use trial_text::format::precise_span;
+use super::{BenchRecord, BenchRun, Histogram, TargetKind, Windows};
+use crate::layout::{Grid, one_line};
+
+/// The codecs that have levels, each with Kafka's default. For gzip, Kafka passes -1, which zlib takes for 6.
+const DEFAULT_LEVELS: [(&str, u32); 3] = [("lz4", 9), ("zstd", 3), ("gzip", 6)];
 
 /// The CPU time that a stored MB counts as. A typical broker has 8 cores and writes 312 MB/s, so either takes the same
 /// share of its machine.
@@ -25,22 +31,22 @@ impl BenchRun {
     }
 }
 
-/// One figure of each run: its size, and its text.
-struct Measure {
-    name: &'static str,
-    cells: Vec<Option<(f64, String)>>,
-}
-
 /// Lists the measures that any run has.
 fn measures(record: &BenchRecord) -> Vec<Measure> {
     let measure = |name, of: &dyn Fn(&BenchRun) -> Option<(f64, String)>| Measure {
         name,
         cells: record.runs.iter().map(of).collect(),
+        is_on_phone: true,
     };
+    let on_phone = |is_on_phone, measure| Measure { is_on_phone, ..measure };
+    let mut varied = record.runs.iter().flat_map(|run| run.varied.keys());
+    let compares_codecs = varied.any(|name| name.contains("compression."));
+
     let time = |ns: Option<f64>| ns.map(|ns| (ns, precise_span(ns as u64)));
     let latency = |run: &BenchRun, windows: Windows, ppm| {
         Some((Histogram::percentile(windows.all(), ppm)? as f64, run.latency(&windows, ppm)))
     };
+    let ratio = |run: &BenchRun| run.compression().map(|ratio| (ratio, format!("{ratio:.2}")));
     let least = record.runs.iter().filter_map(BenchRun::cost_ns_per_mb).fold(f64::INFINITY, f64::min);
     let usual = record.best.and_then(|best| record.runs.get(best)?.cost_ns_per_mb()).unwrap_or(least);
 
@@ -49,10 +55,16 @@ fn measures(record: &BenchRecord) -> Vec<Measure> {
             let per_s = run.per_second(total(run.loads.iter().map(|load| load.acked_bytes)));
             Some((per_s, bytes_rate(per_s)))
         }),
-        measure("p50", &|run| latency(run, Windows::of_produce(&run.loads), 500_000)),
-        measure("p99", &|run| latency(run, Windows::of_produce(&run.loads), 990_000)),
-        measure("end to\nend p99", &|run| latency(run, Windows::of_end_to_end(&run.loads), 990_000)),
-        measure("compr.\nratio", &|run| run.compression().map(|ratio| (ratio, format!("{ratio:.2}")))),
+        on_phone(false, measure("p50", &|run| latency(run, Windows::of_produce(&run.loads), 500_000))),
+        on_phone(
+            !compares_codecs,
+            measure("p99", &|run| latency(run, Windows::of_produce(&run.loads), 990_000)),
+        ),
+        on_phone(
+            false,
+            measure("end to\nend p99", &|run| latency(run, Windows::of_end_to_end(&run.loads), 990_000)),
+        ),
+        on_phone(compares_codecs, measure("compr.\nratio", &ratio)),
         measure("clients'\nCPU/MB", &|run| time(run.per_mb(run.cost?.clients_cpu_ns as f64))),
         measure("brokers'\nCPU/MB", &|run| time(run.per_mb(run.cost?.brokers_cpu_ns as f64))),
         measure("cost", &|run| run.cost_ns_per_mb().map(|ns| (ns, format!("{:.2}", ns / usual.max(1.0))))),
@@ -109,30 +121,36 @@ pub(super) fn table(record: &BenchRecord) -> String {
 
 /// Charts a pooled record: a row for each setting, and in it a bar for each measure.
 pub(super) fn chart(record: &BenchRecord) -> String {
-    let measures = measures(record);
-    let mut html = "<div class=\"bars\"><table>\n<tr><th scope=\"col\">setting</th>".to_owned();
-    for measure in &measures {
-        html += &format!("<th scope=\"col\">{}</th>", esc(&measure.name.replace('\n', " ")));
-    }
-    html += "</tr>\n";
-
-    for (number, run) in record.runs.iter().enumerate() {
-        let class = match run.state {
-            _ if record.best == Some(number) => " class=\"best\"",
-            RunState::Overloaded => " class=\"doubt\"",
-            _ => "",
-        };
-        html += &format!("<tr{class}><th scope=\"row\">{}</th>", esc(&label(run)));
-        html.extend(measures.iter().map(|measure| bar(measure, number)));
-        html += "</tr>\n";
-    }
-
-    let scale = format!("{}; red rows fell behind", footnote(record));
-    figure("What each setting gives and costs", &scale, &(html + "</table></div>\n"))
+    let (setting, rows) = bars::rows(record);
+    let chart = html! {
+        (bars::draw(setting, &rows, &measures(record)))
+        @if let Some(levels) = default_levels(record) { p.note { (levels) } }
+    };
+    let has_cost = record.runs.iter().any(|run| run.cost.is_some());
+    figure(
+        "What each setting gives and costs",
+        &if has_cost { footnote(record) } else { String::new() },
+        &chart,
+    )
 }
 
-fn bar(measure: &Measure, run: usize) -> String {
-    let Some((size, text)) = &measure.cells[run] else { return format!("<td>{NONE}</td>") };
-    let most = measure.cells.iter().flatten().map(|(size, _)| *size).fold(f64::MIN_POSITIVE, f64::max);
-    format!("<td>{}<i style=\"width:{:.0}%\"></i></td>", esc(text), (size / most * 100.0).max(1.0))
+/// Explains the runs that name a codec without a level.
+fn default_levels(record: &BenchRecord) -> Option<String> {
+    let mut levels = Vec::new();
+    for (codec, level) in DEFAULT_LEVELS {
+        let own_level = format!("compression.{codec}.level");
+        let is_level = |name: &str| name.ends_with(&own_level) || name.ends_with("compression.level");
+        let is_given = record.settings.iter().any(|setting| setting.given && is_level(&setting.name));
+        let has_no_level = |run: &BenchRun| {
+            run.varied.values().any(|value| value == codec) && !run.varied.keys().any(|name| is_level(name))
+        };
+        if !is_given && record.runs.iter().any(has_no_level) {
+            levels.push(format!("{level} for {codec}"));
+        }
+    }
+
+    if levels.is_empty() {
+        return None;
+    }
+    Some(format!("A codec without a number has its default level: {}.", listed(&levels, levels.len())))
 }

@@ -1,11 +1,13 @@
 //! Maps values to chart coordinates. All time-based charts share [`TimeAxis`], so they line up on the page.
 
+use trial_text::format::count;
+
 /// Width of a wide chart, in SVG units (CSS pixels at full size).
-pub(crate) const WIDTH: u32 = 1120;
+const WIDTH: u32 = 1120;
 /// Left margin, for lane names and axis labels.
-pub(crate) const LEFT: u32 = 136;
+const LEFT: u32 = 136;
 /// Right margin, for half of the last label.
-pub(crate) const RIGHT: u32 = 20;
+const RIGHT: u32 = 20;
 /// The share of the width that a compressed stretch gets.
 const COMPRESSED_SHARE: f64 = 0.12;
 
@@ -85,12 +87,6 @@ impl TimeAxis {
             + (1.0 - COMPRESSED_SHARE) * (ns - inside) as f64 / self.to_scale_ns() as f64
     }
 
-    /// Shades the compressed stretch of a drawing, if there is one.
-    pub(crate) fn shading(self, (top, bottom): (f64, f64)) -> String {
-        let shade = |span| super::lanes::rect("compressed", self, span, (top, bottom - top), "");
-        self.compressed.map(shade).unwrap_or_default()
-    }
-
     pub(crate) fn end_ns(self) -> u64 {
         self.end_ns
     }
@@ -142,7 +138,7 @@ impl TimeAxis {
     }
 }
 
-/// A value axis: its range and grid lines.
+/// A value axis: its range, grid lines and labels.
 #[derive(Clone, Debug)]
 pub struct ValueAxis {
     /// The lower end.
@@ -150,41 +146,50 @@ pub struct ValueAxis {
     /// The upper end.
     pub high: f64,
     /// Labelled grid lines.
-    pub bold: Vec<f64>,
+    pub(super) bold: Vec<f64>,
     /// Unlabelled grid lines.
-    pub light: Vec<f64>,
+    pub(super) light: Vec<f64>,
+    pub(super) label: fn(f64) -> String,
 }
 
 impl ValueAxis {
-    /// Returns the share of the axis that lies below a value.
-    pub(crate) fn share(&self, value: f64) -> f64 {
-        (value - self.low) / (self.high - self.low)
+    /// Returns the coordinate of a value, given those of the axis' ends. A value beyond an end is drawn there.
+    pub(super) fn place(&self, value: f64, (low, high): (f64, f64)) -> f64 {
+        let share = (value - self.low) / (self.high - self.low);
+        low + share.clamp(0.0, 1.0) * (high - low)
     }
 
-    /// Creates an axis from 0 to just above `max`, in a few round steps.
-    pub fn linear(max: f64) -> ValueAxis {
+    /// Creates an axis from 0 to just above `max`, in a few round steps. One decimal is enough to label them.
+    pub(crate) fn linear(max: f64, label: fn(f64) -> String) -> ValueAxis {
         let max = if max > 0.0 { max } else { 1.0 };
-        let mut step = 0.1;
-        'found: for exponent in 0..19 {
-            for lead in [1.0, 2.0, 2.5, 5.0] {
-                step = lead * 10f64.powi(exponent) / 10.0;
-                if max / step <= 4.6 {
-                    break 'found;
-                }
-            }
-        }
+        let large = (1..18).flat_map(|exponent| [1.0, 2.0, 2.5, 5.0].map(|lead| lead * 10f64.powi(exponent)));
+        let mut round = [0.1, 0.2, 0.5, 1.0, 2.0, 5.0].into_iter().chain(large);
+        let step = round.find(|step| max / step <= 4.6).unwrap_or(max / 4.0);
+
         let steps = (max * 1.04 / step).ceil().max(1.0);
         let bold = (0..=steps as u32).map(|i| f64::from(i) * step).collect();
-        ValueAxis { low: 0.0, high: steps * step, bold, light: Vec::new() }
+        ValueAxis { low: 0.0, high: steps * step, bold, light: Vec::new(), label }
     }
 
-    /// Creates a log10 axis that covers `min` to `max` (both positive), widened to 1, 2 or 5 times a power of
-    /// ten.
-    pub fn log10(min: u64, max: u64) -> ValueAxis {
+    /// Creates a linear axis whose steps are whole numbers.
+    pub fn of_counts(max: f64, label: fn(f64) -> String) -> ValueAxis {
+        ValueAxis::linear(max.max(4.0), label)
+    }
+
+    /// Creates an axis of percentiles, with as many nines as `samples` support. A value is -log10(1 - quantile).
+    pub(crate) fn of_percentiles(samples: u64) -> ValueAxis {
+        let high = (samples.max(1) as f64).log10().ceil().clamp(2.0, 6.0);
+        let bold = [0.0, 2f64.log10()].into_iter().chain((1..=high as u32).map(f64::from)).collect();
+        ValueAxis { low: 0.0, high, bold, light: Vec::new(), label: percentile_label }
+    }
+
+    /// Creates an axis that covers the latencies from `min` to `max` ns, widened to 1, 2 or 5 times a power of ten.
+    /// Its values come from [`log_ns`].
+    pub fn of_latencies(min: u64, max: u64) -> ValueAxis {
         let round: Vec<f64> =
             (0..20).flat_map(|e| [1.0, 2.0, 5.0].map(|lead| (lead * 10f64.powi(e)).log10())).collect();
-        let min = (min.max(1) as f64).log10();
-        let max = (max.max(1) as f64).log10();
+        let min = log_ns(min);
+        let max = log_ns(max);
         let low = round.iter().rposition(|r| *r <= min + 1e-9).unwrap_or(0);
         let high = round.iter().position(|r| *r >= max - 1e-9).unwrap_or(round.len() - 1).max(low + 1);
         let (low, high) = if high - low < 2 { (low.saturating_sub(1), high + 1) } else { (low, high) };
@@ -192,13 +197,71 @@ impl ValueAxis {
         // Across many decades, the intermediate labels would overlap.
         let every_label = inside.len() <= 8;
         let (bold, light) = inside.iter().partition(|r| every_label || (*r - r.round()).abs() < 1e-9);
-        ValueAxis { low: round[low], high: *inside.last().unwrap_or(&max), bold, light }
+        ValueAxis { low: round[low], high: *inside.last().unwrap_or(&max), bold, light, label: latency_label }
+    }
+}
+
+/// Returns the value of a latency on the axis [`ValueAxis::of_latencies`].
+pub fn log_ns(ns: u64) -> f64 {
+    (ns.max(1) as f64).log10()
+}
+
+fn latency_label(exponent: f64) -> String {
+    let ns = 10f64.powf(exponent).round() as u64;
+    match ns {
+        0..1_000 => format!("{ns} ns"),
+        1_000..1_000_000 => format!("{} µs", ns / 1_000),
+        1_000_000..1_000_000_000 => format!("{} ms", ns / 1_000_000),
+        _ => format!("{} s", count(ns / 1_000_000_000)),
+    }
+}
+
+fn percentile_label(nines: f64) -> String {
+    match nines.round() as usize {
+        0 if nines < 0.1 => "0%".to_owned(),
+        0 => "50%".to_owned(),
+        1 => "90%".to_owned(),
+        2 => "99%".to_owned(),
+        more => format!("99.{}%", "9".repeat(more - 2)),
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use trial_text::format::rate;
+
     use super::*;
+
+    fn labels(axis: &ValueAxis) -> Vec<String> {
+        axis.bold.iter().map(|tick| (axis.label)(*tick)).collect()
+    }
+
+    #[test]
+    fn the_label_of_a_step_is_its_exact_value() {
+        for max in (0..3_000).map(|hundredths| f64::from(hundredths) / 100.0) {
+            let counts = ValueAxis::of_counts(max, |records| count(records as u64));
+            for axis in [counts, ValueAxis::linear(max, rate)] {
+                for (tick, label) in axis.bold.iter().zip(labels(&axis)) {
+                    assert!((label.parse::<f64>().unwrap() - tick).abs() < 1e-9, "{label} stands at {tick}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn percentiles_are_labelled_as_people_write_them() {
+        let nines = ["0%", "50%", "90%", "99%", "99.9%", "99.99%", "99.999%"];
+        assert_eq!(labels(&ValueAxis::of_percentiles(60_000)), nines);
+        assert_eq!(ValueAxis::of_percentiles(0).high, 2.0);
+    }
+
+    #[test]
+    fn labels_of_a_logarithmic_axis_are_exact() {
+        let powers =
+            ["1 ns", "10 ns", "100 ns", "1 µs", "10 µs", "100 µs", "1 ms", "10 ms", "100 ms", "1 s", "10 s"];
+        assert_eq!(labels(&ValueAxis::of_latencies(1, 50_000_000_000)), powers);
+        assert_eq!(latency_label(log_ns(5_000_000)), "5 ms");
+    }
 
     #[test]
     fn an_instant_lies_between_the_margins() {
@@ -234,17 +297,17 @@ mod tests {
 
     #[test]
     fn a_linear_axis_holds_its_values() {
-        let axis = ValueAxis::linear(1_000.0);
+        let axis = ValueAxis::linear(1_000.0, rate);
         assert_eq!((axis.low, axis.high), (0.0, 1_250.0));
         assert_eq!(axis.bold, [0.0, 250.0, 500.0, 750.0, 1_000.0, 1_250.0]);
-        assert_eq!(ValueAxis::linear(0.0).high, ValueAxis::linear(1.0).high);
-        assert!(ValueAxis::linear(u64::MAX as f64).high >= u64::MAX as f64);
+        assert_eq!(ValueAxis::linear(0.0, rate).high, ValueAxis::linear(1.0, rate).high);
+        assert!(ValueAxis::linear(u64::MAX as f64, rate).high >= u64::MAX as f64);
     }
 
     #[test]
     fn a_logarithmic_axis_holds_its_values() {
         for (min, max) in [(0, 0), (1, 1), (1_200_000, 1_400_000), (3, u64::MAX), (1_000_000, 10_000_000)] {
-            let axis = ValueAxis::log10(min, max);
+            let axis = ValueAxis::of_latencies(min, max);
             assert!(axis.low <= (min.max(1) as f64).log10() + 1e-9, "{axis:?}");
             assert!(axis.high >= (max.max(1) as f64).log10() - 1e-9, "{axis:?}");
             assert!(axis.low < axis.high && axis.bold.len() >= 2, "{axis:?}");

@@ -7,7 +7,6 @@ use super::lanes;
 use super::record_rows::{RowKind, WriteRows};
 use super::roles::{Role, Roles};
 use super::sheet::Sheet;
-use crate::layout::esc;
 use crate::{Lane, LaneState, Timeline};
 
 /// The most brokers whose bars have words. The others get a thin lane each.
@@ -84,7 +83,7 @@ fn singled_out<'a>(brokers: &[&'a Lane], timeline: &Timeline, rows: &WriteRows<'
 /// Draws a broker's two bars, each `height` high. The more partitions it leads, the darker the upper one is.
 fn bars<'a>(sheet: &mut Sheet<'a>, lane: &'a Lane, roles: &Roles, most_led: usize, height: f64) {
     let top = sheet.y;
-    sheet.background(2.0 * height, &format!("<title>{}</title>", esc(&lane.host)));
+    sheet.background(2.0 * height, &lane.host);
     for role in visible(&roles.leader, sheet) {
         let heat = (4 * role.partitions).div_ceil(most_led);
         bar(sheet, lane, role, &format!("leads heat-{heat}"), (top, height));
@@ -118,8 +117,8 @@ fn visible<'r>(roles: &'r [Role], sheet: &Sheet<'_>) -> Vec<&'r Role> {
 
 fn bar(sheet: &mut Sheet<'_>, lane: &Lane, role: &Role, class: &str, (top, height): (f64, f64)) {
     let (from_ns, to_ns) = role.period;
-    let title = lanes::title(&format!("{}: {}", lane.host, role.wordings[0]), from_ns, to_ns);
-    sheet.body += &lanes::rect(class, sheet.time, role.period, (top, height), &title);
+    let words = lanes::during(&format!("{}: {}", lane.host, role.wordings[0]), role.period);
+    sheet.shapes.push(lanes::rect(class, sheet.time, role.period, (top, height), &words));
 
     // Where the process has stopped, the lane says so instead.
     let running = lane.states.iter().filter(|span| span.state == LaneState::Up);

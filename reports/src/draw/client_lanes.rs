@@ -1,5 +1,6 @@
 //! Draws what the clients of one cluster did, and the other hosts to which something happened.
 
+use maud::html;
 use trial_sorted::{Sort, SortedSet};
 use trial_text::format::{count, counted};
 
@@ -123,11 +124,8 @@ fn area(sheet: &mut Sheet<'_>, class: &str, points: &[(f64, f64)], top: f64, wor
         };
         let mut corners = Vec::from_iter(points.iter().map(corner));
         corners.dedup();
-        sheet.body += &format!(
-            r#"<path class="{class}" d="M{:.0},{bottom:.0}{} V{bottom:.0}z"/>"#,
-            time.x(0),
-            corners.concat()
-        );
+        let path = format!("M{:.0},{bottom:.0}{} V{bottom:.0}z", time.x(0), corners.concat());
+        sheet.shapes.push(html! { path class=(class) d=(path) {} });
     }
     sheet.label((0, time.end_ns()), sheet.y + AREA_HEIGHT / 2.0, wordings);
     sheet.y = bottom;

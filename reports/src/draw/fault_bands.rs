@@ -1,12 +1,14 @@
 //! Draws the faults on a timeline: a labelled band each, or a histogram if there are many.
 
+use maud::{Markup, html};
+use trial_sorted::{Sort, SortedMap};
+use trial_text::format::counted;
+
 use super::axis::TimeAxis;
-use super::chart::shade;
 use super::lanes::{self, BOLD_LETTER};
+use super::markup::{joined, line, text, tooltip};
 use crate::FaultSpan;
 use crate::layout::{shortened, unmarked, wrap};
-use trial_sorted::SortedMap;
-use trial_text::format::counted;
 
 /// More bands than this would hide what lies under them.
 const BANDS_MAX: usize = 40;
@@ -22,7 +24,7 @@ pub(crate) const FAULT_ROW: f64 = 15.0;
 const BARS: u64 = 120;
 
 /// Returns the faults that get a band: all or none.
-pub(crate) fn banded(faults: &[FaultSpan]) -> &[FaultSpan] {
+fn banded(faults: &[FaultSpan]) -> &[FaultSpan] {
     if faults.len() <= BANDS_MAX { faults } else { &[] }
 }
 
@@ -32,26 +34,55 @@ pub(crate) fn bands(
     time: TimeAxis,
     (top, bottom): (f64, f64),
     places: &SortedMap<&str, (f64, f64)>,
-) -> String {
+) -> Markup {
     let faults = banded(faults);
-    let shade = shade(faults);
-    let mut out = format!(r#"<g style="--shade:{shade}">"#);
-    for (i, fault) in faults.iter().enumerate() {
-        let span = (fault.from_ns, fault.to_ns.clamp(fault.from_ns, time.end_ns().max(fault.from_ns)));
-        let title = lanes::title(&format!("F{} {}", i + 1, fault.what), span.0, span.1);
-        out += &lanes::rect("fault", time, span, (top, bottom - top), &title);
-        let x = time.x(fault.from_ns);
-        out += &format!(r#"<line class="fault" x1="{x:.1}" y1="{top:.1}" x2="{x:.1}" y2="{bottom:.1}"/>"#);
-        for (y, height) in fault.hosts.iter().filter_map(|h| places.get(h.as_str())) {
-            out += &lanes::rect("struck", time, span, (y - 1.0, height + 2.0), &title);
+    html! {
+        g style={ "--shade:" (shade(faults)) } {
+            @for (index, fault) in faults.iter().enumerate() {
+                @let period = period(fault, time);
+                @let words = lanes::during(&format!("F{} {}", index + 1, fault.what), period);
+                @let x = time.x(fault.from_ns);
+                (lanes::rect("fault", time, period, (top, bottom - top), &words))
+                (line("fault", (x, top), (x, bottom)))
+                @for (y, height) in fault.hosts.iter().filter_map(|host| places.get(host.as_str())) {
+                    (lanes::rect("struck", time, period, (y - 1.0, height + 2.0), &words))
+                }
+            }
         }
     }
-    out + "</g>"
+}
+
+/// Returns the part of a fault that lies within the run.
+fn period(fault: &FaultSpan, time: TimeAxis) -> (u64, u64) {
+    (fault.from_ns, fault.to_ns.min(time.end_ns()).max(fault.from_ns))
+}
+
+/// Returns the opacity of fault bands. It drops when many overlap, so that the chart stays visible.
+fn shade(faults: &[FaultSpan]) -> f64 {
+    let starts = faults.iter().map(|fault| (fault.from_ns, 1));
+    let mut changes: Vec<(u64, i32)> = starts.chain(faults.iter().map(|fault| (fault.to_ns, -1))).collect();
+    changes.stable_sort();
+    let mut now = 0;
+    let mut most = 0;
+    for (_, change) in changes {
+        now += change;
+        most = most.max(now);
+    }
+    (160.0 / f64::from((most - 1).max(1))).max(10.0).round() / 1_000.0
+}
+
+/// Writes the faults' numbers in one row, without those that would overlap.
+pub(super) fn numbers(faults: &[FaultSpan], time: TimeAxis) -> Markup {
+    let mut rows = LabelRows { time, taken: Vec::new(), labels: Vec::new() };
+    for (index, fault) in banded(faults).iter().enumerate() {
+        rows.place(&[format!("F{}", index + 1)], fault, 1);
+    }
+    joined(&rows.labels)
 }
 
 /// Draws the faults' labels in as few rows as possible, and also returns the number of rows. If there is no room to
 /// describe all faults, only the `blamed` ones are described.
-pub(crate) fn labels(faults: &[FaultSpan], blamed: &[usize], time: TimeAxis) -> (String, usize) {
+pub(crate) fn labels(faults: &[FaultSpan], blamed: &[usize], time: TimeAxis) -> (Markup, usize) {
     if faults.len() > BANDS_MAX {
         return (density(faults, time), 3);
     }
@@ -62,7 +93,7 @@ pub(crate) fn labels(faults: &[FaultSpan], blamed: &[usize], time: TimeAxis) -> 
         all.partition(|index| faults.len() <= described_max || blamed.contains(index));
     numbered.extend(described.split_off(described.len().min(described_max)));
 
-    let mut rows = LabelRows { time, taken: Vec::new(), out: String::new() };
+    let mut rows = LabelRows { time, taken: Vec::new(), labels: Vec::new() };
     let line_max = (f64::from(time.canvas().width) / BOLD_LETTER) as usize;
     for index in described {
         // These count in time. "Fault 2" is the second in the scenario, which may be another.
@@ -76,15 +107,14 @@ pub(crate) fn labels(faults: &[FaultSpan], blamed: &[usize], time: TimeAxis) -> 
     for index in numbered {
         rows.place(&[format!("F{}", index + 1)], &faults[index], rows_max);
     }
-    let count = rows.count();
-    (rows.out, count)
+    (joined(&rows.labels), rows.count())
 }
 
 struct LabelRows {
     time: TimeAxis,
     /// The row, left edge and right edge of each line so far.
     taken: Vec<(usize, f64, f64)>,
-    out: String,
+    labels: Vec<Markup>,
 }
 
 impl LabelRows {
@@ -103,36 +133,54 @@ impl LabelRows {
         };
         let Some(first) = (0..rows_max).find(is_free) else { return };
 
-        let to_ns = fault.to_ns.min(self.time.end_ns()).max(fault.from_ns);
-        self.out += &format!("<g>{}", lanes::title(&fault.what, fault.from_ns, to_ns));
-        for (row, line) in (first..).zip(lines) {
-            self.out += &lanes::text("fl", left, FAULT_ROW * (row as f64 + 1.0) - 2.0, line);
-            self.taken.push((row, left, right));
-        }
-        self.out += "</g>";
+        self.taken.extend((first..first + lines.len()).map(|row| (row, left, right)));
+        self.labels.push(html! {
+            g {
+                (tooltip(&lanes::during(&fault.what, period(fault, self.time))))
+                @for (row, words) in (first..).zip(lines) {
+                    (text("fl", left, FAULT_ROW * (row as f64 + 1.0) - 2.0, words))
+                }
+            }
+        });
     }
 }
 
 /// Draws the number of active faults over time, three rows high.
-fn density(faults: &[FaultSpan], time: TimeAxis) -> String {
+fn density(faults: &[FaultSpan], time: TimeAxis) -> Markup {
     let width = time.end_ns().div_ceil(BARS);
     let slices = (0..BARS).map(|bar| (bar * width, (bar + 1).saturating_mul(width)));
-    let active =
-        |(from, to)| faults.iter().enumerate().filter(move |(_, f)| f.from_ns < to && f.to_ns >= from);
+    let active = |(from, to)| {
+        faults.iter().enumerate().filter(move |(_, fault)| fault.from_ns < to && fault.to_ns >= from)
+    };
     let most = slices.clone().map(|slice| active(slice).count()).max().unwrap_or(1);
-    let mut out = lanes::host_name("fl", &counted(faults.len() as u64, "fault"), 13.0, 19);
+    let mut shapes = vec![lanes::host_name("fl", &counted(faults.len() as u64, "fault"), 13.0, 19)];
     for slice in slices {
         let Some((index, last)) = active(slice).next_back() else { continue };
         let count = active(slice).count();
         let what = format!("{}, the latest F{} {}", counted(count as u64, "fault"), index + 1, last.what);
         let height = 2.0 + 22.0 * count as f64 / most as f64;
-        out += &lanes::rect(
-            "density",
-            time,
-            slice,
-            (3.0 * FAULT_ROW - height, height),
-            &lanes::title(&what, slice.0, slice.1),
-        );
+        let place = (3.0 * FAULT_ROW - height, height);
+        shapes.push(lanes::rect("density", time, slice, place, &lanes::during(&what, slice)));
     }
-    out
+    joined(&shapes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bands_grow_lighter_where_they_pile_up() {
+        let fault = |from_ns, to_ns| FaultSpan {
+            had_no_effect: false,
+            from_ns,
+            to_ns,
+            hosts: vec![],
+            what: String::new(),
+        };
+        assert_eq!(shade(&[]), 0.16);
+        assert_eq!(shade(&[fault(0, 5), fault(5, 9), fault(7, 8)]), 0.16);
+        assert_eq!(shade(&vec![fault(0, 5); 5]), 0.04);
+        assert_eq!(shade(&vec![fault(0, 5); 500]), 0.01);
+    }
 }

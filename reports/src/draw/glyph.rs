@@ -1,12 +1,14 @@
 //! Marks the events on a timeline that its bars do not show.
 
+use maud::{Markup, html};
 use trial_sorted::SortedMap;
 use trial_text::format::{count, moment};
 
 use super::axis::TimeAxis;
+use super::markup::{px, tooltip};
 use super::sheet::Sheet;
 use crate::TimelineEvent;
-use crate::layout::{esc, shortened, unmarked};
+use crate::layout::{shortened, unmarked};
 
 /// The most events in a mark's tooltip.
 const TITLE_EVENTS_MAX: usize = 6;
@@ -40,13 +42,13 @@ impl Mark {
     }
 
     /// Draws the mark, centred on a point.
-    fn draw(self, x: f64, y: f64, title: &str) -> String {
+    fn draw(self, x: f64, y: f64, words: &str) -> Markup {
         let (class, path) = match self {
             Mark::Fenced => ("m-fenced", "m0,-5 l5,5 -5,5 -5,-5z"),
             Mark::Truncated => ("m-truncated", "m-5,-4.5 h10 l-5,9z"),
             Mark::UncleanElection => ("m-unclean", "m-4.5,-4.5 l9,9 m0,-9 l-9,9"),
         };
-        format!(r#"<path class="{class}" d="M{x:.1},{y:.1} {path}">{title}</path>"#)
+        html! { path class=(class) d={ "M" (px(x)) "," (px(y)) " " (path) } { (tooltip(words)) } }
     }
 }
 
@@ -65,7 +67,7 @@ pub(super) fn draw(sheet: &mut Sheet<'_>, events: &[TimelineEvent]) {
     for ((mark, host), groups) in &marks {
         let Some(&(top, _)) = sheet.places.get(host) else { continue };
         for events in groups {
-            sheet.body += &mark.draw(sheet.time.x(events[0].at_ns), top + 1.0, &title(*mark, events));
+            sheet.shapes.push(mark.draw(sheet.time.x(events[0].at_ns), top + 1.0, &title(*mark, events)));
         }
         sheet.add_key(mark.draw(7.0, 5.0, ""), mark.name());
     }
@@ -86,8 +88,9 @@ fn grouped(events: &[TimelineEvent], time: TimeAxis, width: f64) -> Marks<'_> {
 }
 
 fn title(mark: Mark, events: &[&TimelineEvent]) -> String {
-    let line =
-        |e: &&TimelineEvent| format!("{} {}", moment(e.at_ns), esc(&shortened(&unmarked(&e.what), 160)));
+    let line = |event: &&TimelineEvent| {
+        format!("{} {}", moment(event.at_ns), shortened(&unmarked(&event.what), 160))
+    };
     let mut lines: Vec<String> = events.iter().take(TITLE_EVENTS_MAX).map(line).collect();
     if events.len() > 1 {
         lines.insert(0, format!("{} times: {}", events.len(), mark.name()));
@@ -95,5 +98,5 @@ fn title(mark: Mark, events: &[&TimelineEvent]) -> String {
     if events.len() > TITLE_EVENTS_MAX {
         lines.push(format!("and {} more", count((events.len() - TITLE_EVENTS_MAX) as u64)));
     }
-    format!("<title>{}</title>", lines.join("\n"))
+    lines.join("\n")
 }

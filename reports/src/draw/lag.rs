@@ -1,13 +1,14 @@
 //! Charts lag over time.
 
+use maud::{Markup, html};
 use trial_text::format::rate;
 
 use super::axis::{TimeAxis, ValueAxis};
-use super::chart::{Curve, CurveStyle, Ink, along_time};
-use super::labels::legend;
+use super::chart::{Curve, CurveStyle, Ink, along_time, keys};
+use super::markup::legend;
 use super::{POINTS_MAX, for_each_screen};
 use crate::FaultSpan;
-use crate::layout::{Block, LagChart, esc};
+use crate::layout::{Block, LagChart};
 
 /// Each ink draws a solid and a dashed curve.
 const INKS: [Ink; LagChart::CURVES_MAX / 2] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
@@ -16,7 +17,7 @@ const INKS: [Ink; LagChart::CURVES_MAX / 2] = [Ink::First, Ink::Second, Ink::Thi
 pub(crate) fn over(chart: &LagChart, faults: &[FaultSpan], time: TimeAxis) -> Block {
     let series = Vec::from_iter(chart.curves.iter().map(|(name, lag)| (name.as_str(), lag.as_slice())));
     let highest = chart.curves.iter().flat_map(|(_, lag)| lag).map(|(_, lag)| *lag).max();
-    Block::html(lag_chart(&chart.title, &series, highest.unwrap_or(0), faults, time))
+    Block::html(lag_chart(&chart.title, &series, highest.unwrap_or(0), faults, time).into_string())
 }
 
 /// Draws a chart on a time axis of its own.
@@ -32,23 +33,19 @@ pub(crate) fn lag_chart(
     lag_max: u64,
     faults: &[FaultSpan],
     time: TimeAxis,
-) -> String {
+) -> Markup {
     let styles =
         [CurveStyle::Line(2), CurveStyle::Dashed].into_iter().flat_map(|style| INKS.map(|ink| (ink, style)));
-    let names: Vec<String> = series.iter().map(|(name, _)| esc(name).to_string()).collect();
-    let keys: Vec<_> =
-        styles.clone().zip(&names).map(|((ink, style), name)| (ink, style, name.as_str())).collect();
-    let curves: Vec<Curve> = styles
-        .zip(series)
-        .map(|((ink, curve_style), (_, lag))| Curve {
-            ink,
-            curve_style,
-            segments: vec![lag_points(lag, time)],
-        })
-        .collect();
-    let y = ValueAxis::linear(lag_max.max(4) as f64);
-    legend(&keys)
-        + &for_each_screen(time, &|time| along_time(what, time, faults, &y, &|lag| rate(*lag), &curves))
+    let named = series.iter().zip(styles);
+    let curves = Vec::from_iter(
+        named.map(|((name, lag), (ink, style))| Curve::new(name, ink, style, lag_points(lag, time))),
+    );
+
+    let y = ValueAxis::of_counts(lag_max as f64, rate);
+    html! {
+        (legend(&keys(&curves)))
+        (for_each_screen(time, &|time| along_time(what, time, faults, &y, &curves)))
+    }
 }
 
 /// Returns the corners of a step curve. In a long series, several samples share a step at their peak.

@@ -1,8 +1,11 @@
 //! The shapes from which lanes over time are made.
 
-use super::axis::{Canvas, TimeAxis};
-use crate::layout::{esc, shortened, unmarked};
+use maud::{Markup, html};
 use trial_text::format::{count, moment};
+
+use super::axis::{Canvas, TimeAxis};
+use super::markup::{Printable, joined, px, text, tooltip};
+use crate::layout::shortened;
 
 /// The width of a character in a bar, and of a bold one, in the widest of the page's fonts.
 pub(crate) const LETTER: f64 = 6.4;
@@ -15,16 +18,16 @@ pub(crate) fn periods(
     spans: &[(u64, u64)],
     time: TimeAxis,
     place: (f64, f64),
-) -> String {
+) -> Markup {
     let draw = |(span, members): ((u64, u64), &[(u64, u64)])| {
         let times = if members.len() == 1 {
             String::new()
         } else {
             format!(" {} times", count(members.len() as u64))
         };
-        rect(class, time, span, place, &title(&format!("{what}{times}"), span.0, span.1))
+        rect(class, time, span, place, &during(&format!("{what}{times}"), span))
     };
-    runs(spans, time, |span| *span).into_iter().map(draw).collect()
+    joined(&Vec::from_iter(runs(spans, time, |span| *span).into_iter().map(draw)))
 }
 
 /// Splits items, sorted by their start, wherever a visible gap lies between them.
@@ -47,45 +50,38 @@ pub(crate) fn runs<T>(
     runs
 }
 
+/// Draws a bar over a period, with `words` for the pointer.
 pub(crate) fn rect(
     class: &str,
     time: TimeAxis,
-    span: (u64, u64),
+    (from_ns, to_ns): (u64, u64),
     (y, height): (f64, f64),
-    title: &str,
-) -> String {
-    let x = time.x(span.0);
-    let width = (time.x(span.1) - x).max(1.0);
-    format!(
-        r#"<rect class="{class}" x="{x:.1}" y="{y:.1}" width="{width:.1}" height="{height:.1}">{title}</rect>"#
-    )
+    words: &str,
+) -> Markup {
+    let x = time.x(from_ns);
+    let width = (time.x(to_ns) - x).max(1.0);
+    html! { rect class=(class) x=(px(x)) y=(px(y)) width=(px(width)) height=(px(height)) { (tooltip(words)) } }
 }
 
-/// Renders a shape's tooltip.
-pub(crate) fn title(what: &str, from_ns: u64, to_ns: u64) -> String {
-    let what = esc(&unmarked(what)).to_string();
+/// Says when something happened, for a tooltip.
+pub(crate) fn during(what: &str, (from_ns, to_ns): (u64, u64)) -> String {
     if from_ns == to_ns {
-        format!("<title>{what}, at {}</title>", moment(from_ns))
+        format!("{what}, at {}", moment(from_ns))
     } else {
-        format!("<title>{what}, {} to {}</title>", moment(from_ns), moment(to_ns))
+        format!("{what}, {} to {}", moment(from_ns), moment(to_ns))
     }
 }
 
 /// Writes the name of a lane above `y`, at the left edge.
-pub(crate) fn host_name(class: &str, name: &str, y: f64, max: usize) -> String {
+pub(crate) fn host_name(class: &str, name: &str, y: f64, max: usize) -> Markup {
     let short = shortened(name, max);
-    let title = if short == name { String::new() } else { format!("<title>{}</title>", esc(name)) };
-    format!(r#"<text class="{class}" x="0" y="{y:.1}">{}{title}</text>"#, esc(&short))
+    html! { text class=(class) x="0" y=(px(y)) { (Printable(&short)) @if short != name { (tooltip(name)) } } }
 }
 
 /// Writes a name that is too long for the margin above its lane.
-pub(crate) fn caption(name: &str, time: TimeAxis, y: f64) -> String {
+pub(crate) fn caption(name: &str, time: TimeAxis, y: f64) -> Markup {
     let room = f64::from(time.canvas().inner_width());
     text("n", time.x(0) + 3.0, y, &shortened(name, (room / LETTER) as usize))
-}
-
-pub(crate) fn text(class: &str, x: f64, y: f64, words: &str) -> String {
-    format!(r#"<text class="{class}" x="{x:.1}" y="{y:.1}">{}</text>"#, esc(&unmarked(words)))
 }
 
 pub(crate) fn text_width(words: &str, letter: f64) -> f64 {

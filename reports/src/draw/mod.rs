@@ -1,4 +1,4 @@
-//! Draws charts and timelines as inline SVG.
+//! Draws charts and timelines as inline SVG, with maud.
 
 pub mod axis;
 mod broker_lanes;
@@ -6,23 +6,28 @@ pub mod chart;
 mod client_lanes;
 pub(crate) mod fault_bands;
 mod glyph;
-pub mod labels;
 pub(crate) mod lag;
 pub(crate) mod lanes;
+pub mod markup;
+pub mod plot;
 mod record_rows;
 mod roles;
 mod sheet;
 pub(crate) mod timeline;
 pub(crate) mod topology;
 
+use maud::{Markup, PreEscaped, html};
+
 pub use axis::{Canvas, TimeAxis};
 pub(crate) use lag::lag_chart;
+
+use crate::layout::by_screen;
 
 /// Longer series are downsampled so that no interval is narrower than a pixel.
 pub(crate) const POINTS_MAX: usize = 1_000;
 
 /// Draws something over time twice, for a desktop and for a phone. Both show the whole run.
-pub(crate) fn for_each_screen(time: TimeAxis, draw: &dyn Fn(TimeAxis) -> String) -> String {
-    let both = crate::layout::by_screen(&draw(time), &draw(time.on(Canvas::NARROW)));
-    format!("<div class=\"over-time\">\n{both}</div>\n")
+pub(crate) fn for_each_screen(time: TimeAxis, draw: &dyn Fn(TimeAxis) -> Markup) -> Markup {
+    let both = by_screen(&draw(time).0, &draw(time.on(Canvas::NARROW)).0);
+    html! { div.over-time { (PreEscaped(both)) } "\n" }
 }

@@ -1,11 +1,13 @@
 //! A timeline that is being drawn, lane by lane from the top.
 
+use maud::{Markup, html};
 use trial_sorted::SortedMap;
 
 use super::axis::TimeAxis;
 use super::lanes::{self, BOLD_LETTER, LETTER};
+use super::markup::{Printable, joined, px, swatch, text, tooltip};
 use super::record_rows::{RecordRow, RowKind};
-use crate::layout::{esc, shortened};
+use crate::layout::shortened;
 use crate::{Lane, LaneState};
 
 const ROW_HEIGHT: f64 = 16.0;
@@ -20,45 +22,46 @@ const NAME_MAX: usize = 18;
 
 pub(super) struct Sheet<'a> {
     pub time: TimeAxis,
-    pub body: String,
+    pub shapes: Vec<Markup>,
     /// The top of the next lane.
     pub y: f64,
     /// The top and height of each host's lane.
     pub places: SortedMap<&'a str, (f64, f64)>,
     /// The legend's shapes and their meanings.
-    pub keys: Vec<(String, &'static str)>,
+    pub keys: Vec<(Markup, &'static str)>,
 }
 
 impl<'a> Sheet<'a> {
     pub fn new(time: TimeAxis, y: f64) -> Sheet<'a> {
-        Sheet { time, body: String::new(), y, places: SortedMap::new(), keys: Vec::new() }
+        Sheet { time, shapes: Vec::new(), y, places: SortedMap::new(), keys: Vec::new() }
     }
 
     pub fn width(&self) -> f64 {
         self.time.canvas().width.into()
     }
 
-    pub fn add_key(&mut self, shape: String, name: &'static str) {
+    pub fn add_key(&mut self, shape: Markup, name: &'static str) {
         if self.keys.iter().all(|(_, known)| *known != name) {
             self.keys.push((shape, name));
         }
     }
 
     pub fn add_swatch(&mut self, class: &str, name: &'static str) {
-        self.add_key(format!(r#"<rect class="{class}" width="14" height="10"/>"#), name);
+        self.add_key(swatch(class), name);
     }
 
     /// Groups what `draw` adds under the name of its lane, so that programs can find it.
     pub fn in_lane(&mut self, name: &str, draw: &mut dyn FnMut(&mut Sheet<'a>)) {
-        self.body += &format!(r#"<g data-lane="{}">"#, esc(name));
+        let first = self.shapes.len();
         draw(self);
-        self.body += "</g>";
+        let own = self.shapes.split_off(first);
+        self.shapes.push(html! { g data-lane=(Printable(name)) { (joined(&own)) } });
     }
 
     /// Writes a line of its own.
     pub fn heading(&mut self, class: &str, words: &str) {
         self.y += LINE_HEIGHT;
-        self.body += &lanes::host_name(class, words, self.y - 4.0, (self.width() / 8.0) as usize);
+        self.shapes.push(lanes::host_name(class, words, self.y - 4.0, (self.width() / 8.0) as usize));
     }
 
     /// Names the next lane, which is `height` high: in the margin if it fits there, and otherwise above it.
@@ -66,12 +69,12 @@ impl<'a> Sheet<'a> {
         if lanes::is_narrow(self.time) || name.chars().count() > NAME_MAX {
             self.heading("host", name);
         } else {
-            self.body += &lanes::host_name("host", name, self.y + height / 2.0 + 4.0, NAME_MAX);
+            self.shapes.push(lanes::host_name("host", name, self.y + height / 2.0 + 4.0, NAME_MAX));
         }
     }
 
-    pub fn background(&mut self, height: f64, title: &str) {
-        self.body += &lanes::rect("up", self.time, (0, self.time.end_ns()), (self.y, height), title);
+    pub fn background(&mut self, height: f64, words: &str) {
+        self.shapes.push(lanes::rect("up", self.time, (0, self.time.end_ns()), (self.y, height), words));
     }
 
     /// Writes the first of `wordings` that fits into a period, if any does. `middle` is the middle of its bar.
@@ -79,7 +82,7 @@ impl<'a> Sheet<'a> {
         let left = self.time.x(from_ns) + PADDING;
         let room = self.time.x(to_ns) - left - 2.0;
         if let Some(words) = wordings.iter().find(|words| lanes::text_width(words, LETTER) <= room) {
-            self.body += &lanes::text("n", left, middle + 4.0, words);
+            self.shapes.push(text("n", left, middle + 4.0, words));
         }
     }
 
@@ -87,8 +90,13 @@ impl<'a> Sheet<'a> {
     pub fn controller(&mut self, lane: &Lane, height: f64) {
         if !lane.controller.is_empty() {
             let place = (self.y - height, height);
-            self.body +=
-                &lanes::periods("controller", "active controller", &lane.controller, self.time, place);
+            self.shapes.push(lanes::periods(
+                "controller",
+                "active controller",
+                &lane.controller,
+                self.time,
+                place,
+            ));
             self.add_swatch("controller", "active controller");
         }
     }
@@ -98,13 +106,12 @@ impl<'a> Sheet<'a> {
         for (state, word) in [(LaneState::Down, "down"), (LaneState::Paused, "paused")] {
             let spans = lane.states.iter().filter(|span| span.state == state);
             let spans = Vec::from_iter(spans.map(|span| (span.from_ns, span.to_ns)));
-            self.body += &lanes::periods(word, word, &spans, self.time, (self.y, height));
+            self.shapes.push(lanes::periods(word, word, &spans, self.time, (self.y, height)));
 
             for (from_ns, to_ns) in spans {
                 let (left, right) = (self.time.x(from_ns), self.time.x(to_ns));
                 if height >= 12.0 && right - left >= lanes::text_width(word, BOLD_LETTER) + PADDING {
-                    self.body +=
-                        &lanes::text("state", (left + right) / 2.0, self.y + height / 2.0 + 4.0, word);
+                    self.shapes.push(text("state", (left + right) / 2.0, self.y + height / 2.0 + 4.0, word));
                 }
                 self.add_swatch(word, word);
             }
@@ -119,11 +126,11 @@ impl<'a> Sheet<'a> {
         for ((from_ns, to_ns), _) in lanes::runs(&row.periods, self.time, |period| *period) {
             let left = self.time.x(from_ns);
             let width = (self.time.x(to_ns) - left).max(RECORD_WIDTH_MIN);
-            self.body += &format!(
-                r#"<rect class="records {class}" x="{left:.1}" y="{:.1}" width="{width:.1}" height="{ROW_HEIGHT}" rx="2">{}</rect>"#,
-                self.y,
-                lanes::title(&row.wordings[0], from_ns, to_ns)
-            );
+            self.shapes.push(html! {
+                rect class={ "records " (class) } x=(px(left)) y=(px(self.y)) width=(px(width)) height=(ROW_HEIGHT) rx="2" {
+                    (tooltip(&lanes::during(&row.wordings[0], (from_ns, to_ns))))
+                }
+            });
             bars.push((left, left + width));
         }
 
@@ -144,7 +151,7 @@ impl<'a> Sheet<'a> {
         for words in &row.wordings {
             let width = lanes::text_width(words, BOLD_LETTER) + PADDING;
             if let Some((_, x, place)) = places.iter().find(|(room, ..)| width <= *room) {
-                self.body += &lanes::text(&format!("records {class} {place}"), *x, baseline, words);
+                self.shapes.push(text(&format!("records {class} {place}"), *x, baseline, words));
                 return;
             }
         }
@@ -153,6 +160,6 @@ impl<'a> Sheet<'a> {
         let words = shortened(shortest, (self.width() / BOLD_LETTER) as usize);
         let x = left.min(self.width() - lanes::text_width(&words, BOLD_LETTER));
         self.y += LINE_HEIGHT;
-        self.body += &lanes::text(&format!("records {class} beside"), x, self.y - 3.0, &words);
+        self.shapes.push(text(&format!("records {class} beside"), x, self.y - 3.0, &words));
     }
 }

@@ -1,20 +1,22 @@
 //! Draws a run's timeline: the faults, the brokers and the clients, and on them the records that went wrong.
 
+use maud::{Markup, html};
 use trial_text::format::moment;
 
 use super::axis::TimeAxis;
+use super::chart::TICKS_HEIGHT;
 use super::fault_bands::{self, FAULT_ROW};
+use super::markup::{Printable, joined, legend, line, px, text, tooltip};
 use super::record_rows::{self, WriteRows};
 use super::sheet::Sheet;
 use super::{broker_lanes, client_lanes, glyph, lanes};
-use crate::layout::esc;
 use crate::{OutageKind, RunRecord};
 
 /// The most failed checks that are marked. The earliest matter most.
 const VIOLATIONS_MAX: usize = 5;
 
 /// Draws the timeline, and its legend below it.
-pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> String {
+pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Markup {
     let time = lanes::without_margin(time);
     let faults = &record.timeline.faults;
     let (labels, rows) = fault_bands::labels(faults, &blamed_faults(record), time);
@@ -47,9 +49,13 @@ pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> String {
 
     let bands = fault_bands::bands(faults, time, (top, bottom), &sheet.places);
     let what = "Timeline of the brokers, the clients and the faults";
-    let keys = String::from_iter(sheet.keys.iter().map(|(shape, name)| key(shape, name)));
-    framed(what, time, (top, bottom), &(bands + &sheet.body + &labels))
-        + &format!("<p class=\"legend\">{keys}<span>The axis is {} time.</span></p>\n", record.kind_of_time())
+    let remark = format!("The axis is {} time.", record.kind_of_time());
+    let mut keys: Vec<(Markup, &str)> = sheet.keys;
+    keys.push((html! {}, &remark));
+    html! {
+        (framed(what, time, (top, bottom), &html! { (bands) (joined(&sheet.shapes)) (labels) }))
+        (legend(&keys))
+    }
 }
 
 fn cluster<'a>(sheet: &mut Sheet<'a>, record: &'a RunRecord) {
@@ -81,36 +87,35 @@ fn blamed_faults(record: &RunRecord) -> Vec<usize> {
 fn violations(sheet: &mut Sheet<'_>, record: &RunRecord, (top, bottom): (f64, f64)) {
     for violation in record.violations.iter().take(VIOLATIONS_MAX) {
         let x = sheet.time.x(violation.at_ns);
-        let title =
-            format!("<title>{} failed at {}</title>", esc(&violation.property), moment(violation.at_ns));
-        sheet.body += &format!(r#"<path class="violated" d="M{x:.1},{top:.1} V{bottom:.1}">{title}</path>"#);
-        sheet.add_key(r#"<path class="violated" d="M7,-1 V11"/>"#.to_owned(), "a check failed");
+        let path = format!("M{},{} V{}", px(x), px(top), px(bottom));
+        let words = format!("{} failed at {}", violation.property, moment(violation.at_ns));
+        sheet.shapes.push(html! { path.violated d=(path) { (tooltip(&words)) } });
+        sheet.add_key(html! { path.violated d="M7,-1 V11" {} }, "a check failed");
     }
 }
 
-/// Puts lanes on a grid with a time axis.
-pub(crate) fn framed(what: &str, time: TimeAxis, (top, bottom): (f64, f64), lanes: &str) -> String {
-    let (left, right) = (time.x(0), time.x(time.end_ns()));
-    let mut grid =
-        format!(r#"<line class="axis" x1="{left}" y1="{bottom:.1}" x2="{right}" y2="{bottom:.1}"/>"#);
+/// Puts lanes or curves on a grid with a time axis.
+pub(crate) fn framed(what: &str, time: TimeAxis, (top, bottom): (f64, f64), content: &Markup) -> Markup {
+    let width = f64::from(time.canvas().width);
+    let mut grid = vec![line("axis", (time.x(0), bottom), (time.x(time.end_ns()), bottom))];
     for tick in time.ticks() {
         let x = time.x(tick);
-        grid += &format!(r#"<line class="grid" x1="{x:.1}" y1="{top:.1}" x2="{x:.1}" y2="{bottom:.1}"/>"#);
         let label = time.label(tick);
         // At the edges of a phone, a label has no room to be centred.
         let half = lanes::text_width(&label, lanes::BOLD_LETTER) / 2.0;
-        let middle = x.max(half).min(f64::from(time.canvas().width) - half);
-        grid += &lanes::text("tick", middle, bottom + 16.0, &label);
+        grid.push(line("grid", (x, top), (x, bottom)));
+        grid.push(text("tick", x.max(half).min(width - half), bottom + 16.0, &label));
     }
-    format!(
-        "<svg class=\"timeline\" viewBox=\"0 0 {} {:.0}\" role=\"img\" aria-label=\"{what}\">{grid}{lanes}{}</svg>\n",
-        time.canvas().width,
-        bottom + 22.0,
-        time.shading((top, bottom))
-    )
-}
 
-/// Renders one entry of a legend.
-pub(crate) fn key(shape: &str, name: &str) -> String {
-    format!(r#"<span><svg class="timeline key" viewBox="0 0 14 10">{shape}</svg>{name}</span>"#)
+    let height = (bottom + TICKS_HEIGHT).round();
+    html! {
+        svg.timeline viewBox={ "0 0 " (width) " " (height) } role="img" aria-label=(Printable(what)) {
+            (joined(&grid))
+            (content)
+            @if let Some(period) = time.compressed() {
+                (lanes::rect("compressed", time, period, (top, bottom - top), ""))
+            }
+        }
+        "\n"
+    }
 }

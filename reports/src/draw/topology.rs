@@ -1,6 +1,9 @@
 //! Draws each sub-topology as a graph in which records flow downwards.
 
-use crate::layout::{Topology, TopologyNode, esc, shortened};
+use maud::{Markup, html};
+
+use super::markup::{Printable, joined};
+use crate::layout::{Topology, TopologyNode, shortened};
 
 /// The styles that a page with such a graph needs.
 pub(crate) const STYLE: &str = include_str!("topology.css");
@@ -28,30 +31,33 @@ impl Place {
 pub(crate) fn draw(topology: &Topology) -> String {
     let prefix = format!("{}-", topology.application_id);
     let figures = topology.parts.iter().enumerate().map(|(index, nodes)| figure(index, nodes, &prefix));
-    format!("<div class=\"topology\">\n{}</div>", String::from_iter(figures))
+    html! { div.topology { @for figure in figures { (figure) "\n" } } }.into_string()
 }
 
-fn figure(index: usize, nodes: &[TopologyNode], prefix: &str) -> String {
+fn figure(index: usize, nodes: &[TopologyNode], prefix: &str) -> Markup {
     let places = lay_out(nodes);
     let place_of = |name: &String| nodes.iter().position(|node| node.name == *name).map(|at| places[at]);
 
-    let mut edges = String::new();
-    let mut boxes = String::new();
+    let mut edges = Vec::new();
+    let mut boxes = Vec::new();
     let mut width = 0;
     let mut height = 0;
     for (node, &place) in nodes.iter().zip(&places) {
         edges.extend(node.children.iter().filter_map(place_of).map(|child| edge("flow", place, child)));
         edges.extend(node.reads.iter().filter_map(place_of).map(|table| edge("lookup", table, place)));
-        boxes += &node_box(node, place, prefix);
+        boxes.push(node_box(node, place, prefix));
         let (x, y) = place.top();
         width = width.max(x + BOX_WIDTH / 2 + 1);
         height = height.max(y + BOX_HEIGHT + GAP);
     }
 
-    format!(
-        "<figure><figcaption>Sub-topology {index}</figcaption><svg role=\"img\" aria-label=\"Sub-topology {index}\" \
-         width=\"{width}\" height=\"{height}\">{edges}{boxes}</svg></figure>\n"
-    )
+    let name = format!("Sub-topology {index}");
+    html! {
+        figure {
+            figcaption { (name) }
+            svg role="img" aria-label=(name) width=(width) height=(height) { (joined(&edges)) (joined(&boxes)) }
+        }
+    }
 }
 
 /// Puts each node below its inputs. It continues the column of a parent that ends one, or else opens another.
@@ -75,16 +81,16 @@ fn lay_out(nodes: &[TopologyNode]) -> Vec<Place> {
     places
 }
 
-fn edge(class: &str, from: Place, to: Place) -> String {
+fn edge(class: &str, from: Place, to: Place) -> Markup {
     let (from_x, from_y) = from.top();
     let (to_x, to_y) = to.top();
     let start = from_y + BOX_HEIGHT;
     let bend = to_y.saturating_sub(GAP * 2 / 3);
-    format!("<path class=\"{class}\" d=\"M{from_x} {start}V{bend}H{to_x}V{to_y}m-4 -5l4 5l4 -5\"/>")
+    html! { path class=(class) d=(format!("M{from_x} {start}V{bend}H{to_x}V{to_y}m-4 -5l4 5l4 -5")) {} }
 }
 
 /// Draws a node. Internal topics lose the `prefix` that they all have.
-fn node_box(node: &TopologyNode, place: Place, prefix: &str) -> String {
+fn node_box(node: &TopologyNode, place: Place, prefix: &str) -> Markup {
     let (class, radius) = match (&node.topic, &node.store) {
         (Some(_), _) => ("topic", BOX_HEIGHT / 2),
         (_, Some(_)) => ("stateful", 4),
@@ -98,16 +104,16 @@ fn node_box(node: &TopologyNode, place: Place, prefix: &str) -> String {
     };
     let facts = [&node.name].into_iter().chain(&node.topic).chain(&node.store).chain(&node.notes);
     let (x, y) = place.top();
-    format!(
-        "<g><title>{}</title><rect class=\"{class}\" x=\"{}\" y=\"{y}\" width=\"{BOX_WIDTH}\" height=\"{BOX_HEIGHT}\" \
-         rx=\"{radius}\"/><text x=\"{x}\" y=\"{}\">{}</text><text x=\"{x}\" y=\"{}\">{}</text></g>",
-        esc(&Vec::from_iter(facts.map(String::as_str)).join("\n")),
-        x - BOX_WIDTH / 2,
-        y + if detail.is_empty() { 22 } else { 15 },
-        esc(&shortened(&title, TITLE_CHARS_MAX)),
-        y + 29,
-        esc(&shortened(&detail, DETAIL_CHARS_MAX)),
-    )
+    html! {
+        g {
+            title { (Printable(Vec::from_iter(facts.map(String::as_str)).join("\n"))) }
+            rect class=(class) x=(x - BOX_WIDTH / 2) y=(y) width=(BOX_WIDTH) height=(BOX_HEIGHT) rx=(radius) {}
+            text x=(x) y=(y + if detail.is_empty() { 22 } else { 15 }) {
+                (Printable(shortened(&title, TITLE_CHARS_MAX)))
+            }
+            text x=(x) y=(y + 29) { (Printable(shortened(&detail, DETAIL_CHARS_MAX))) }
+        }
+    }
 }
 
 /// Turns `KSTREAM-KEY-SELECT-0000000003` into `key select`.
@@ -139,7 +145,7 @@ mod tests {
             lay_out(&nodes),
             [(0, 0), (1, 0), (1, 1), (0, 2)].map(|(column, row)| Place { column, row })
         );
-        let drawn = figure(0, &nodes, "app-");
+        let drawn = figure(0, &nodes, "app-").0;
         assert!(drawn.contains("ON &lt;b&gt;") && !drawn.contains("<b>") && drawn.contains("lookup"));
     }
 }

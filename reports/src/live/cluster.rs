@@ -1,53 +1,47 @@
-//! Renders the brokers with their buttons, the partitions and the groups.
+//! Renders the brokers and services as cards with their buttons.
 
-use std::cmp::Reverse;
-
+use maud::{Markup, html};
 use serde_json::{Value, json};
-use trial_sorted::Sort;
+use trial_sorted::SortedSet;
+use trial_text::format::{counted, listed};
 
-use super::health::health;
-use super::{Live, LiveLag, LiveNode, LivePartition, NodeState};
-use crate::clock;
-use crate::layout::{esc, prose};
-use trial_text::format::{count, counted};
-
-/// The most rows in a table. Beyond that, the worst are shown.
-const ROWS_MAX: usize = 60;
+use super::{Live, LiveNode, NodeState};
+use crate::draw::markup::{Printable, sentence};
 
 /// Renders a button that sends `route`, such as `POST /heal`, to the control API. A disabled button keeps the
 /// keyboard's focus.
-pub(super) fn button(text: &str, subject: &str, route: &str, body: &str, is_enabled: bool) -> String {
-    let text = esc(text);
+pub(super) fn button(text: &str, subject: &str, route: &str, body: &str, is_enabled: bool) -> Markup {
     let class = if route == "POST /fault" { "harm" } else { "heal" };
-    format!(
-        r#"<button class="{class}" aria-label="{text}: {}" aria-disabled="{}" data-route="{route}" data-body="{}">{text}</button>"#,
-        esc(subject),
-        !is_enabled,
-        esc(body)
-    )
+    let label = format!("{text}: {subject}");
+    html! {
+        button class=(class) aria-label=(Printable(label)) aria-disabled=(!is_enabled) data-route=(route)
+            data-body=(Printable(body)) { (Printable(text)) }
+    }
 }
 
-pub(super) fn nodes(live: &Live) -> String {
-    let mut out = String::new();
+pub(super) fn nodes(live: &Live) -> Markup {
     let mut indexes = 0..;
-    for nodes in live.clusters() {
-        let cards = nodes.iter().zip(&mut indexes).map(|(node, index)| card(live, node, &work(live, index)));
-        let id = if out.is_empty() { r#" id="brokers""# } else { "" };
-        let of = nodes[0].cluster.as_ref().map_or(String::new(), |name| format!(" of cluster {}", esc(name)));
-        let cards = String::from_iter(cards);
-        out += &format!(r#"<section{id}><h2>Brokers{of}</h2><div class="cards">{cards}</div></section>"#);
+    html! {
+        @for (number, nodes) in live.clusters().enumerate() {
+            section id=[(number == 0).then_some("brokers")] {
+                h2 { "Brokers" @if let Some(name) = &nodes[0].cluster { " of cluster " (Printable(name)) } }
+                div.cards {
+                    @for (node, index) in nodes.iter().zip(&mut indexes) { (card(live, node, &work(live, index))) }
+                }
+            }
+        }
+        @if !live.services.is_empty() {
+            section #services {
+                h2 { "Services" }
+                div.cards {
+                    @for node in &live.services {
+                        @let beside = node.cluster.as_ref().map(|name| format!("Beside cluster {name}"));
+                        (card(live, node, &beside.unwrap_or_default()))
+                    }
+                }
+            }
+        }
     }
-
-    if !live.services.is_empty() {
-        let cards = live.services.iter().map(|node| {
-            let beside = node.cluster.as_ref().map(|name| format!("Beside cluster {name}"));
-            card(live, node, &beside.unwrap_or_default())
-        });
-        let cards = String::from_iter(cards);
-        out +=
-            &format!(r#"<section id="services"><h2>Services</h2><div class="cards">{cards}</div></section>"#);
-    }
-    out
 }
 
 /// Describes the job of the server at `index`.
@@ -60,25 +54,49 @@ fn work(live: &Live, index: usize) -> String {
     format!("Leads {}, in the ISR of {in_sync}", counted(leads as u64, "partition"))
 }
 
-fn card(live: &Live, node: &LiveNode, work: &str) -> String {
+fn card(live: &Live, node: &LiveNode, work: &str) -> Markup {
+    let beyond = beyond_split(live, node);
+    let is_split = node.state == NodeState::Running && !beyond.is_empty();
     let (class, state) = match node.state {
         NodeState::Running if node.is_fenced => ("warn", "fenced"),
+        NodeState::Running if is_split => ("warn", "split"),
         NodeState::Running => ("good", "running"),
         NodeState::CutOff => ("bad", "cut off"),
         NodeState::Paused => ("bad", "frozen"),
         NodeState::Down => ("bad", "stopped"),
         NodeState::Off => ("bad", "no power"),
     };
-    let role = if node.is_controller { r#"<span class="tag role">active controller</span>"# } else { "" };
-    format!(
-        r#"<div class="card {class}" id="{name}"><h3>{name} <span class="tag {class}">{state}</span>{role}</h3><p class="note">{}</p><div class="buttons">{}</div></div>"#,
-        prose(node.halted.as_deref().unwrap_or(work)),
-        buttons(live, node),
-        name = esc(&node.name),
-    )
+    // A second line would move the buttons under the pointer.
+    let note = match &node.halted {
+        Some(reason) => reason.clone(),
+        None if is_split => format!("Cannot reach {}", listed(&beyond, 2)),
+        None => work.to_owned(),
+    };
+
+    html! {
+        div class={ "card " (class) } id=(Printable(&node.name)) {
+            h3 {
+                (Printable(&node.name)) " " span class={ "tag " (class) } { (state) }
+                @if node.is_controller { span.tag.role { "active controller" } }
+            }
+            p.note { (sentence(&note)) }
+            div.buttons { (buttons(live, node)) }
+        }
+    }
 }
 
-fn buttons(live: &Live, node: &LiveNode) -> String {
+/// Lists the hosts from which splits of the network separate a node.
+fn beyond_split(live: &Live, node: &LiveNode) -> Vec<String> {
+    let mut beyond = SortedSet::new();
+    for fault in &live.faults {
+        let Some(own) = fault.sides.iter().position(|side| side.contains(&node.name)) else { continue };
+        let others = fault.sides.iter().enumerate().filter(|(side, _)| *side != own);
+        beyond.extend(others.flat_map(|(_, hosts)| hosts).filter(|host| **host != node.name));
+    }
+    beyond.into_iter().cloned().collect()
+}
+
+fn buttons(live: &Live, node: &LiveNode) -> Markup {
     let name = &node.name;
     let strike =
         |text, fault: Value, is_enabled| button(text, name, "POST /fault", &fault.to_string(), is_enabled);
@@ -88,92 +106,10 @@ fn buttons(live: &Live, node: &LiveNode) -> String {
         None if node.state == NodeState::Down => strike("Start", json!({ "restart": name }), true),
         None => button("Heal", name, "", "", false),
     };
-    let faults = [
-        strike("Cut power", json!({ "power_off": name }), is_running),
-        strike("Cut network", json!({ "partition": { "around": name } }), is_running),
-        strike("Freeze", json!({ "pause": name }), is_running),
-    ];
-    faults.concat() + &heal
-}
-
-pub(super) fn partitions(live: &Live) -> String {
-    let mut shown: Vec<_> = live.partitions.iter().collect();
-    if shown.len() > ROWS_MAX {
-        shown.stable_sort_by_key(|partition| Reverse(health(live, partition)));
+    html! {
+        (strike("Cut power", json!({ "power_off": name }), is_running))
+        (strike("Cut network", json!({ "partition": { "around": name } }), is_running))
+        (strike("Freeze", json!({ "pause": name }), is_running))
+        (heal)
     }
-    let rows = shown.into_iter().map(|partition| partition_row(live, partition));
-    let head = r#"<th class="text">partition</th><th class="text">on brokers</th><th class="text">state</th><th class="wide" title="Committed records that have not expired, including aborted and compacted ones">records</th>"#;
-    format!(
-        r#"<section id="partitions"><h2>Partitions</h2><p class="note">One replica of each partition is its leader, and the others copy from it. Those that keep up form the <b>ISR</b>, the in-sync replicas. A record is committed once the whole ISR has it, so any of them can take over.</p><p class="legend"><span><i class="replica leader"></i>leader</span><span><i class="replica synced"></i>in the ISR</span><span><i class="replica behind"></i>out of the ISR</span><span><i class="replica gone"></i>broker is gone</span></p>{}</section>"#,
-        table(head, rows, "No running broker knows of a topic.")
-    )
-}
-
-fn partition_row(live: &Live, partition: &LivePartition) -> String {
-    let replica = |node: usize| {
-        let (class, role) = match partition.isr.contains(&node) {
-            _ if partition.leader == Some(node) => ("leader", "leader"),
-            true => ("synced", "in the ISR"),
-            false => ("behind", "out of the ISR"),
-        };
-        let gone = if live.is_gone(node) { " gone" } else { "" };
-        format!(
-            r#"<i class="replica {class}{gone}" role="img" title="{}{gone}, {role}">{}</i>"#,
-            esc(&live.nodes[node].name),
-            live.nodes[..=node].iter().filter(|it| it.cluster == live.nodes[node].cluster).count()
-        )
-    };
-    let mut replicas = partition.replicas.clone();
-    replicas.stable_sort();
-    let (class, label) = health(live, partition).label();
-    format!(
-        r#"<tr><th class="text">{}</th><td class="text">{}</td><td class="text"><span class="tag {class}">{label}</span></td><td class="wide">{}</td></tr>"#,
-        esc(&partition.name),
-        replicas.into_iter().map(replica).collect::<String>(),
-        partition.records.map_or("–".to_owned(), count),
-    )
-}
-
-pub(super) fn groups(live: &Live) -> String {
-    let mut shown: Vec<_> = live.groups.iter().collect();
-    if shown.len() > ROWS_MAX {
-        shown.stable_sort_by_key(|group| Reverse(group.lag));
-    }
-    let rows = shown.into_iter().map(|group| {
-        format!(
-            r#"<tr><th class="text">{}</th><td class="text">{}{}</td><td class="text wide">{}</td><td class="text">{}</td></tr>"#,
-            esc(&group.name),
-            group.members,
-            if group.rebalancing { r#" <span class="tag warn">rebalancing</span>"# } else { "" },
-            esc(&live.nodes[group.coordinator].name),
-            match group.lag {
-                LiveLag::Known { age_ns, records } => format!("{}, {}", counted(records, "record"), clock(age_ns)),
-                LiveLag::NoOffsets => "nothing committed yet".to_owned(),
-                LiveLag::Unknown => "unknown while a leader is down".to_owned(),
-            },
-        )
-    });
-    let head = r#"<th class="text">group</th><th class="text">members</th><th class="text wide">coordinator</th><th class="text">lag</th>"#;
-    let missing = match live.lacks_groups {
-        true => {
-            r#"<p class="notice warn">A coordinator is down. Its groups are missing here until another broker takes them over.</p>"#
-        }
-        false => "",
-    };
-    format!(
-        r#"<section id="groups"><h2>Consumer groups</h2><p class="note"><b>Lag</b> counts the records that a group has not yet marked as read, and the age of the oldest. A partition in which it has marked none counts in full.</p>{}{missing}</section>"#,
-        table(head, rows, "No running broker coordinates a group.")
-    )
-}
-
-fn table(head: &str, rows: impl ExactSizeIterator<Item = String>, if_empty: &str) -> String {
-    let note = match rows.len() {
-        0 => return format!(r#"<p class="none">{if_empty}</p>"#),
-        1..=ROWS_MAX => String::new(),
-        all => format!(r#"<p class="note">Showing the {ROWS_MAX} worst of {}.</p>"#, count(all as u64)),
-    };
-    let rows: String = rows.take(ROWS_MAX).collect();
-    format!(
-        r#"<div class="rows" tabindex="0"><table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table></div>{note}"#
-    )
 }

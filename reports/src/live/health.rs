@@ -65,7 +65,7 @@ pub(super) fn status(live: &Live) -> (&'static str, String, &'static str) {
     let headless = live.clusters().find(|nodes| !nodes.iter().any(|node| node.is_controller));
     if headless.is_some() || live.nodes.is_empty() {
         let name = headless.and_then(|nodes| nodes[0].cluster.as_ref());
-        let place = name.map_or(String::new(), |name| format!(" in cluster {}", crate::layout::esc(name)));
+        let place = name.map_or(String::new(), |name| format!(" in cluster {name}"));
         let meaning = "No leader or ISR can change until a majority of the controllers can talk to each other and elect one.";
         return ("bad", format!("There is no active controller{place}."), meaning);
     }

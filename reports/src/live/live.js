@@ -1,11 +1,13 @@
 // Keeps the page up to date, and sends the order that a button carries.
 
 const REFRESH_MS = 1000;
+const TYPING_MS = 200;
 // The width of a chart's labels, in the units of its viewBox.
 const LABELS_WIDTH = 130;
 // The time without an answer after which the figures on the page count as stale.
 const SILENCE_MS = 5000;
 const SILENT = "Trial does not answer, so this page is out of date. Its process may be paused or very busy.";
+const ONE_SIDE = "A split needs two sides. Tick some nodes, but not all.";
 const ENDED = "The cluster has stopped; this is its last state. The terminal shows where the report is.";
 
 // In Trial's web page the cluster runs in a worker, and the frame around this page answers in place of a server.
@@ -16,6 +18,7 @@ const live = document.getElementById("live");
 const problem = document.getElementById("problem");
 let isOrdering = false;
 let chartsWidth = 0;
+let typing;
 
 function complain(text) {
   if (problem.textContent !== text) problem.textContent = text;
@@ -88,9 +91,15 @@ function show(html) {
   chartsWidth = charts.clientWidth;
 }
 
+// Trial does the searching, because the page has only the worst rows of a long table.
+function searches() {
+  const fields = [...live.querySelectorAll("input[type=search]")];
+  return fields.map(({ name, value }) => `${name}=${encodeURIComponent(value)}`).join("&");
+}
+
 async function refresh() {
   const silence = setTimeout(loseContact, SILENCE_MS);
-  const html = await request("/live").then((response) => response.ok && response.text()).catch(() => false);
+  const html = await request(`/live?${searches()}`).then((response) => response.ok && response.text()).catch(() => false);
   clearTimeout(silence);
   if (!html) return complain(ENDED);
   if ([ENDED, SILENT].includes(problem.textContent)) complain("");
@@ -104,13 +113,25 @@ async function order({ route, body }) {
   await refresh();
 }
 
-// Separates the ticked nodes from the others.
-async function split({ route }) {
+// Returns the ticked nodes and the others, unless one of the two sides is empty.
+function sides() {
   const names = (state) => [...live.querySelectorAll(`#sides input${state}`)].map((box) => box.value);
-  const between = [names(":checked"), names(":not(:checked)")];
-  if (between.some((side) => side.length === 0)) return complain("A split needs two sides. Tick some nodes, but not all.");
+  const both = [names(":checked"), names(":not(:checked)")];
+  return both.every((side) => side.length > 0) ? both : undefined;
+}
+
+async function split({ route }) {
+  const between = sides();
+  if (!between) return complain(ONE_SIDE);
   await order({ route, body: JSON.stringify({ partition: { between } }) });
 }
+
+document.addEventListener("input", ({ target }) => {
+  if (problem.textContent === ONE_SIDE && sides()) complain("");
+  if (target.type !== "search") return;
+  clearTimeout(typing);
+  typing = setTimeout(refresh, TYPING_MS);
+});
 
 document.addEventListener("click", ({ target, detail: clicks }) => {
   const button = target.closest("button[data-route]");

@@ -1,14 +1,16 @@
 //! The live page of `trial serve`, which the web page shows too.
 //!
-//! [`PAGE`], [`STYLE`] and [`SCRIPT`] never change. The script fetches a [`Live`] as HTML every second and sends
+//! [`PAGE`], [`STYLE`] and [`SCRIPT`] never change. The script fetches the [`content`] every second and sends
 //! the orders that its buttons carry. All text is escaped here; the script builds no markup.
 
 mod cluster;
 mod health;
 mod network;
+mod tables;
 mod view;
 
 pub use trial_run_record::live::*;
+pub use view::content;
 
 /// The page's frame.
 pub const PAGE: &str = include_str!("page.html");

@@ -1,46 +1,51 @@
 //! Renders the controls that split the network in two.
 
+use maud::{Markup, html};
 use serde_json::json;
 use trial_sorted::SortedSet;
 
+use super::Live;
 use super::cluster::button;
-use super::{Live, LiveNode};
-use crate::layout::esc;
+use crate::draw::markup::Printable;
 
 /// Renders a checkbox per node and a button per rack. The script turns the checkboxes into an order.
-pub(super) fn splitter(live: &Live) -> String {
-    let checkbox = |(index, node): (usize, &LiveNode)| {
-        let name = esc(&node.name);
-        let checked = if index == 0 { " checked" } else { "" };
-        format!(
-            r#"<label><input type="checkbox" value="{name}" aria-label="Split off {name}"{checked}>{name}</label>"#
-        )
-    };
+pub(super) fn splitter(live: &Live) -> Markup {
     let racks: SortedSet<_> = live.nodes.iter().filter_map(|node| node.rack.as_deref()).collect();
-    format!(
-        r#"<section id="network"><h2>Network</h2><p class="note">A split separates the ticked nodes from the others. Clients still reach both sides.</p><div class="buttons" id="sides">{}{}</div><div class="buttons">{}</div></section>"#,
-        live.nodes.iter().enumerate().map(checkbox).collect::<String>(),
-        button("Split network", "ticked nodes", "POST /fault", "", live.nodes.len() > 1),
-        racks
-            .into_iter()
-            .map(|rack| rack_button(live, rack))
-            .chain(live.regions.iter().map(|it| region_buttons(it)))
-            .collect::<String>(),
-    )
+    html! {
+        section #network {
+            h2 { "Network" }
+            p.note { "A split separates the ticked nodes from the others. Clients still reach both sides." }
+            div.buttons #sides {
+                @for (index, node) in live.nodes.iter().enumerate() {
+                    @let name = Printable(&node.name);
+                    label {
+                        input type="checkbox" value=(name) aria-label={ "Split off " (name) } checked[index == 0];
+                        (name)
+                    }
+                }
+                (button("Split network", "ticked nodes", "POST /fault", "", live.nodes.len() > 1))
+            }
+            div.buttons {
+                @for rack in racks { (rack_button(live, rack)) }
+                @for region in &live.regions { (region_buttons(region)) }
+            }
+        }
+    }
 }
 
-fn region_buttons(region: &str) -> String {
+fn region_buttons(region: &str) -> Markup {
     let orders = [
         ("Cut power in", json!({ "power_off": { "region": region } })),
         ("Cut off", json!({ "partition": { "around": { "region": region } } })),
     ];
-    let render = |(verb, order): (&str, serde_json::Value)| {
-        button(&format!("{verb} region {region}"), region, "POST /fault", &order.to_string(), true)
-    };
-    orders.map(render).concat()
+    html! {
+        @for (verb, order) in orders {
+            (button(&format!("{verb} region {region}"), region, "POST /fault", &order.to_string(), true))
+        }
+    }
 }
 
-fn rack_button(live: &Live, rack: &str) -> String {
+fn rack_button(live: &Live, rack: &str) -> Markup {
     let sides = [true, false].map(|is_inside| {
         let nodes = live.nodes.iter().filter(|node| (node.rack.as_deref() == Some(rack)) == is_inside);
         nodes.map(|node| node.name.as_str()).collect::<Vec<_>>()
@@ -58,6 +63,7 @@ fn rack_button(live: &Live, rack: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::live::LiveNode;
 
     #[test]
     fn a_rack_is_split_from_all_other_nodes() {
@@ -67,7 +73,7 @@ mod tests {
             ..LiveNode::default()
         };
         let nodes = [("a", "<x>"), ("b", "y"), ("c", "<x>")].map(node).into();
-        let html = splitter(&Live { nodes, ..Live::default() });
+        let html = splitter(&Live { nodes, ..Live::default() }).0;
         assert!(
             html.replace("&quot;", "").contains("{between:[[a,c],[b]]}") && !html.contains("<x>"),
             "{html}"

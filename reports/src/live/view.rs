@@ -1,30 +1,36 @@
 //! Renders the changing part of the live page.
 
-use super::cluster::{self, button};
-use super::health::status;
-use super::{Live, StoryKind, network};
-use crate::clock;
-use crate::draw::axis::TimeAxis;
-use crate::draw::timeline;
-use crate::layout::{ToHtml, blocks_to_html, esc, prose, sentences};
-use crate::run::latency::{self, Sizes};
+use maud::{Markup, PreEscaped, html};
 use trial_text::format::{count, counted, span};
 
-impl ToHtml for Live {
-    /// Renders the page's content. Every part is always present, so that the script can update it in place.
-    fn to_html(&self) -> String {
-        let partitions = cluster::partitions(self);
-        let groups = cluster::groups(self);
-        let faults = active_faults(self);
-        let story = told(self);
-        let columns = format!(
-            r#"<div class="columns"><div>{partitions}{groups}</div><div>{faults}{story}</div></div>"#
-        );
-        [header(self), cluster::nodes(self), network::splitter(self), columns, charts(self)].concat()
-    }
+use super::cluster::{self, button};
+use super::health::status;
+use super::{Live, StoryKind, network, tables};
+use crate::clock;
+use crate::draw::axis::TimeAxis;
+use crate::draw::markup::{Printable, sentence};
+use crate::draw::timeline;
+use crate::layout::{ToHtml, sentences};
+use crate::run::latency::{self, Sizes};
+
+/// Renders the page's content. Every part is always present, so that the script can update it in place.
+///
+/// `query` is that of `GET /live`. It has what the user searches for, as in `partitions=orders-7&groups=billing`.
+pub fn content(live: &Live, query: &str) -> String {
+    let content = html! {
+        (header(live))
+        (cluster::nodes(live))
+        (network::splitter(live))
+        div.columns {
+            div { (tables::partitions(live, query)) (tables::groups(live, query)) }
+            div { (active_faults(live)) (story(live)) }
+        }
+        (charts(live))
+    };
+    content.into_string()
 }
 
-fn header(live: &Live) -> String {
+fn header(live: &Live) -> Markup {
     let record = &live.record;
     let series = &record.series;
     let (class, headline, meaning) = status(live);
@@ -34,89 +40,117 @@ fn header(live: &Live) -> String {
         ("Read", format!("{}/s", count(last(&series.read)))),
         ("Slowest write", Some(last(&series.produce_max)).filter(|ns| *ns > 0).map_or("–".to_owned(), span)),
     ];
-    let tiles =
-        tiles.map(|(name, value)| format!(r#"<div><span class="name">{name}</span><b>{value}</b></div>"#));
-    format!(
-        r#"<header><h1>{} <span class="badge small">a simulated Kafka cluster, at {}</span></h1><p class="story">{}</p><div class="columns"><p id="status" class="{class}" role="status"><b>{headline}</b> {meaning}</p><div class="tiles">{}</div></div>{}</header>"#,
-        esc(&record.scenario),
-        clock(record.simulated_ns),
-        prose(&record.about),
-        tiles.concat(),
-        notices(live),
-    )
+
+    html! {
+        header {
+            h1 {
+                (Printable(&record.scenario)) " "
+                span.badge.small { "a simulated Kafka cluster, at " (clock(record.simulated_ns)) }
+            }
+            p.story { (sentence(&record.about)) }
+            div.columns {
+                p #status class=(class) role="status" { b { (Printable(headline)) } " " (meaning) }
+                div.tiles { @for (name, value) in tiles { div { span.name { (name) } b { (value) } } } }
+            }
+            (load_notice(live))
+            (damage_notice(live))
+        }
+    }
 }
 
-fn notices(live: &Live) -> String {
+fn load_notice(live: &Live) -> Markup {
     let is_idle = live.record.series.sent.iter().rev().take(30).all(|sent| *sent == 0);
     let load = match live.load_ends_ns {
         Some(end) if end < live.record.simulated_ns => {
-            Some(format!("The scenario's producers stopped at {}.", clock(end)))
+            format!("The scenario's producers stopped at {}.", clock(end))
         }
-        None if is_idle => Some("No client is writing.".to_owned()),
-        _ => None,
+        None if is_idle => "No client is writing.".to_owned(),
+        _ => return html! {},
     };
-    let mut out = load.map_or(String::new(), |load| {
-        format!(r#"<p class="notice">{load} <span class="served">Connect your own, or start a cluster with an hour of load: <code>trial serve demo --control 127.0.0.1:9021</code></span></p>"#)
-    });
-
-    let lost = format!("your clients have lost {}", counted(live.lost_records, "acknowledged record"));
-    let damage = Vec::from_iter((live.lost_records > 0).then_some(&lost).into_iter().chain(&live.violations));
-    if !damage.is_empty() {
-        out += &format!(
-            r#"<p id="damage" class="notice bad">{} The report will have the evidence.</p>"#,
-            esc(&sentences(damage))
-        );
+    html! {
+        p.notice {
+            (load) " "
+            span.served {
+                "Connect your own, or start a cluster with an hour of load: "
+                code { "trial serve demo --control 127.0.0.1:9021" }
+            }
+        }
     }
-    out
 }
 
-fn active_faults(live: &Live) -> String {
-    let mut items = String::new();
-    for fault in &live.faults {
-        let heal = button("Heal", &fault.what, &format!("DELETE /fault/{}", fault.id), "", true);
-        let age = clock(live.record.simulated_ns - fault.since_ns);
-        items += &format!(
-            r#"<li data-fault="{}"><span>{} <span class="note">{age} ago</span></span>{heal}</li>"#,
-            fault.id,
-            prose(&fault.what)
+fn damage_notice(live: &Live) -> Markup {
+    let mut damage = live.violations.clone();
+    if live.lost_records > 0 {
+        damage.insert(
+            0,
+            format!("your clients have lost {}", counted(live.lost_records, "acknowledged record")),
         );
     }
-    if items.is_empty() {
-        items += r#"<li class="none">None.</li>"#;
+    html! {
+        @if !damage.is_empty() {
+            p #damage .notice.bad { (Printable(sentences(&damage))) " The report will have the evidence." }
+        }
     }
+}
+
+fn active_faults(live: &Live) -> Markup {
     let heal_all = button("Heal all", "active faults", "POST /heal", "", !live.faults.is_empty());
-    format!(r#"<section id="faults"><h2>Active faults {heal_all}</h2><ul>{items}</ul></section>"#)
+    html! {
+        section #faults {
+            h2 { "Active faults " (heal_all) }
+            ul {
+                @for fault in &live.faults {
+                    @let age = clock(live.record.simulated_ns - fault.since_ns);
+                    li data-fault=(fault.id) {
+                        span { (sentence(&fault.what)) " " span.note { (age) " ago" } }
+                        (button("Heal", &fault.what, &format!("DELETE /fault/{}", fault.id), "", true))
+                    }
+                }
+                @if live.faults.is_empty() { li.none { "None." } }
+            }
+        }
+    }
 }
 
-fn told(live: &Live) -> String {
-    let mut items = String::new();
-    for line in &live.story {
-        let class = match line.kind {
+fn story(live: &Live) -> Markup {
+    let item = |kind, time: &str, words: &str| {
+        let class = match kind {
             StoryKind::Fault => "bad",
             StoryKind::Heal => "good",
             StoryKind::Reaction => "reaction",
         };
-        items += &format!(
-            r#"<li class="{class}"><span class="note">{}</span><span>{}</span></li>"#,
-            clock(line.at_ns),
-            prose(&line.text)
-        );
+        html! { li class=(class) { span.note { (time) } span { (sentence(words)) } } }
+    };
+    html! {
+        section #story {
+            h2 { "What happened " span.note { "newest first" } }
+            ol.rows tabindex="0" aria-label="Events" {
+                @for line in &live.story { (item(line.kind, &clock(line.at_ns), &line.text)) }
+                (item(StoryKind::Reaction, "0 s", "The cluster starts."))
+            }
+        }
     }
-    items += r#"<li class="reaction"><span class="note">0 s</span><span>The cluster starts.</span></li>"#;
-    format!(
-        r#"<section id="story"><h2>What happened <span class="note">newest first</span></h2><ol class="rows" tabindex="0" aria-label="Events">{items}</ol></section>"#
-    )
 }
 
-fn charts(live: &Live) -> String {
+fn charts(live: &Live) -> Markup {
     let record = &live.record;
     let time = TimeAxis::new(record.simulated_ns);
     // On a phone, these charts scroll along with the run.
     let only_wide: Sizes = |time, draw| draw(time);
-    format!(
-        r#"<section id="time"><h2>Timeline</h2><p class="note">The counts include the partitions of Kafka's internal topics. <span class="on-phone">Swipe sideways to see the whole run.</span></p><div class="scroll" tabindex="0" role="group" aria-label="Charts">{}{}{}</div></section>"#,
-        timeline::draw(record, time),
-        blocks_to_html(&latency::throughput(record, time, only_wide)),
-        blocks_to_html(&latency::along(record, time, only_wide)),
-    )
+    let mut blocks = latency::throughput(record, time, only_wide);
+    blocks.extend(latency::along(record, time, only_wide));
+
+    html! {
+        section #time {
+            h2 { "Timeline" }
+            p.note {
+                "The counts include the partitions of Kafka's internal topics. "
+                span.on-phone { "Swipe sideways to see the whole run." }
+            }
+            div.scroll tabindex="0" role="group" aria-label="Charts" {
+                (timeline::draw(record, time))
+                @for block in &blocks { (PreEscaped(block.to_html())) }
+            }
+        }
+    }
 }

@@ -1,10 +1,12 @@
 //! Renders the sections on what clients suffered: records that went wrong, outages and consumer groups.
 
+use maud::{PreEscaped, html};
 use trial_sorted::Sort;
 use trial_text::format::{count, counted, listed, span};
 
 use crate::draw::TimeAxis;
-use crate::layout::{Block, Section, blocks_to_html, esc, prose};
+use crate::draw::markup::{Printable, sentence};
+use crate::layout::{Block, Section, ToHtml};
 use crate::{Fencing, Outage, OutageKind, RecordCount, RunRecord};
 
 /// Limits for the page. record.json has everything.
@@ -75,8 +77,8 @@ pub(crate) fn outages(record: &RunRecord, time: TimeAxis) -> Section {
     let mut worst = record.worst_outages(ENTRIES_MAX);
     let lesser = worst.split_off(worst.len().min(OUTAGES_OPEN_MAX));
     let entries = |mut outages: Vec<&Outage>| {
-        outages.stable_sort_by_key(|it| it.from_ns);
-        Vec::from_iter(outages.into_iter().map(|it| outage(it, record)))
+        outages.stable_sort_by_key(|outage| outage.from_ns);
+        Vec::from_iter(outages.into_iter().map(|outage| outage_entry(outage, record)))
     };
     blocks.extend(entries(worst));
     if !lesser.is_empty() {
@@ -85,8 +87,8 @@ pub(crate) fn outages(record: &RunRecord, time: TimeAxis) -> Section {
     blocks.extend(Block::left_out(noticed, ENTRIES_MAX, "record.json"));
 
     if let unnoticed @ 1.. = record.outages.len() - noticed {
-        let entries = record.outages.iter().filter(|it| it.unnoticed).take(ENTRIES_MAX);
-        let entries = entries.map(|it| outage(it, record));
+        let entries = record.outages.iter().filter(|outage| outage.unnoticed).take(ENTRIES_MAX);
+        let entries = entries.map(|outage| outage_entry(outage, record));
         let entries = entries.chain(Block::left_out(unnoticed, ENTRIES_MAX, "record.json"));
         let heading = format!("{} that no client noticed", counted(unnoticed as u64, "outage"));
         blocks.push(Block::folded(heading, entries.collect()));
@@ -113,7 +115,7 @@ pub(crate) fn groups(record: &RunRecord) -> Section {
     Section::new("groups", "Consumers", blocks)
 }
 
-fn outage(outage: &Outage, record: &RunRecord) -> Block {
+fn outage_entry(outage: &Outage, record: &RunRecord) -> Block {
     let length = outage.length_ns(record.simulated_ns);
     let mut body = list(outage.reasons_in_words(record.simulated_ns).collect());
     body.extend(
@@ -134,16 +136,21 @@ fn outage(outage: &Outage, record: &RunRecord) -> Block {
 
 /// Renders a heading and a note beside `body`.
 fn entry(heading: &str, note: &str, body: &[Block]) -> Block {
-    Block::html(format!(
-        "<article class=\"entry\">\n<div><h3>{}</h3><p class=\"note\">{}</p></div>\n<div>{}</div>\n</article>\n",
-        esc(heading),
-        prose(note),
-        blocks_to_html(body)
-    ))
+    let entry = html! {
+        article.entry {
+            div { h3 { (Printable(heading)) } p.note { (sentence(note)) } }
+            div { @for block in body { (PreEscaped(block.to_html())) } }
+        }
+        "\n"
+    };
+    Block::html(entry.into_string())
 }
 
 fn list(lines: Vec<String>) -> Vec<Block> {
-    let mut blocks = Vec::from_iter((!lines.is_empty()).then(|| Block::list(lines.iter().take(LINES_MAX))));
+    if lines.is_empty() {
+        return Vec::new();
+    }
+    let mut blocks = vec![Block::list(lines.iter().take(LINES_MAX))];
     blocks.extend(Block::left_out(lines.len(), LINES_MAX, "record.json"));
     blocks
 }

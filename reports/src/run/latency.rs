@@ -1,19 +1,22 @@
 //! Charts a run's throughput and latency over time, and its latency distributions.
 
-use crate::draw::POINTS_MAX;
-use crate::draw::axis::{Canvas, TimeAxis, ValueAxis};
-use crate::draw::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
-use crate::draw::labels::{legend, log_label, nines};
-use crate::layout::{Block, Column, Section, Table, Text, by_screen};
-use crate::{Distribution, RunRecord};
+use maud::{Markup, html};
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, rate, span};
+
+use crate::draw::POINTS_MAX;
+use crate::draw::axis::{Canvas, TimeAxis, ValueAxis, log_ns};
+use crate::draw::chart::{Curve, CurveStyle, Ink, Point, along_time, keys};
+use crate::draw::markup::legend;
+use crate::draw::plot::Plot;
+use crate::layout::{Block, Column, Section, Table, Text};
+use crate::{Distribution, RunRecord};
 
 /// The throughput axis ends at this multiple of the usual rate, so that one burst does not flatten the rest.
 const BURST_MAX: f64 = 4.0;
 
 /// Draws a chart in each size that a page has.
-pub(crate) type Sizes = fn(TimeAxis, &dyn Fn(TimeAxis) -> String) -> String;
+pub(crate) type Sizes = fn(TimeAxis, &dyn Fn(TimeAxis) -> Markup) -> Markup;
 
 /// Charts records per second over time.
 pub(crate) fn throughput(record: &RunRecord, time: TimeAxis, sizes: Sizes) -> Vec<Block> {
@@ -44,21 +47,19 @@ pub(crate) fn throughput(record: &RunRecord, time: TimeAxis, sizes: Sizes) -> Ve
     ];
     let mut rates: Vec<f64> = Vec::new();
     let mut curves = Vec::new();
-    let mut names = Vec::new();
-    for (ink, curve_style, values, name) in quantities {
+    for (ink, style, values, name) in quantities {
         let values = per_second(values);
         rates.extend(values.iter().flatten().filter(|rate| **rate > 0.0));
-        curves.push(Curve::steps(ink, curve_style, interval, time.end_ns(), &values));
-        names.push((ink, curve_style, name));
+        curves.push(Curve::steps(name, ink, style, &steps(&values, interval, time)));
     }
 
     rates.stable_sort_by(f64::total_cmp);
     let most = rates.last().copied().unwrap_or(0.0);
     let usual = rates.get(rates.len() * 9 / 10).copied().unwrap_or(0.0);
-    let y = ValueAxis::linear(most.min(BURST_MAX * usual));
+    let y = ValueAxis::linear(most.min(BURST_MAX * usual), rate);
     let what = format!("Records per second over {} time: sent, acknowledged, read", record.kind_of_time());
-    let draw = |time| along_time(&what, time, &record.timeline.faults, &y, &|v| rate(*v), &curves);
-    let chart = legend(&names) + &sizes(time, &draw);
+    let draw = |time| along_time(&what, time, &record.timeline.faults, &y, &curves);
+    let chart = html! { (legend(&keys(&curves))) (sizes(time, &draw)) };
 
     let total = series.acked_bytes.iter().fold(0u64, |sum, v| sum.saturating_add(*v));
     let peak = per_second(&series.acked_bytes).into_iter().flatten().fold(0.0, f64::max);
@@ -73,7 +74,7 @@ pub(crate) fn throughput(record: &RunRecord, time: TimeAxis, sizes: Sizes) -> Ve
     if most > y.high {
         note += &format!(" Bursts of up to {} records/s are cut off.", rate(most));
     }
-    vec![heading, Block::html(chart), Block::note(note)]
+    vec![heading, Block::html(chart.into_string()), Block::note(note)]
 }
 
 /// Charts produce and end-to-end latency over time, on the same scale.
@@ -88,7 +89,8 @@ pub(crate) fn along(record: &RunRecord, time: TimeAxis, sizes: Sizes) -> Vec<Blo
         &s.end_to_end_max,
     ];
     let values = || all.iter().flat_map(|v| v.iter()).copied().filter(|v| *v > 0);
-    let y = ValueAxis::log10(values().min().unwrap_or(100_000), values().max().unwrap_or(1_000_000_000));
+    let y =
+        ValueAxis::of_latencies(values().min().unwrap_or(100_000), values().max().unwrap_or(1_000_000_000));
 
     let joined = joined(s.sent.len());
     let note = if joined == 1 {
@@ -115,21 +117,14 @@ pub(crate) fn along(record: &RunRecord, time: TimeAxis, sizes: Sizes) -> Vec<Blo
             (Ink::Second, CurveStyle::Line(2), p99, "p99"),
             (Ink::First, CurveStyle::Line(2), p50, "p50"),
         ];
-        let curve = |(ink, curve_style, values, _): &(Ink, CurveStyle, &Vec<u64>, _)| {
-            let worst = values.chunks(joined).map(|c| c.iter().copied().max().filter(|v| *v > 0));
-            let values: Vec<Option<f64>> = worst.map(|v| v.map(|v| (v as f64).log10())).collect();
-            Curve::steps(
-                *ink,
-                *curve_style,
-                s.interval_ns.saturating_mul(joined as u64),
-                time.end_ns(),
-                &values,
-            )
-        };
-        let curves: Vec<Curve> = quantities.iter().map(curve).collect();
-        let legend = legend(&quantities.map(|(ink, curve_style, _, name)| (ink, curve_style, name)));
-        let draw = |time| along_time(name, time, &record.timeline.faults, &y, &log_label, &curves);
-        blocks.push(Block::html(legend + &sizes(time, &draw)));
+        let curves = quantities.map(|(ink, style, values, percentile)| {
+            let worst = values.chunks(joined).map(|chunk| chunk.iter().copied().max().filter(|ns| *ns > 0));
+            let values = Vec::from_iter(worst.map(|ns| ns.map(log_ns)));
+            let interval_ns = s.interval_ns.saturating_mul(joined as u64);
+            Curve::steps(percentile, ink, style, &steps(&values, interval_ns, time))
+        });
+        let draw = |time| along_time(name, time, &record.timeline.faults, &y, &curves);
+        blocks.push(Block::html(html! { (legend(&keys(&curves))) (sizes(time, &draw)) }.into_string()));
     }
     blocks
 }
@@ -179,16 +174,16 @@ fn percentile_chart(latencies: &[Measured<'_>]) -> Vec<Block> {
     }
 
     let distributions = || present.iter().map(|latency| latency.distribution);
-    let (x, x_label) = nines(distributions().map(|d| d.count).max().unwrap_or(1));
+    let x = ValueAxis::of_percentiles(distributions().map(|d| d.count).max().unwrap_or(1));
     let min = distributions().map(|d| d.min).min().unwrap_or(1);
     let max = distributions().map(|d| d.max).max().unwrap_or(1);
-    let y = ValueAxis::log10(min, max);
 
-    let curves: Vec<Curve> =
-        present.iter().map(|it| quantile_curve(it.distribution, it.ink, x.high)).collect();
-    let names: Vec<_> = present.iter().map(|it| (it.ink, CurveStyle::Line(2), it.name)).collect();
-    let draw = |canvas| by_percentile("Latency by percentile", canvas, &x, &x_label, &y, &log_label, &curves);
-    vec![Block::html(legend(&names) + &by_screen(&draw(Canvas::WIDE), &draw(Canvas::NARROW)))]
+    let mut plot = Plot::new("Latency by percentile", x, ValueAxis::of_latencies(min, max));
+    for latency in present {
+        let points = quantile_points(latency.distribution, plot.x.high);
+        plot.curves.push(Curve::new(latency.name, latency.ink, CurveStyle::Line(2), points));
+    }
+    vec![Block::html(html! { (plot.legend()) (plot.draw(Canvas::WIDE)) }.into_string())]
 }
 
 fn percentile_table(latencies: &[Measured<'_>]) -> Block {
@@ -210,7 +205,13 @@ fn joined(intervals: usize) -> usize {
     intervals.div_ceil(POINTS_MAX).max(1)
 }
 
-fn quantile_curve(d: &Distribution, ink: Ink, high: f64) -> Curve {
+/// Gives each value its interval. The last one ends with the run.
+fn steps(values: &[Option<f64>], interval_ns: u64, time: TimeAxis) -> Vec<((u64, u64), Option<f64>)> {
+    let start = |index: u64| interval_ns.saturating_mul(index).min(time.end_ns());
+    (0..).zip(values).map(|(index, value)| ((start(index), start(index + 1)), *value)).collect()
+}
+
+fn quantile_points(d: &Distribution, high: f64) -> Vec<Point> {
     // Every quantile rarer than one in `count` equals the maximum.
     let last = (d.count as f64).log10().clamp(0.0, high);
     let named = [
@@ -223,20 +224,19 @@ fn quantile_curve(d: &Distribution, ink: Ink, high: f64) -> Curve {
         (1_000_000, d.max),
     ];
     let curve = if d.curve.is_empty() { &named[..] } else { &d.curve[..] };
-    let mut points: Vec<(f64, f64)> = curve
+    let mut points: Vec<Point> = curve
         .iter()
         .map(|(millionths, ns)| {
             let rare = 1_000_000u32.saturating_sub(*millionths);
             let x = if rare == 0 { last } else { (6.0 - f64::from(rare).log10()).min(last) };
-            (x, (*ns).max(1) as f64)
+            (x, log_ns(*ns))
         })
-        .map(|(x, ns)| (x, ns.log10()))
         .collect();
     if points.first().is_some_and(|(x, _)| *x > 0.0) {
-        points.insert(0, (0.0, (d.min.max(1) as f64).log10()));
+        points.insert(0, (0.0, log_ns(d.min)));
     }
-    points.push((last.max(0.02), (d.max.max(1) as f64).log10()));
-    Curve { ink, curve_style: CurveStyle::Line(2), segments: vec![points] }
+    points.push((last.max(0.02), log_ns(d.max)));
+    points
 }
 
 #[cfg(test)]
@@ -252,8 +252,7 @@ mod tests {
             curve: vec![(500_000, 100), (999_999, 1_000)],
             ..Distribution::default()
         };
-        let curve = quantile_curve(&d, Ink::First, 2.0);
-        let points = &curve.segments[0];
+        let points = quantile_points(&d, 2.0);
         assert_eq!(points.first(), Some(&(0.0, 1.0)));
         assert!(points.iter().all(|(x, _)| *x <= 2.0));
         assert_eq!(points.last(), Some(&(2.0, 3.0)));

@@ -25,7 +25,7 @@ use crate::draw::{TimeAxis, for_each_screen, timeline};
 
 /// Draws a run's timeline for a page that starts with [`crate::layout::page_start`].
 pub fn timeline_html(record: &RunRecord) -> String {
-    for_each_screen(time_axis(record), &|time| timeline::draw(record, time))
+    for_each_screen(time_axis(record), &|time| timeline::draw(record, time)).into_string()
 }
 
 /// Returns the axis that all of a run's charts share.

@@ -85,6 +85,58 @@ fn a_sweep_opens_with_one_bar_for_each_setting_and_figure() {
     assert!(lead(&html).contains("CPU/MB") && brief_bench_text(&record, &verdict).contains("brokers'"));
 }
 
+/// Returns a sweep of one setting, in which every run kept up.
+fn sweep_of(setting: &str, values: &[&str]) -> BenchRecord {
+    let run = |value: &&str| trial_reports::BenchRun {
+        name: format!("{setting}={value}"),
+        varied: [(setting.to_owned(), (*value).to_owned())].into(),
+        cost: Some(trial_reports::RunCost::default()),
+        ..SWEEP.runs[1].clone()
+    };
+    BenchRecord { runs: values.iter().map(run).collect(), ..SWEEP.clone() }
+}
+
+fn picture(record: &BenchRecord, subject: BenchSubject) -> String {
+    let html = trial_reports::bench_html(record, &explained(record, subject));
+    let (_, bars) = html.split_once("class=\"bars\"").unwrap();
+    bars.split_once("</figure>").unwrap().0.to_owned()
+}
+
+/// Lists the text of the elements that open with `tag`.
+fn texts<'a>(html: &'a str, tag: &str) -> Vec<&'a str> {
+    html.split(tag).skip(1).map(|rest| rest.split_once('<').unwrap().0).collect()
+}
+
+#[test]
+fn the_picture_of_codecs_shows_ratio_and_cpu_on_a_phone_and_explains_only_what_it_has() {
+    let mut record = sweep_of("compression.type", &["none", "zstd", "zstd", "gzip"]);
+    for (run, codec) in [(1, "zstd"), (3, "gzip")] {
+        record.runs[run].name += " 1";
+        record.runs[run].varied.insert(format!("compression.{codec}.level"), "1".to_owned());
+    }
+    let html = picture(&record, BenchSubject::TradeOff);
+    assert_eq!(
+        texts(&html, "<th scope=\"col\">"),
+        ["compression.type", "throughput", "compr. ratio", "clients' CPU/MB", "brokers' CPU/MB", "cost"]
+    );
+    let notes =
+        |record: &BenchRecord| texts(&picture(record, BenchSubject::TradeOff), "class=\"note\">").join(" ");
+    assert_eq!(notes(&record), "A codec without a number has its default level: 3 for zstd.");
+
+    record.runs[0].state = trial_reports::RunState::Overloaded;
+    record.settings[4].name = "compression.zstd.level".to_owned();
+    assert_eq!(notes(&record), "Red rows fell behind.");
+}
+
+#[test]
+fn every_bar_of_a_long_sweep_has_its_name() {
+    let values = Vec::from_iter((1..=14).map(|power| (16_384u64 << power).to_string()));
+    let values = Vec::from_iter(values.iter().map(String::as_str));
+    let html = picture(&sweep_of("batch.size", &values), BenchSubject::Values);
+    assert_eq!(texts(&html, "<th scope=\"row\">"), values);
+    assert_eq!(texts(&html, "<tr class=\"best\"><th scope=\"row\">"), [values[1]]);
+}
+
 #[test]
 fn repetitions_add_up_and_one_overload_counts() {
     let once = &SWEEP.runs[1];

@@ -1,11 +1,12 @@
 //! The answer's bill, and those of managed services.
 
-use trial_reports::layout::{Block, ToHtml, esc, prose};
+use maud::{Markup, html};
+use trial_reports::draw::markup::{Printable, legend, sentence, swatch};
+use trial_reports::layout::{Block, ToHtml};
 use trial_sorted::Sort;
 use trial_text::format::{listed, precise_span};
 
 use super::{NONE, difference, table};
-use crate::plot::legend;
 use crate::{CostItem, CostKind, ManagedCluster, SizeRecord, dollars};
 
 pub(crate) const KINDS: [(CostKind, &str); 3] =
@@ -41,27 +42,31 @@ pub(super) fn managed(record: &SizeRecord) -> Vec<Block> {
         costs: record.costs.clone(),
         ..ManagedCluster::default()
     };
-    let (priced, unfit): (Vec<_>, Vec<_>) = record.managed.iter().partition(|it| it.usd_per_month.is_some());
-    let shown: Vec<_> =
-        [&ours].into_iter().filter(|it| it.usd_per_month.is_some()).chain(priced.iter().copied()).collect();
+    let (priced, unfit): (Vec<_>, Vec<_>) =
+        record.managed.iter().partition(|offer| offer.usd_per_month.is_some());
+    let shown: Vec<_> = [&ours]
+        .into_iter()
+        .filter(|offer| offer.usd_per_month.is_some())
+        .chain(priced.iter().copied())
+        .collect();
 
     let figures = ["brokers", "storage", "traffic", "a month"];
-    let text =
-        table(&["offer", "size", "simulated"], &figures, shown.iter().map(|it| row(record, it))).to_text();
-    let bars: Vec<_> = shown.iter().map(|it| bar(record, it)).collect();
-    let html =
-        legend(&KINDS.map(|(kind, name)| (cost_class(kind), name))) + &chart("managed or self-run", &bars);
+    let text = table(&["offer", "size", "simulated"], &figures, shown.iter().map(|offer| row(record, offer)))
+        .to_text();
+    let bars: Vec<_> = shown.iter().map(|offer| bar(record, offer)).collect();
+    let keys = KINDS.map(|(kind, name)| (swatch(cost_class(kind)), name));
+    let html = html! { (legend(&keys)) (chart(&bars)) "\n" }.into_string();
 
     let mut blocks = vec![Block::Drawing { html, text }];
     let mut lines = yardsticks(&priced);
-    lines.extend(unfit.iter().map(|it| format!("{} has no price here: {}.", it.offer, it.reason)));
+    lines.extend(unfit.iter().map(|offer| format!("{} has no price here: {}.", offer.offer, offer.reason)));
     if !lines.is_empty() {
         blocks.push(Block::list(lines));
     }
     blocks.push(Block::note(caveats(record, &priced)));
     // The terminal has the sums by kind, and size.json has them all.
     blocks.push(Block::html(
-        Block::folded("The sums and their sources", priced.iter().flat_map(|it| sums(it)).collect())
+        Block::folded("The sums and their sources", priced.iter().flat_map(|offer| sums(offer)).collect())
             .to_html(),
     ));
     blocks
@@ -107,7 +112,7 @@ fn yardsticks(priced: &[&ManagedCluster]) -> Vec<String> {
     let alike =
         priced.chunk_by(|a, b| a.yardstick == b.yardstick).filter(|alike| !alike[0].yardstick.is_empty());
     let line = |alike: &[&ManagedCluster]| {
-        let names = Vec::from_iter(alike.iter().map(|it| it.offer.clone()));
+        let names = Vec::from_iter(alike.iter().map(|offer| offer.offer.clone()));
         format!("{}: sized by {}.", listed(&names, names.len()), alike[0].yardstick)
     };
     alike.map(line).collect()
@@ -115,18 +120,18 @@ fn yardsticks(priced: &[&ManagedCluster]) -> Vec<String> {
 
 fn caveats(record: &SizeRecord, priced: &[&ManagedCluster]) -> String {
     let mut sentences = Vec::new();
-    if let Some(run) = priced.iter().find_map(|it| it.run.as_ref()).or(record.runs.last()) {
+    if let Some(run) = priced.iter().find_map(|offer| offer.run.as_ref()).or(record.runs.last()) {
         sentences.push(format!("The runs are at the peak, with {}.", run.state.describe()));
     }
-    let remarkable = priced.iter().filter(|it| !it.remarks.is_empty());
-    sentences.extend(remarkable.map(|it| format!("{} {}.", it.offer, listed(&it.remarks, 5))));
+    let remarkable = priced.iter().filter(|offer| !offer.remarks.is_empty());
+    sentences.extend(remarkable.map(|offer| format!("{} {}.", offer.offer, listed(&offer.remarks, 5))));
     if record.cluster.store_bytes.is_some() {
-        let untiered = priced.iter().filter(|it| it.is_simulated && !it.is_tiered);
+        let untiered = priced.iter().filter(|offer| offer.is_simulated && !offer.is_tiered);
         sentences.extend(
-            untiered.map(|it| format!("Unlike the answer, {} has no tiered storage here.", it.offer)),
+            untiered.map(|offer| format!("Unlike the answer, {} has no tiered storage here.", offer.offer)),
         );
     }
-    if priced.iter().any(|it| !it.is_simulated) {
+    if priced.iter().any(|offer| !offer.is_simulated) {
         sentences.push("The latency of offers that are only priced is unknown.".to_owned());
     }
     sentences.push("No price includes staff or support.".to_owned());
@@ -161,27 +166,30 @@ pub(crate) fn cost_class(kind: CostKind) -> &'static str {
 }
 
 /// Draws bars on one scale, each divided by the kinds of its costs.
-fn chart(name: &str, bars: &[Bar<'_>]) -> String {
+fn chart(bars: &[Bar<'_>]) -> Markup {
     let longest =
         bars.iter().map(|bar| bar.parts.iter().map(|cost| cost.usd_per_month).sum()).fold(1.0, f64::max);
-    let mut out = format!("<ul class=\"bars\" aria-label=\"{name}\">\n");
-    for Bar { name, figure, remark, parts } in bars {
+    let divided = |parts: &[CostItem]| {
         let mut parts = parts.to_vec();
         parts.stable_sort_by_key(|cost| cost.kind as u8);
-        let part = |cost: &CostItem| {
-            let (class, width) = (cost_class(cost.kind), cost.usd_per_month * 100.0 / longest);
-            format!(
-                "<i class=\"{class}\" style=\"width:{width:.1}%\" title=\"{}: {}\"></i>",
-                esc(&cost.item),
-                dollars(cost.usd_per_month)
-            )
-        };
-        out += &format!(
-            "<li><span>{}</span><b>{figure}</b><div>{}</div><small>{}</small></li>\n",
-            esc(name),
-            parts.iter().map(part).collect::<String>(),
-            prose(remark)
-        );
+        html! {
+            @for cost in &parts {
+                i class=(cost_class(cost.kind))
+                    style=(format!("width:{:.1}%", cost.usd_per_month * 100.0 / longest))
+                    title={ (Printable(&cost.item)) ": " (dollars(cost.usd_per_month)) } {}
+            }
+        }
+    };
+    html! {
+        ul.bars aria-label="managed or self-run" {
+            @for bar in bars {
+                li {
+                    span { (Printable(bar.name)) }
+                    b { (bar.figure) }
+                    div { (divided(bar.parts)) }
+                    small { (sentence(&bar.remark)) }
+                }
+            }
+        }
     }
-    out + "</ul>\n"
 }

@@ -34,7 +34,6 @@ use hyper::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
-use trial_reports::layout::ToHtml;
 use trial_reports::live;
 
 use crate::command::{ControlCommand, FaultId};
@@ -70,7 +69,7 @@ pub(crate) struct Executed {
 /// A parsed control API request.
 enum ControlRequest {
     GetFile { content_type: &'static str, text: &'static str },
-    GetLive,
+    GetLive { query: String },
     GetState,
     ControlCommand(ControlCommand),
     TestCall(TestCall),
@@ -89,12 +88,13 @@ async fn answer(request: Request<Incoming>, events: &Sender<Event>) -> Answer {
 async fn execute(control_request: ControlRequest, events: &Sender<Event>) -> Option<Answer> {
     Some(match control_request {
         ControlRequest::GetFile { content_type, text } => respond(StatusCode::OK, content_type, text),
-        ControlRequest::GetLive => {
+        ControlRequest::GetLive { query } => {
             let (answer, described) = oneshot::channel();
             events.send(Event::GetLive { answer }).ok()?;
             let live = described.await.ok()?;
             // Drawing must not hold up the clients' sockets, which share this thread.
-            respond(StatusCode::OK, HTML, tokio::task::spawn_blocking(move || live.to_html()).await.ok()?)
+            let drawn = tokio::task::spawn_blocking(move || live::content(&live, &query));
+            respond(StatusCode::OK, HTML, drawn.await.ok()?)
         }
         ControlRequest::GetState => {
             let (answer, shown) = oneshot::channel();
@@ -186,7 +186,9 @@ async fn parse(request: Request<Incoming>) -> Result<ControlRequest, BadRequest>
         (&Method::GET, "/") => file(HTML, live::PAGE),
         (&Method::GET, "/live.css") => file("text/css; charset=utf-8", live::STYLE),
         (&Method::GET, "/live.js") => file("text/javascript; charset=utf-8", live::SCRIPT),
-        (&Method::GET, "/live") => Ok(ControlRequest::GetLive),
+        (&Method::GET, "/live") => {
+            Ok(ControlRequest::GetLive { query: request.uri().query().unwrap_or_default().to_owned() })
+        }
         (&Method::GET, "/state") => Ok(ControlRequest::GetState),
         (&Method::POST, "/fault") => {
             Ok(ControlRequest::ControlCommand(ControlCommand::Fault(text(request).await?)))

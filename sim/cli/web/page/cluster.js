@@ -59,10 +59,11 @@ function show(note, ...content) {
 
 /** Stands in for the control API. @param {Engine} engine @param {string} path @param {string} body */
 async function answer(engine, path, body) {
-  if (path === "/live") {
+  const [route, query = ""] = path.split("?");
+  if (route === "/live") {
     const passedMs = stage.offsetParent ? Math.min(performance.now() - viewedAt, STEP_MS_MAX) : 0;
     viewedAt = performance.now();
-    return new Response(await engine.call("view", passedMs));
+    return new Response(await engine.call("view", passedMs, query));
   }
 
   if (path === "/fault") await engine.call("inject", body);

@@ -21,7 +21,7 @@ export class PageRun {
 export class LiveCluster {
   constructor(form: string);
   advance(ms: number): void;
-  view(): string;
+  view(query: string): string;
   inject(fault: string): void;
   heal(id?: number): void;
   sql(script: string): string;

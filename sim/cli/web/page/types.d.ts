@@ -72,7 +72,7 @@ interface Calls {
   prove(): void;
   outcome(base: string, opened?: string): Outcome;
   serve(form: Form): void;
-  view(passedMs: number): string;
+  view(passedMs: number, query: string): string;
   inject(fault: string): void;
   heal(id?: number): void;
   sql(script: string): string;

@@ -52,9 +52,9 @@ const calls = {
   serve(form) {
     cluster = new LiveCluster(JSON.stringify(form));
   },
-  view(passedMs) {
+  view(passedMs, query) {
     cluster.advance(passedMs);
-    return cluster.view();
+    return cluster.view(query);
   },
   inject: (fault) => cluster.inject(fault),
   heal: (id) => cluster.heal(id),

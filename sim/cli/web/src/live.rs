@@ -7,7 +7,6 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use trial_monitoring::prometheus::Monitoring;
 use trial_monitoring::{LIVE_SAMPLING, Monitored};
 use trial_node::Span;
-use trial_reports::layout::ToHtml;
 use trial_runner::{Detail, Run, RunOptions};
 use trial_scenarios::footprint::Footprint;
 use trial_sql_repl::attach::Simulated;
@@ -78,9 +77,9 @@ impl LiveCluster {
         Ok(self.session.wait(Span::from_millis(ms.into()))?)
     }
 
-    /// Renders the changing part of the live page.
-    pub fn view(&mut self) -> String {
-        self.run().live().to_html()
+    /// Renders the changing part of the live page. `query` is that of `GET /live`.
+    pub fn view(&mut self, query: &str) -> String {
+        trial_reports::live::content(&self.run().live(), query)
     }
 
     /// Injects a fault, given as for `POST /fault`.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use trial_monitoring::Monitored;
 use trial_monitoring::prometheus::Monitoring;
-use trial_reports::layout::ToHtml;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
@@ -70,7 +69,7 @@ fn a_served_run_shows_and_scrapes_every_cluster() {
     let leaders =
         Vec::from_iter(leaders.map(|it| (it.name.as_str(), live.nodes[it.leader.unwrap()].name.as_str())));
     assert_eq!(leaders, [("A: orders-0", "a-broker-1"), ("B: orders-0", "b-broker-1")]);
-    let html = live.to_html();
+    let html = trial_reports::live::content(&live, "");
     for part in ["Brokers of cluster B", "id=\"b-registry-0\"", "Cut power in region east"] {
         assert!(html.contains(part), "{part}");
     }

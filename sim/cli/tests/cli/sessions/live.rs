@@ -61,6 +61,27 @@ fn a_group_does_not_look_well_or_vanish_during_an_outage() {
 }
 
 #[test]
+fn a_split_of_the_network_is_on_the_cards_of_both_sides() {
+    let mut script = Script::start(&folder("sessions-split"), TWO_PARTITIONS);
+    script.wait(Span::from_secs(2));
+    inject(&mut script, r#"{"partition": {"between": [["broker-1"], ["broker-2"]]}}"#);
+
+    let page = script.page();
+    let cards = page.split("<div class=\"card ").skip(1).map(|card| {
+        let (_, note) = card.split_once("<p class=\"note\">").unwrap();
+        (card.contains(">split<"), note.split_once('<').unwrap().0)
+    });
+    assert_eq!(
+        Vec::from_iter(cards),
+        [
+            (true, "Cannot reach broker-2"),
+            (true, "Cannot reach broker-1"),
+            (false, "Leads 0 partitions, in the ISR of 0")
+        ]
+    );
+}
+
+#[test]
 fn a_marker_is_no_record() {
     let mut script = Script::start(&folder("sessions-markers"), CLUSTER);
     script.join(Shared);
@@ -70,7 +91,7 @@ fn a_marker_is_no_record() {
     script.commit_transaction(&producer);
     script.wait(Span::from_secs(1));
 
-    shows(&mut script, r#"<td class="wide">10</td>"#);
+    shows(&mut script, r#"<td>10</td>"#);
     shows(&mut script, ">6 records, ");
     script.fetch(Shared, "in", 0);
     assert_eq!(script.stop().outside.unwrap().fetched_records, 10);

@@ -8,7 +8,6 @@ use trial_monitoring::LIVE_SAMPLING;
 use trial_monitoring::prometheus::Monitoring;
 use trial_node::{ConnId, Input, Request, Span};
 use trial_reports::RunRecord;
-use trial_reports::layout::ToHtml;
 use trial_runner::spec::{AlertSpec, Build, ScenarioSource};
 use trial_runner::{Capture, OutsideHost, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::RemovedFaults;
@@ -141,7 +140,7 @@ impl Script {
 
     /// Renders the changing part of the live page.
     pub fn page(&mut self) -> String {
-        self.cluster.live().to_html()
+        trial_reports::live::content(&self.cluster.live(), "")
     }
 
     fn close_all(&mut self) {

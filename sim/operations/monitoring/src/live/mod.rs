@@ -133,10 +133,15 @@ fn record_so_far(run: &mut Run) -> RunRecord {
 }
 
 fn live_fault(active: &Active) -> LiveFault {
+    let sides = match &active.fault {
+        Fault::Partition(Links::Between(sides)) => sides.iter().map(|side| side.names().to_vec()).collect(),
+        _ => Vec::new(),
+    };
     LiveFault {
         id: active.moment.entry,
         what: active.fault.in_words(),
         hosts: active.fault.hosts().names().to_vec(),
+        sides,
         since_ns: active.moment.at.0,
     }
 }

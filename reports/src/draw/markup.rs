@@ -1,0 +1,81 @@
+//! The small pieces of markup that all drawings share.
+//!
+//! maud escapes whatever is spliced into `html!`. A user's text also goes through [`Printable`], and a sentence through
+//! [`sentence`].
+
+use maud::{Markup, PreEscaped, Render, html};
+
+use crate::layout::{prose, unmarked};
+
+/// A user's text, without the characters that are invalid in HTML even when escaped.
+pub struct Printable<T>(pub T);
+
+impl<T: AsRef<str>> Render for Printable<T> {
+    fn render_to(&self, buffer: &mut String) {
+        let is_invalid = |c: char| match c {
+            '\n' | '\t' => false,
+            '\u{fffe}' | '\u{ffff}' => true,
+            _ => c.is_control(),
+        };
+        self.0.as_ref().replace(is_invalid, "\u{fffd}").render_to(buffer);
+    }
+}
+
+/// Renders words with their `quoted` parts as code.
+pub fn sentence(words: &str) -> Markup {
+    PreEscaped(prose(words))
+}
+
+/// Renders the names of a drawing's shapes, each after a sample of 14 by 10 units. A remark has an empty sample.
+pub fn legend(keys: &[(Markup, &str)]) -> Markup {
+    html! {
+        p.legend {
+            @for (sample, name) in keys {
+                span {
+                    @if !sample.0.is_empty() { svg.timeline.key viewBox="0 0 14 10" { (sample) } }
+                    (Printable(name))
+                }
+            }
+        }
+        "\n"
+    }
+}
+
+/// Draws a legend's sample of the bars of one class.
+pub fn swatch(class: &str) -> Markup {
+    html! { rect class=(class) width="14" height="10" {} }
+}
+
+pub(crate) fn joined(parts: &[Markup]) -> Markup {
+    html! { @for part in parts { (part) } }
+}
+
+/// Formats a coordinate.
+pub(crate) fn px(units: f64) -> String {
+    format!("{units:.1}")
+}
+
+/// Renders a shape's tooltip, or nothing without words.
+pub(crate) fn tooltip(words: &str) -> Markup {
+    html! { @if !words.is_empty() { title { (Printable(unmarked(words))) } } }
+}
+
+pub(crate) fn text(class: &str, x: f64, y: f64, words: &str) -> Markup {
+    html! { text class=(class) x=(px(x)) y=(px(y)) { (Printable(unmarked(words))) } }
+}
+
+pub(crate) fn line(class: &str, (x1, y1): (f64, f64), (x2, y2): (f64, f64)) -> Markup {
+    html! { line class=(class) x1=(px(x1)) y1=(px(y1)) x2=(px(x2)) y2=(px(y2)) {} }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_users_text_brings_neither_markup_nor_control_characters() {
+        let name = Printable("<a>\"\u{1b}\u{ffff}\n");
+        let shown = "&lt;a&gt;&quot;\u{fffd}\u{fffd}\n";
+        assert_eq!(html! { i title=(name) { (name) } }.0, format!("<i title=\"{shown}\">{shown}</i>"));
+    }
+}
