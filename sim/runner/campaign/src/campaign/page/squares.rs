@@ -1,6 +1,7 @@
 //! Draws the grid of a campaign's runs: a row for each kind of fault, and in it a square for each run.
 
-use trial_reports::layout::esc;
+use maud::{Markup, PreEscaped, html};
+use trial_reports::draw::markup::Printable;
 use trial_sorted::Sort;
 use trial_text::format::{count, counted};
 
@@ -14,27 +15,29 @@ const COLOURS: usize = 3;
 pub(super) fn draw(grid: &Grid) -> String {
     let all = &grid.all;
     let runs_per_square = all.runs().div_ceil(SEEDS_MAX as u64).max(1);
-    let mut out = format!(
-        "<h2>All runs <small>{}</small></h2>\n<div class=\"squares all\">{}</div>\n{}<div class=\"kinds\">\n",
-        scale(runs_per_square),
-        squares(all, runs_per_square),
-        legend(all)
-    );
-
     let targeted = grid.targeted.iter().map(|(name, row)| (name.clone(), row));
-    out += &table("Targeted faults", "", targeted.collect());
 
     let mut kinds = Vec::from_iter(grid.by_kind.iter().map(|(key, row)| (kind_in_words(key), row)));
     kinds.push(("no fault".to_owned(), &grid.without_faults));
     kinds.push(("faults not recorded".to_owned(), &grid.unknown));
     let title = if grid.targeted.is_empty() { "By kind of fault" } else { "Other runs, by kind of fault" };
-    out + &table(title, "a run counts under each kind that it had", kinds) + "</div>\n"
+
+    let picture = html! {
+        h2 { "All runs " small { (scale(runs_per_square)) } }
+        div.squares.all { (squares(all, runs_per_square)) }
+        (legend(all))
+        div.kinds {
+            (table("Targeted faults", "", targeted.collect()))
+            (table(title, "a run counts under each kind that it had", kinds))
+        }
+    };
+    picture.into_string()
 }
 
 /// Draws the rows that have runs, those with the largest share of failures first.
-fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> String {
+fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> Markup {
     rows.retain(|(_, row)| row.runs() > 0);
-    let Some(most) = rows.iter().map(|(_, row)| row.runs()).max() else { return String::new() };
+    let Some(most) = rows.iter().map(|(_, row)| row.runs()).max() else { return html! {} };
     let share = |row: &Row| row.failed() as f64 / row.runs() as f64;
     rows.stable_sort_by(|(_, one), (_, other)| share(other).total_cmp(&share(one)));
 
@@ -48,39 +51,46 @@ fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> String {
     }
 
     let class = if most == 1 { "single" } else { "several" };
-    let mut out =
-        format!("<div class=\"{class}\">\n<h3>{title} <small>{}</small></h3>\n<ul>\n", remarks.join("; "));
-    for (name, row) in rows {
-        let result = match (row.failed(), row.runs()) {
-            (0, 1) if row.0.contains_key(&Outcome::Undecided) => "no verdict".to_owned(),
-            (0, 1) => "passed".to_owned(),
-            (0, runs) => format!("0 of {} failed", count(runs)),
-            (_, 1) => "<b>failed</b>".to_owned(),
-            (failed, runs) => format!("<b>{} of {} failed</b>", count(failed), count(runs)),
-        };
-        out += &format!(
-            "<li><span>{}</span><span class=\"squares\">{}</span><span class=\"result\">{result}</span></li>\n",
-            esc(&name),
-            squares(row, runs_per_square)
-        );
+    html! {
+        div class=(class) {
+            h3 { (title) " " small { (remarks.join("; ")) } }
+            ul {
+                @for (name, row) in &rows {
+                    li {
+                        span { (Printable(name)) }
+                        span.squares { (squares(row, runs_per_square)) }
+                        span.result { (result(row)) }
+                    }
+                    "\n"
+                }
+            }
+        }
     }
-    out + "</ul>\n</div>\n"
+}
+
+fn result(row: &Row) -> Markup {
+    match (row.failed(), row.runs()) {
+        (0, 1) if row.0.contains_key(&Outcome::Undecided) => html! { "no verdict" },
+        (0, 1) => html! { "passed" },
+        (0, runs) => html! { "0 of " (count(runs)) " failed" },
+        (_, 1) => html! { b { "failed" } },
+        (failed, runs) => html! { b { (count(failed)) " of " (count(runs)) " failed" } },
+    }
 }
 
 /// Rounds up, so that one failure among many runs still has a square.
-fn squares(row: &Row, runs_per_square: u64) -> String {
-    let mut out = String::new();
-    for (outcome, cell) in &row.0 {
-        let square = |runs: &str| {
-            format!("<i class=\"{}\" title=\"{runs}: {}\"></i>", class(*outcome), name(*outcome))
-        };
-        if runs_per_square == 1 {
-            out.extend(cell.seeds.iter().map(|seed| square(&format!("seed {seed}"))));
-        } else {
-            out += &square(&counted(cell.runs, "run")).repeat(cell.runs.div_ceil(runs_per_square) as usize);
+fn squares(row: &Row, runs_per_square: u64) -> Markup {
+    let square =
+        |outcome, runs: &str| html! { i class=(class(outcome)) title={ (runs) ": " (name(outcome)) } {} };
+    html! {
+        @for (outcome, cell) in &row.0 {
+            @if runs_per_square == 1 {
+                @for seed in &cell.seeds { (square(*outcome, &format!("seed {seed}"))) }
+            } @else {
+                @for _ in 0..cell.runs.div_ceil(runs_per_square) { (square(*outcome, &counted(cell.runs, "run"))) }
+            }
         }
     }
-    out
 }
 
 fn scale(runs_per_square: u64) -> String {
@@ -90,25 +100,27 @@ fn scale(runs_per_square: u64) -> String {
     }
 }
 
-fn legend(all: &Row) -> String {
+fn legend(all: &Row) -> Markup {
     let has_one_failure = !all.0.contains_key(&Outcome::Failed(1));
-    let mut out = String::from("<p class=\"legend\">");
-    for (outcome, cell) in &all.0 {
-        let words = match outcome {
-            Outcome::Failed(_) if has_one_failure => "failed".to_owned(),
-            Outcome::Failed(index) if let Some(anchor) = super::ANCHORS.get(*index) => {
-                format!("<a href=\"#{anchor}\">{}</a>", name(*outcome))
+    let words = |outcome| match outcome {
+        Outcome::Failed(_) if has_one_failure => html! { "failed" },
+        Outcome::Failed(index) if let Some(anchor) = super::ANCHORS.get(index) => {
+            html! { a href={ "#" (anchor) } { (name(outcome)) } }
+        }
+        _ => html! { (name(outcome)) },
+    };
+    html! {
+        p.legend {
+            @for (outcome, cell) in &all.0 {
+                span { (PreEscaped(swatch(*outcome))) (words(*outcome)) " (" (count(cell.runs)) ")" }
             }
-            _ => name(*outcome),
-        };
-        out += &format!("<span>{}{words} ({})</span>", swatch(*outcome), count(cell.runs));
+        }
     }
-    out + "</p>\n"
 }
 
 /// Draws the square of a result, to stand in a line of text.
 pub(super) fn swatch(outcome: Outcome) -> String {
-    format!("<i class=\"swatch {}\"></i>", class(outcome))
+    html! { i class={ "swatch " (class(outcome)) } {} }.into_string()
 }
 
 fn class(outcome: Outcome) -> String {
