@@ -30,6 +30,7 @@ pub(super) fn sweep(record: &BenchRecord, workload: &str) -> String {
             Some((load.produce.percentile(ppm)? as f64, run.latency(&load.produced(), ppm)))
         }));
     }
+    measures.retain(|measure| measure.cells.iter().any(Option::is_some));
 
     let (setting, mut rows) = bars::rows(record);
     // Like the table of runs, this marks no run of a tie.

@@ -23,7 +23,7 @@ pub(super) struct Measure {
     pub name: &'static str,
     /// The size and the text for each row.
     pub cells: Vec<Option<(f64, String)>>,
-    /// A phone has room for five measures.
+    /// A phone has room for four measures.
     pub is_on_phone: bool,
 }
 

@@ -46,15 +46,17 @@ fn measures(record: &BenchRecord) -> Vec<Measure> {
     let latency = |run: &BenchRun, windows: Windows, ppm| {
         Some((Histogram::percentile(windows.all(), ppm)? as f64, run.latency(&windows, ppm)))
     };
+    let throughput = |run: &BenchRun| {
+        let per_s = run.per_second(total(run.loads.iter().map(|load| load.acked_bytes)));
+        Some((per_s, bytes_rate(per_s)))
+    };
+    let clients_cpu = |run: &BenchRun| time(run.per_mb(run.cost?.clients_cpu_ns as f64));
     let ratio = |run: &BenchRun| run.compression().map(|ratio| (ratio, format!("{ratio:.2}")));
     let least = record.runs.iter().filter_map(BenchRun::cost_ns_per_mb).fold(f64::INFINITY, f64::min);
     let usual = record.best.and_then(|best| record.runs.get(best)?.cost_ns_per_mb()).unwrap_or(least);
 
     let mut all = vec![
-        measure("throughput", &|run| {
-            let per_s = run.per_second(total(run.loads.iter().map(|load| load.acked_bytes)));
-            Some((per_s, bytes_rate(per_s)))
-        }),
+        on_phone(!compares_codecs, measure("throughput", &throughput)),
         on_phone(false, measure("p50", &|run| latency(run, Windows::of_produce(&run.loads), 500_000))),
         on_phone(
             !compares_codecs,
@@ -65,7 +67,7 @@ fn measures(record: &BenchRecord) -> Vec<Measure> {
             measure("end to\nend p99", &|run| latency(run, Windows::of_end_to_end(&run.loads), 990_000)),
         ),
         on_phone(compares_codecs, measure("compr.\nratio", &ratio)),
-        measure("clients'\nCPU/MB", &|run| time(run.per_mb(run.cost?.clients_cpu_ns as f64))),
+        on_phone(compares_codecs, measure("clients'\nCPU/MB", &clients_cpu)),
         measure("brokers'\nCPU/MB", &|run| time(run.per_mb(run.cost?.brokers_cpu_ns as f64))),
         measure("cost", &|run| run.cost_ns_per_mb().map(|ns| (ns, format!("{:.2}", ns / usual.max(1.0))))),
     ];

@@ -117,7 +117,7 @@ fn the_picture_of_codecs_shows_ratio_and_cpu_on_a_phone_and_explains_only_what_i
     let html = picture(&record, BenchSubject::TradeOff);
     assert_eq!(
         texts(&html, "<th scope=\"col\">"),
-        ["compression.type", "throughput", "compr. ratio", "clients' CPU/MB", "brokers' CPU/MB", "cost"]
+        ["compression.type", "compr. ratio", "clients' CPU/MB", "brokers' CPU/MB", "cost"]
     );
     let notes =
         |record: &BenchRecord| texts(&picture(record, BenchSubject::TradeOff), "class=\"note\">").join(" ");
