@@ -3,6 +3,7 @@
 mod across;
 mod along;
 mod answer;
+mod bars;
 mod charts;
 mod combine;
 mod compare;
