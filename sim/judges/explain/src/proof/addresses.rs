@@ -2,7 +2,7 @@
 
 use trial_faults::{AddressFault, Fault};
 use trial_node::Span;
-use trial_run_record::{ReasonKind, RunEdit, RunRecord, SettingEdit, SuspectKind};
+use trial_run_record::{ReasonKind, RunEdit, RunRecord, SettingEdit};
 use trial_scenarios::plan::broker_names;
 use trial_scenarios::{Scenario, Workload};
 use trial_sorted::SortedSet;
@@ -53,7 +53,7 @@ fn dns_ttl(scenario: &Scenario, victims: &Victims<'_>) -> Option<Suspect> {
             .filter(|(_, ttl)| *ttl > other)
             .map(|(key, _)| SettingEdit::new(key, &value))
             .collect();
-        Change::new(RunEdit { set, ..RunEdit::default() }, format!("with dns_ttl={value}"))
+        Change::set(RunEdit { set, ..RunEdit::default() }, format!("dns_ttl={value}"))
             .costing("DNS gets more lookups")
     });
 
@@ -62,7 +62,7 @@ fn dns_ttl(scenario: &Scenario, victims: &Victims<'_>) -> Option<Suspect> {
         if longest.0 == u64::MAX { "forever".to_owned() } else { format_span(longest) }
     );
     let clause = format!("{name} (networkaddress.cache.ttl in a JVM) kept an old address in the DNS cache");
-    Some(Suspect::new(SuspectKind::Setting, name, clause, Standing::Linked, changes.collect()))
+    Some(Suspect::setting(name, clause, Standing::Linked, changes.collect()))
 }
 
 fn short_bootstrap(scenario: &Scenario, victims: &Victims<'_>) -> Option<Suspect> {
@@ -73,14 +73,12 @@ fn short_bootstrap(scenario: &Scenario, victims: &Victims<'_>) -> Option<Suspect
         .flatten()
         .map(|(number, _)| SettingEdit::new(format!("workload.{number}.bootstrap"), &all))
         .collect();
-    let change = Change::new(
-        RunEdit { set, ..RunEdit::default() },
-        "with every broker in the bootstrap list".to_owned(),
-    );
+    let change =
+        Change::with(RunEdit { set, ..RunEdit::default() }, "every broker in the bootstrap list".to_owned());
 
     let name = format!("bootstrap={}", first.bootstrap()?.join(","));
     let clause = format!("{name} left {} no other broker to ask", super::clients::hosts(scenario, *number));
-    Some(Suspect::new(SuspectKind::Setting, name, clause, Standing::Linked, vec![change]))
+    Some(Suspect::setting(name, clause, Standing::Linked, vec![change]))
 }
 
 /// Blames clients that keep idle connections longer than the balancer does. More traffic is only a remedy.
@@ -109,7 +107,7 @@ fn idle_time(scenario: &Scenario, victims: &Victims<'_>) -> Option<[Suspect; 2]>
         .costing("each refresh keeps only one connection in use");
     let rarely = "metadata was refreshed too rarely to keep a connection in use".to_owned();
     Some([
-        Suspect::new(SuspectKind::Setting, name, clause, Standing::Linked, vec![close]),
-        Suspect::new(SuspectKind::Setting, "metadata.max.age.ms", rarely, Standing::Remedy, vec![refresh]),
+        Suspect::setting(name, clause, Standing::Linked, vec![close]),
+        Suspect::setting("metadata.max.age.ms", rarely, Standing::Remedy, vec![refresh]),
     ])
 }

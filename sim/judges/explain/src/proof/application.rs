@@ -6,14 +6,14 @@ use trial_run_record::{PoisonRecords, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::{Poison, PoisonHandling, RebalanceCallback, Scenario};
 use trial_text::format::{counted, span};
 
-use super::suspect::{Change, Standing, Suspect};
+use super::suspect::{Aspect, Change, Standing, Suspect};
 use crate::describe::when;
 
 const DROPS: &str = "the application has to change, and drops such records unless it has a dead-letter topic";
 
 /// Adds the suspects. Workloads of one group are instances of one application, so they change together.
 pub(super) fn revise(suspects: &mut Vec<Suspect>, scenario: &Scenario, record: &RunRecord) {
-    let mut found: Vec<Suspect> = Vec::new();
+    let mut found: Vec<(&str, Suspect)> = Vec::new();
     for (index, workload) in scenario.workloads.iter().map(|it| it.get_ref()).enumerate() {
         let Some(number) = scenario.workload_number(index).filter(|_| workload.is_enabled()) else {
             continue;
@@ -27,13 +27,13 @@ pub(super) fn revise(suspects: &mut Vec<Suspect>, scenario: &Scenario, record: &
             let absent = RunEdit::setting(&format!("workload.{number}.enabled"), false);
             suspects.retain(|it| it.changes.iter().all(|change| change.edit != absent));
 
-            match found.iter_mut().find(|it| it.title == suspect.title) {
-                Some(known) => {
+            match found.iter_mut().find(|(of, known)| *of == group && known.aspect == suspect.aspect) {
+                Some((_, known)) => {
                     for (change, more) in known.changes.iter_mut().zip(&suspect.changes) {
                         change.edit = change.edit.and(&more.edit);
                     }
                 }
-                None => found.push(suspect),
+                None => found.push((group, suspect)),
             }
         }
     }
@@ -47,7 +47,7 @@ pub(super) fn revise(suspects: &mut Vec<Suspect>, scenario: &Scenario, record: &
     if found.is_empty() {
         work_out_polls(suspects, scenario, record);
     }
-    suspects.extend(found);
+    suspects.extend(found.into_iter().map(|(_, suspect)| suspect));
 }
 
 /// Adds the time that a full poll takes to the clauses on the two settings that it has to fit.
@@ -76,6 +76,7 @@ fn work_out_polls(suspects: &mut [Suspect], scenario: &Scenario, record: &RunRec
         let clause =
             format!("a poll of {sum} ({}) takes {}, longer than {}", names[0], span(whole.0), names[1]);
         for suspect in suspects.iter_mut().filter(|it| names.contains(&it.name)) {
+            suspect.aspect = Aspect::Poll;
             suspect.clause.clone_from(&clause);
             for change in &mut suspect.changes {
                 change.clause = None;
@@ -107,8 +108,8 @@ fn of_poison(number: usize, poison: &Poison, met: &PoisonRecords) -> Suspect {
     if poison.retries > 0 {
         edit = edit.and(&set("retries", "0"));
     }
-    let change = Change::new(edit, format!("with the poison records of group {group} {phrase} at once"))
-        .costing(price);
+    let change =
+        Change::with(edit, format!("the poison records of group {group} {phrase} at once")).costing(price);
 
     let at = when(Time(met.first_at_ns));
     let clause = format!(
@@ -117,6 +118,7 @@ fn of_poison(number: usize, poison: &Poison, met: &PoisonRecords) -> Suspect {
     let changes =
         Vec::from_iter((blocks || poison.retries > 0).then_some(Change { is_repair: true, ..change }));
     Suspect {
+        aspect: Aspect::Poison,
         title: format!("the handling of poison records in group {group}"),
         ..Suspect::new(SuspectKind::Client, number, clause, Standing::Linked, changes)
     }
@@ -131,12 +133,13 @@ fn of_callback(number: usize, group: &str, callback: RebalanceCallback) -> Vec<S
     // Each is a suspect of its own, since some may never have been called.
     let suspects = methods.into_iter().filter(|(.., time)| *time > Span::ZERO).map(|(key, method, time)| {
         let edit = RunEdit::setting(&format!("workload.{number}.rebalance_callback.{key}"), "0s");
-        let change = Change::new(edit, format!("with an {method} that returns at once in group {group}"))
+        let change = Change::with(edit, format!("an {method} that returns at once in group {group}"))
             .costing("the application has to do that work on another thread");
         let clause =
             format!("the rebalance callback of group {group} blocked for {} in {method}", time.in_words());
         let changes = vec![Change { is_repair: true, ..change }];
         Suspect {
+            aspect: Aspect::Callback(key),
             title: format!("{method} in group {group}"),
             ..Suspect::new(SuspectKind::Client, number, clause, Standing::Linked, changes)
         }

@@ -296,7 +296,7 @@ impl<'a> Investigation<'a> {
             return !only_scales || self.harm.is_wait() && self.is_near(suspect);
         }
 
-        let is_named = self.of_setup().any(|it| self.tested[it.suspects[0]].suspect.title == suspect.title);
+        let is_named = self.of_setup().any(|known| self.tested[known.suspects[0]].suspect.is_same(suspect));
         let is_neighbour = suspect.kind == SuspectKind::Client && suspect.standing == Standing::Present;
         let distracts = (only_scales && suspect.standing == Standing::Read)
             || (only_scales && !self.harm.is_wait() && self.explains_setup())
@@ -358,6 +358,13 @@ impl<'a> Investigation<'a> {
     }
 
     fn keep(&mut self, lab: &mut Lab<'_>, finding: Proved) {
+        debug_assert!(lab.knows(&self.base.and(&finding.change.edit)), "a cause was taken away in a run");
+        debug_assert!(
+            self.base == RunEdit::default()
+                || finding.suspects.iter().all(|index| !self.tested[*index].is_late),
+            "a later event is no cause of a harm that comes without it"
+        );
+
         finding.suspects.iter().for_each(|index| lab.announce(&self.tested[*index].suspect.clause));
         self.findings.push(finding);
     }

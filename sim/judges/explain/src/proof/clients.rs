@@ -52,11 +52,11 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain, harm: &Harm<'_>) -> V
                 continue;
             };
             let edit = RunEdit::setting(&format!("workload.{number}.{field}"), harmless);
-            let phrase = match field {
-                "records_per_producer" => format!("with one producer that {hosts} keeps"),
-                _ => format!("with {field}={harmless} for {hosts}"),
+            let change = match field {
+                "records_per_producer" => Change::with(edit, format!("one producer that {hosts} keeps")),
+                _ => Change::set(edit, format!("{field}={harmless} for {hosts}")),
             };
-            let change = Change::new(edit, phrase).costing("the application has to change");
+            let change = change.costing("the application has to change");
             suspects.push(suspect(format!("{hosts} {meaning} ({field}={value})"), Standing::Noted, change));
         }
         for (key, id, change) in shared_identities(scenario, (index, number), &hosts) {
@@ -76,7 +76,7 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain, harm: &Harm<'_>) -> V
         // Conduct says more than mere presence.
         if suspects.len() == before && (blamed.is_some() || is_bystander(scenario, index, harm)) {
             let edit = RunEdit::setting(&format!("workload.{number}.enabled"), false);
-            let change = Change::new(edit, format!("without {hosts}")).costing("that work is not done");
+            let change = Change::without(edit, hosts.clone()).costing("that work is not done");
             suspects.push(suspect(
                 format!("{hosts} (workload {number}) loaded the same cluster"),
                 Standing::Present,
@@ -109,10 +109,8 @@ fn records(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
         let id = record.id();
         let setting = scenario.skipping(record.producer, record.number)?;
         let title = format!("record {} of {}", record.number, record.host);
-        let change = Change::new(
-            RunEdit { set: vec![setting.into()], ..RunEdit::default() },
-            format!("without {title}"),
-        );
+        let change =
+            Change::without(RunEdit { set: vec![setting.into()], ..RunEdit::default() }, title.clone());
 
         let clause = super::blame_of(chain, &id).unwrap_or_else(|| format!("{} was sent", record.what));
         let suspect = Suspect::new(SuspectKind::Record, id, clause, Standing::Linked, vec![change]);
@@ -138,7 +136,7 @@ fn shared_identities(
         scenario.workloads[..index].iter().find(|other| id_of(other.get_ref(), key).as_ref() == Some(&id))?;
         let edit =
             RunEdit::setting(&format!("workload.{number}.producer.{key}"), format!("{id}-own-{number}"));
-        Some((key, id, Change::new(edit, format!("with a {key} of its own for {hosts}"))))
+        Some((key, id, Change::with(edit, format!("a {key} of its own for {hosts}"))))
     });
     shared.collect()
 }
@@ -155,7 +153,7 @@ fn fresh_identity(scenario: &Scenario, (index, number): Numbers, hosts: &str) ->
     let edit = RunEdit::setting(&format!("workload.{number}.producer.transactional.id"), &id);
     let clause =
         format!("{hosts} took a new transactional.id, so it ended no transaction of its predecessor");
-    Some((clause, Change::new(edit, format!("with transactional.id={id} for {hosts} too"))))
+    Some((clause, Change::set(edit, format!("transactional.id={id} for {hosts} too"))))
 }
 
 /// Gives a consumer that starts late the group of an earlier one on the same topics, whose offsets it then finds.
@@ -168,7 +166,7 @@ fn fresh_group(scenario: &Scenario, (index, number): Numbers, hosts: &str) -> Op
 
     let edit = RunEdit::setting(&format!("workload.{number}.group"), group);
     let clause = format!("{hosts} came with a new group.id, which had none of the offsets of {group}");
-    Some((clause, Change::new(edit, format!("with the group {group} for {hosts} too"))))
+    Some((clause, Change::with(edit, format!("the group {group} for {hosts} too"))))
 }
 
 /// Returns true if a workload has no part in what waited. A harm that goes with its only victim has not been

@@ -332,6 +332,7 @@ impl Search<'_, '_> {
                 // The draws may be other ones by now.
                 Trial::Works(_) if !candidate.is_proved && self.may_be_luck(lab)? => break,
                 Trial::Works(runs) => {
+                    debug_assert!(lab.knows(&change.edit), "a fix was run in the run's own draw");
                     let others = self.others(lab)?;
                     self.cures.retain(|larger| !larger.edit.includes(&change.edit));
                     let limits = self.limits(lab, &change, others.light.as_ref())?;

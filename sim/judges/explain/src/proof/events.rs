@@ -44,7 +44,7 @@ fn of_fault(scenario: &Scenario, fault: &FaultWeight, record: &RunRecord, chain:
     let FaultWeight { number, what, spans, .. } = fault;
     let standing = if chain.faults.contains(number) { Standing::Linked } else { Standing::Noted };
     let edit = RunEdit { without_faults: vec![*number], ..RunEdit::default() };
-    let change = Change::new(edit, format!("without fault {number}"));
+    let change = Change::without(edit, format!("fault {number}"));
 
     let mut injections = spans.iter().filter_map(|index| record.timeline.faults.get(*index));
     let first = injections.next()?;
@@ -81,7 +81,7 @@ fn of_step(step: &AdminEntry, number: usize) -> Suspect {
     let deed = format!("the operator {} at {}", list(deeds(step)), when(Time::ZERO + step.at));
     let clause = format!("{deed} ({title})");
     let edit = RunEdit::setting(&format!("admin.{number}.enabled"), false);
-    let change = Change::new(edit, format!("without the operator's {title}"));
+    let change = Change::without(edit, format!("the operator's {title}"));
 
     Suspect {
         title,

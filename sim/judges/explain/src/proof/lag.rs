@@ -4,7 +4,7 @@
 //! only if the group is too small for its steady load, however evenly that is spread. Otherwise they are remedies.
 
 use trial_node::Span;
-use trial_run_record::{Chain, GroupLag, RunEdit, SuspectKind};
+use trial_run_record::{Chain, GroupLag, RunEdit};
 use trial_scenarios::{Scenario, Topic, Workload};
 use trial_service_api::Processors;
 use trial_sorted::SortedMap;
@@ -102,12 +102,12 @@ fn needed_workloads(scenario: &Scenario, lag: &GroupLag) -> Vec<RunEdit> {
 }
 
 pub(super) fn of_surge(Surge { change, undone, title, .. }: Surge, standing: Standing) -> Suspect {
-    let undo = Change::new(RunEdit::setting(&change.key, undone), format!("without {title}"))
+    let undo = Change::without(RunEdit::setting(&change.key, undone), title.clone())
         .costing("that takes a change outside Kafka");
     Suspect {
         title,
         at_ns: Some(change.at_ns),
-        ..Suspect::new(SuspectKind::Setting, change.key, change.what, standing, vec![undo])
+        ..Suspect::setting(change.key, change.what, standing, vec![undo])
     }
 }
 
@@ -119,7 +119,7 @@ fn steady_time(Processors { place, time, time_key, .. }: &Processors, standing: 
     });
     let name = format!("{time_key}={}", format_span(each));
     let clause = format!("{place} took long over each record ({name})");
-    Some(Suspect::new(SuspectKind::Setting, name, clause, standing, shorter.into()))
+    Some(Suspect::setting(name, clause, standing, shorter.into()))
 }
 
 /// The members and partitions of a group that fell behind.
@@ -178,7 +178,7 @@ impl Capacity<'_> {
 
         let (name, clause) = self.shortage(first);
         let standing = if is_too_small { Standing::Noted } else { Standing::Remedy };
-        Some(Suspect::new(SuspectKind::Setting, name, clause, standing, changes))
+        Some(Suspect::setting(name, clause, standing, changes))
     }
 
     /// Names the setting that limits the group, with a clause.
@@ -229,13 +229,7 @@ impl Capacity<'_> {
             );
             let change =
                 Change::setting(&key, MANY_KEYS).costing("only records with the same key keep their order");
-            Some(Suspect::new(
-                SuspectKind::Setting,
-                format!("{key}={keys}"),
-                clause,
-                Standing::Noted,
-                vec![change],
-            ))
+            Some(Suspect::setting(format!("{key}={keys}"), clause, Standing::Noted, vec![change]))
         });
         suspects.collect()
     }

@@ -1,10 +1,10 @@
 //! Proposes the costs of the brokers' machines as suspects.
 
 use trial_node::Span;
-use trial_run_record::{Chain, SuspectKind};
 use trial_scenarios::Scenario;
 use trial_text::quantity::{format_bandwidth, format_span};
 
+use super::sources::Case;
 use super::suspect::{Change, Standing, Suspect};
 
 /// The factor by which a part is made faster.
@@ -15,11 +15,11 @@ const FAST_DISK: [(&str, &str); 3] =
 const BOUGHT: &str = "that capacity has to be bought";
 
 /// Suspects each cost that the scenario states. If a broker was busy, it also suspects those of the machine's type.
-pub(super) fn suspects(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
-    let was_busy = super::blame_of(chain, super::BUSY_MACHINE).is_some();
-    let standing = if was_busy { Standing::Linked } else { Standing::Present };
-    let mut suspects = choices(scenario, standing);
-    suspects.extend(capacities(scenario, standing, was_busy));
+pub(super) fn suspects(case: &Case<'_>) -> Vec<Suspect> {
+    let Some(standing) = case.standing_of_machine() else { return Vec::new() };
+    let scenario = case.cluster;
+    let was_busy = standing == Standing::Linked;
+    let mut suspects = capacities(scenario, standing, was_busy);
 
     if was_busy && let Some(kind) = &scenario.machine.kind {
         let percent = scenario.machine.cpu_percent.unwrap_or(100) / FASTER;
@@ -28,35 +28,8 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
         for (part, change) in [("CPUs", cpu), ("disks", disk)] {
             let name = format!("the {part} of {kind}");
             let clause = format!("{name} were too slow for the load");
-            suspects.push(Suspect::new(
-                SuspectKind::Setting,
-                name,
-                clause,
-                Standing::Present,
-                bought(change),
-            ));
+            suspects.push(Suspect::setting(name, clause, Standing::Present, bought(change)));
         }
-    }
-    suspects
-}
-
-/// Lists the costs that an operator can do without.
-fn choices(scenario: &Scenario, standing: Standing) -> Vec<Suspect> {
-    let machine = &scenario.machine;
-    let mut suspects = Vec::new();
-    if machine.filesystem.as_ref().is_some_and(|it| it.trim().eq_ignore_ascii_case("ext4")) {
-        let change = Change::setting("machine.filesystem", "xfs")
-            .costing("each broker's disk has to be formatted anew");
-        let name = "machine.filesystem=ext4";
-        let clause =
-            format!("appends waited for the journal of the file system ({name}), as they do not on XFS");
-        suspects.push(Suspect::new(SuspectKind::Setting, name, clause, standing, vec![change]));
-    }
-    if machine.tls == Some(true) {
-        let change = Change::setting("machine.tls", false).costing("traffic is no longer encrypted");
-        let change = Change { trades_safety: true, ..change };
-        let clause = "encryption took the brokers' CPU time (machine.tls=true)".to_owned();
-        suspects.push(Suspect::new(SuspectKind::Setting, "machine.tls=true", clause, standing, vec![change]));
     }
     suspects
 }
@@ -84,11 +57,12 @@ fn capacities(scenario: &Scenario, standing: Standing, was_busy: bool) -> Vec<Su
         let name = format!("{key}={value}");
         let clause = format!("{effect} ({name})");
         let changes = bought(Change::setting(&key, faster));
-        suspects.push(Suspect::new(SuspectKind::Setting, name, clause, standing, changes));
+        suspects.push(Suspect::setting(name, clause, standing, changes));
     }
     suspects
 }
 
-fn bought(change: Change) -> Vec<Change> {
+/// Marks a change as one that buys capacity.
+pub(super) fn bought(change: Change) -> Vec<Change> {
     vec![Change { is_palliative: true, ..change.costing(BOUGHT) }]
 }

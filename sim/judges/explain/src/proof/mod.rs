@@ -22,8 +22,8 @@
 //! whole. Only outages have shares.
 //!
 //! To add a setting as a possible cause, make a `Decision` where it takes the unusual branch. If it is a safeguard,
-//! grade its values in `safety.rs`. Two settings that need each other are a row in `unfinished.rs`, and a remedy that
-//! no setting proposes goes into `remedies.rs`.
+//! grade its values in `safety.rs`. Two settings that need each other are a row in `unfinished.rs`. Any other cause is a
+//! row in `rules.rs`, or else a function that `sources.rs` lists.
 
 mod addresses;
 mod application;
@@ -45,11 +45,13 @@ mod queries;
 mod question;
 mod remedies;
 mod rollout;
+mod rules;
 mod safety;
 mod screening;
 mod services;
 mod settings;
 mod shares;
+mod sources;
 mod space;
 mod story;
 mod suspect;
@@ -71,7 +73,6 @@ pub mod setting_tables {
 use trial_node::CauseKind;
 use trial_run_record::{Chain, CutShort, Explanation, ProofEffort, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;
-use trial_sorted::Sort;
 
 use causes::Investigation;
 use harm::Harm;
@@ -153,7 +154,7 @@ impl ChainProver<'_> {
         let chain = why.chains[index].clone();
         let Some(harm) = Harm::of(&chain, self.record).filter(|_| !chain.harm.is_empty()) else { return };
         let seeks_cures = self.scope.cures != CuresWanted::None && index == 0;
-        let suspects = self.suspects(why, &chain, &harm);
+        let suspects = sources::suspects(self.scenario, self.record, &why.faults, &chain, &harm);
 
         // However many suspects there are, some repetitions remain for the cures.
         self.lab.limit = if seeks_cures {
@@ -187,59 +188,6 @@ impl ChainProver<'_> {
             self.cut_short = ended.or(self.cut_short);
         }
     }
-
-    fn suspects(&self, why: &Explanation, chain: &Chain, harm: &Harm<'_>) -> Vec<Suspect> {
-        let mut suspects = events::suspects(self.scenario, self.record, &why.faults, chain);
-        if damaged_file(chain).is_some() {
-            // A setting can only move the data out of the way of this one fault.
-            suspect::keep_usable(self.scenario, &mut suspects);
-            return suspects;
-        }
-
-        let mut offered = services::suspects(self.scenario, chain);
-        offered.extend(services::weaknesses(self.record, chain));
-        let clusters = self.scenario.split();
-        let cluster = &clusters[self.scenario.cluster_index(chain.cluster.as_deref()).unwrap_or(0)];
-
-        // A service knows better which values of its own settings to try.
-        let mut settings = settings::suspects(cluster, chain, harm);
-        settings.retain(|setting| offered.iter().all(|own| own.title != setting.title));
-        // A longer session leaves a dead instance's work undone, which hides a service's harm without curing it.
-        settings.retain(|setting| offered.is_empty() || !setting.name.starts_with("session.timeout.ms="));
-        settings.retain(|setting| !rollout::is_of_single_nodes(cluster, setting));
-        suspects.extend(rollout::suspects(self.scenario, self.record, harm));
-        suspects.extend(offered);
-        suspects.extend(addresses::suspects(cluster, self.record));
-        suspects.extend(placement::suspects(cluster, self.record));
-        suspects.extend(unfinished::suspects(cluster));
-        suspects.extend(remedies::old_timestamps(chain));
-        suspects.extend(settings);
-        // While every partition has its leader, more copies only shift the timing.
-        if self.record.leaderless.is_some() {
-            suspects.extend(tables::few_replicas(&clusters));
-        }
-        suspects.extend(tables::size_limits(&clusters, chain));
-        suspects.extend(clients::suspects(cluster, chain, harm));
-        suspects.extend(queries::suspects(self.scenario));
-        suspects.extend(queries::late_tables(cluster, self.record, chain));
-        if !harm.is_loss() && harm.lag(self.record).is_none() {
-            suspects.extend(overload::of_load(cluster, self.record, chain, harm));
-        }
-        if !harm.is_loss() {
-            suspects.extend(overload::of_limits(cluster, self.record));
-            suspects.extend(machine::suspects(cluster, chain));
-        }
-        suspects.extend(remedies::suspects(cluster, self.record, chain, harm));
-        lag::revise(&mut suspects, cluster, chain, harm.lag(self.record));
-        application::revise(&mut suspects, cluster, self.record);
-        events::prefer_acl_steps(&mut suspects, cluster);
-        suspects.extend(space::suspects(cluster, self.record, harm));
-
-        // Of two suspects with the same change, the one with the better standing stays.
-        suspects.stable_sort_by_key(|suspect| suspect.standing);
-        suspect::keep_usable(self.scenario, &mut suspects);
-        suspects
-    }
 }
 
 /// Returns the clause in which a chain blames a suspect.
@@ -258,9 +206,9 @@ fn damaged_file(chain: &Chain) -> Option<String> {
 
 /// Returns true if the suspect's first change makes the setup safer, so that it can be combined with any other.
 fn is_safeguard(suspect: &Suspect) -> bool {
-    let name = suspect.name.split('=').next().unwrap_or_default();
-    let is_safer =
-        suspect.kind == SuspectKind::Setting && safety::is_graded(name) && !suspect.changes[0].trades_safety;
+    let is_safer = suspect.kind == SuspectKind::Setting
+        && safety::is_graded(suspect.key())
+        && !suspect.changes[0].trades_safety;
     is_safer || (suspect.kind == SuspectKind::Kafka && suspect.standing == Standing::Linked)
 }
 

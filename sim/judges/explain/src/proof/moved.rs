@@ -18,7 +18,7 @@ const DELAY: Span = Span::from_millis(1_370);
 
 /// The same faults, at another time or place.
 pub(super) struct MovedFaults {
-    edit: RunEdit,
+    pub(super) edit: RunEdit,
     /// A clause that can follow `unless`.
     pub(super) clause: String,
     /// Tells whether a run had the faults as they were meant.

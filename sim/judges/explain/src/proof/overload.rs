@@ -3,12 +3,12 @@
 //!
 //! A count of failed records falls with the load, whatever made them fail. So a steady rate is suspected only for a wait.
 
-use trial_run_record::{Chain, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{RunEdit, RunRecord};
 use trial_scenarios::Scenario;
 use trial_text::quantity::format_bandwidth;
 use trial_workloads::Rate;
 
-use super::harm::Harm;
+use super::sources::Case;
 use super::suspect::{Change, Standing, Suspect};
 use crate::load::burst;
 
@@ -17,12 +17,11 @@ const AMPLIFICATION: u64 = 10;
 /// No machine is busy with fewer records a second.
 const BUSY_RATE: u64 = 100;
 
-pub(super) fn of_load(
-    cluster: &Scenario,
-    record: &RunRecord,
-    chain: &Chain,
-    harm: &Harm<'_>,
-) -> Vec<Suspect> {
+pub(super) fn of_load(&Case { cluster, record, chain, harm, .. }: &Case<'_>) -> Vec<Suspect> {
+    if harm.is_loss() || harm.lag(record).is_some() {
+        return Vec::new();
+    }
+
     // These limits cannot be compared with the load. But a wait that falls with the load was spent in a queue.
     let machine = &cluster.machine;
     let has_limit = machine.kind.is_some() || machine.cores.is_some() || machine.iops.is_some();
@@ -43,7 +42,11 @@ pub(super) fn of_load(
 }
 
 /// Suspects each bandwidth that the load comes near.
-pub(super) fn of_limits(cluster: &Scenario, record: &RunRecord) -> Vec<Suspect> {
+pub(super) fn of_limits(&Case { cluster, record, harm, .. }: &Case<'_>) -> Vec<Suspect> {
+    if harm.is_loss() {
+        return Vec::new();
+    }
+
     let record_bytes = record.series.acked_bytes.iter().sum::<u64>() / record.acked_records.max(1);
     let demand = peak_rate(record).saturating_mul(record_bytes * AMPLIFICATION);
     let limits = [
@@ -55,10 +58,9 @@ pub(super) fn of_limits(cluster: &Scenario, record: &RunRecord) -> Vec<Suspect> 
     let suspects = limits.into_iter().filter_map(|(key, limit, what)| {
         let limit = limit.filter(|limit| demand >= *limit)?;
         let wider = Change::setting(key, format_bandwidth(limit.saturating_mul(AMPLIFICATION)));
-        let wider = Change { is_palliative: true, ..wider.costing("that capacity has to be bought") };
         let name = format!("{key}={}", format_bandwidth(limit));
         let clause = format!("{what} could not carry the traffic ({name})");
-        Some(Suspect::new(SuspectKind::Setting, name, clause, Standing::Linked, vec![wider]))
+        Some(Suspect::setting(name, clause, Standing::Linked, super::machine::bought(wider)))
     });
     suspects.collect()
 }
@@ -74,11 +76,10 @@ fn steady_rate(cluster: &Scenario, number: usize, rate: &str) -> Option<Suspect>
     let changes = [2, 8].map(|parts| {
         let less = format!("{}/s", (per_1000_s / parts) as f64 / 1e3);
         let edit = RunEdit::setting(&format!("workload.{number}.rate"), &less);
-        Change::new(edit, format!("with {less} for {hosts}"))
-            .costing("the rest of the load needs more capacity")
+        Change::with(edit, format!("{less} for {hosts}")).costing("the rest of the load needs more capacity")
     });
 
     let clause = format!("the {rate} of {hosts} were more than the machines could carry");
     let name = format!("workload.{number}.rate={rate}");
-    Some(Suspect::new(SuspectKind::Setting, name, clause, Standing::Read, changes.into()))
+    Some(Suspect::setting(name, clause, Standing::Read, changes.into()))
 }

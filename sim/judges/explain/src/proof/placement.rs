@@ -3,7 +3,7 @@
 //! Moving a replica away from any one broken broker would help too, so only whole zones count.
 
 use trial_faults::Fault;
-use trial_run_record::{FaultSpan, RunEdit, RunRecord, SuspectKind};
+use trial_run_record::{FaultSpan, RunEdit, RunRecord};
 use trial_scenarios::{Cluster, Scenario};
 use trial_sorted::SortedSet;
 use trial_text::format::counted;
@@ -95,7 +95,7 @@ fn crowded_replicas(scenario: &Scenario, zone: &String) -> Option<Suspect> {
         }
     }
 
-    let change = Change::new(edit, "with the replicas of each partition in different zones".to_owned());
+    let change = Change::with(edit, "the replicas of each partition in different zones".to_owned());
     Some(suspect("assignments", clause?, change.costing("the replicas have to be reassigned")))
 }
 
@@ -106,7 +106,7 @@ fn few_zones(cluster: &Cluster, zone: &String) -> Option<Suspect> {
     let racks = cluster.racks.iter().filter_map(|rack| if rack == zone { turns.next() } else { Some(rack) });
 
     let edit = racks_edit(cluster, "racks", racks.cloned().collect());
-    let change = Change::new(edit, format!("with brokers in {ENOUGH} zones"))
+    let change = Change::with(edit, format!("brokers in {ENOUGH} zones"))
         .costing("traffic between zones costs money")
         .costing("another zone may still hold too much, so confirm this fix with a campaign");
     let clause =
@@ -125,7 +125,7 @@ fn crowded_voters(cluster: &Cluster, zone: &String, inside: usize) -> Suspect {
     suspect(
         "controller_racks",
         clause,
-        Change::new(edit, format!("with one controller in each of {ENOUGH} zones")),
+        Change::with(edit, format!("one controller in each of {ENOUGH} zones")),
     )
 }
 
@@ -144,7 +144,7 @@ fn unknown_zones(cluster: &Cluster, fault: &FaultSpan) -> Option<Suspect> {
     let struck = list(struck);
     let clause =
         format!("broker.rack was not set, so the placement did not allow for {struck} failing together");
-    Some(suspect("broker.rack", clause, Change::new(edit, format!("with {struck} in one of {ENOUGH} racks"))))
+    Some(suspect("broker.rack", clause, Change::with(edit, format!("{struck} in one of {ENOUGH} racks"))))
 }
 
 /// Names `zone`, the cluster's other zones, and new ones where those are too few.
@@ -163,5 +163,5 @@ fn field(cluster: &Cluster, name: &str) -> String {
 }
 
 fn suspect(name: &str, clause: String, change: Change) -> Suspect {
-    Suspect::new(SuspectKind::Setting, name, clause, Standing::Noted, vec![change])
+    Suspect::setting(name, clause, Standing::Noted, vec![change])
 }

@@ -7,7 +7,7 @@ use trial_scenarios::write::tables;
 use trial_service_api::Lookup;
 use trial_text::quantity::format_span;
 
-use super::suspect::{Change, Standing, Suspect};
+use super::suspect::{Aspect, Change, Standing, Suspect};
 
 const GRACE: &str = "GRACE PERIOD";
 /// The grace periods that are tried.
@@ -66,9 +66,10 @@ fn late_table(cluster: &Scenario, Lookup { stream, table }: &Lookup) -> Option<S
     let clause = format!(
         "the rows of the table {table} came later than the records of {stream} that were joined with them"
     );
-    let change = Change::new(edit, format!("with {table} written before {stream}"))
+    let change = Change::with(edit, format!("{table} written before {stream}"))
         .costing("the stream has to wait for its table");
-    Some(Suspect::new(SuspectKind::Client, table_writer, clause, standing, vec![change]))
+    let suspect = Suspect::new(SuspectKind::Client, table_writer, clause, standing, vec![change]);
+    Some(Suspect { aspect: Aspect::LateTable, ..suspect })
 }
 
 fn short_grace(sql: &str, number: usize) -> Option<Suspect> {
@@ -76,12 +77,10 @@ fn short_grace(sql: &str, number: usize) -> Option<Suspect> {
         // JSON's string is also one of TOML, and keeps the command on one line.
         let text = serde_json::to_string(&with_grace(sql, grace)?).ok()?;
         let edit = RunEdit::setting(&format!("query.{number}.sql"), text);
-        Some(
-            Change::new(edit, format!("with {GRACE} {grace}")).costing("windows keep their state for longer"),
-        )
+        Some(Change::with(edit, format!("{GRACE} {grace}")).costing("windows keep their state for longer"))
     });
     let clause = format!("the query's {GRACE} was too short for the records' lateness");
-    Some(Suspect::new(SuspectKind::Setting, GRACE, clause, Standing::Noted, changes.collect::<Option<_>>()?))
+    Some(Suspect::setting(GRACE, clause, Standing::Noted, changes.collect::<Option<_>>()?))
 }
 
 /// Replaces the number and the unit of each grace period. Returns `None` if there is none.
@@ -110,5 +109,33 @@ mod tests {
         let expected = "é (SIZE 5 SECONDS, GRACE PERIOD 1 DAY) x WITHIN 1 HOUR GRACE PERIOD 1 DAY ON";
         assert_eq!(with_grace(sql, "1 DAY").as_deref(), Some(expected));
         assert_eq!(with_grace("SELECT 1", "1 DAY"), None);
+    }
+
+    #[test]
+    fn a_table_is_written_before_the_stream_that_it_overlaps() {
+        let suspect = |stream: &str, table: &str| {
+            let text = format!(
+                "duration = '40s'
+                cluster = {{ nodes = 1 }}
+                topic = [{{ name = 's', partitions = 1, replication_factor = 1 }}, {{ name = 't', partitions = 1, replication_factor = 1 }}]
+                workload = [{{ kind = 'produce', topic = 's', rate = '9/s', {stream} }}, {{ kind = 'produce', topic = 't', rate = '9/s', {table} }}]"
+            );
+            let scenario = trial_scenarios::Services::default().read("s.toml", &text).unwrap();
+            let suspect = late_table(&scenario, &Lookup { stream: "s".to_owned(), table: "t".to_owned() })?;
+            let edit = Vec::from_iter(suspect.changes[0].edit.set.iter().map(ToString::to_string));
+            Some((suspect.standing, edit.join(" ").replace("workload.", "")))
+        };
+
+        let late = "2.start=10s 2.stop=16s 1.start=16s duration=46s 1.stop=36s";
+        assert_eq!(
+            suspect("start = '10s', stop = '30s'", "start = '14s', stop = '20s'"),
+            Some((Standing::Noted, late.to_owned()))
+        );
+        let at_once = "2.start=10s 2.stop=20s 1.start=20s duration=50s";
+        assert_eq!(
+            suspect("start = '10s'", "start = '10s', stop = '20s'"),
+            Some((Standing::Incidental, at_once.to_owned()))
+        );
+        assert_eq!(suspect("start = '20s'", "stop = '20s'"), None);
     }
 }

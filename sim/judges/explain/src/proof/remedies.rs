@@ -10,7 +10,7 @@ use trial_sorted::Sort;
 use trial_text::format::span;
 use trial_text::quantity::format_span;
 
-use super::harm::Harm;
+use super::sources::Case;
 use super::suspect::{Change, Standing, Suspect};
 
 /// The further time between two restarts that is tried.
@@ -18,17 +18,10 @@ const PAUSES: [Span; 2] = [Span::from_secs(30), Span::from_secs(180)];
 /// The `request.timeout.ms` that is tried against dead connections.
 const QUICK_REQUEST_MS: u64 = 3_000;
 
-pub(super) fn suspects(
-    scenario: &Scenario,
-    record: &RunRecord,
-    chain: &Chain,
-    harm: &Harm<'_>,
-) -> Vec<Suspect> {
-    let mut suspects = of_kafka(record, chain);
-    suspects.extend(uncompressed(chain));
-    suspects.extend(super::throttle::too_low(scenario, chain));
+pub(super) fn suspects(&Case { cluster: scenario, record, chain, harm, .. }: &Case<'_>) -> Vec<Suspect> {
+    let mut suspects = Vec::from_iter(super::throttle::too_low(scenario, chain));
     if harm.is_loss() {
-        suspects.extend(against_loss(scenario, record, chain));
+        suspects.extend(lone_replicas(scenario));
     }
     // A client that cannot find one broker is stuck again as soon as that broker leads.
     if harm.is_loss() || (harm.is_about_availability() && record.address_problems.is_empty()) {
@@ -43,21 +36,21 @@ pub(super) fn suspects(
 }
 
 fn remedy(changes: Vec<Change>) -> Suspect {
-    Suspect::new(SuspectKind::Setting, "", String::new(), Standing::Remedy, changes)
+    Suspect::setting("", String::new(), Standing::Remedy, changes)
 }
 
-fn of_kafka(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
+pub(super) fn of_kafka(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
     let suspects = record.causes.iter().filter_map(|cause| {
         let name = &cause.name;
         let change = match CauseKind::named(name)? {
             CauseKind::Kafka(_) => {
                 let edit = RunEdit { mend: vec![name.clone()], ..RunEdit::default() };
-                Change::new(edit, format!("with the bug {name} fixed"))
+                Change::with(edit, format!("the bug {name} fixed"))
                     .costing("only a new release of Kafka can do that")
             }
             CauseKind::LateEndTxn => {
                 let edit = RunEdit::setting("variants.transaction_version", "[2]");
-                Change::new(edit, "with transaction.version=2".to_owned())
+                Change::set(edit, "transaction.version=2".to_owned())
             }
             _ => return None,
         };
@@ -71,53 +64,16 @@ fn of_kafka(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
     suspects.collect()
 }
 
-/// Lists the safeguards against loss that the scenario lacks.
-fn against_loss(scenario: &Scenario, record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
-    let topics = || scenario.topics.iter().map(|topic| topic.get_ref());
-    let setting = |name: &str, clause: &str, standing, change| {
-        Suspect::new(SuspectKind::Setting, name, clause.to_owned(), standing, vec![change])
-    };
-    let mut suspects = Vec::new();
+/// Suspects the topics in which one of several replicas may acknowledge writes alone.
+fn lone_replicas(scenario: &Scenario) -> Option<Suspect> {
+    let topics = scenario.topics.iter().map(|topic| topic.get_ref());
+    let mut lone =
+        topics.filter(|topic| topic.replication_factor > 1 && min_isr(scenario, topic) == 1).peekable();
+    lone.peek()?;
 
-    let is_alone = |topic: &&Topic| topic.replication_factor > 1 && min_isr(scenario, topic) == 1;
-    if topics().any(|topic| is_alone(&topic)) {
-        let change =
-            for_topics(scenario, "min.insync.replicas", topics().filter(is_alone).map(|topic| (topic, 2)));
-        let clause = "min.insync.replicas=1 let one replica acknowledge writes alone";
-        suspects.push(setting("min.insync.replicas=1", clause, Standing::Present, change));
-    }
-
-    let had_power_loss = record.causes.iter().any(|it| it.name == CauseKind::PowerLoss.name());
-    let is_named = chain.blames.iter().any(|blame| blame.suspect.as_deref() == Some(super::UNFLUSHED));
-    let standing = if is_named || had_power_loss { Standing::Linked } else { Standing::Remedy };
-    let clause = "the log was not flushed (flush.messages is not set)";
-    let flushing = Change::setting("flush.messages", 1).costing("every write waits for the disk");
-    suspects.push(setting(super::UNFLUSHED, clause, standing, flushing));
-    suspects
-}
-
-/// Compresses batches that were too large. Brokers apply their limit to the compressed size.
-fn uncompressed(chain: &Chain) -> Option<Suspect> {
-    chain.decided.iter().find(|it| it.name == "max.message.bytes")?;
-    let change = Change::setting("producer.compression.type", "gzip").costing("producers need more CPU");
-    let clause = "a producer did not compress its batches".to_owned();
-    Some(Suspect::new(SuspectKind::Setting, "compression.type=none", clause, Standing::Noted, vec![change]))
-}
-
-/// Lets retention count from the append. By default it counts from the timestamps that producers give.
-pub(super) fn old_timestamps(chain: &Chain) -> Option<Suspect> {
-    chain.decided.iter().find(|it| it.name == "retention.ms")?;
-    let change = Change::setting("message.timestamp.type", "LogAppendTime")
-        .costing("records lose their own timestamps");
-    let clause = "retention counted from the records' own old timestamps (message.timestamp.type=CreateTime)"
-        .to_owned();
-    Some(Suspect::new(
-        SuspectKind::Setting,
-        "message.timestamp.type=CreateTime",
-        clause,
-        Standing::Noted,
-        vec![change],
-    ))
+    let change = for_topics(scenario, "min.insync.replicas", lone.map(|topic| (topic, 2)));
+    let clause = "min.insync.replicas=1 let one replica acknowledge writes alone".to_owned();
+    Some(Suspect::setting("min.insync.replicas=1", clause, Standing::Present, vec![change]))
 }
 
 fn more_copies(scenario: &Scenario) -> Vec<Change> {
@@ -136,7 +92,7 @@ fn more_copies(scenario: &Scenario) -> Vec<Change> {
 }
 
 pub(super) fn more_brokers(nodes: u32) -> Change {
-    Change::new(RunEdit::setting("cluster.nodes", nodes), format!("with {nodes} brokers"))
+    Change::with(RunEdit::setting("cluster.nodes", nodes), format!("{nodes} brokers"))
 }
 
 /// Moves each restart further from the one before it, as an operator does who waits for the ISR to be whole.
@@ -159,12 +115,9 @@ fn slower_restarts(scenario: &Scenario) -> Vec<Change> {
                 format_span(fault.at + pause.times(earlier)),
             ));
         }
-        Change::new(
+        Change::with(
             edit,
-            format!(
-                "with {} more between one restart and the next, for the replicas to catch up",
-                span(pause.0)
-            ),
+            format!("{} more between one restart and the next, for the replicas to catch up", span(pause.0)),
         )
     };
     PAUSES.map(with_pause).to_vec()
@@ -189,9 +142,9 @@ fn against_waits(scenario: &Scenario) -> Vec<Change> {
     let cluster = &scenario.cluster;
     let mut changes = Vec::new();
     if let Some(voters) = [3, 5].into_iter().find(|voters| cluster.voters().count() < *voters) {
-        let change = Change::new(
+        let change = Change::with(
             RunEdit::setting("cluster.controllers", voters),
-            format!("with {voters} controllers of their own"),
+            format!("{voters} controllers of their own"),
         );
         changes.push(change.costing("it takes more machines"));
     }
@@ -201,7 +154,7 @@ fn against_waits(scenario: &Scenario) -> Vec<Change> {
 
     if scenario.workloads.iter().any(|it| it.get_ref().consumer().is_some_and(|role| role.group.is_some())) {
         let edit = RunEdit::setting("group.instance.id", "member");
-        changes.push(Change::new(edit, "with static members (group.instance.id)".to_owned()));
+        changes.push(Change::with(edit, "static members (group.instance.id)".to_owned()));
         changes.push(Change::setting("group.protocol", "consumer"));
     }
     changes
@@ -218,16 +171,13 @@ fn for_topics<'t>(scenario: &Scenario, name: &str, values: impl Iterator<Item = 
     let values = Vec::from_iter(values);
     let first = values.first().map_or(0, |(_, value)| *value);
     if values.len() == scenario.topics.len() && values.iter().all(|(_, value)| *value == first) {
-        return Change::new(
-            RunEdit::setting(super::safety::key_of(name), first),
-            format!("with {name}={first}"),
-        );
+        return Change::set(RunEdit::setting(super::safety::key_of(name), first), format!("{name}={first}"));
     }
 
     let each = values.iter().map(|(Topic { name: topic, .. }, value)| {
-        Change::new(
+        Change::set(
             RunEdit::setting(&format!("topic.{topic}.{name}"), value),
-            format!("with {name}={value} for {topic}"),
+            format!("{name}={value} for {topic}"),
         )
     });
     Change::all(&Vec::from_iter(each))

@@ -3,7 +3,7 @@
 
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_run_record::{RunRecord, SuspectKind};
+use trial_run_record::RunRecord;
 use trial_scenarios::admin::{RollEntry, RollWait};
 use trial_scenarios::{ConfigLink, Recovery, Scenario, TOPIC_CONFIGS, UNSET, properties};
 use trial_sorted::SortedMap;
@@ -178,7 +178,7 @@ impl Found<'_> {
     }
 
     fn add(&mut self, name: &str, clause: String, standing: Standing, changes: Vec<Change>) {
-        self.suspects.push(Suspect::new(SuspectKind::Setting, name, clause, standing, changes));
+        self.suspects.push(Suspect::setting(name, clause, standing, changes));
     }
 }
 

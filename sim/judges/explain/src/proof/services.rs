@@ -1,6 +1,6 @@
 //! Proposes the settings that a scenario's services and the stages of its promise suspect.
 
-use trial_run_record::{Chain, RunEdit, RunRecord, SettingEdit, Subject, SuspectKind};
+use trial_run_record::{Chain, RunEdit, RunRecord, SettingEdit, Subject};
 use trial_scenarios::Scenario;
 
 use super::suspect::{Change, Standing, Suspect};
@@ -18,10 +18,10 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
         let changes = offered.remedies.iter().map(|remedy| {
             let edit = RunEdit { set: vec![remedy.setting.clone()], ..RunEdit::default() };
             let phrase = phrase(&offered.setting, &edit.set);
-            Change::new(edit, phrase).costing(remedy.price)
+            Change::set(edit, phrase).costing(remedy.price)
         });
         let clause = blame.unwrap_or_else(|| format!("{} {}", offered.setting, offered.effect));
-        Some(Suspect::new(SuspectKind::Setting, &offered.setting, clause, standing, changes.collect()))
+        Some(Suspect::setting(&offered.setting, clause, standing, changes.collect()))
     });
     suspects.collect()
 }
@@ -39,8 +39,8 @@ pub(super) fn weaknesses(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
         let edit = RunEdit { set: weakness.cure.clone(), ..RunEdit::default() };
         // If several clients have this setting, only the whole key tells which one is meant.
         let is_alone = weaknesses.clone().filter(|it| it.setting == weakness.setting).count() == 1;
-        let change = Change::new(edit, phrase(if is_alone { &weakness.setting } else { "" }, &weakness.cure));
-        Suspect::new(SuspectKind::Setting, &weakness.setting, clause, Standing::Linked, vec![change])
+        let change = Change::set(edit, phrase(if is_alone { &weakness.setting } else { "" }, &weakness.cure));
+        Suspect::setting(&weakness.setting, clause, Standing::Linked, vec![change])
     });
     suspects.collect()
 }
@@ -53,5 +53,5 @@ fn phrase(setting: &str, edits: &[SettingEdit]) -> String {
         let whole = edit.to_string();
         whole.strip_prefix(path.unwrap_or_default()).unwrap_or(&whole).to_owned()
     });
-    format!("with {}", crate::list(settings))
+    crate::list(settings)
 }

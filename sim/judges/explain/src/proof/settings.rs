@@ -3,7 +3,7 @@
 
 use toml::Table;
 use trial_node::{DecisionEffect, Span};
-use trial_run_record::{Chain, DecidedSetting, RunEdit, SuspectKind};
+use trial_run_record::{Chain, DecidedSetting, RunEdit};
 use trial_scenarios::secret::is_secret;
 use trial_scenarios::write::tables;
 use trial_scenarios::{ConfigKind, ConfigLink, Scenario, TOPIC_CONFIGS, UNSET, broker_configs};
@@ -11,7 +11,7 @@ use trial_sorted::{Sort, SortedSet};
 use trial_text::quantity::{format_span, parse_span};
 
 use super::harm::Harm;
-use super::suspect::{Change, Standing, Suspect, edited_file};
+use super::suspect::{Change, Phrase, Standing, Suspect, edited_file};
 use super::{safety, throttle};
 
 /// The factor of a bold change, for when the mild one that a node proposes is not enough.
@@ -119,17 +119,17 @@ impl Lead {
         let is_unattainable = safety::is_unattainable(scenario, &self.name, &self.value);
         let (weakening, safe) = changes.partition(|change| change.trades_safety && !is_unattainable);
         let name = format!("{}={}", self.name, self.value);
-        [(self.standing, safe), (Standing::Remedy, weakening)].map(|(standing, changes)| {
-            Suspect::new(SuspectKind::Setting, &name, self.clause.clone(), standing, changes)
-        })
+        [(self.standing, safe), (Standing::Remedy, weakening)]
+            .map(|(standing, changes)| Suspect::setting(&name, self.clause.clone(), standing, changes))
     }
 
     fn change(&self, scenario: &Scenario, other: &str) -> Change {
         let is_recommended = safety::restores_margin(scenario, &self.name, &self.value, other);
         let owners = self.owners.as_ref().map_or(String::new(), |owners| format!(" for {owners}"));
-        let phrase = match other {
-            UNSET => format!("with the default {}{owners}", self.name),
-            _ => format!("with {}={other}{owners}", self.name),
+        let edit = companions(&self.name, &self.value, other).and(&RunEdit::setting(&self.key, other));
+        let change = match other {
+            UNSET => Change::with(edit, format!("the default {}{owners}", self.name)),
+            _ => Change::set(edit, format!("{}={other}{owners}", self.name)),
         };
         Change {
             prices: Vec::from_iter(safety::price(&self.name, &self.value, other)),
@@ -137,10 +137,7 @@ impl Lead {
             clause: self.verdict_on_size(other),
             is_palliative: safety::is_timeout(&self.name)
                 && other.parse::<u64>().ok() > self.value.parse().ok(),
-            ..Change::new(
-                companions(&self.name, &self.value, other).and(&RunEdit::setting(&self.key, other)),
-                phrase,
-            )
+            ..change
         }
     }
 
@@ -162,7 +159,9 @@ impl Lead {
                 .fold(change.edit.clone(), |edit, name| edit.and(&RunEdit::setting(name, UNSET)));
             Change {
                 edit,
-                phrases: vec!["with enable.idempotence=true and the defaults that it needs".to_owned()],
+                phrases: vec![Phrase::Set(
+                    "enable.idempotence=true and the defaults that it needs".to_owned(),
+                )],
                 ..change
             }
         })

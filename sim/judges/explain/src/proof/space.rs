@@ -3,7 +3,7 @@
 use trial_disk::DiskFault;
 use trial_faults::Fault;
 use trial_node::Span;
-use trial_run_record::{FaultSpan, Reservation, RunRecord, SuspectKind};
+use trial_run_record::{FaultSpan, Reservation, RunRecord};
 use trial_scenarios::{Scenario, Topic};
 use trial_sorted::SortedSet;
 use trial_text::format::{bytes, counted};
@@ -72,7 +72,7 @@ fn retention(scenario: &Scenario, disk_bytes: u64) -> Suspect {
     let mut changes = Vec::from([4, 16].map(keeping));
     changes.retain(|change| !change.edit.set.is_empty());
     let clause = excess(scenario, disk_bytes);
-    Suspect::new(SuspectKind::Setting, "retention.bytes", clause, Standing::Noted, changes)
+    Suspect::setting("retention.bytes", clause, Standing::Noted, changes)
 }
 
 /// Says why retention lets the logs outgrow a disk.
@@ -127,5 +127,5 @@ fn larger_disks(bytes: u64) -> Suspect {
 
     let name = format!("machine.disk_size={}", format_bytes(bytes));
     let clause = format!("the disks filled up at {name}");
-    Suspect::new(SuspectKind::Setting, name, clause, Standing::Noted, changes.into())
+    Suspect::setting(name, clause, Standing::Noted, changes.into())
 }

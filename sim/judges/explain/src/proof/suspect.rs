@@ -34,6 +34,7 @@ pub(super) struct Suspect {
     pub(super) kind: SuspectKind,
     /// [`trial_run_record::ProvedCause::name`].
     pub(super) name: String,
+    pub(super) aspect: Aspect,
     /// A noun phrase, such as `fault 2` or `acks=1`.
     pub(super) title: String,
     /// A clause that tells what it did.
@@ -70,8 +71,7 @@ pub(super) enum Standing {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Change {
     pub(super) edit: RunEdit,
-    /// Phrases such as `with acks=all` or `without fault 2`.
-    pub(super) phrases: Vec<String>,
+    pub(super) phrases: Vec<Phrase>,
     /// The clause on the suspect if this change proves it, where that says more than the suspect's own.
     pub(super) clause: Option<String>,
     /// Clauses on the costs that no run shows.
@@ -81,6 +81,26 @@ pub(super) struct Change {
     pub(super) is_palliative: bool,
     /// True if it mends a trouble of its own, so that the cure of another may need it too.
     pub(super) is_repair: bool,
+}
+
+/// The words for one part of a change.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Phrase {
+    Set(String),
+    With(String),
+    Without(String),
+}
+
+/// The part of a suspect's conduct that is suspected, where one name stands for several.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Aspect {
+    Whole,
+    Poison,
+    /// The rebalance callback with this key.
+    Callback(&'static str),
+    LateTable,
+    /// One of the two settings that a full poll has to fit. Together they are one mistake.
+    Poll,
 }
 
 impl Suspect {
@@ -97,6 +117,7 @@ impl Suspect {
             kind,
             title: name.clone(),
             name,
+            aspect: Aspect::Whole,
             clause,
             deed: None,
             at_ns: None,
@@ -104,6 +125,26 @@ impl Suspect {
             is_mere_default: false,
             changes,
         }
+    }
+
+    /// Describes a part of the setup.
+    pub(super) fn setting(
+        name: impl ToString,
+        clause: String,
+        standing: Standing,
+        changes: Vec<Change>,
+    ) -> Suspect {
+        Suspect::new(SuspectKind::Setting, name, clause, standing, changes)
+    }
+
+    /// Returns the key of a setting, whose name may also have its value.
+    pub(super) fn key(&self) -> &str {
+        self.name.split_once('=').map_or(&self.name, |(key, _)| key)
+    }
+
+    /// Returns true if both stand for the same thing, whatever their changes.
+    pub(super) fn is_same(&self, other: &Suspect) -> bool {
+        (self.kind, &self.name, self.aspect) == (other.kind, &other.name, other.aspect)
     }
 
     /// Tells what it did, for a reader who has no table of faults.
@@ -122,13 +163,24 @@ impl Suspect {
 }
 
 impl Change {
-    pub(super) fn new(edit: RunEdit, phrase: String) -> Change {
-        Change { edit, phrases: vec![phrase], ..Change::default() }
+    /// Describes a change by its values, as in `acks=all for produce-0`.
+    pub(super) fn set(edit: RunEdit, values: String) -> Change {
+        Change { edit, phrases: vec![Phrase::Set(values)], ..Change::default() }
+    }
+
+    /// Describes a change by what the run gets, as in `3 brokers`.
+    pub(super) fn with(edit: RunEdit, what: String) -> Change {
+        Change { edit, phrases: vec![Phrase::With(what)], ..Change::default() }
+    }
+
+    /// Describes a change by what the run loses, as in `fault 2`.
+    pub(super) fn without(edit: RunEdit, what: String) -> Change {
+        Change { edit, phrases: vec![Phrase::Without(what)], ..Change::default() }
     }
 
     /// Describes a change of one key.
     pub(super) fn setting(key: &str, value: impl std::fmt::Display) -> Change {
-        Change::new(RunEdit::setting(key, &value), format!("with {key}={value}"))
+        Change::set(RunEdit::setting(key, &value), format!("{key}={value}"))
     }
 
     #[must_use]
@@ -159,14 +211,13 @@ impl Change {
 
     /// Describes it as an order: `Set acks=all`, or `Run with 3 brokers`.
     pub(super) fn as_order(&self) -> String {
-        let is_setting = |phrase: &String| {
-            let first = phrase.strip_prefix("with ").and_then(|rest| rest.split(' ').next());
-            first.is_some_and(|word| word.contains('='))
-        };
-        let phrase = self.phrase();
-        match phrase.strip_prefix("with ") {
-            Some(settings) if self.phrases.iter().all(is_setting) => format!("Set {settings}"),
-            _ => format!("Run {phrase}"),
+        let values = self.phrases.iter().map(|phrase| match phrase {
+            Phrase::Set(values) => Some(values.clone()),
+            Phrase::With(_) | Phrase::Without(_) => None,
+        });
+        match values.collect::<Option<Vec<String>>>() {
+            Some(values) => format!("Set {}", crate::list(values)),
+            None => format!("Run {}", self.phrase()),
         }
     }
 
@@ -174,11 +225,17 @@ impl Change {
     pub(super) fn phrase(&self) -> String {
         // `with a and with b` reads better as `with a and b`.
         let mut previous = "";
-        let phrases = self.phrases.iter().map(|phrase| {
-            let (word, rest) = phrase.split_once(' ').unwrap_or_default();
-            if std::mem::replace(&mut previous, word) == word { rest.to_owned() } else { phrase.clone() }
-        });
-        crate::list(phrases)
+        crate::list(self.phrases.iter().map(|phrase| {
+            let (word, what) = match phrase {
+                Phrase::Set(what) | Phrase::With(what) => ("with", what),
+                Phrase::Without(what) => ("without", what),
+            };
+            if std::mem::replace(&mut previous, word) == word {
+                what.clone()
+            } else {
+                format!("{word} {what}")
+            }
+        }))
     }
 }
 

@@ -8,7 +8,7 @@
 //! changes together. It never turns off a flag that is on by default, and leaves partition counts and most of a query's
 //! text alone.
 
-use trial_run_record::{Chain, DecidedSetting, RunEdit, SuspectKind};
+use trial_run_record::{Chain, DecidedSetting, RunEdit};
 use trial_scenarios::{ConfigKind, Scenario, broker_configs, properties};
 use trial_service_api::{ClientKind, ReadSetting, ScenarioView, SettingTable};
 use trial_sorted::SortedMap;
@@ -16,6 +16,7 @@ use trial_sorted::SortedMap;
 use super::harm::Harm;
 use super::safety;
 use super::settings::{BOLD, MILD, scaled, too_far};
+use super::sources::Case;
 use super::suspect::{Change, Standing, Suspect};
 
 /// An imported scenario has a workload for each topic, and they differ little.
@@ -61,9 +62,14 @@ struct Part<'a> {
 }
 
 /// Lists the settings that give internal topics few replicas, where the cluster has room for more.
-pub(super) fn few_replicas(clusters: &[Scenario]) -> Vec<Suspect> {
+pub(super) fn few_replicas(case: &Case<'_>) -> Vec<Suspect> {
+    // While every partition has its leader, more copies only shift the timing.
+    if case.record.leaderless.is_none() {
+        return Vec::new();
+    }
+
     let mut suspects = Vec::new();
-    for part in parts(clusters) {
+    for part in parts(case.clusters) {
         // The tables that rely on the brokers' default have that value themselves.
         let is_own = |name: &str| name.ends_with("replication.factor") && !name.starts_with("default.");
         for setting in part.table.settings.iter().filter(|it| is_own(&it.name)) {
@@ -93,9 +99,9 @@ pub(super) fn size_limits(clusters: &[Scenario], chain: &Chain) -> Option<Suspec
         edit = edit.and(&RunEdit::setting(&format!("{}{name}", table.prefix), other));
     }
 
-    let change = Change::new(edit, format!("with {name} and max.message.bytes at {other}"));
+    let change = Change::with(edit, format!("{name} and max.message.bytes at {other}"));
     let clause = format!("a record was larger than both {name}={value} and its topic's max.message.bytes");
-    Some(Suspect::new(SuspectKind::Setting, format!("{name}={value}"), clause, Standing::Noted, vec![change]))
+    Some(Suspect::setting(format!("{name}={value}"), clause, Standing::Noted, vec![change]))
 }
 
 /// Lists all settings in groups, the likeliest first.
@@ -279,9 +285,9 @@ impl<'a> Part<'a> {
         let changes = values.iter().map(|other| Change {
             prices: Vec::from_iter(safety::price(name, value, other)),
             is_palliative: way == Way::Later && safety::is_timeout(name),
-            ..Change::new(
+            ..Change::set(
                 RunEdit::setting(&format!("{prefix}{name}"), other),
-                format!("with {name}={other} for {owner}"),
+                format!("{name}={other} for {owner}"),
             )
         });
 
@@ -303,6 +309,59 @@ impl<'a> Part<'a> {
             _ => Standing::Incidental,
         };
         let clause = format!("{name}={value} of {owner} {verdict}");
-        Suspect::new(SuspectKind::Setting, format!("{name}={value}"), clause, standing, changes.collect())
+        Suspect::setting(format!("{name}={value}"), clause, standing, changes.collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_run_record::{RunRecord, Trouble};
+
+    use super::*;
+    use crate::proof::tests::{SCENARIO, Table, chain, read};
+
+    #[test]
+    fn each_reader_moves_its_settings_in_its_own_ways() {
+        let scenario = read(SCENARIO);
+        let (chain, record) =
+            (chain(Trouble::Failed), RunRecord { failed_records: 1, ..RunRecord::default() });
+        let harm = Harm::of(&chain, &record).unwrap();
+        let settings = [
+            ("replication.factor", "-1"),
+            ("offset.replication.factor", "2"),
+            ("processing.guarantee", "at_least_once"),
+            ("sync.enabled", "false"),
+            ("checks.enabled", "true"),
+            ("storage.partitions", "5"),
+            ("tasks.max", "1"),
+            ("cache.bytes", "100"),
+            ("buffer.bytes", "100000000"),
+            ("idle.ms", "0"),
+            ("poll.ms", "999"),
+            ("commit.interval.ms", "4000"),
+            ("refresh.interval.seconds", "60"),
+            ("session.timeout.ms", "24000"),
+            ("group.max.timeout.ms", "9000"),
+        ];
+
+        let mut table = Table::default();
+        let readers = [
+            (Reader::Service, false),
+            (Reader::ClientOfService, false),
+            (Reader::ClientOfService, true),
+            (Reader::Workload, true),
+        ];
+        for (reader, has_decided) in readers {
+            let own = settings.iter().map(|(name, value)| ReadSetting::new(name, value));
+            let part = Part::new(&scenario, reader, SettingTable::new("it", "", own.collect()));
+            table.case(&format!("{reader:?}, with notes: {has_decided}"));
+
+            for setting in &part.table.settings {
+                for (way, values) in part.ways(setting, has_decided, &harm) {
+                    table.suspect(&part.suspect(setting, way, &values));
+                }
+            }
+        }
+        table.check("ways");
     }
 }

@@ -1,6 +1,6 @@
 //! Proposes the throttle of replication as a suspect. Leaders and followers each have one, so both change together.
 
-use trial_run_record::{Chain, RunEdit, SuspectKind};
+use trial_run_record::{Chain, RunEdit};
 use trial_scenarios::Scenario;
 use trial_text::quantity::format_bandwidth;
 
@@ -24,7 +24,7 @@ pub(super) fn too_high(scenario: &Scenario) -> Option<Suspect> {
         for name in REPLICAS {
             edit = edit.and(&RunEdit::setting(name, "*"));
         }
-        Change::new(edit, phrase(rate)).costing("the move takes longer")
+        Change::with(edit, phrase(rate)).costing("the move takes longer")
     };
     // A higher rate would prove the opposite of the clause.
     let rates = [narrowest / 4, narrowest / 10].into_iter().filter(|it| given.is_none_or(|was| *it <= was));
@@ -34,7 +34,7 @@ pub(super) fn too_high(scenario: &Scenario) -> Option<Suspect> {
         None => "the reassignment had no replication throttle",
     };
     let changes = rates.map(throttled).collect();
-    Some(Suspect::new(SuspectKind::Setting, RATES[0], clause.to_owned(), Standing::Noted, changes))
+    Some(Suspect::setting(RATES[0], clause.to_owned(), Standing::Noted, changes))
 }
 
 /// Raises a throttle that held a replica back.
@@ -43,14 +43,14 @@ pub(super) fn too_low(scenario: &Scenario, chain: &Chain) -> Option<Suspect> {
     let (rate, name) = held.filter_map(|it| Some((it.value.parse::<u64>().ok()?, &it.name))).min()?;
     let changes = FACTORS.map(|factor| {
         let higher = rate.saturating_mul(factor);
-        Change::new(at_rate(scenario, higher), phrase(higher))
+        Change::with(at_rate(scenario, higher), phrase(higher))
             .costing("replicas that catch up leave less bandwidth to clients")
     });
 
     let name = format!("{name}={rate}");
     let clause =
         format!("the replication throttle ({name}) let replicas copy only {}", format_bandwidth(rate));
-    Some(Suspect::new(SuspectKind::Setting, name, clause, Standing::Noted, changes.into()))
+    Some(Suspect::setting(name, clause, Standing::Noted, changes.into()))
 }
 
 /// Returns true for the rate of either side.
@@ -59,7 +59,7 @@ pub(super) fn is_rate(name: &str) -> bool {
 }
 
 fn phrase(rate: u64) -> String {
-    format!("with replication throttled to {}", format_bandwidth(rate))
+    format!("replication throttled to {}", format_bandwidth(rate))
 }
 
 /// Sets both rates where the scenario has them, since a rate that a step sets overrides that of the cluster.

@@ -2,7 +2,7 @@
 //!
 //! The missing half decides nothing, so no node leaves a note on it.
 
-use trial_run_record::{RunEdit, SuspectKind};
+use trial_run_record::RunEdit;
 use trial_scenarios::Scenario;
 
 use super::suspect::{Change, Standing, Suspect};
@@ -47,7 +47,7 @@ pub(super) fn suspects(scenario: &Scenario) -> Vec<Suspect> {
 
 fn suspect(present: &str, missing: &str, change: Change) -> Suspect {
     let clause = format!("{present} was set without {missing}");
-    Suspect::new(SuspectKind::Setting, missing, clause, Standing::Present, vec![change])
+    Suspect::setting(missing, clause, Standing::Present, vec![change])
 }
 
 /// Finds a config anywhere in a file, also under the name of the brokers' default.
@@ -75,16 +75,10 @@ fn missing_acls(scenario: &Scenario) -> Vec<Suspect> {
     let users = scenario.cluster.user_names().into_iter();
     let suspects = users.chain(scenario.cluster.users.is_empty().then_some("ANONYMOUS")).map(|user| {
         let edit = RunEdit::setting("super.users", format!("{known}User:{user}"));
-        let change = Change::new(edit, format!("with all rights for User:{user}"))
+        let change = Change::with(edit, format!("all rights for User:{user}"))
             .costing("that user may then do anything, so grant only the ACL that is missing");
         let clause = format!("the ACLs did not allow User:{user} to do its work");
-        Suspect::new(
-            SuspectKind::Setting,
-            format!("ACLs of User:{user}"),
-            clause,
-            Standing::Noted,
-            vec![change],
-        )
+        Suspect::setting(format!("ACLs of User:{user}"), clause, Standing::Noted, vec![change])
     });
     suspects.collect()
 }

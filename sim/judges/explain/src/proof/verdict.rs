@@ -9,7 +9,7 @@ use super::luck::{Confirmation, Family};
 use super::question::was_stopped;
 use super::screening::Screening;
 use super::shares::Share;
-use super::suspect::{Standing, Suspect};
+use super::suspect::{Aspect, Standing, Suspect};
 use crate::describe::{list, printable};
 use crate::parting::outcome;
 
@@ -214,11 +214,13 @@ impl Investigation<'_> {
     /// Describes the suspects of the chain that are still open, and then what else it blames.
     pub(super) fn guesses(&self, chain: &Chain) -> Vec<String> {
         let linked = self.unproved().filter(|it| it.suspect.standing == Standing::Linked);
-        let is_proved = |clause: &String| {
-            let mut alike = self.tested.iter().enumerate().filter(|(_, it)| it.suspect.clause == *clause);
-            alike.any(|(index, _)| self.finding_of(index).is_some())
+        let is_proved = |suspect: &Suspect| {
+            let is_alike = |other: &Suspect| {
+                other.is_same(suspect) || [other.aspect, suspect.aspect] == [Aspect::Poll; 2]
+            };
+            self.findings.iter().flat_map(|finding| self.members(finding)).any(is_alike)
         };
-        let linked = linked.filter(|it| !is_proved(&it.suspect.clause));
+        let linked = linked.filter(|tested| !is_proved(&tested.suspect));
         let open = linked.filter_map(|tested @ Tested { suspect, screening, was_doubted, .. }| {
             if let Some(trade) = self.trade(tested) {
                 return Some(trade);

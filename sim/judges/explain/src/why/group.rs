@@ -5,6 +5,7 @@ use trial_run_record::Trouble;
 use trial_sorted::Sort;
 
 use super::facts::{Facts, pick};
+use super::finding::Damage;
 use super::inquiry::Inquiry;
 use super::schedule::stopped;
 use crate::describe::when;
@@ -152,6 +153,11 @@ impl<'a> Inquiry<'a> {
             }
             _ => self.reason("the first read was not committed in time".to_owned()),
         }
+        self.explains(Damage::ReadTwice {
+            group: input.group.to_owned(),
+            partition: input.partition,
+            offset,
+        });
         Some(format!("group {group} {} {record} twice", if copies.len() > 1 { "processed" } else { "read" }))
     }
 
@@ -189,6 +195,7 @@ impl<'a> Inquiry<'a> {
         if semantics == "at-most-once" {
             self.blame("semantics=at-most-once".to_owned(), "commits an offset before the output is written");
         }
+        self.explains(Damage::NoOutput { group: input.group.to_owned(), partition: input.partition, offset });
         Some(format!("group {} had no output acknowledged for {record}", input.group))
     }
 
@@ -231,6 +238,11 @@ impl<'a> Inquiry<'a> {
         }
 
         self.blame(format!("isolation.level={level}"), "does not hide aborted transactions");
+        self.explains(Damage::AbortedRead {
+            group: input.group.to_owned(),
+            partition: input.partition,
+            offset,
+        });
         Some(format!(
             "group {} read the aborted record at {} offset {offset}",
             input.group,

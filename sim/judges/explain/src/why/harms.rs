@@ -1,10 +1,11 @@
 //! Gives each harm that a run's summary shows a chain, even if no rule can trace it.
 
 use trial_node::Span;
-use trial_run_record::{Chain, Mishandling, Trouble};
+use trial_run_record::{Mishandling, Trouble};
 use trial_text::format::counted;
 
 use super::facts::Facts;
+use super::finding::{Damage, Finding};
 use super::inquiry::Inquiry;
 
 /// A write that takes longer than this, apart from lingering, is worth an explanation.
@@ -12,7 +13,7 @@ const SLOW_WRITE: Span = Span::from_secs(1);
 
 impl<'a> Facts<'a> {
     /// Explains one case of each harm and the faults of Kafka that struck, gravest first.
-    pub(super) fn all_harms(&'a self) -> Vec<Chain> {
+    pub(super) fn all_harms(&'a self) -> Vec<Finding> {
         let record = self.record;
         let mut chains = Vec::from_iter(
             [self.lost(), self.unread(), self.duplicated(), self.reordered(), self.any_failure()]
@@ -34,7 +35,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Returns true if a chain is about a wait during the longest outage, which has a chain of its own.
-    fn is_part_of_outage(&self, chain: &Chain) -> bool {
+    fn is_part_of_outage(&self, chain: &Finding) -> bool {
         let Some(Trouble::Stall { from_ns, to_ns, .. } | Trouble::SlowWrite { from_ns, to_ns, .. }) =
             chain.trouble
         else {
@@ -45,37 +46,40 @@ impl<'a> Facts<'a> {
             .is_some_and(|it| it.from_ns < to_ns && it.to_ns.is_none_or(|end| from_ns < end))
     }
 
-    pub(super) fn lost(&'a self) -> Option<Chain> {
+    pub(super) fn lost(&'a self) -> Option<Finding> {
         let record = self.record;
         let count = record.lost_records + record.pipelines.iter().map(|it| it.lost).sum::<u64>();
         self.or_untraced(self.any_loss(record), Trouble::Lost, count, "lost")
     }
 
     /// Tells of the records that readers never got. The settings that decided it say so themselves.
-    pub(super) fn unread(&'a self) -> Option<Chain> {
+    pub(super) fn unread(&'a self) -> Option<Finding> {
         let count = Some(self.record.unread_records()).filter(|count| *count > 0)?;
         let mut inquiry = Inquiry::new(self);
         inquiry.is_about(Trouble::Unread);
+        inquiry.explains(Damage::Unread);
         for note in self.record.notes.iter().filter(|note| note.unread) {
             inquiry.say(self.roster.end, &note.what);
         }
 
         let harm = format!("{} went unread", counted(count, "record"));
-        Some(Chain { harm: harm.clone(), ..inquiry.report(&harm) })
+        let mut finding = inquiry.report(&harm);
+        finding.harm = harm;
+        Some(finding)
     }
 
-    pub(super) fn reordered(&'a self) -> Option<Chain> {
+    pub(super) fn reordered(&'a self) -> Option<Finding> {
         let count = self.record.out_of_order_records;
         self.or_untraced(self.any_reordering(), Trouble::OutOfOrder, count, "written out of order")
     }
 
-    pub(super) fn read_again_chain(&'a self) -> Option<Chain> {
+    pub(super) fn read_again_chain(&'a self) -> Option<Finding> {
         let traced = self.groups().into_iter().find_map(|group| self.any_read_again(group));
         self.or_untraced(traced, Trouble::ReadAgain, self.record.read_again_records, "read again")
     }
 
     /// Explains the records that consumers read again, and those that share groups delivered again.
-    pub(super) fn repeats(&'a self) -> impl Iterator<Item = Chain> {
+    pub(super) fn repeats(&'a self) -> impl Iterator<Item = Finding> {
         self.read_again_chain().into_iter().chain(self.mishandled(Mishandling::Repeated))
     }
 
@@ -91,14 +95,14 @@ impl<'a> Facts<'a> {
         }
     }
 
-    pub(super) fn duplicated(&'a self) -> Option<Chain> {
+    pub(super) fn duplicated(&'a self) -> Option<Finding> {
         let record = self.record;
         let count = record.duplicated_records + record.pipelines.iter().map(|it| it.duplicated).sum::<u64>();
         self.or_untraced(self.any_duplicate(record), Trouble::Duplicated, count, "duplicated")
     }
 
     /// Explains the records that people may mean by a word, whether services or clients mishandled them.
-    pub(super) fn harmed(&'a self, how: Mishandling) -> Vec<Chain> {
+    pub(super) fn harmed(&'a self, how: Mishandling) -> Vec<Finding> {
         let others = match how {
             Mishandling::Late | Mishandling::Repeated => Vec::new(),
             Mishandling::Dropped => {
@@ -114,12 +118,12 @@ impl<'a> Facts<'a> {
     }
 
     /// Explains the records that services mishandled in one way.
-    pub(super) fn mishandled(&'a self, how: Mishandling) -> impl Iterator<Item = Chain> {
+    pub(super) fn mishandled(&'a self, how: Mishandling) -> impl Iterator<Item = Finding> {
         let entries = self.record.mishandled.iter().filter(move |entry| entry.how == how);
         entries.filter_map(|entry| self.chain(|it| Some(it.mishandling(entry))))
     }
 
-    fn very_slow_write(&'a self) -> Option<Chain> {
+    fn very_slow_write(&'a self) -> Option<Finding> {
         let lingers =
             self.roster.hosts.iter().filter_map(|host| host.settings.get("linger.ms")?.parse().ok());
         let limit = SLOW_WRITE + Span::from_millis(lingers.max().unwrap_or(0));
@@ -129,11 +133,11 @@ impl<'a> Facts<'a> {
     /// Returns the `traced` chain, or else one that admits that `count` records were harmed for no known reason.
     fn or_untraced(
         &'a self,
-        traced: Option<Chain>,
+        traced: Option<Finding>,
         trouble: Trouble,
         count: u64,
         harmed: &str,
-    ) -> Option<Chain> {
+    ) -> Option<Finding> {
         traced.or_else(|| {
             self.chain(|inquiry| {
                 let end = self.roster.end;

@@ -6,6 +6,7 @@ use trial_run_record::{Blame, Chain, ChainStep, GivenError, SuspectRecord, Troub
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::facts::{Facts, before};
+use super::finding::{Damage, Finding};
 use crate::describe::{list, printable, when};
 use crate::{Event, Fact, Harm, HostIndex, Injection, ProcessState, Roster};
 
@@ -21,6 +22,9 @@ pub(super) struct Inquiry<'a> {
     pub(super) facts: &'a Facts<'a>,
     pub(super) roster: &'a Roster,
     chain: Chain,
+    damage: Option<Damage>,
+    /// The spans of the injections that have a step of their own.
+    pub(super) told: SortedSet<usize>,
     /// The injections that the steps name.
     cited: SortedSet<usize>,
     /// The injections that came shortly before the harm, although no rule ties them to it.
@@ -42,6 +46,8 @@ impl<'a> Inquiry<'a> {
             facts,
             roster: facts.roster,
             chain,
+            damage: None,
+            told: SortedSet::new(),
             cited: SortedSet::new(),
             circumstances: SortedSet::new(),
             suspicions: SortedMap::new(),
@@ -54,11 +60,6 @@ impl<'a> Inquiry<'a> {
         if self.chain.steps.iter().all(|step| step.what != what) {
             self.chain.steps.push(ChainStep { at_ns: at.0, what });
         }
-    }
-
-    /// Returns true if a sentence has this clause within it.
-    pub(super) fn has_said(&self, clause: &str) -> bool {
-        self.chain.steps.iter().any(|step| step.what.contains(clause))
     }
 
     /// Adds a sentence that describes an event.
@@ -120,6 +121,11 @@ impl<'a> Inquiry<'a> {
     /// Gives the chain the harm that a proof has to measure.
     pub(super) fn is_about(&mut self, trouble: Trouble) {
         self.chain.trouble.get_or_insert(trouble);
+    }
+
+    /// Names the damage that the chain explains. A rule that goes on from another one's damage replaces it.
+    pub(super) fn explains(&mut self, damage: Damage) {
+        self.damage = Some(damage);
     }
 
     /// Notes that the harm had begun or become certain by `at`. Steps may tell of later faults, but those are no
@@ -300,28 +306,36 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Ends the chain with its first sentence: the harm, and a guess at its causes. Only a proof can say more.
-    pub(super) fn conclude(mut self, harm: &str) -> Chain {
+    pub(super) fn conclude(mut self, harm: &str) -> Finding {
+        debug_assert!(self.cited.iter().all(|index| self.is_in_time(self.roster.faults[*index].from)));
         self.slow_starts(&self.cited.clone());
         self.chain.complete &= self.has_root();
+        self.chain.cause = self.guessed_cause();
+
+        let guess = format!("{}.", printable(self.guess().trim_end_matches('.')));
+        let headline = format!("{harm}{guess}");
+        self.chain.harm = sentence(self.roster, harm).trim_end_matches('.').to_owned();
+        Finding { guess: Some(guess), ..self.report(&headline) }
+    }
+
+    /// Continues the first sentence after the harm.
+    fn guess(&self) -> String {
+        const BECAUSE: &str = ". A guess, not proved: it happened because";
+
         let reasons = Vec::from_iter(self.chain.blames.iter().map(|blame| &*blame.clause)).join(", and ");
         let faults = self.injections(&self.cited);
-        let guess = format!("{harm}. A guess, not proved: it happened because");
-        let headline = match (reasons.is_empty(), faults.is_empty()) {
-            (false, false) => format!("{guess} {reasons}, after {faults}"),
-            (false, true) => format!("{guess} {reasons}"),
-            (true, false) if self.chain.complete => format!("{guess} {faults}"),
-            (true, false) => {
-                format!("{harm} after {faults}, but the recording does not show the whole cause")
-            }
+        match (reasons.is_empty(), faults.is_empty()) {
+            (false, false) => format!("{BECAUSE} {reasons}, after {faults}"),
+            (false, true) => format!("{BECAUSE} {reasons}"),
+            (true, false) if self.chain.complete => format!("{BECAUSE} {faults}"),
+            (true, false) => format!(" after {faults}, but the recording does not show the whole cause"),
             (true, true) if !self.circumstances.is_empty() => {
                 let faults = self.injections(&self.circumstances);
-                format!("{harm} after {faults}; no recorded event or known bug of Kafka accounts for that")
+                format!(" after {faults}; no recorded event or known bug of Kafka accounts for that")
             }
-            (true, true) if self.has_error() => format!("{harm}, because requests or records were refused"),
-            (true, true) => format!("{harm}; the recording shows no setting or fault that caused it"),
-        };
-        let harm = sentence(self.roster, harm).trim_end_matches('.').to_owned();
-        Chain { harm, cause: self.guessed_cause(), ..self.report(&headline) }
+            (true, true) if self.has_error() => ", because requests or records were refused".to_owned(),
+            (true, true) => "; the recording shows no setting or fault that caused it".to_owned(),
+        }
     }
 
     /// Tells the faults and the settings that the chain suspects.
@@ -342,12 +356,16 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Ends the chain with a first sentence that needs no cause.
-    pub(super) fn report(mut self, headline: &str) -> Chain {
+    pub(super) fn report(mut self, headline: &str) -> Finding {
         self.chain.steps.stable_sort_by_key(|step| step.at_ns);
         self.shorten_repeated_suspects();
         let faults: SortedSet<usize> =
             self.cited.iter().map(|index| &self.roster.faults[*index]).filter_map(|it| it.number).collect();
-        Chain { headline: sentence(self.roster, headline), faults: Vec::from_iter(faults), ..self.chain }
+        let injections = if self.has_root() { self.cited } else { self.circumstances };
+
+        let chain =
+            Chain { headline: sentence(self.roster, headline), faults: Vec::from_iter(faults), ..self.chain };
+        Finding { chain, damage: self.damage, place: None, injections, guess: None }
     }
 
     /// One fault often has many effects. Steps are found in any order, so only now is it known which comes first.

@@ -1,17 +1,18 @@
 //! Names the known faults of Apache Kafka that struck.
 
 use trial_node::{KafkaFault, Time};
-use trial_run_record::{CauseRecord, Chain};
+use trial_run_record::CauseRecord;
 use trial_sorted::SortedSet;
 
 use super::facts::{Facts, pick};
+use super::finding::Finding;
 use super::inquiry::Inquiry;
 use crate::describe::when;
 use crate::{Event, Fact, HostIndex, TextFact};
 
 impl<'a> Facts<'a> {
     /// Reports the first strike of each fault that none of `chains` blames.
-    pub(super) fn other_kafka_faults(&'a self, chains: &[Chain]) -> Vec<Chain> {
+    pub(super) fn other_kafka_faults(&'a self, chains: &[Finding]) -> Vec<Finding> {
         let mut seen = SortedSet::new();
         let struck =
             pick!(self.rare(Time::MAX), Fact::KafkaFault(_, note) if seen.insert(&note.kind) => &**note);

@@ -1,12 +1,11 @@
 //! Explains why a group's lag went above its bound.
 
 use trial_node::Time;
-use trial_run_record::{
-    Chain, Expectation, GroupLag, LagBound, LagSample, Outage, OutageKind, Subject, Trouble,
-};
+use trial_run_record::{Expectation, GroupLag, LagBound, LagSample, Outage, OutageKind, Subject, Trouble};
 use trial_text::format::{count, counted, span};
 
 use super::facts::Facts;
+use super::finding::{Damage, Finding};
 use super::inquiry::Inquiry;
 use crate::describe::when;
 
@@ -15,18 +14,16 @@ const CALM_SHARE: u64 = 10;
 
 impl<'a> Facts<'a> {
     /// Explains the lag of a group for an expectation, if it went above its bound.
-    pub(super) fn lag(&'a self, group: &str, expectation: &Expectation) -> Option<Chain> {
+    pub(super) fn lag(&'a self, group: &str, expectation: &Expectation) -> Option<Finding> {
         let lag = self.record.lags.iter().find(|lag| lag.group == group)?;
-        let chain = self.chain(|inquiry| inquiry.lag(lag))?;
-        Some(Chain {
-            explains: vec![expectation.what.clone()],
-            expectations: vec![expectation.id.clone()],
-            ..chain
-        })
+        let mut finding = self.chain(|inquiry| inquiry.lag(lag))?;
+        finding.explains = vec![expectation.what.clone()];
+        finding.expectations = vec![expectation.id.clone()];
+        Some(finding)
     }
 
     /// Explains the groups that fell behind as `expect.falls_behind` demands.
-    pub(super) fn expected_lags(&'a self) -> impl Iterator<Item = Chain> {
+    pub(super) fn expected_lags(&'a self) -> impl Iterator<Item = Finding> {
         self.record.expectations.iter().filter(|it| it.met).filter_map(|it| match &it.subject {
             Subject::Lag { group } => self.lag(group, it),
             _ => None,
@@ -43,6 +40,7 @@ impl Inquiry<'_> {
         let calm = lag.samples.iter().rfind(is_calm).copied().unwrap_or_default();
         let (from, to) = (Time(calm.at_ns), Time(breach.at_ns));
         self.is_about(Trouble::Lag { group: lag.group.clone() });
+        self.explains(Damage::Lag { group: lag.group.clone() });
         self.began_by(to);
 
         for change in lag.changes.iter().filter(|change| change.at_ns <= breach.at_ns) {

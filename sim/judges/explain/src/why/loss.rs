@@ -6,6 +6,7 @@ use trial_sorted::SortedSet;
 use trial_text::format::counted;
 
 use super::facts::{Facts, Found, pick};
+use super::finding::Damage;
 use super::inquiry::Inquiry;
 use crate::describe::when;
 use crate::{
@@ -83,8 +84,10 @@ impl<'a> Facts<'a> {
         let again =
             self.appends(loss.partition).find(|(other, it)| it.batch == append.batch && other.at > event.at);
         self.attempts(loss.partition).find(|(answer, it)| {
+            // A deposed leader may append a batch after its successor has answered the retry.
+            let is_answer = it.outcome == RequestOutcome::Answered && answer.at >= event.at;
             it.batch == append.batch
-                && matches!(it.outcome, RequestOutcome::Answered | RequestOutcome::OneWay)
+                && (is_answer || it.outcome == RequestOutcome::OneWay)
                 && again.is_none_or(|(again, _)| answer.at < again.at)
         })
     }
@@ -168,6 +171,7 @@ impl<'a> Inquiry<'a> {
             self.too_few_copies(partition, committed, leads.at);
         }
 
+        self.explains(Damage::Lost(partition, epoch));
         let tp = self.roster.partition(partition);
         match facts.extent(loss) {
             0 => format!("{tp} lost committed records"),
@@ -347,6 +351,7 @@ impl<'a> Inquiry<'a> {
         missing.retain(|(_, it)| !appended.contains(&it.batch));
         let &(event, attempt) = missing.first()?;
         self.dropped(partition, event.host, attempt);
+        self.explains(Damage::NeverArrived(partition));
         let count = missing.iter().map(|(_, it)| u64::from(it.records)).sum();
         Some(format!("{} never reached {}", counted(count, "record"), self.roster.partition(partition)))
     }

@@ -10,6 +10,7 @@ mod buffer;
 mod decided;
 mod errors;
 mod facts;
+mod finding;
 mod group;
 mod harms;
 mod inquiry;
@@ -32,8 +33,6 @@ mod share;
 mod slow;
 mod stall;
 mod standstill;
-#[cfg(test)]
-mod tests;
 mod transaction;
 mod troubles;
 mod violation;
@@ -47,6 +46,7 @@ use trial_sorted::{SortedMap, SortedSet};
 use crate::describe::when;
 use crate::{Fact, LookupError, Recording};
 use facts::{Facts, pick};
+use finding::{Damage, Finding};
 use inquiry::Inquiry;
 use violation::Place;
 
@@ -112,7 +112,7 @@ pub fn explain(recording: &Recording, record: &RunRecord) -> Explanation {
     if chains.is_empty() {
         chains = facts.all_harms();
     }
-    Explanation { outside, ..explanation(&facts, chains) }
+    Explanation { outside: outside.map(|finding| finding.chain), ..explanation(&facts, chains) }
 }
 
 /// Answers one question about a run.
@@ -134,7 +134,7 @@ pub fn answer(
             .report(&format!("there was no {what}{}", String::from_iter(limits.into_iter().flatten())))
     };
 
-    let or_else = |chains: Vec<Chain>, nothing: &str| match chains.is_empty() {
+    let or_else = |chains: Vec<Finding>, nothing: &str| match chains.is_empty() {
         true => vec![Inquiry::new(&facts).report(nothing)],
         false => chains,
     };
@@ -189,26 +189,27 @@ pub fn answer(
 
 impl<'a> Facts<'a> {
     /// Runs an inquiry that returns the harm that it found, if any.
-    fn chain(&'a self, inquire: impl FnOnce(&mut Inquiry<'a>) -> Option<String>) -> Option<Chain> {
+    fn chain(&'a self, inquire: impl FnOnce(&mut Inquiry<'a>) -> Option<String>) -> Option<Finding> {
         let mut inquiry = Inquiry::new(self);
         let harm = inquire(&mut inquiry)?;
         Some(inquiry.conclude(&harm))
     }
 
     /// Explains the violations whose index is wanted.
-    fn violations(&'a self, record: &RunRecord, is_wanted: &mut dyn FnMut(usize) -> bool) -> Vec<Chain> {
+    fn violations(&'a self, record: &RunRecord, is_wanted: &mut dyn FnMut(usize) -> bool) -> Vec<Finding> {
         let found =
             pick!(self.rare(Time::MAX), Fact::Violated(partition, offset, _) => (*partition, *offset));
         let wanted = record.violations.iter().zip(found).enumerate().filter(|(index, _)| is_wanted(*index));
         let chains = wanted.filter_map(|(_, (violation, (event, (partition, offset))))| {
             let place = Place { found: event.at, partition, offset };
-            let chain = self.chain(|it| Some(it.violation(violation, place, record)))?;
-            Some(Chain { explains: vec![violation.property.clone()], ..chain })
+            let mut finding = self.chain(|inquiry| Some(inquiry.violation(violation, place, record)))?;
+            finding.explains = vec![violation.property.clone()];
+            Some(finding)
         });
         chains.collect()
     }
 
-    fn unmet(&'a self, record: &'a RunRecord, expectation: &'a Expectation) -> Vec<Chain> {
+    fn unmet(&'a self, record: &'a RunRecord, expectation: &'a Expectation) -> Vec<Finding> {
         let Expectation { id, what, subject, .. } = expectation;
         if let Subject::Lag { group } = subject
             && let Some(chain) = self.lag(group, expectation)
@@ -231,7 +232,7 @@ impl<'a> Facts<'a> {
         chains
     }
 
-    fn unmet_as_one(&'a self, record: &'a RunRecord, expectation: &'a Expectation) -> Chain {
+    fn unmet_as_one(&'a self, record: &'a RunRecord, expectation: &'a Expectation) -> Finding {
         let Expectation { what, found, subject, .. } = expectation;
         let outage_of =
             |name: &str| self.longest_outage(record, Some(self.roster.find_partition(name).ok()?), None);
@@ -274,14 +275,19 @@ impl<'a> Facts<'a> {
                 })
                 .or_else(|| self.chain(|it| it.account_of_unmet(expectation))),
             Subject::Lag { .. } => None,
-            Subject::Promise => self.chain(|_| Some(found.clone())),
-            Subject::Breach { deed, settings } => self.chain(|it| {
-                it.blame_weaknesses(settings);
+            Subject::Promise => self.chain(|inquiry| {
+                inquiry.explains(Damage::Broken { subject: subject.clone(), found: Some(found.clone()) });
+                Some(found.clone())
+            }),
+            Subject::Breach { deed, settings } => self.chain(|inquiry| {
+                inquiry.explains(Damage::Broken { subject: subject.clone(), found: None });
+                inquiry.blame_weaknesses(settings);
                 Some(deed.clone())
             }),
-            Subject::MissedDeletions { deed, weaknesses } => self.chain(|it| {
+            Subject::MissedDeletions { deed, weaknesses } => self.chain(|inquiry| {
+                inquiry.explains(Damage::Broken { subject: subject.clone(), found: None });
                 for weakness in weaknesses {
-                    it.blame(weakness.setting.clone(), &weakness.effect);
+                    inquiry.blame(weakness.setting.clone(), &weakness.effect);
                 }
                 Some(deed.clone())
             }),
@@ -297,29 +303,33 @@ impl<'a> Facts<'a> {
                 _ => "no lost, dropped, repeated or failed record accounts for that",
             };
             inquiry.dead_end(self.roster.end, clause);
-            let missed = inquiry.report(&format!("the scenario expects \"{what}\", but found: {found}"));
-            Chain { harm: format!("The expectation \"{what}\" is not met ({found})"), ..missed }
+            let mut missed = inquiry.report(&format!("the scenario expects \"{what}\", but found: {found}"));
+            missed.harm = format!("The expectation \"{what}\" is not met ({found})");
+            missed
         })
     }
 }
 
 /// Merges the chains that found the same harm, and lists the faults.
-fn explanation(facts: &Facts<'_>, found: Vec<Chain>) -> Explanation {
-    let mut chains: Vec<Chain> = Vec::new();
-    for chain in found {
-        match chains.iter_mut().find(|known| known.headline == chain.headline) {
-            Some(known) => {
-                known.expectations.extend(chain.expectations);
-                if known.apart_from.is_empty() {
-                    known.apart_from.places = chain.apart_from.places;
-                }
-                if !chain.explains.iter().all(|it| known.explains.contains(it)) {
-                    known.explains.extend(chain.explains);
-                }
-            }
-            None => chains.push(Chain { decided: facts.decided(&chain), ..chain }),
+fn explanation(facts: &Facts<'_>, found: Vec<Finding>) -> Explanation {
+    let mut merged: Vec<Finding> = Vec::new();
+    for finding in found {
+        let Some(known) = merged.iter_mut().find(|known| known.is_same(&finding)) else {
+            merged.push(finding);
+            continue;
+        };
+
+        let Chain { expectations, apart_from, explains, .. } = finding.chain;
+        known.expectations.extend(expectations);
+        if known.apart_from.is_empty() {
+            known.apart_from.places = apart_from.places;
+        }
+        if !explains.iter().all(|check| known.explains.contains(check)) {
+            known.explains.extend(explains);
         }
     }
+    let chains = merged.into_iter().map(|found| Chain { decided: facts.decided(&found), ..found.chain });
+    let chains = Vec::from_iter(chains);
 
     let mut faults = SortedMap::new();
     for fault in &facts.roster.faults {

@@ -5,6 +5,7 @@ use trial_run_record::{Outage, OutageKind, ReasonKind, Trouble};
 use trial_sorted::Sort;
 
 use super::facts::before;
+use super::finding::Damage;
 use super::inquiry::Inquiry;
 use super::retry::has_failed;
 use crate::describe::{between, when};
@@ -31,6 +32,8 @@ impl Inquiry<'_> {
         self.behind_outage(outage, partition);
 
         let partition = self.partition_of(outage, partition);
+        self.explains(Damage::Outage { name: outage.name.clone(), partition, from });
+
         let subject = partition.map_or_else(|| outage.subject(1), |it| self.roster.partition(it));
         let noticed = if outage.unnoticed { ", which no client noticed," } else { "" };
         match to {
@@ -88,6 +91,7 @@ impl Inquiry<'_> {
     pub(super) fn tell_injection(&mut self, fault: &Injection) {
         let lead = if self.is_in_time(fault.from) { "" } else { "while it lasted, " };
         self.say(fault.from, format!("{lead}{}", fault.told()));
+        self.told.insert(fault.span);
     }
 
     /// Returns the partition by which a topic's outage is explained.

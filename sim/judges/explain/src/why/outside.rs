@@ -4,11 +4,11 @@
 //! output to its input, so this tells events and blames nobody.
 
 use trial_node::{Offset, Time};
-use trial_run_record::Chain;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
 use super::facts::{Facts, Found, pick};
+use super::finding::Finding;
 use super::inquiry::Inquiry;
 use super::transaction::Lifespan;
 use crate::describe::{list, when};
@@ -40,7 +40,7 @@ struct Commits<'a> {
 
 impl<'a> Facts<'a> {
     /// Tells the story of the record that is called `name`. Returns `None` if no external client wrote or fetched it.
-    pub(super) fn outside_story(&'a self, name: &str, place: &RecordPlace<'a>) -> Option<Chain> {
+    pub(super) fn outside_story(&'a self, name: &str, place: &RecordPlace<'a>) -> Option<Finding> {
         let writes = self.writes_of(place);
         let fetches = self.fetches_of(place);
         let shared = self.share_steps(place);

@@ -1,10 +1,10 @@
 //! Tells what became of one record.
 
 use trial_node::{Offset, RecordId, Time};
-use trial_run_record::Chain;
 use trial_sorted::Sort;
 
 use super::facts::{Facts, Found, pick};
+use super::finding::Finding;
 use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use super::outside::RecordPlace;
@@ -17,7 +17,7 @@ const READS_MAX: usize = 4;
 
 impl<'a> Facts<'a> {
     /// Follows the record named `PRODUCER:NUMBER` or `NUMBER`, or all that were at `PARTITION@OFFSET`.
-    pub(super) fn follow(&'a self, name: &str) -> Result<Vec<Chain>, LookupError> {
+    pub(super) fn follow(&'a self, name: &str) -> Result<Vec<Finding>, LookupError> {
         let (owner, number) = name.rsplit_once([':', '@']).unwrap_or(("0", name));
         let chains = match (owner.trim().parse(), number.trim().replace(',', "").parse::<i64>()) {
             (_, Err(_) | Ok(..0)) => Vec::new(),
@@ -44,7 +44,7 @@ impl<'a> Facts<'a> {
         Ok(chains)
     }
 
-    fn follow_id(&'a self, id: RecordId) -> Option<Chain> {
+    fn follow_id(&'a self, id: RecordId) -> Option<Finding> {
         self.during(Time::ZERO, Time::MAX).find_map(|event| match &event.fact {
             Fact::Failed(_, failure) => {
                 failure.0.position(id).and_then(|_| self.chain(|it| Some(it.failure(event, failure))))
@@ -65,7 +65,7 @@ impl<'a> Facts<'a> {
         })
     }
 
-    fn fate(&'a self, partition: PartitionIndex, appended: Found<'a, Append>, offset: Offset) -> Chain {
+    fn fate(&'a self, partition: PartitionIndex, appended: Found<'a, Append>, offset: Offset) -> Finding {
         let record = self.record_name(partition, appended.1, offset);
         let mut inquiry = Inquiry::new(self);
         let place = RecordPlace { partition, appended, offset };
@@ -88,13 +88,16 @@ impl<'a> Facts<'a> {
             inquiry.mishap(partition, offset).or_else(|| inquiry.repeated_output(&record, &place))
         {
             inquiry.tell_share_steps(&self.share_steps(&place));
-            let chain = inquiry.conclude(&harm);
-            let more = self.outside_story(&record, &place).into_iter().flat_map(|story| story.steps);
-            let more = Vec::from_iter(more.filter(|step| !chain.steps.contains(step)));
-            let mut steps = [chain.steps, more].concat();
-            steps.stable_sort_by_key(|step| step.at_ns);
-            return Chain { steps, ..chain };
+            let mut finding = inquiry.conclude(&harm);
+            for step in self.outside_story(&record, &place).into_iter().flat_map(|story| story.chain.steps) {
+                if !finding.steps.contains(&step) {
+                    finding.steps.push(step);
+                }
+            }
+            finding.steps.stable_sort_by_key(|step| step.at_ns);
+            return finding;
         }
+
         if let Some(story) = self.outside_story(&record, &place) {
             return story;
         }

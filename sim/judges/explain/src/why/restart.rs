@@ -41,7 +41,8 @@ impl Inquiry<'_> {
             }));
 
             for (event, step) in steps.iter().take(STEPS_MAX) {
-                if !self.has_said(step) {
+                let is_told = matches!(event.fact, Fact::Injected(index) if self.told.contains(&roster.faults[index].span));
+                if !is_told {
                     self.say(event.at, step);
                 }
             }

@@ -6,6 +6,7 @@ use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 use super::facts::Found;
+use super::finding::Damage;
 use super::inquiry::Inquiry;
 use crate::describe::{between, when};
 use crate::{Append, Attempt, BatchId, Event, HostIndex, PartitionIndex, RecordRange, RequestOutcome};
@@ -25,8 +26,10 @@ impl<'a> Inquiry<'a> {
         let ((written, first), (rewritten, again)) = pairs.find(|&(found @ (_, first), (_, again))| {
             let is_asked_for =
                 offset.is_none_or(|it| first.offsets.contains(it) || again.offsets.contains(it));
-            // If an election dropped the first copy, the retry is the only one.
-            is_asked_for && facts.loss_of(partition, found, first.offsets.first).is_none()
+            // A deposed leader's copy never counts. If an election dropped the first copy, the retry is the only one.
+            is_asked_for
+                && again.epoch >= first.epoch
+                && facts.loss_of(partition, found, first.offsets.first).is_none()
         })?;
 
         let position_in =
@@ -34,6 +37,7 @@ impl<'a> Inquiry<'a> {
         let position = position_in(first).or_else(|| position_in(again)).unwrap_or(0);
         let record = facts.record_name(partition, first, first.offsets.first + position);
         self.is_about(Trouble::Duplicated);
+        self.explains(Damage::WrittenTwice(partition, first.offsets.first + position));
         self.began_by(rewritten.at);
         self.tell(written);
 
@@ -83,6 +87,7 @@ impl<'a> Inquiry<'a> {
         })?;
 
         self.is_about(Trouble::OutOfOrder);
+        self.explains(Damage::OutOfOrder(partition, late.offsets.first));
         self.began_by(appended.at);
         self.failed_attempts(partition, late.batch);
         let order = format!(
@@ -100,6 +105,7 @@ impl<'a> Inquiry<'a> {
         let from = records.intended;
         let client = self.roster.host(event.host);
         self.is_about(Trouble::Failed);
+        self.explains(Damage::Failed(*records));
         self.began_by(event.at);
 
         self.say(

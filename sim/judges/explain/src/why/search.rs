@@ -1,11 +1,12 @@
 //! Picks the example of a harm to explain, when the question does not name one.
 
 use trial_node::{Offset, Span, Time};
-use trial_run_record::{Chain, OutageKind, RunRecord};
+use trial_run_record::{OutageKind, RunRecord};
 use trial_sorted::SortedSet;
 use trial_wire::ApiKey;
 
 use super::facts::{Facts, pick};
+use super::finding::Finding;
 use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use crate::{Fact, PartitionIndex};
@@ -15,7 +16,7 @@ impl<'a> Facts<'a> {
         self.roster.hosts.iter().filter_map(|host| host.group.as_deref()).collect()
     }
 
-    pub(super) fn any_loss(&'a self, record: &'a RunRecord) -> Option<Chain> {
+    pub(super) fn any_loss(&'a self, record: &'a RunRecord) -> Option<Finding> {
         let audited = record.lost.first().and_then(|lost| {
             self.loss_at(self.roster.find_partition(&lost.partition).ok()?, Offset(lost.offset))
         });
@@ -28,25 +29,25 @@ impl<'a> Facts<'a> {
             .or_else(|| losing.find_map(|group| self.any_dropped(group)))
     }
 
-    pub(super) fn any_dropped(&'a self, group: &'a str) -> Option<Chain> {
+    pub(super) fn any_dropped(&'a self, group: &'a str) -> Option<Finding> {
         self.in_any_input(group, &|it, input| it.no_output(input, self.first_dropped(input)?))
     }
 
-    pub(super) fn any_duplicate(&'a self, record: &'a RunRecord) -> Option<Chain> {
+    pub(super) fn any_duplicate(&'a self, record: &'a RunRecord) -> Option<Finding> {
         let mut repeating = record.pipelines.iter().filter(|it| it.duplicated > 0);
         let by_retry = self.in_any_partition(&|it, partition| it.duplicate(partition, None));
         by_retry.or_else(|| repeating.find_map(|it| self.any_read_again(&it.group)))
     }
 
-    pub(super) fn any_read_again(&'a self, group: &'a str) -> Option<Chain> {
+    pub(super) fn any_read_again(&'a self, group: &'a str) -> Option<Finding> {
         self.in_any_input(group, &|it, input| it.read_again(input, self.first_repeated(input)?))
     }
 
-    pub(super) fn any_reordering(&'a self) -> Option<Chain> {
+    pub(super) fn any_reordering(&'a self) -> Option<Finding> {
         self.in_any_partition(&|it, partition| it.reordering(partition))
     }
 
-    pub(super) fn any_failure(&'a self) -> Option<Chain> {
+    pub(super) fn any_failure(&'a self) -> Option<Finding> {
         let (event, failure) = pick!(self.during(Time::ZERO, Time::MAX), Fact::Failed(_, it) => it).next()?;
         self.chain(|it| Some(it.failure(event, failure)))
     }
@@ -56,7 +57,7 @@ impl<'a> Facts<'a> {
         record: &RunRecord,
         partition: Option<PartitionIndex>,
         at: Option<Time>,
-    ) -> Option<Chain> {
+    ) -> Option<Finding> {
         let name = partition.map(|it| self.roster.partition(it));
         let outages = record.outages.iter().filter(|it| {
             name.as_ref().is_none_or(|name| it.partitions.contains(name))
@@ -77,7 +78,7 @@ impl<'a> Facts<'a> {
         partition: Option<PartitionIndex>,
         at: Option<Time>,
         near: Option<Span>,
-    ) -> Option<Chain> {
+    ) -> Option<Finding> {
         let partitions = partition.map_or_else(|| self.roster.all_partitions(), |it| vec![it]);
         let writes = partitions.into_iter().flat_map(|partition| self.writes(partition));
         let waiting =
@@ -93,7 +94,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Explains a client's slowest request other than Produce, and other than a Fetch that merely waited for data.
-    pub(super) fn slowest_request(&'a self, at: Option<Time>) -> Option<Chain> {
+    pub(super) fn slowest_request(&'a self, at: Option<Time>) -> Option<Finding> {
         let ended = self.during(at.unwrap_or_default(), Time::MAX);
         let calls = pick!(ended, Fact::Ended(call, _) if call.api != ApiKey::Produce as i16 => call).filter(
             |(event, call)| {
@@ -116,7 +117,7 @@ impl<'a> Facts<'a> {
     fn in_any_partition(
         &'a self,
         inquire: &dyn Fn(&mut Inquiry<'a>, PartitionIndex) -> Option<String>,
-    ) -> Option<Chain> {
+    ) -> Option<Finding> {
         self.roster.all_partitions().into_iter().find_map(|partition| self.chain(|it| inquire(it, partition)))
     }
 
@@ -124,7 +125,7 @@ impl<'a> Facts<'a> {
         &'a self,
         group: &'a str,
         inquire: &dyn Fn(&mut Inquiry<'a>, GroupInput<'a>) -> Option<String>,
-    ) -> Option<Chain> {
+    ) -> Option<Finding> {
         self.in_any_partition(&|it, partition| inquire(it, GroupInput { group, partition }))
     }
 }

@@ -8,6 +8,7 @@ use trial_run_record::{
 use trial_text::format::counted;
 
 use super::facts::pick;
+use super::finding::Damage;
 use super::inquiry::Inquiry;
 use crate::describe::when;
 use crate::{Fact, Injection};
@@ -18,6 +19,7 @@ impl Inquiry<'_> {
         let Mishandled { how, by, .. } = entry;
         let first = Time(entry.first_ns);
         self.is_about(Trouble::Mishandled { how: *how, by: by.clone() });
+        self.explains(Damage::Mishandled { how: *how, by: by.clone() });
         self.began_by(first);
 
         if let Some(input) = &entry.input {

@@ -1,10 +1,11 @@
 //! Says what the verdict of a green session covers, and what it does not.
 
 use trial_node::Time;
-use trial_run_record::{Chain, OutsideTraffic, RunRecord};
+use trial_run_record::{OutsideTraffic, RunRecord};
 use trial_text::format::counted;
 
 use super::facts::{Facts, pick};
+use super::finding::Finding;
 use super::inquiry::Inquiry;
 use crate::{Fact, Intent};
 
@@ -13,7 +14,7 @@ const FAULTS_MAX: usize = 20;
 
 impl<'a> Facts<'a> {
     /// Returns `None` unless external clients have sent requests.
-    pub(super) fn green_session(&'a self, record: &RunRecord) -> Option<Chain> {
+    pub(super) fn green_session(&'a self, record: &RunRecord) -> Option<Finding> {
         record.outside.as_ref().filter(|outside| outside.requests > 0)?;
         let end = self.roster.end;
         let mut inquiry = Inquiry::new(self);

@@ -1,11 +1,12 @@
 //! Tells what share groups did with a record, and why they delivered records again or gave up on them.
 
 use trial_node::{Offset, Span, Time};
-use trial_run_record::{Chain, Mishandling, ShareGroupRecord};
+use trial_run_record::{Mishandling, ShareGroupRecord};
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, counted, listed};
 
 use super::facts::{Facts, Found, before, pick};
+use super::finding::Finding;
 use super::inquiry::Inquiry;
 use super::outside::RecordPlace;
 use crate::describe::when;
@@ -46,7 +47,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Tells of the first records that left the log before a share group was done with them.
-    pub(super) fn skipped_by_share_group(&'a self) -> Option<Chain> {
+    pub(super) fn skipped_by_share_group(&'a self) -> Option<Finding> {
         let all = self.during(Time::ZERO, Time::MAX);
         let (event, records) =
             pick!(all, Fact::Shared(_, it) if it.deed == ShareDeed::Skipped => it).next()?;

@@ -6,6 +6,7 @@ use trial_text::format::span;
 use trial_wire::ApiKey;
 
 use super::facts::{Facts, Found, pick};
+use super::finding::Damage;
 use super::inquiry::Inquiry;
 use crate::describe::{api, between, list, when};
 use crate::{Append, Attempt, Event, Fact, HostIndex, PartitionIndex, RequestOutcome, SentRequest};
@@ -101,6 +102,7 @@ impl<'a> Inquiry<'a> {
 
         let name = self.roster.partition(partition);
         self.is_about(Trouble::SlowWrite { partition: name, from_ns: write.from.0, to_ns: done.0 });
+        self.explains(Damage::SlowWrite(partition, write.offset));
         self.began_by(done);
 
         let leader = attempt.to;

@@ -1,10 +1,11 @@
 //! Explains why a group read nothing although records were waiting.
 
 use trial_node::{Span, Time};
-use trial_run_record::{Chain, GroupFigures, Outage, OutageKind, ShareGroupRecord, Trouble};
+use trial_run_record::{GroupFigures, Outage, OutageKind, ShareGroupRecord, Trouble};
 use trial_sorted::Sort;
 
 use super::facts::{Facts, pick};
+use super::finding::Finding;
 use super::inquiry::Inquiry;
 use crate::describe::{between, when};
 use crate::proof::SCHEDULE;
@@ -15,7 +16,7 @@ const BUSY_MAX: usize = 2;
 
 impl<'a> Facts<'a> {
     /// Explains the longest wait of any group, or of the one with this id or name.
-    pub(super) fn stalls(&'a self, name: Option<&str>) -> Result<Vec<Chain>, LookupError> {
+    pub(super) fn stalls(&'a self, name: Option<&str>) -> Result<Vec<Finding>, LookupError> {
         let all = &self.record.groups;
         let mut others = self.other_groups();
         let ids = all.iter().map(|it| it.group.as_deref().unwrap_or(&it.name)).chain(others.iter().copied());
@@ -47,7 +48,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Explains the longest stall of consumers or outage of a share group. Also returns its length in ns.
-    pub(super) fn longest_stall(&'a self, name: Option<&str>) -> Option<(u64, Chain)> {
+    pub(super) fn longest_stall(&'a self, name: Option<&str>) -> Option<(u64, Finding)> {
         let groups = self.record.groups.iter().filter(|it| name.is_none_or(|name| is_meant(it, name)));
         let stalls = groups.flat_map(|group| group.stalls.iter().map(move |it| (group, *it)));
         let stall = stalls.max_by_key(|(_, (from, to))| to - from);

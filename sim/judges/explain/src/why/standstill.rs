@@ -4,11 +4,11 @@
 use std::collections::VecDeque;
 
 use trial_node::{DecisionEffect, Offset, Span, Time};
-use trial_run_record::Chain;
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::MOMENT;
 use super::facts::{Facts, before, pick};
+use super::finding::Finding;
 use super::inquiry::Inquiry;
 use crate::describe::{between, when};
 use crate::{BatchKind, Fact, PartitionIndex, ShareDeed};
@@ -139,7 +139,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Tells what happened to the group meanwhile. No rerun measures such a wait, so it blames nothing.
-    pub(super) fn standstill_chain(&'a self, wait: Standstill<'a>) -> Chain {
+    pub(super) fn standstill_chain(&'a self, wait: Standstill<'a>) -> Finding {
         let Standstill { group, from, to, .. } = wait;
         let mut inquiry = Inquiry::new(self);
         inquiry.tell_faults(&|it| it.overlaps(before(from, LENGTH_MIN), to));

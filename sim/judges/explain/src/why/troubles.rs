@@ -6,10 +6,11 @@
 use std::cmp::Reverse;
 
 use trial_node::Time;
-use trial_run_record::{Chain, Expectation, GroupFigures, IncidentSymptom, Subject, ViolationRecord};
+use trial_run_record::{Expectation, GroupFigures, IncidentSymptom, Subject, ViolationRecord};
 use trial_sorted::{Sort, SortedSet};
 
 use super::facts::{Facts, pick};
+use super::finding::{Damage, Finding};
 use crate::Fact;
 use crate::damage::{Piece, pieces};
 
@@ -19,13 +20,13 @@ const TROUBLES_MAX: usize = 3;
 
 /// The chain of a trouble's first piece, and all its pieces.
 struct Separate<'a> {
-    chain: Chain,
+    chain: Finding,
     pieces: Vec<Piece<'a>>,
 }
 
 impl<'a> Facts<'a> {
     /// Explains the violations with the property and the cause of `first`.
-    pub(super) fn troubles_of_violation(&'a self, first: &ViolationRecord) -> Vec<Chain> {
+    pub(super) fn troubles_of_violation(&'a self, first: &ViolationRecord) -> Vec<Finding> {
         let mut seen = SortedSet::new();
         let mut troubles = Vec::new();
         let mut others = Vec::new();
@@ -50,7 +51,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Explains each wait that breaks a bound, or each trouble that adds to a count. Returns nothing unless there are several.
-    pub(super) fn troubles_of_unmet(&'a self, expectation: &Expectation) -> Vec<Chain> {
+    pub(super) fn troubles_of_unmet(&'a self, expectation: &Expectation) -> Vec<Finding> {
         let Expectation { id, subject, .. } = expectation;
         // A promise counts only some parts of a wait.
         let is_wait = matches!(subject, Subject::LongestOutage | Subject::WriteOutage);
@@ -84,7 +85,7 @@ impl<'a> Facts<'a> {
         &'a self,
         expectation: &'a Expectation,
         symptom: &IncidentSymptom,
-    ) -> Chain {
+    ) -> Finding {
         let subject =
             if expectation.subject == Subject::Failed { &Subject::Failed } else { &Subject::LongestOutage };
         let is_there = |piece: &Piece<'_>| {
@@ -100,14 +101,14 @@ impl<'a> Facts<'a> {
             there.max_by_key(|(_, it)| it.size).and_then(|(index, piece)| self.trace(subject, index, &piece));
 
         let words = IncidentSymptom { partition: None, lasted_ns: None, ..symptom.clone() }.in_words();
-        renamed(
-            traced.unwrap_or_else(|| self.unmet_as_one(self.record, expectation)),
-            &format!("The run had {words} ({})", expectation.found),
-        )
+        let mut finding = traced.unwrap_or_else(|| self.unmet_as_one(self.record, expectation));
+        finding.damage = Some(Damage::Symptom(expectation.id.clone()));
+        finding.rename(&format!("The run had {words} ({})", expectation.found));
+        finding
     }
 
     /// Explains the piece at `index` of [`pieces`].
-    fn trace(&'a self, subject: &Subject, index: usize, piece: &Piece<'_>) -> Option<Chain> {
+    fn trace(&'a self, subject: &Subject, index: usize, piece: &Piece<'_>) -> Option<Finding> {
         let partition = piece.partition.and_then(|name| self.roster.find_partition(name).ok());
         let (from, to) = piece.period.unwrap_or_default();
         match subject {
@@ -137,7 +138,7 @@ impl<'a> Facts<'a> {
 }
 
 /// Tells each chain what belongs to the other troubles, or to the pieces that are explained `elsewhere`.
-fn chains_of(troubles: &[Separate<'_>], elsewhere: &[Piece<'_>]) -> Vec<Chain> {
+fn chains_of(troubles: &[Separate<'_>], elsewhere: &[Piece<'_>]) -> Vec<Finding> {
     let all = || troubles.iter().flat_map(|it| &it.pieces).chain(elsewhere);
     let chains = troubles.iter().take(TROUBLES_MAX).map(|Separate { chain, pieces }| {
         let mut chain = chain.clone();
@@ -150,21 +151,18 @@ fn chains_of(troubles: &[Separate<'_>], elsewhere: &[Piece<'_>]) -> Vec<Chain> {
         chain.apart_from.places = Vec::from_iter(SortedSet::from_iter(places.cloned()));
         chain.apart_from.periods = Vec::from_iter(SortedSet::from_iter(periods));
 
-        let has_twin = troubles.iter().filter(|it| it.chain.harm == chain.harm).count() > 1;
-        match pieces[0].places.first().filter(|_| has_twin).map(|place| format!("{} ({place})", chain.harm)) {
-            Some(harm) => renamed(chain, &harm),
-            None => chain,
+        let has_twin = troubles.iter().filter(|other| other.chain.has_damage_of(&chain)).count() > 1;
+        if has_twin && let Some(place) = pieces[0].places.first() {
+            let harm = format!("{} ({place})", chain.harm);
+            chain.place = Some(place.clone());
+            chain.rename(&harm);
         }
+        chain
     });
     chains.collect()
 }
 
-fn renamed(chain: Chain, harm: &str) -> Chain {
-    let harm = crate::describe::printable(harm).into_owned();
-    Chain { headline: chain.headline.replacen(&chain.harm, &harm, 1), harm, ..chain }
-}
-
-fn add<'a>(troubles: &mut Vec<Separate<'a>>, chain: Chain, piece: Piece<'a>) {
+fn add<'a>(troubles: &mut Vec<Separate<'a>>, chain: Finding, piece: Piece<'a>) {
     match troubles.iter_mut().find(|known| known.has(&chain, &piece)) {
         Some(known) => known.pieces.push(piece),
         None => troubles.push(Separate { chain, pieces: vec![piece] }),
@@ -173,11 +171,11 @@ fn add<'a>(troubles: &mut Vec<Separate<'a>>, chain: Chain, piece: Piece<'a>) {
 
 impl Separate<'_> {
     /// Returns true if a piece has the same origin, or if no measure could tell it from this trouble.
-    fn has(&self, chain: &Chain, piece: &Piece<'_>) -> bool {
+    fn has(&self, chain: &Finding, piece: &Piece<'_>) -> bool {
         let is_then = |own: &Piece<'_>| piece.period.is_some_and(|period| own.overlaps(period));
         let is_there =
             |own: &Piece<'_>| own.places == piece.places || own.places.is_empty() || piece.places.is_empty();
-        if chain.headline == self.chain.headline
+        if chain.is_same(&self.chain)
             || self.pieces.iter().any(|own| is_there(own) && (own.period.is_none() || is_then(own)))
         {
             return true;

@@ -5,6 +5,7 @@ use trial_node::{CauseKind, Offset, Property, Symptom, Time};
 use trial_run_record::{RunRecord, Trouble, ViolationFacts, ViolationRecord};
 
 use super::facts::pick;
+use super::finding::Damage;
 use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use super::loss::Loss;
@@ -41,6 +42,7 @@ impl<'a> Inquiry<'a> {
             return harm;
         }
         if let Some(harm) = self.failed_service(violation).or_else(|| self.account_of(violation)) {
+            self.explains(damage_of(violation));
             return harm;
         }
 
@@ -48,6 +50,8 @@ impl<'a> Inquiry<'a> {
         if violation.is_about_recovery() {
             self.lasting_error(violation);
             self.no_recovery(place.partition, violation.facts.group.as_deref(), record);
+            self.explains(damage_of(violation));
+
             let ViolationFacts { harm, pending, .. } = &violation.facts;
             return pending.as_ref().map_or(harm.clone(), |pending| format!("{harm} ({})", pending.summary));
         }
@@ -59,9 +63,10 @@ impl<'a> Inquiry<'a> {
             self.last_milestones(place.partition, at);
         }
 
-        // One headline for all violations with one cause, so that their chains merge.
+        // All violations with one cause explain the same damage, so that their chains merge.
         let gravest = gravest(violation, &record.violations);
         self.finding(gravest);
+        self.explains(damage_of(gravest));
         gravest.facts.harm.clone()
     }
 
@@ -200,6 +205,10 @@ impl<'a> Inquiry<'a> {
         self.circumstances(at);
         self.dead_end(at, "no recorded event or known bug of Kafka accounts for this violation");
     }
+}
+
+fn damage_of(violation: &ViolationRecord) -> Damage {
+    Damage::Violation { property: violation.property.clone(), pending: violation.facts.pending.clone() }
 }
 
 /// Returns the gravest violation with the same known cause as `violation`. A failure to recover is none of them,

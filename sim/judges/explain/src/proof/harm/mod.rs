@@ -5,6 +5,8 @@ mod evasion;
 mod waits;
 mod words;
 
+use std::cmp::Reverse;
+
 use trial_node::kafka_fault::LOSS;
 use trial_node::{Property, Symptom};
 use trial_run_record::{
@@ -143,8 +145,21 @@ impl<'a> Harm<'a> {
             Trouble::Outage { name, .. } | Trouble::Stall { group: name, .. } => Some(name),
             Trouble::Lag { .. } => Some(&self.lag(self.original)?.name),
             Trouble::SlowWrite { partition, .. } => Some(partition.rsplit_once('-')?.0),
-            _ => self.original.longest_outage().filter(|_| self.is_wait()).map(|outage| &*outage.name),
+            _ if self.is_wait() => Some(&self.longest_own_outage()?.name),
+            _ => None,
         }
+    }
+
+    /// Like [`RunRecord::longest_outage`], but without the places of other troubles.
+    fn longest_own_outage(&self) -> Option<&'a Outage> {
+        let own = self.original.noticed_outages().filter(|outage| !self.others.places.contains(&outage.name));
+        own.min_by_key(|outage| {
+            (
+                outage.kind > OutageKind::Group,
+                Reverse(outage.length_ns(self.original.simulated_ns)),
+                outage.kind,
+            )
+        })
     }
 
     /// Returns true if clients could not do their work. Only then is it worth trading safety for anything.
