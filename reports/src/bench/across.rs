@@ -12,11 +12,14 @@ pub(super) struct Slot<'a> {
     pub(super) is_overloaded: bool,
 }
 
+/// Reads the length of a bar and its label from one workload of a run.
+type ReadFigure<'a> = dyn Fn(&BenchRun, &LoadResult) -> Option<(f64, String)> + 'a;
+
 /// Charts a workload's throughput and latency for each setting, or for each repetition of the only setting.
 pub(super) fn sweep(record: &BenchRecord, workload: &str) -> String {
     let pooled = record.pooled();
     let record = if pooled.runs.len() > 1 { &pooled } else { record };
-    let measure = |name, of: &dyn Fn(&BenchRun, &LoadResult) -> Option<(f64, String)>| {
+    let measure = |name, of: &ReadFigure<'_>| {
         let cell = |run: &BenchRun| of(run, run.loads.iter().find(|load| load.name == workload)?);
         Measure { name, cells: record.runs.iter().map(cell).collect(), is_on_phone: true }
     };

@@ -5,19 +5,14 @@
 
 use maud::{Markup, PreEscaped, Render, html};
 
-use crate::layout::{prose, unmarked};
+use crate::layout::{is_unprintable, prose, unmarked};
 
 /// A user's text, without the characters that are invalid in HTML even when escaped.
 pub struct Printable<T>(pub T);
 
 impl<T: AsRef<str>> Render for Printable<T> {
     fn render_to(&self, buffer: &mut String) {
-        let is_invalid = |c: char| match c {
-            '\n' | '\t' => false,
-            '\u{fffe}' | '\u{ffff}' => true,
-            _ => c.is_control(),
-        };
-        self.0.as_ref().replace(is_invalid, "\u{fffd}").render_to(buffer);
+        self.0.as_ref().replace(is_unprintable, "\u{fffd}").render_to(buffer);
     }
 }
 

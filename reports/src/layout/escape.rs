@@ -1,26 +1,9 @@
 //! Makes markup of sentences. `maud` escapes them.
 
-use std::fmt;
-
 use maud::{Markup, html};
-
-/// Displays text with HTML escaping, safe for both element content and quoted attributes.
-#[derive(Clone, Copy, Debug)]
-pub struct Escaped<'a>(&'a str);
 
 /// The characters that XML forbids, besides control characters.
 pub(crate) const NOT_IN_XML: [char; 2] = ['\u{fffe}', '\u{ffff}'];
-
-/// Escapes untrusted text.
-pub fn esc(text: &str) -> Escaped<'_> {
-    Escaped(text)
-}
-
-impl fmt::Display for Escaped<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&printable(html! { (self.0) }))
-    }
-}
 
 /// Finishes markup. It replaces control characters, which are invalid in HTML even when escaped.
 pub fn printable(markup: Markup) -> String {
@@ -34,8 +17,11 @@ pub fn printable(markup: Markup) -> String {
             [_, after @ ..] => rest = after,
         }
     }
-    let is_invalid = |c: char| (c.is_control() && !matches!(c, '\n' | '\t')) || NOT_IN_XML.contains(&c);
-    markup.0.replace(is_invalid, "\u{fffd}")
+    markup.0.replace(is_unprintable, "\u{fffd}")
+}
+
+pub(crate) fn is_unprintable(letter: char) -> bool {
+    (letter.is_control() && !matches!(letter, '\n' | '\t')) || NOT_IN_XML.contains(&letter)
 }
 
 /// Shows the `quoted` parts of sentences as code.

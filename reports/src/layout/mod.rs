@@ -8,8 +8,8 @@ mod figures;
 mod html;
 mod length;
 
-pub use escape::{Escaped, esc, marked, printable, prose};
-pub(crate) use escape::{NOT_IN_XML, quoted_parts, unmarked};
+pub(crate) use escape::{NOT_IN_XML, is_unprintable, quoted_parts, unmarked};
+pub use escape::{marked, printable, prose};
 pub use figures::{Tile, by_screen, strip, tiles};
 pub use html::{ToHtml, blocks_to_html, scrolling};
 pub use length::Length;

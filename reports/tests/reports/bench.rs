@@ -100,7 +100,7 @@ fn sweep_of(setting: &str, values: &[&str]) -> BenchRecord {
 }
 
 fn picture(record: &BenchRecord, subject: BenchSubject) -> String {
-    let html = trial_reports::bench_html(record, &explained(record, subject));
+    let html = trial_reports::bench_html(&explained(record, subject));
     let (_, bars) = html.split_once("class=\"bars\"").unwrap();
     bars.split_once("</figure>").unwrap().0.to_owned()
 }
