@@ -1,7 +1,7 @@
 //! Turns a run's record into HTML, CSV and JSON reports.
 //!
 //! [`RunRecord`] holds all results of a run; `docs/schemas/run.json` describes its JSON form. [`run_files`] renders
-//! it as `report.html` (self-contained), `summary.md`, `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
+//! it as `report.html` (self-contained), `trial-summary.md`, `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
 //! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
 //! or the environment.
 //!
@@ -35,7 +35,7 @@ pub use trial_run_record::*;
 pub const PAGE_FILE: &str = "report.html";
 
 /// The answer as Markdown, which lies beside each page.
-pub const MARKDOWN_FILE: &str = "summary.md";
+pub const MARKDOWN_FILE: &str = "trial-summary.md";
 
 /// The names and texts of a report's files, in the order in which to write them.
 pub type ReportFiles = Vec<(String, String)>;

@@ -17,7 +17,7 @@ pub fn files(record: &SizeRecord) -> ReportFiles {
     let json = serde_json::to_string_pretty(record).expect("a record has string keys only");
     let mut files = vec![(SIZE_FILE.to_owned(), json + "\n")];
     files.extend(to_strimzi(record).map(|yaml| (STRIMZI_FILE.to_owned(), yaml)));
-    files.push((MARKDOWN_FILE.to_owned(), verdict::answer(record, Length::Full).to_markdown()));
+    files.push((MARKDOWN_FILE.to_owned(), verdict::answer(record, Length::Brief).to_markdown()));
     files.push((PAGE_FILE.to_owned(), to_html(record)));
     files
 }

@@ -51,6 +51,10 @@ impl TestRecord {
         if self.verdict == Verdict::Pass {
             answer.notes.paragraphs("not checked", self.limits());
         }
+        // The terminal leaves them out beside a failure, and the page has a section for them.
+        if self.verdict == Verdict::Fail {
+            answer.warnings.extend(self.warnings());
+        }
         answer.to_markdown()
     }
 

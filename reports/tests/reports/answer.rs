@@ -78,6 +78,6 @@ fn the_checkers_do_not_seem_to_deny_a_loss() {
 #[test]
 fn markdown_has_the_whole_answer() {
     let files = trial_reports::run_files(&records::unclean());
-    let (_, markdown) = files.iter().find(|(name, _)| name == "summary.md").unwrap();
-    expect_test::expect_file!["../golden/summary.md"].assert_eq(markdown);
+    let (_, markdown) = files.iter().find(|(name, _)| name == "trial-summary.md").unwrap();
+    expect_test::expect_file!["../golden/trial-summary.md"].assert_eq(markdown);
 }

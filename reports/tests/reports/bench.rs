@@ -263,7 +263,7 @@ fn each_file_has_its_name_and_the_page_comes_last() {
         "latency.csv",
         "runs.csv",
         "series.csv",
-        "summary.md",
+        "trial-summary.md",
     ];
     assert_eq!(names, expected);
 }

@@ -246,7 +246,7 @@ fn each_file_has_its_name_and_the_page_comes_last() {
         ("report.html", to_html(&record)),
     ];
     let mut files = run_files(&record);
-    assert_eq!(files.remove(5).0, "summary.md");
+    assert_eq!(files.remove(5).0, "trial-summary.md");
     assert_eq!(files, expected.map(|(name, text)| (name.to_owned(), text)));
 }
 

@@ -1,6 +1,6 @@
 //! `trial debug`: steps through a run, forwards and backwards.
 
-use std::io::{BufRead, BufReader, IsTerminal, Read, Write};
+use std::io::{BufRead, BufReader, IsTerminal, Write};
 
 use anyhow::{Context, Result};
 use clap::Args;
@@ -39,10 +39,13 @@ pub fn debug(args: &DebugArgs) -> Result<bool> {
         debugger.goto(at).context("--at")?;
     }
 
-    let is_typed = std::io::stdin().is_terminal();
-    // The search for a byte order mark waits for three bytes, and a typed line may be shorter.
-    let source: Box<dyn Read> =
-        if is_typed { Box::new(std::io::stdin()) } else { Box::new(utf8_stream(std::io::stdin())) };
+    let mut stdin = std::io::stdin().lock();
+    let is_typed = stdin.is_terminal();
+    if is_typed {
+        Box::new(std::io::stdin())
+    } else {
+        Box::new(utf8_stream(std::io::stdin()))
+    };
     let mut input = BufReader::new(source);
     if is_typed {
         say!(
@@ -52,6 +55,11 @@ pub fn debug(args: &DebugArgs) -> Result<bool> {
             recording.roster.end
         );
     }
+
+    // The search for a byte order mark waits for three bytes, and a first command such as `n` has only two.
+    let is_plain = is_typed || stdin.fill_buf().context("standard input")?.is_ascii();
+    let mut input: Box<dyn BufRead> =
+        if is_plain { Box::new(stdin) } else { Box::new(BufReader::new(utf8_stream(stdin))) };
 
     let mut last = String::new();
     loop {

@@ -7,21 +7,23 @@ use std::io::Read;
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
-/// The detector is slow, and ASCII tells it nothing. So it sees only those blocks of this size that hold more.
-const BLOCK_BYTES: usize = 1024;
-
-/// Decodes a file as a browser does: by its byte order mark, or else as UTF-8 or the likeliest older encoding.
-/// Marks at the start of later lines, left by joining files, are dropped too.
+/// Decodes a file by its byte order mark, or else as UTF-8 or the likeliest older encoding.
+///
+/// Each line is decoded alone, because files are joined, and appended to by other programs. A stray byte then cannot
+/// garble the other lines.
 pub fn decode_text(bytes: &[u8]) -> String {
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    for block in bytes.chunks(BLOCK_BYTES).filter(|block| !block.is_ascii()) {
-        detector.feed(block, false);
-    }
-    detector.feed(&[], true);
+    let mut narrow = Vec::with_capacity(bytes.len());
+    utf8_stream(bytes).read_to_end(&mut narrow).expect("memory can be read");
 
-    // A Western domain decides close calls for Latin-1, which Java assumes for properties.
-    let (text, ..) = detector.guess(Some(b"de"), Utf8Detection::Allow).decode(bytes);
-    text.replace("\n\u{feff}", "\n")
+    let mut text = String::with_capacity(narrow.len());
+    for line in narrow.split_inclusive(|byte| *byte == b'\n') {
+        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+        detector.feed(line, true);
+        // A Western domain decides close calls for Latin-1, which Java assumes for properties.
+        let (decoded, ..) = detector.guess(Some(b"de"), Utf8Detection::Allow).decode(line);
+        text += &decoded;
+    }
+    text
 }
 
 /// Turns a stream with a byte order mark into UTF-8 without it, so that it can be cut at line breaks. Any other stream
@@ -48,11 +50,9 @@ mod tests {
     }
 
     #[test]
-    fn a_character_may_span_two_blocks() {
-        for padding in BLOCK_BYTES - 4..=BLOCK_BYTES {
-            let text = format!("{}🚲{}µ", "a".repeat(padding), "b".repeat(3 * BLOCK_BYTES));
-            assert!(decode_text(text.as_bytes()) == text, "{padding}");
-        }
+    fn a_stray_byte_leaves_the_other_lines_alone() {
+        let bytes = [b"# caf\xe9\n", "city=Zürich\n障害\n".as_bytes(), &"µs".as_bytes()[..1]].concat();
+        assert!(decode_text(&bytes).starts_with("# café\ncity=Zürich\n障害\n"));
     }
 
     #[test]

@@ -68,6 +68,7 @@ fn read(pipe: &mut dyn BufRead, lines: &mut usize) -> Result<Option<Typed>> {
     let mut input = pipe.take((STATEMENT_MIB_MAX << 20) as u64);
     let mut line = Vec::new();
     while input.read_until(b'\n', &mut line)? > 0 {
+        ensure!(!line.contains(&0), "standard input is not text; expected SQL statements in UTF-8");
         let may_end = text.is_empty() || line.contains(&b';');
         text += &decode_text(&line).replace("\r\n", "\n");
         line.clear();

@@ -1,6 +1,6 @@
 //! `trial test`: reads what to test, lets `trial_app_test` make the test cases, and reports them.
 //!
-//! A new test first removes `report.html`, `test.json` and the recordings, `tries/*.trial`.
+//! A new test first removes `report.html`, `trial-summary.md`, `test.json` and the recordings, `tries/*.trial`.
 //!
 //! `--input FILE` takes text in UTF-8, UTF-16 or Latin-1, with any line ends. `-` is standard input.
 //!

@@ -64,7 +64,7 @@ fn a_consumer_group_uses_one_worker_per_partition() {
     assert_eq!([share.state, consumer.state], [RunState::Sustained, RunState::Overloaded]);
     assert_eq!(consumer.idle_hundredths / 10, 30);
 
-    for shown in [summary, read("report.html").replace('\u{a0}', " "), read("summary.md")] {
+    for shown in [summary, read("report.html").replace('\u{a0}', " "), read("trial-summary.md")] {
         for expected in ["in simulated time", "The consumer group fell behind", "3 of its 4 workers"] {
             assert!(shown.contains(expected), "{expected}: {shown}");
         }

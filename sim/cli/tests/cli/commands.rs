@@ -285,7 +285,7 @@ fn a_passing_run_prints_a_summary_and_writes_a_report() {
     expect_file!["../golden/run.txt"].assert_eq(&steady(&text(&output.stdout), &folder));
     for name in [
         "report.html",
-        "summary.md",
+        "trial-summary.md",
         "record.json",
         "series.csv",
         "latency.csv",

@@ -106,7 +106,9 @@ fn every_command_leaves_the_users_files_and_refuses_only_a_name_that_it_needs() 
         let mut own = files(&folder);
         // The application of this test ends at once, so the test records a try, but never comes to its report.
         if said.contains("before it connected") {
-            own.extend(["test.json", "summary.md", "report.html"].map(|name| (name.to_owned(), Vec::new())));
+            own.extend(
+                ["test.json", "trial-summary.md", "report.html"].map(|name| (name.to_owned(), Vec::new())),
+            );
         } else {
             assert!(code < 2, "{line}: {said}");
         }

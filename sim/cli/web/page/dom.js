@@ -76,7 +76,11 @@ export function reportFrame(html) {
   element.addEventListener("load", () => {
     URL.revokeObjectURL(element.src);
     // This note sends the reader to `trial why`, for which the page has a button.
-    element.contentDocument?.querySelector("header.run > p.note")?.remove();
+    for (const label of element.contentDocument?.querySelectorAll("dt") ?? []) {
+      if (label.textContent !== "find a fix") continue;
+      label.nextElementSibling?.remove();
+      label.remove();
+    }
   });
   return element;
 }

@@ -132,6 +132,9 @@ fn follow_up(
         status.show("proving causes".to_owned());
         campaign.prove(pool)?;
     }
+    if results.no_reruns {
+        return Ok(());
+    }
     campaign.record_timelines(pool)
 }
 

@@ -42,7 +42,7 @@ const FILES: &[(&str, Sign, Option<Witness>)] = &[
     ("record.json", Schema, None),
     ("test.json", Schema, None),
     ("report.html", PAGE, None),
-    ("summary.md", Starts("<!-- Written by Trial. -->\n"), None),
+    ("trial-summary.md", Starts("<!-- Written by Trial. -->\n"), None),
     ("recipe.json", Starts("{\n  \"scenario\": \""), Some(is_recipe)),
     ("series.csv", Starts("from_ns,to_ns,sent_records,"), None),
     ("latency.csv", Starts("distribution,quantile_millionths,ns"), None),

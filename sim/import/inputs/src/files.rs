@@ -51,7 +51,10 @@ pub fn check_encoding(path: &Path, bytes: &[u8]) -> Result<(), ImportError> {
 /// Turns the bytes of a whole file into text.
 pub fn decode(path: &Path, bytes: &[u8]) -> Result<String, ImportError> {
     let text = trial_text::decode_text(bytes);
-    check_encoding(path, text.as_bytes())?;
+    // A PKCS#12 store starts like this, and holds its alias in UTF-16.
+    if !bytes.starts_with(&[0x30, 0x82]) {
+        check_encoding(path, text.as_bytes())?;
+    }
     Ok(text)
 }
 

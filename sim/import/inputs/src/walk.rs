@@ -62,6 +62,10 @@ impl Iterator for Walk<'_> {
                 // A folder can list names and still deny access to them.
                 Ok(entry) => match entry.path().metadata() {
                     Ok(_) => return Some(Ok(entry)),
+                    // A link that leads to itself hides nothing.
+                    Err(error) if entry.path_is_symlink() && error.kind() != ErrorKind::PermissionDenied => {
+                        continue;
+                    }
                     Err(error) => (entry.into_path(), error),
                 },
                 Err(error) => {

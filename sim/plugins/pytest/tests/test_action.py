@@ -52,10 +52,10 @@ def test_the_exit_code_and_the_summary_are_passed_on(tmp_path, stand_in, code, s
     assert (tmp_path / "summary").read_text() == f"    {summary}\n"
 
 
-@pytest.mark.parametrize(("written", "summary"), [(4_000_000_000, "## app: fail\n"), (0, "    app: FAIL\n")])
+@pytest.mark.parametrize(("written", "summary"), [(4_000_000_000, "## app: fail\n\n### Output\n\n    app: FAIL\n"), (0, "    app: FAIL\n")])
 def test_the_job_gets_the_markdown_of_this_test_but_not_of_an_earlier_one(tmp_path, stand_in, written, summary):
     stand_in(1, stdout="app: FAIL\n")
-    markdown = tmp_path / "summary.md"
+    markdown = tmp_path / "trial-summary.md"
     markdown.write_text("## app: fail\n")
     os.utime(markdown, (written, written))
 

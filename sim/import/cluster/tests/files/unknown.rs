@@ -123,6 +123,10 @@ fn a_file_in_utf_16_without_a_mark_is_skipped_or_refused() {
 
     let others = [("web/split.js", "line.split('\0')"), ("tools/program", "\x7fELF\0\0\0\0w\0i\0d\0e\0")];
     assert_has(&beside_sound(&others), &[NOTHING]);
+
+    let mut files = Vec::from_iter(SOUND.map(|(name, text)| (name, Vec::from(text))));
+    files.push(("secrets/keystore", [b"\x30\x82\x0a\x10".to_vec(), utf16("localhost")].concat()));
+    assert_has(&import(&files, &options), &["![[unknown]]"]);
 }
 
 #[test]

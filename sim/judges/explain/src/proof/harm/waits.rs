@@ -133,12 +133,10 @@ impl Harm<'_> {
     }
 
     /// Tells a fault by its time, since a rerun that lacks others numbers it anew. One that waits for a request comes
-    /// at a new time in each run, and is told by its hosts.
+    /// at a new time in each run, and is told by its description.
     fn is_among(&self, fault: &FaultSpan, originals: &[&FaultSpan]) -> bool {
         let is_timed = self.original.timeline.faults.iter().any(|it| it.from_ns == fault.from_ns);
-        originals
-            .iter()
-            .any(|it| if is_timed { it.from_ns == fault.from_ns } else { it.hosts == fault.hosts })
+        originals.iter().any(|it| if is_timed { it.from_ns == fault.from_ns } else { it.what == fault.what })
     }
 
     /// Takes the origin from the outage that covers most of a wait, or else from the faults at its start.

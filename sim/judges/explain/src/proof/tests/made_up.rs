@@ -18,9 +18,11 @@ pub const SCOPE: ProofScope = ProofScope {
     has_all_figures: false,
 };
 
+type Behavior<'a> = dyn Fn(&Repetition, &mut RunRecord) + 'a;
+
 pub struct MadeUp<'a> {
     /// Fills in the record of a run. A run without events comes to no verdict.
-    behave: Box<dyn Fn(&Repetition, &mut RunRecord) + 'a>,
+    behave: Box<Behavior<'a>>,
     pub scenario: String,
     pub chain: Chain,
     pub scope: ProofScope,
