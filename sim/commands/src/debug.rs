@@ -42,12 +42,6 @@ pub fn debug(args: &DebugArgs) -> Result<bool> {
     let mut stdin = std::io::stdin().lock();
     let is_typed = stdin.is_terminal();
     if is_typed {
-        Box::new(std::io::stdin())
-    } else {
-        Box::new(utf8_stream(std::io::stdin()))
-    };
-    let mut input = BufReader::new(source);
-    if is_typed {
         say!(
             "{}, seed {}, ends at {}. Type `help` for the commands.",
             record.scenario,
