@@ -1,7 +1,6 @@
 /* The shifted clock, and waits that follow it. For 64-bit Linux, with glibc or musl.
  * Types and prototypes are our own, because those of the two libcs differ in ways that the ABI does not. */
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/syscall.h>
@@ -39,7 +38,7 @@ extern char *dlerror(void);
 
 extern const char *const real_names[REAL_COUNT];
 void *real_function(int index);
-#define REAL(name) ((__typeof__(&name))real_function(REAL_##name))
+#define REAL(name) ((typeof(&name))real_function(REAL_##name))
 
 /* Returns the negated error number on failure. */
 long raw_syscall(long number, long a, long b, long c, long d, long e, long f);

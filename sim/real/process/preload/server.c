@@ -71,7 +71,7 @@ EXPORT int clock_gettime(int clock, Instant *now) {
     return 0;
 }
 
-EXPORT int gettimeofday(Instant *now, __attribute__((unused)) void *zone) {
+EXPORT int gettimeofday(Instant *now, [[maybe_unused]] void *zone) {
     if (now && !clock_gettime(REALTIME, now)) now->fraction /= 1000;
     return 0;
 }
@@ -219,7 +219,7 @@ EXPORT int rename(const char *from, const char *to) {
     return fails(from, -1, FAIL_WRITE) ? -1 : moved(from, syscall(SYS_renameat, HERE, from, HERE, to));
 }
 
-#define ALSO(other, name) EXPORT __typeof__(name) other __attribute__((alias(#name)));
+#define ALSO(other, name) EXPORT typeof(name) other __attribute__((alias(#name)));
 ALSO(fdatasync, fsync)
 ALSO(open64, open)
 ALSO(ftruncate64, ftruncate)

@@ -1,7 +1,6 @@
 /* Counts an application's writes to anything but Kafka, and holds it at a chosen one. `src/writes.rs` is the other side,
  * and has the limits. */
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/syscall.h>
 

@@ -33,7 +33,7 @@ __attribute__((constructor)) static void adopt_own_process(void) {
 
   /* dlopen would relocate the image's dynamic section, and Go expects that of a vDSO. */
   Program image = open_program(path);
-  __typeof__(&trial_adopt_go) adopt = find_function(image.bytes, "trial_adopt_go");
+  typeof(&trial_adopt_go) adopt = find_function(image.bytes, "trial_adopt_go");
   if (adopt && SYSCALL(mprotect, image.bytes, image.size, READ | WRITE | EXECUTE) == 0) adopt(environ);
   else close_program(&image);
 }

@@ -10,11 +10,11 @@ const char *read_variable(const char *name) { return find_variable(environment, 
 int read_real_clock(int clock, Timespec *time) { return kernel_clock ? kernel_clock(clock, time) : SYSCALL(clock_gettime, clock, time); }
 
 /* `audit.c` needs libc's threads. Go has one source of time, so it is enough to know that it uses ours. */
-void audit_start(const Wait *wait __attribute__((unused))) {
+void audit_start(const Wait *) {
   if (!LOAD(has_read_clock)) report_real_wait();
 }
 
-void audit_timeout(const Wait *wait __attribute__((unused))) {}
+void audit_timeout(const Wait *) {}
 
 EXPORT int __vdso_clock_gettime(int clock, Timespec *time) {
   if (!LOAD(has_read_clock)) STORE(has_read_clock, true);
@@ -40,7 +40,7 @@ static long epoll_slices(int epoll, long events, long capacity, int64_t nanos) {
   return ready;
 }
 
-/* Go 1.20 to 1.26 wait only in epoll_pwait. A release that turns to another of these calls must not pass unnoticed. */
+/* Go 1.20 to 1.27 wait only in epoll_pwait. A release that turns to another of these calls must not pass unnoticed. */
 __attribute__((used)) static long timed_call(long a, long b, long c, long d, long e, long f, long number) {
   if (number != SYS_epoll_pwait || e) report_real_wait();
   else if ((int)d > 0) return epoll_slices(a, b, c, (int)d * MILLISECOND);

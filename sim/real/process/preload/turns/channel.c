@@ -1,7 +1,7 @@
 /* Talks with Trial, through the folder `turns`. */
 #include "turns.h"
 
-extern _Noreturn void _exit(int);
+[[noreturn]] extern void _exit(int);
 
 enum { READ_WRITE = 2, APPEND = 02000, STDOUT = 1, STDERR = 2, GAVE_UP = 125 };
 

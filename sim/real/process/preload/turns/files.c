@@ -58,7 +58,7 @@ EXPORT char *getcwd(char *path, size_t size) {
 }
 
 EXPORT char *realpath(const char *path, char *resolved) {
-  char found[PATH_BYTES], home[PATH_BYTES], shown[PATH_BYTES];
+  char found[PATH_BYTES], home[PATH_BYTES], shown[PATH_BYTES] = "";
   if (!REAL(realpath)(path, found)) return 0;
 
   size_t length = owns_home() && REAL(getcwd)(home, sizeof home) && starts_with(found, home) ? strlen(home) : 0;
@@ -67,7 +67,7 @@ EXPORT char *realpath(const char *path, char *resolved) {
   return resolved ? resolved : strdup(shown);
 }
 
-EXPORT char *__realpath_chk(const char *path, char *resolved, __attribute__((unused)) size_t size) {
+EXPORT char *__realpath_chk(const char *path, char *resolved, [[maybe_unused]] size_t size) {
   return realpath(path, resolved);
 }
 
@@ -88,7 +88,7 @@ EXPORT int stat(const char *path, Status *status) {
 ALSO(stat64, stat)
 
 /* A JDK that was built for glibc before 2.33 calls this instead. */
-EXPORT int __xstat64(__attribute__((unused)) int version, const char *path, Status *status) { return stat(path, status); }
+EXPORT int __xstat64([[maybe_unused]] int version, const char *path, Status *status) { return stat(path, status); }
 ALSO(__xstat, __xstat64)
 
 typedef struct { uint64_t transfer_bytes, block_bytes, blocks, free, available; } Space;

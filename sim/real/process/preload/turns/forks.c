@@ -5,7 +5,7 @@
 #include "turns.h"
 
 extern int _setjmp(void *) __attribute__((returns_twice));
-extern _Noreturn void _longjmp(void *, int);
+[[noreturn]] extern void _longjmp(void *, int);
 extern int clone(int (*)(void *), void *, int, void *, ...);
 extern void *dlsym(void *, const char *);
 extern char **environ;

@@ -53,7 +53,7 @@ EXPORT int clock_gettime(int clock, Timespec *time) {
   return 0;
 }
 
-EXPORT int gettimeofday(Timespec *time, __attribute__((unused)) void *zone) {
+EXPORT int gettimeofday(Timespec *time, [[maybe_unused]] void *zone) {
   if (time && !clock_gettime(REALTIME, time)) time->nanos /= 1000;
   return 0;
 }

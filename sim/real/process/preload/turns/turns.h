@@ -3,17 +3,16 @@
  * Only the thread that has the turn runs, so nothing here needs a lock. Types and prototypes are our own, because this
  * may be compiled with musl's headers, and always runs with glibc. */
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/syscall.h>
 
 #define EXPORT __attribute__((visibility("default")))
-#define ALSO(other, name) EXPORT __typeof__(name) other __attribute__((alias(#name)));
+#define ALSO(other, name) EXPORT typeof(name) other __attribute__((alias(#name)));
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* The function that one of ours replaces. */
-#define REAL(name) ({ static __typeof__(&name) original; original ? original : (original = look_up(#name)); })
+#define REAL(name) ({ static typeof(&name) original; original ? original : (original = look_up(#name)); })
 #define KERNEL REAL(syscall)
 void *look_up(const char *name);
 
@@ -72,7 +71,7 @@ void answer(int64_t first, uint64_t second);
 void receive(void *bytes, size_t count);
 /* Tells the watchdog which thread runs. */
 void show_holder(int id);
-_Noreturn void give_up(const char *why);
+[[noreturn]] void give_up(const char *why);
 
 /* scheduler.c */
 
