@@ -1,6 +1,6 @@
 //! The picture that opens the page: the bill, and each resource's use against its limit.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_text::format::precise_span;
 
 use crate::outline::cost_class;
@@ -38,7 +38,7 @@ pub(super) fn lead(record: &SizeRecord) -> String {
     html! { (limits(record)) (bill(record)) }.into()
 }
 
-fn bill(record: &SizeRecord) -> Markup {
+fn bill(record: &SizeRecord) -> Html {
     let Some(total) = record.cluster.usd_per_month.filter(|total| *total > 0.0) else { return html! {} };
     let dearest = record.costs.iter().map(|cost| cost.usd_per_month).fold(1.0, f64::max);
     html! {
@@ -53,7 +53,7 @@ fn bill(record: &SizeRecord) -> Markup {
     }
 }
 
-fn limits(record: &SizeRecord) -> Markup {
+fn limits(record: &SizeRecord) -> Html {
     let class = |share: f64| match share {
         _ if share > 1.0 => "over",
         _ if share >= TIGHT => "tight",
@@ -73,7 +73,7 @@ fn limits(record: &SizeRecord) -> Markup {
     }
 }
 
-fn bar(name: &str, figure: &str, class: &str, share: f64) -> Markup {
+fn bar(name: &str, figure: &str, class: &str, share: f64) -> Html {
     let width = format!("width:{:.1}%", share.clamp(0.0, 1.0) * 100.0);
     html! { li { span { (name) } b { (figure) } div { i class=(class) style=(width) {} } } "\n" }
 }

@@ -1,10 +1,10 @@
 //! Renders an answer as a self-contained page: the frame, the menu, the header with its picture, and the sections.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::Part::{Causes, Context, Figures, Fixes, Gaps, Next, Notes, OtherProblems, Warnings};
 use super::{Answer, AnswerKind};
-use crate::layout::{Phrase, Section, ToHtml, marked, printable, unbroken};
+use crate::layout::{Phrase, Section, ToHtml, already_escaped, marked, printable, unbroken};
 
 const STYLE: &str = include_str!("../layout/style.css");
 
@@ -28,7 +28,7 @@ pub struct Page {
 impl ToHtml for Page {
     fn to_html(&self) -> String {
         printable(html! {
-            (PreEscaped("<!doctype html>\n"))
+            (already_escaped("<!doctype html>\n"))
             html lang="en" {
                 head {
                     meta charset="utf-8";
@@ -36,14 +36,14 @@ impl ToHtml for Page {
                     meta name="color-scheme" content="light dark";
                     link rel="icon" href="data:,";
                     title { (self.title) }
-                    style { "\n" (PreEscaped(STYLE)) (PreEscaped(&self.style)) }
+                    style { "\n" (already_escaped(STYLE)) (already_escaped(&self.style)) }
                 }
                 body {
                     main {
                         "\n" (self.menu())
                         "\n" (self.header()) "\n"
                         @for section in &self.sections { (section.markup()) }
-                        @if !self.footer.is_empty() { footer { (PreEscaped(&self.footer)) } }
+                        @if !self.footer.is_empty() { footer { (already_escaped(&self.footer)) } }
                     }
                 }
             }
@@ -54,7 +54,7 @@ impl ToHtml for Page {
 
 impl Page {
     /// A popover closes by Escape and by a click outside, without a script.
-    fn menu(&self) -> Markup {
+    fn menu(&self) -> Html {
         let is_shown = |section: &&Section| !section.id.is_empty() && !section.blocks.is_empty();
         html! {
             button.menu popovertarget="menu" { "Menu" }
@@ -72,12 +72,12 @@ impl Page {
     }
 
     /// Only the verdict and its reasons stand above the picture, so that it fits on the first screen.
-    fn header(&self) -> Markup {
+    fn header(&self) -> Html {
         let answer = &self.answer;
         html! {
             header class=[(answer.kind == AnswerKind::Check).then_some("run")] {
                 (answer.opening())
-                @if !self.picture.is_empty() { div.lead { "\n" (PreEscaped(&self.picture)) } "\n" }
+                @if !self.picture.is_empty() { div.lead { "\n" (already_escaped(&self.picture)) } "\n" }
                 (answer.lines(&[Figures, OtherProblems, Warnings, Notes, Next]).markup())
             }
         }
@@ -86,7 +86,7 @@ impl Page {
 
 impl Answer {
     /// Renders what happened, why, and what to change, for a finding further down a page.
-    pub fn finding(&self) -> Markup {
+    pub fn finding(&self) -> Html {
         html! {
             @if let Some((first, others)) = self.happened.split_first() {
                 p.happened { (marked(first)) }
@@ -97,7 +97,7 @@ impl Answer {
         }
     }
 
-    fn opening(&self) -> Markup {
+    fn opening(&self) -> Html {
         let badge = html! {
             @if let Some((class, words)) = self.verdict.as_ref().map(super::Badge::look) {
                 span class={ "badge " (class) } { (words) }

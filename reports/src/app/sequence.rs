@@ -1,7 +1,7 @@
 //! Draws a test case from top to bottom: its input, the application's steps around the fault, and its output
 //! below that of the control run. Each id has a column, so a missing or a second output stands out.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_run_record::promise::HarmKind;
 use trial_text::format::{count, counted, moment};
 
@@ -56,14 +56,14 @@ pub(super) fn draw(case: &TryRecord) -> Option<String> {
         return None;
     }
     let [wide, narrow] = [WIDE, NARROW].map(|screen| Picture::new(case, screen).draw());
-    Some(by_screen(&wide.0, &narrow.0))
+    Some(by_screen(&wide.into_string(), &narrow.into_string()))
 }
 
 struct Picture<'a> {
     case: &'a TryRecord,
     screen: Screen,
     records: &'a [Traced],
-    parts: Vec<Markup>,
+    parts: Vec<Html>,
     /// The top of the next part.
     y: f64,
 }
@@ -77,7 +77,7 @@ impl<'a> Picture<'a> {
         Picture { case, screen, records, parts: Vec::new(), y: 0.0 }
     }
 
-    fn draw(mut self) -> Markup {
+    fn draw(mut self) -> Html {
         let sample = &self.case.account.sample;
         self.heading(&format!("Input: {}", sample.input), &format!("a sample, by {}", sample.matched_by));
         self.row("input", &|record| vec![("", record.name.clone()); usize::from(record.is_input)]);
@@ -241,7 +241,7 @@ impl<'a> Picture<'a> {
         self.parts.insert(axis_at, html! { path.course d=(course) {} });
     }
 
-    fn add_step(&mut self, step: &Step, shapes: &[Markup]) {
+    fn add_step(&mut self, step: &Step, shapes: &[Html]) {
         self.parts.push(html! { g.step.fault[step.is_fault] { (joined(shapes)) } });
     }
 }
@@ -254,7 +254,7 @@ fn time(step: &Step) -> String {
     }
 }
 
-fn mark(step: &Step, x: f64, y: f64) -> Markup {
+fn mark(step: &Step, x: f64, y: f64) -> Html {
     html! {
         @if step.is_fault {
             path.cross d=(format!("M{x:.1},{y:.1} m-5,-5 l10,10 m0,-10 l-10,10")) {}

@@ -1,6 +1,6 @@
 //! Draws a bar chart as a table, so that every bar has its name and its figure on any screen.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::figures::NONE;
 use super::{BenchRecord, RunState};
@@ -47,7 +47,7 @@ pub(super) fn rows(record: &BenchRecord) -> (&str, Vec<Row>) {
 }
 
 /// Draws a bar for each row and measure. `heading` stands above the names of the rows.
-pub(super) fn draw(heading: &str, rows: &[Row], measures: &[Measure]) -> Markup {
+pub(super) fn draw(heading: &str, rows: &[Row], measures: &[Measure]) -> Html {
     let scales = Vec::from_iter(measures.iter().map(|measure| full_size(rows, measure)));
     let class = |measure: &Measure| (!measure.is_on_phone).then_some("wide");
     html! {
@@ -97,7 +97,7 @@ fn full_size(rows: &[Row], measure: &Measure) -> f64 {
     if most_sustained > 0.0 { most.min(OVERLOAD_MAX * most_sustained) } else { most }
 }
 
-fn bar(cell: Option<&(f64, String)>, full_size: f64) -> Markup {
+fn bar(cell: Option<&(f64, String)>, full_size: f64) -> Html {
     let Some((size, text)) = cell else { return html! { (NONE) } };
     let percent = (size / full_size * 100.0).clamp(1.0, 100.0);
     html! { (text) i style=(format!("width:{percent:.0}%")) {} }

@@ -1,6 +1,6 @@
 //! Frames a benchmark's charts, and draws latency by percentile.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use trial_sorted::Sort;
 
 use super::figures::rate;
@@ -11,16 +11,17 @@ use crate::draw::axis::{ValueAxis, log_ns};
 use crate::draw::chart::{Curve, CurveStyle, Ink};
 use crate::draw::markup::Printable;
 use crate::draw::plot::Plot;
+use crate::layout::already_escaped;
 
 /// Gives a chart its heading, with its unit or scale in small print.
-pub(super) fn figure(name: &str, scale: &str, chart: &Markup) -> String {
+pub(super) fn figure(name: &str, scale: &str, chart: &Html) -> String {
     html! { figure { h4 { (Printable(name)) " " small { (Printable(scale)) } } "\n" (chart) } "\n" }
         .into_string()
 }
 
 /// Sets figures side by side, or on a phone one below the other.
 pub(super) fn figures(each: &[String]) -> String {
-    html! { div.figures { (PreEscaped(each.concat())) } "\n" }.into_string()
+    html! { div.figures { (already_escaped(each.concat())) } "\n" }.into_string()
 }
 
 /// Charts a workload's latencies by percentile.

@@ -7,8 +7,8 @@ use super::lead::{compared, lead, overview};
 use super::{BenchRecord, BenchReport, BenchRun, BenchSetting, BenchSubject, LoadResult, RunState, Windows};
 use super::{along, charts};
 use crate::Page;
-use crate::layout::{self, Block, Cell, Column, Row, Section, Table, Text, ToHtml};
-use maud::{PreEscaped, html};
+use crate::layout::{self, Block, Cell, Column, Row, Section, Table, Text, ToHtml, already_escaped};
+use maud::html;
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, counted, precise_span, seconds};
 
@@ -189,7 +189,9 @@ fn details(record: &BenchRecord, run: &BenchRun, is_in_lead: bool) -> Vec<Block>
         if number == 0 {
             drawn.push(along::client(run));
         }
-        blocks.push(Block::html(html! { div.thirds { (PreEscaped(charts::figures(&drawn))) } "\n" }.into()));
+        blocks.push(Block::html(
+            html! { div.thirds { (already_escaped(charts::figures(&drawn))) } "\n" }.into(),
+        ));
         blocks.extend(latency_table(run, load));
         blocks.extend(failures(load));
     }

@@ -1,6 +1,6 @@
 //! Draws curves, and charts of them over time. [`super::plot`] has the charts with values on both axes.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_sorted::SortedMap;
 
 use super::axis::{TimeAxis, ValueAxis};
@@ -100,7 +100,7 @@ impl Curve {
     }
 
     /// Draws the curve. `place` turns values into coordinates, and `bottom` is where an area ends.
-    pub(super) fn draw(&self, place: &dyn Fn(Point) -> Point, bottom: f64) -> Markup {
+    pub(super) fn draw(&self, place: &dyn Fn(Point) -> Point, bottom: f64) -> Html {
         html! {
             @for segment in &self.segments {
                 (self.shape(segment.iter().map(|point| place(*point)).collect(), bottom))
@@ -108,7 +108,7 @@ impl Curve {
         }
     }
 
-    fn shape(&self, mut corners: Vec<Point>, bottom: f64) -> Markup {
+    fn shape(&self, mut corners: Vec<Point>, bottom: f64) -> Html {
         if self.style == CurveStyle::Area
             && let (Some(&(left, _)), Some(&(right, _))) = (corners.first(), corners.last())
         {
@@ -132,7 +132,7 @@ impl Curve {
 }
 
 /// Lists the legend's entries for the curves that have a name and any points.
-pub(crate) fn keys(curves: &[Curve]) -> Vec<(Markup, &str)> {
+pub(crate) fn keys(curves: &[Curve]) -> Vec<(Html, &str)> {
     let mut keys = Vec::new();
     for curve in curves.iter().filter(|curve| !curve.name.is_empty() && !curve.segments.is_empty()) {
         let y = if curve.style == CurveStyle::Area { 0.0 } else { 5.0 };
@@ -148,7 +148,7 @@ pub(crate) fn along_time(
     faults: &[FaultSpan],
     y: &ValueAxis,
     curves: &[Curve],
-) -> Markup {
+) -> Html {
     let (top, bottom) = (18.0, HEIGHT - TICKS_HEIGHT);
     let place = |(ns, value): Point| (time.x(ns as u64), y.place(value, (bottom, top)));
     let content = html! {
@@ -161,7 +161,7 @@ pub(crate) fn along_time(
 }
 
 /// Draws the grid lines of a vertical axis, and their labels in the left margin.
-pub(super) fn value_grid(axis: &ValueAxis, (left, right): (f64, f64), (top, bottom): (f64, f64)) -> Markup {
+pub(super) fn value_grid(axis: &ValueAxis, (left, right): (f64, f64), (top, bottom): (f64, f64)) -> Html {
     let y = |value: f64| axis.place(value, (bottom, top));
     html! {
         @for tick in &axis.light { (line("grid light", (left, y(*tick)), (right, y(*tick)))) }
@@ -194,7 +194,7 @@ mod tests {
     fn a_value_beyond_the_axis_is_cut_off_and_an_area_reaches_down_to_it() {
         let curve = Curve::new("", Ink::Base, CurveStyle::Area, vec![(0.0, 5.0), (10.0, 99.0)]);
         let y = ValueAxis::of_counts(9.0, |value| value.to_string());
-        let svg = along_time("a \"b\"", TimeAxis::new(10), &[], &y, &[curve]).0;
+        let svg = along_time("a \"b\"", TimeAxis::new(10), &[], &y, &[curve]).into_string();
         assert!(svg.contains("<polygon points=\"136,96 1100,18 1100,174 136,174\""), "{svg}");
         assert!(svg.contains("a &quot;b&quot;"), "{svg}");
     }

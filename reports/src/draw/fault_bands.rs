@@ -1,6 +1,6 @@
 //! Draws the faults on a timeline: a labelled band each, or a histogram if there are many.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_sorted::{Sort, SortedMap};
 use trial_text::format::counted;
 
@@ -34,7 +34,7 @@ pub(crate) fn bands(
     time: TimeAxis,
     (top, bottom): (f64, f64),
     places: &SortedMap<&str, (f64, f64)>,
-) -> Markup {
+) -> Html {
     let faults = banded(faults);
     html! {
         g style={ "--shade:" (shade(faults)) } {
@@ -72,7 +72,7 @@ fn shade(faults: &[FaultSpan]) -> f64 {
 }
 
 /// Writes the faults' numbers in one row, without those that would overlap.
-pub(super) fn numbers(faults: &[FaultSpan], time: TimeAxis) -> Markup {
+pub(super) fn numbers(faults: &[FaultSpan], time: TimeAxis) -> Html {
     let mut rows = LabelRows { time, taken: Vec::new(), labels: Vec::new() };
     for (index, fault) in banded(faults).iter().enumerate() {
         rows.place(&[format!("F{}", index + 1)], fault, 1);
@@ -82,7 +82,7 @@ pub(super) fn numbers(faults: &[FaultSpan], time: TimeAxis) -> Markup {
 
 /// Draws the faults' labels in as few rows as possible, and also returns the number of rows. If there is no room to
 /// describe all faults, only the `blamed` ones are described.
-pub(crate) fn labels(faults: &[FaultSpan], blamed: &[usize], time: TimeAxis) -> (Markup, usize) {
+pub(crate) fn labels(faults: &[FaultSpan], blamed: &[usize], time: TimeAxis) -> (Html, usize) {
     if faults.len() > BANDS_MAX {
         return (density(faults, time), 3);
     }
@@ -114,7 +114,7 @@ struct LabelRows {
     time: TimeAxis,
     /// The row, left edge and right edge of each line so far.
     taken: Vec<(usize, f64, f64)>,
-    labels: Vec<Markup>,
+    labels: Vec<Html>,
 }
 
 impl LabelRows {
@@ -146,7 +146,7 @@ impl LabelRows {
 }
 
 /// Draws the number of active faults over time, three rows high.
-fn density(faults: &[FaultSpan], time: TimeAxis) -> Markup {
+fn density(faults: &[FaultSpan], time: TimeAxis) -> Html {
     let width = time.end_ns().div_ceil(BARS);
     let slices = (0..BARS).map(|bar| (bar * width, (bar + 1).saturating_mul(width)));
     let active = |(from, to)| {

@@ -1,6 +1,6 @@
 //! Marks the events on a timeline that its bars do not show.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_sorted::SortedMap;
 use trial_text::format::{count, moment};
 
@@ -42,7 +42,7 @@ impl Mark {
     }
 
     /// Draws the mark, centred on a point.
-    fn draw(self, x: f64, y: f64, words: &str) -> Markup {
+    fn draw(self, x: f64, y: f64, words: &str) -> Html {
         let (class, path) = match self {
             Mark::Fenced => ("m-fenced", "m0,-5 l5,5 -5,5 -5,-5z"),
             Mark::Truncated => ("m-truncated", "m-5,-4.5 h10 l-5,9z"),

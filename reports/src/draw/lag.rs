@@ -1,6 +1,6 @@
 //! Charts lag over time.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_text::format::rate;
 
 use super::axis::{TimeAxis, ValueAxis};
@@ -33,7 +33,7 @@ pub(crate) fn lag_chart(
     lag_max: u64,
     faults: &[FaultSpan],
     time: TimeAxis,
-) -> Markup {
+) -> Html {
     let styles =
         [CurveStyle::Line(2), CurveStyle::Dashed].into_iter().flat_map(|style| INKS.map(|ink| (ink, style)));
     let named = series.iter().zip(styles);

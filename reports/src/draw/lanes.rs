@@ -1,6 +1,6 @@
 //! The shapes from which lanes over time are made.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_text::format::{count, moment};
 
 use super::axis::{Canvas, TimeAxis};
@@ -18,7 +18,7 @@ pub(crate) fn periods(
     spans: &[(u64, u64)],
     time: TimeAxis,
     place: (f64, f64),
-) -> Markup {
+) -> Html {
     let draw = |(span, members): ((u64, u64), &[(u64, u64)])| {
         let times = if members.len() == 1 {
             String::new()
@@ -57,7 +57,7 @@ pub(crate) fn rect(
     (from_ns, to_ns): (u64, u64),
     (y, height): (f64, f64),
     words: &str,
-) -> Markup {
+) -> Html {
     let x = time.x(from_ns);
     let width = (time.x(to_ns) - x).max(1.0);
     html! { rect class=(class) x=(px(x)) y=(px(y)) width=(px(width)) height=(px(height)) { (tooltip(words)) } }
@@ -73,13 +73,13 @@ pub(crate) fn during(what: &str, (from_ns, to_ns): (u64, u64)) -> String {
 }
 
 /// Writes the name of a lane above `y`, at the left edge.
-pub(crate) fn host_name(class: &str, name: &str, y: f64, max: usize) -> Markup {
+pub(crate) fn host_name(class: &str, name: &str, y: f64, max: usize) -> Html {
     let short = shortened(name, max);
     html! { text class=(class) x="0" y=(px(y)) { (Printable(&short)) @if short != name { (tooltip(name)) } } }
 }
 
 /// Writes a name that is too long for the margin above its lane.
-pub(crate) fn caption(name: &str, time: TimeAxis, y: f64) -> Markup {
+pub(crate) fn caption(name: &str, time: TimeAxis, y: f64) -> Html {
     let room = f64::from(time.canvas().inner_width());
     text("n", time.x(0) + 3.0, y, &shortened(name, (room / LETTER) as usize))
 }

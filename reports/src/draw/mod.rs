@@ -16,18 +16,19 @@ mod sheet;
 pub(crate) mod timeline;
 pub(crate) mod topology;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 pub use axis::{Canvas, TimeAxis};
 pub(crate) use lag::lag_chart;
 
+use crate::layout::already_escaped;
 use crate::layout::by_screen;
 
 /// Longer series are downsampled so that no interval is narrower than a pixel.
 pub(crate) const POINTS_MAX: usize = 1_000;
 
 /// Draws something over time twice, for a desktop and for a phone. Both show the whole run.
-pub(crate) fn for_each_screen(time: TimeAxis, draw: &dyn Fn(TimeAxis) -> Markup) -> Markup {
-    let both = by_screen(&draw(time).0, &draw(time.on(Canvas::NARROW)).0);
-    html! { div.over-time { (PreEscaped(both)) } "\n" }
+pub(crate) fn for_each_screen(time: TimeAxis, draw: &dyn Fn(TimeAxis) -> Html) -> Html {
+    let both = by_screen(&draw(time).into_string(), &draw(time.on(Canvas::NARROW)).into_string());
+    html! { div.over-time { (already_escaped(both)) } "\n" }
 }

@@ -1,11 +1,12 @@
 //! Draws a chart with values on both axes: curves, labelled dots, and lines that mark a goal.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::axis::{Canvas, ValueAxis};
 use super::chart::{self, Curve, Ink, Point};
 use super::lanes::{BOLD_LETTER, text_width};
 use super::markup::{joined, legend, line, px, text, tooltip};
+use crate::layout::already_escaped;
 use crate::layout::by_screen;
 
 /// The right margin. The last label, such as 99.999%, is wide.
@@ -51,7 +52,7 @@ pub struct Dot {
 }
 
 impl Dot {
-    fn draw(&self, (x, y): Point) -> Markup {
+    fn draw(&self, (x, y): Point) -> Html {
         let radius = if self.label.is_empty() { 3 } else { 5 };
         let color = self.ink.color();
         let fill = if self.is_hollow { "var(--paper)" } else { color };
@@ -70,17 +71,17 @@ impl Plot {
     }
 
     /// Draws the chart on `canvas`, and again for a phone if that is too wide for one.
-    pub fn draw(&self, canvas: Canvas) -> Markup {
+    pub fn draw(&self, canvas: Canvas) -> Html {
         let narrow = self.draw_on(Canvas::NARROW);
         if canvas == Canvas::NARROW {
             narrow
         } else {
-            PreEscaped(by_screen(&self.draw_on(canvas).0, &narrow.0))
+            already_escaped(by_screen(&self.draw_on(canvas).into_string(), &narrow.into_string()))
         }
     }
 
     /// Names the curves and the kinds of dots.
-    pub fn legend(&self) -> Markup {
+    pub fn legend(&self) -> Html {
         let mut keys = chart::keys(&self.curves);
         for dot in &self.dots {
             if !dot.kind.is_empty() && keys.iter().all(|(_, name)| *name != dot.kind) {
@@ -90,7 +91,7 @@ impl Plot {
         legend(&keys)
     }
 
-    fn draw_on(&self, canvas: Canvas) -> Markup {
+    fn draw_on(&self, canvas: Canvas) -> Html {
         let height = match canvas {
             Canvas::WIDE => 300.0,
             Canvas::HALF => 240.0,
@@ -127,7 +128,7 @@ impl Plot {
     }
 
     /// Writes each label right of its dot, or left of it if the edge or another dot is in the way.
-    fn dot_labels(&self, place: &dyn Fn(Point) -> Point, canvas: Canvas) -> Markup {
+    fn dot_labels(&self, place: &dyn Fn(Point) -> Point, canvas: Canvas) -> Html {
         let mut labels: Vec<(Point, String)> = Vec::new();
         for dot in self.dots.iter().filter(|dot| !dot.label.is_empty()) {
             let (x, y) = place(dot.at);
@@ -180,7 +181,7 @@ mod tests {
         let dot = |at, label: &str| Dot { at, label: label.to_owned(), ..Dot::default() };
         let dots = vec![dot((2.0, 2.0), "a"), dot((2.1, 2.0), "<b>"), dot((10.0, 6.0), "the last")];
 
-        let svg = Plot { dots, ..Plot::new("", axis(), axis()) }.draw(Canvas::NARROW).0;
+        let svg = Plot { dots, ..Plot::new("", axis(), axis()) }.draw(Canvas::NARROW).into_string();
         let labels =
             svg.split("<text class=\"label").skip(1).map(|label| label.split_once("</text>").unwrap().0);
         assert_eq!(

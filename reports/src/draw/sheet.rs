@@ -1,6 +1,6 @@
 //! A timeline that is being drawn, lane by lane from the top.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_sorted::SortedMap;
 
 use super::axis::TimeAxis;
@@ -22,13 +22,13 @@ const NAME_MAX: usize = 18;
 
 pub(super) struct Sheet<'a> {
     pub time: TimeAxis,
-    pub shapes: Vec<Markup>,
+    pub shapes: Vec<Html>,
     /// The top of the next lane.
     pub y: f64,
     /// The top and height of each host's lane.
     pub places: SortedMap<&'a str, (f64, f64)>,
     /// The legend's shapes and their meanings.
-    pub keys: Vec<(Markup, &'static str)>,
+    pub keys: Vec<(Html, &'static str)>,
 }
 
 impl<'a> Sheet<'a> {
@@ -40,7 +40,7 @@ impl<'a> Sheet<'a> {
         self.time.canvas().width.into()
     }
 
-    pub fn add_key(&mut self, shape: Markup, name: &'static str) {
+    pub fn add_key(&mut self, shape: Html, name: &'static str) {
         if self.keys.iter().all(|(_, known)| *known != name) {
             self.keys.push((shape, name));
         }

@@ -1,6 +1,6 @@
 //! Draws a run's timeline: the faults, the brokers and the clients, and on them the records that went wrong.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_text::format::moment;
 
 use super::axis::TimeAxis;
@@ -16,7 +16,7 @@ use crate::{OutageKind, RunRecord};
 const VIOLATIONS_MAX: usize = 5;
 
 /// Draws the timeline, and its legend below it.
-pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Markup {
+pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Html {
     let time = lanes::without_margin(time);
     let faults = &record.timeline.faults;
     let (labels, rows) = fault_bands::labels(faults, &blamed_faults(record), time);
@@ -50,7 +50,7 @@ pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Markup {
     let bands = fault_bands::bands(faults, time, (top, bottom), &sheet.places);
     let what = "Timeline of the brokers, the clients and the faults";
     let remark = format!("The axis is {} time.", record.kind_of_time());
-    let mut keys: Vec<(Markup, &str)> = sheet.keys;
+    let mut keys: Vec<(Html, &str)> = sheet.keys;
     keys.push((html! {}, &remark));
     html! {
         (framed(what, time, (top, bottom), &html! { (bands) (joined(&sheet.shapes)) (labels) }))
@@ -95,7 +95,7 @@ fn violations(sheet: &mut Sheet<'_>, record: &RunRecord, (top, bottom): (f64, f6
 }
 
 /// Puts lanes or curves on a grid with a time axis.
-pub(crate) fn framed(what: &str, time: TimeAxis, (top, bottom): (f64, f64), content: &Markup) -> Markup {
+pub(crate) fn framed(what: &str, time: TimeAxis, (top, bottom): (f64, f64), content: &Html) -> Html {
     let width = f64::from(time.canvas().width);
     let mut grid = vec![line("axis", (time.x(0), bottom), (time.x(time.end_ns()), bottom))];
     for tick in time.ticks() {

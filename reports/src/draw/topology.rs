@@ -1,6 +1,6 @@
 //! Draws each sub-topology as a graph in which records flow downwards.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::markup::{Printable, joined};
 use crate::layout::{Topology, TopologyNode, shortened};
@@ -34,7 +34,7 @@ pub(crate) fn draw(topology: &Topology) -> String {
     html! { div.topology { @for figure in figures { (figure) "\n" } } }.into_string()
 }
 
-fn figure(index: usize, nodes: &[TopologyNode], prefix: &str) -> Markup {
+fn figure(index: usize, nodes: &[TopologyNode], prefix: &str) -> Html {
     let places = lay_out(nodes);
     let place_of = |name: &String| nodes.iter().position(|node| node.name == *name).map(|at| places[at]);
 
@@ -81,7 +81,7 @@ fn lay_out(nodes: &[TopologyNode]) -> Vec<Place> {
     places
 }
 
-fn edge(class: &str, from: Place, to: Place) -> Markup {
+fn edge(class: &str, from: Place, to: Place) -> Html {
     let (from_x, from_y) = from.top();
     let (to_x, to_y) = to.top();
     let start = from_y + BOX_HEIGHT;
@@ -90,7 +90,7 @@ fn edge(class: &str, from: Place, to: Place) -> Markup {
 }
 
 /// Draws a node. Internal topics lose the `prefix` that they all have.
-fn node_box(node: &TopologyNode, place: Place, prefix: &str) -> Markup {
+fn node_box(node: &TopologyNode, place: Place, prefix: &str) -> Html {
     let (class, radius) = match (&node.topic, &node.store) {
         (Some(_), _) => ("topic", BOX_HEIGHT / 2),
         (_, Some(_)) => ("stateful", 4),
@@ -145,7 +145,7 @@ mod tests {
             lay_out(&nodes),
             [(0, 0), (1, 0), (1, 1), (0, 2)].map(|(column, row)| Place { column, row })
         );
-        let drawn = figure(0, &nodes, "app-").0;
+        let drawn = figure(0, &nodes, "app-").into_string();
         assert!(drawn.contains("ON &lt;b&gt;") && !drawn.contains("<b>") && drawn.contains("lookup"));
     }
 }

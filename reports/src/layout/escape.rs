@@ -1,23 +1,30 @@
 //! Makes markup of sentences. `maud` escapes them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The characters that XML forbids, besides control characters.
 pub(crate) const NOT_IN_XML: [char; 2] = ['\u{fffe}', '\u{ffff}'];
 
+/// Takes finished markup, or a style sheet, back into `html!`.
+pub fn already_escaped(markup: impl Into<String>) -> Html {
+    Html::from_already_escaped(markup.into())
+}
+
 /// Finishes markup. It replaces control characters, which are invalid in HTML even when escaped.
-pub fn printable(markup: Markup) -> String {
+pub fn printable(markup: Html) -> String {
+    let markup = markup.into_string();
+
     // Pages have megabytes and this crate is not optimized, so the search uses no iterator.
-    let mut rest = markup.0.as_bytes();
+    let mut rest = markup.as_bytes();
     loop {
         match rest {
-            [] => return markup.0,
+            [] => return markup,
             // In UTF-8, these are the control characters and `NOT_IN_XML`.
             [..9 | 11..0x20 | 0x7f, ..] | [0xc2, 0x80..0xa0, ..] | [0xef, 0xbf, 0xbe..=0xbf, ..] => break,
             [_, after @ ..] => rest = after,
         }
     }
-    markup.0.replace(is_unprintable, "\u{fffd}")
+    markup.replace(is_unprintable, "\u{fffd}")
 }
 
 pub(crate) fn is_unprintable(letter: char) -> bool {
@@ -25,7 +32,7 @@ pub(crate) fn is_unprintable(letter: char) -> bool {
 }
 
 /// Shows the `quoted` parts of sentences as code.
-pub fn marked(text: &str) -> Markup {
+pub fn marked(text: &str) -> Html {
     html! {
         @for (words, code) in quoted_parts(text) {
             (with_whole_flags(words))
@@ -40,7 +47,7 @@ pub fn prose(text: &str) -> String {
 }
 
 /// Keeps a browser from breaking a line at the hyphens of a flag.
-pub(super) fn with_whole_flags(text: &str) -> Markup {
+pub(super) fn with_whole_flags(text: &str) -> Html {
     if !text.contains("--") {
         return html! { (text) };
     }

@@ -1,8 +1,8 @@
 //! Key figures and pictures, side by side or for each screen.
 
-use maud::{PreEscaped, html};
+use maud::html;
 
-use super::{Block, marked};
+use super::{Block, already_escaped, marked};
 
 /// A key figure.
 pub struct Tile {
@@ -23,7 +23,7 @@ impl Tile {
 
 /// Renders a picture in two sizes, of which the style sheet shows the one that fits the screen.
 pub fn by_screen(wide: &str, narrow: &str) -> String {
-    html! { div.wide { "\n" (PreEscaped(wide)) } "\n" div.narrow { "\n" (PreEscaped(narrow)) } "\n" }.into()
+    html! { div.wide { "\n" (already_escaped(wide)) } "\n" div.narrow { "\n" (already_escaped(narrow)) } "\n" }.into()
 }
 
 /// Shows key figures side by side.

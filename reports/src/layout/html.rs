@@ -1,9 +1,11 @@
 //! Renders sections, blocks and labelled lines as HTML.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::escape::with_whole_flags;
-use super::{Block, Entry, Phrase, Section, Summary, Table, Text, marked, printable, unbroken};
+use super::{
+    Block, Entry, Phrase, Section, Summary, Table, Text, already_escaped, marked, printable, unbroken,
+};
 use crate::draw::{lag, topology};
 
 /// A part of a page.
@@ -12,8 +14,8 @@ pub trait ToHtml {
     fn to_html(&self) -> String;
 
     /// Renders it for use inside `html!`.
-    fn markup(&self) -> Markup {
-        PreEscaped(self.to_html())
+    fn markup(&self) -> Html {
+        already_escaped(self.to_html())
     }
 }
 
@@ -25,7 +27,7 @@ macro_rules! rendered_by {
                 printable($render(self))
             }
 
-            fn markup(&self) -> Markup {
+            fn markup(&self) -> Html {
                 $render(self)
             }
         }
@@ -40,10 +42,10 @@ pub fn blocks_to_html<'a>(blocks: impl IntoIterator<Item = &'a Block>) -> String
 
 /// Like [`Block::html`], for a drawing that scrolls sideways on a narrow page.
 pub fn scrolling(drawing: &str) -> Block {
-    Block::html(html! { div.scroll { (PreEscaped(drawing)) } "\n" }.into())
+    Block::html(html! { div.scroll { (already_escaped(drawing)) } "\n" }.into())
 }
 
-fn phrase(phrase: &Phrase) -> Markup {
+fn phrase(phrase: &Phrase) -> Html {
     html! {
         @match phrase {
             Phrase::Words(words) => (marked(words)),
@@ -51,16 +53,16 @@ fn phrase(phrase: &Phrase) -> Markup {
             Phrase::Stressed(words) => em { (marked(words)) },
             Phrase::Bold(words) => b { (marked(words)) },
             Phrase::Aside(remark) => { " " small { (text(remark)) } },
-            Phrase::Verbatim(markup) => (PreEscaped(markup)),
+            Phrase::Verbatim(markup) => (already_escaped(markup)),
         }
     }
 }
 
-fn text(text: &Text) -> Markup {
+fn text(text: &Text) -> Html {
     html! { @for part in text.phrases() { (phrase(part)) } }
 }
 
-fn section(section: &Section) -> Markup {
+fn section(section: &Section) -> Html {
     html! {
         @if !section.blocks.is_empty() {
             section id=[given(&section.id)] { "\n" h2 { (text(&section.title)) } "\n" (blocks(&section.blocks)) } "\n"
@@ -68,11 +70,11 @@ fn section(section: &Section) -> Markup {
     }
 }
 
-fn blocks(blocks: &[Block]) -> Markup {
+fn blocks(blocks: &[Block]) -> Html {
     html! { @for part in blocks { (block(part)) } }
 }
 
-fn block(block: &Block) -> Markup {
+fn block(block: &Block) -> Html {
     html! {
         @match block {
             Block::Heading(words) => h3 { (text(words)) },
@@ -87,15 +89,15 @@ fn block(block: &Block) -> Markup {
             Block::Details { summary, is_open, blocks: content } => details open[*is_open] {
                 summary { (text(summary)) } "\n" (blocks(content))
             },
-            Block::Drawing { html, .. } => (PreEscaped(html)),
+            Block::Drawing { html, .. } => (already_escaped(html)),
             Block::Lag(chart) => (lag::alone(chart).markup()),
-            Block::Topology(graph) => (PreEscaped(topology::draw(graph))),
+            Block::Topology(graph) => (already_escaped(topology::draw(graph))),
         }
         @if !matches!(block, Block::Drawing { .. }) { "\n" }
     }
 }
 
-fn table(table: &Table) -> Markup {
+fn table(table: &Table) -> Html {
     html! {
         table class=[given(table.class)] {
             "\n"
@@ -122,7 +124,7 @@ fn table(table: &Table) -> Markup {
     }
 }
 
-fn summary(summary: &Summary) -> Markup {
+fn summary(summary: &Summary) -> Html {
     let share_list = |one: &Entry, next: &Entry| one.label().is_some() && next.label().is_some();
     html! {
         @for entries in summary.entries().chunk_by(share_list) {
@@ -137,7 +139,7 @@ fn summary(summary: &Summary) -> Markup {
 }
 
 /// Shows a label once before all entries that follow it.
-fn labelled(entries: &[Entry]) -> Markup {
+fn labelled(entries: &[Entry]) -> Html {
     let share_label = |one: &Entry, next: &Entry| next.label() == Some("") || next.label() == one.label();
     html! {
         @for group in entries.chunk_by(share_label) {

@@ -9,7 +9,7 @@ mod html;
 mod length;
 
 pub(crate) use escape::{NOT_IN_XML, is_unprintable, quoted_parts, unmarked};
-pub use escape::{marked, printable, prose};
+pub use escape::{already_escaped, marked, printable, prose};
 pub use figures::{Tile, by_screen, strip, tiles};
 pub use html::{ToHtml, blocks_to_html, scrolling};
 pub use length::Length;

@@ -1,6 +1,6 @@
 //! Renders the brokers and services as cards with their buttons.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
@@ -10,7 +10,7 @@ use crate::draw::markup::{Printable, sentence};
 
 /// Renders a button that sends `route`, such as `POST /heal`, to the control API. A disabled button keeps the
 /// keyboard's focus.
-pub(super) fn button(text: &str, subject: &str, route: &str, body: &str, is_enabled: bool) -> Markup {
+pub(super) fn button(text: &str, subject: &str, route: &str, body: &str, is_enabled: bool) -> Html {
     let class = if route == "POST /fault" { "harm" } else { "heal" };
     let label = format!("{text}: {subject}");
     html! {
@@ -19,7 +19,7 @@ pub(super) fn button(text: &str, subject: &str, route: &str, body: &str, is_enab
     }
 }
 
-pub(super) fn nodes(live: &Live) -> Markup {
+pub(super) fn nodes(live: &Live) -> Html {
     let mut indexes = 0..;
     html! {
         @for (number, nodes) in live.clusters().enumerate() {
@@ -54,7 +54,7 @@ fn work(live: &Live, index: usize) -> String {
     format!("Leads {}, in the ISR of {in_sync}", counted(leads as u64, "partition"))
 }
 
-fn card(live: &Live, node: &LiveNode, work: &str) -> Markup {
+fn card(live: &Live, node: &LiveNode, work: &str) -> Html {
     let beyond = beyond_split(live, node);
     let is_split = node.state == NodeState::Running && !beyond.is_empty();
     let (class, state) = match node.state {
@@ -96,7 +96,7 @@ fn beyond_split(live: &Live, node: &LiveNode) -> Vec<String> {
     beyond.into_iter().cloned().collect()
 }
 
-fn buttons(live: &Live, node: &LiveNode) -> Markup {
+fn buttons(live: &Live, node: &LiveNode) -> Html {
     let name = &node.name;
     let strike =
         |text, fault: Value, is_enabled| button(text, name, "POST /fault", &fault.to_string(), is_enabled);

@@ -1,6 +1,6 @@
 //! Renders the controls that split the network in two.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 use trial_sorted::SortedSet;
 
@@ -9,7 +9,7 @@ use super::cluster::button;
 use crate::draw::markup::Printable;
 
 /// Renders a checkbox per node and a button per rack. The script turns the checkboxes into an order.
-pub(super) fn splitter(live: &Live) -> Markup {
+pub(super) fn splitter(live: &Live) -> Html {
     let racks: SortedSet<_> = live.nodes.iter().filter_map(|node| node.rack.as_deref()).collect();
     html! {
         section #network {
@@ -33,7 +33,7 @@ pub(super) fn splitter(live: &Live) -> Markup {
     }
 }
 
-fn region_buttons(region: &str) -> Markup {
+fn region_buttons(region: &str) -> Html {
     let orders = [
         ("Cut power in", json!({ "power_off": { "region": region } })),
         ("Cut off", json!({ "partition": { "around": { "region": region } } })),
@@ -45,7 +45,7 @@ fn region_buttons(region: &str) -> Markup {
     }
 }
 
-fn rack_button(live: &Live, rack: &str) -> Markup {
+fn rack_button(live: &Live, rack: &str) -> Html {
     let sides = [true, false].map(|is_inside| {
         let nodes = live.nodes.iter().filter(|node| (node.rack.as_deref() == Some(rack)) == is_inside);
         nodes.map(|node| node.name.as_str()).collect::<Vec<_>>()
@@ -73,7 +73,7 @@ mod tests {
             ..LiveNode::default()
         };
         let nodes = [("a", "<x>"), ("b", "y"), ("c", "<x>")].map(node).into();
-        let html = splitter(&Live { nodes, ..Live::default() }).0;
+        let html = splitter(&Live { nodes, ..Live::default() }).into_string();
         assert!(
             html.replace("&quot;", "").contains("{between:[[a,c],[b]]}") && !html.contains("<x>"),
             "{html}"

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use percent_encoding::percent_decode_str;
 use trial_sorted::Sort;
 use trial_text::format::{count, counted};
@@ -37,7 +37,7 @@ impl Search {
     }
 
     /// Renders its field. The script sends what is typed there with each request.
-    fn field(&self) -> Markup {
+    fn field(&self) -> Html {
         html! {
             @if self.rows > ROWS_MAX || !self.words.is_empty() {
                 input type="search" name=(self.table) placeholder="Find by name" aria-label={ "Find " (self.table) };
@@ -46,7 +46,7 @@ impl Search {
     }
 
     /// Renders the first of the rows that were found.
-    fn table(&self, head: &Markup, found: impl ExactSizeIterator<Item = Markup>, if_none: &str) -> Markup {
+    fn table(&self, head: &Html, found: impl ExactSizeIterator<Item = Html>, if_none: &str) -> Html {
         let total = found.len();
         html! {
             @if total == 0 {
@@ -61,7 +61,7 @@ impl Search {
     }
 }
 
-pub(super) fn partitions(live: &Live, query: &str) -> Markup {
+pub(super) fn partitions(live: &Live, query: &str) -> Html {
     let search = Search::new("partitions", live.partitions.len(), query);
     let mut found = Vec::from_iter(live.partitions.iter().filter(|partition| search.finds(&partition.name)));
     if found.len() > ROWS_MAX {
@@ -94,7 +94,7 @@ pub(super) fn partitions(live: &Live, query: &str) -> Markup {
     }
 }
 
-fn partition_row(live: &Live, partition: &LivePartition) -> Markup {
+fn partition_row(live: &Live, partition: &LivePartition) -> Html {
     let mut replicas = partition.replicas.clone();
     replicas.stable_sort();
     let (class, label) = health(live, partition).label();
@@ -108,7 +108,7 @@ fn partition_row(live: &Live, partition: &LivePartition) -> Markup {
     }
 }
 
-fn replica(live: &Live, partition: &LivePartition, index: usize) -> Markup {
+fn replica(live: &Live, partition: &LivePartition, index: usize) -> Html {
     let (class, role) = match partition.isr.contains(&index) {
         _ if partition.leader == Some(index) => ("leader", "leader"),
         true => ("synced", "in the ISR"),
@@ -124,7 +124,7 @@ fn replica(live: &Live, partition: &LivePartition, index: usize) -> Markup {
     }
 }
 
-pub(super) fn groups(live: &Live, query: &str) -> Markup {
+pub(super) fn groups(live: &Live, query: &str) -> Html {
     let search = Search::new("groups", live.groups.len(), query);
     let mut found = Vec::from_iter(live.groups.iter().filter(|group| search.finds(&group.name)));
     if found.len() > ROWS_MAX {
@@ -152,7 +152,7 @@ pub(super) fn groups(live: &Live, query: &str) -> Markup {
     }
 }
 
-fn group_row(live: &Live, group: &LiveGroup) -> Markup {
+fn group_row(live: &Live, group: &LiveGroup) -> Html {
     let lag = match group.lag {
         LiveLag::Known { age_ns, records } => format!("{}, {}", counted(records, "record"), clock(age_ns)),
         LiveLag::NoOffsets => "nothing committed yet".to_owned(),
@@ -178,7 +178,7 @@ mod tests {
             |number| LivePartition { name: format!("A: orders-{number}"), ..LivePartition::default() };
         let live = Live { partitions: (0..100).map(partition).collect(), ..Live::default() };
         let names = |query| {
-            let html = partitions(&live, query).0;
+            let html = partitions(&live, query).into_string();
             let rows = html.split("<tr><th class=\"text\">A: ").skip(1);
             Vec::from_iter(rows.map(|row| row.split_once('<').unwrap().0.to_owned()))
         };
@@ -186,6 +186,6 @@ mod tests {
         assert_eq!(names("groups=99").len(), ROWS_MAX);
         assert!(!names("").contains(&"orders-99".to_owned()));
         assert_eq!(names("groups=&partitions=a%3A%20Orders-99"), ["orders-99"]);
-        assert!(partitions(&live, "partitions=%FF").0.contains("No name contains that."));
+        assert!(partitions(&live, "partitions=%FF").into_string().contains("No name contains that."));
     }
 }

@@ -1,6 +1,6 @@
 //! Renders the changing part of the live page.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use trial_text::format::{count, counted, span};
 
 use super::cluster::{self, button};
@@ -10,7 +10,7 @@ use crate::clock;
 use crate::draw::axis::TimeAxis;
 use crate::draw::markup::{Printable, sentence};
 use crate::draw::timeline;
-use crate::layout::{ToHtml, sentences};
+use crate::layout::{ToHtml, already_escaped, sentences};
 use crate::run::latency::{self, Sizes};
 
 /// Renders the page's content. Every part is always present, so that the script can update it in place.
@@ -30,7 +30,7 @@ pub fn content(live: &Live, query: &str) -> String {
     content.into_string()
 }
 
-fn header(live: &Live) -> Markup {
+fn header(live: &Live) -> Html {
     let record = &live.record;
     let series = &record.series;
     let (class, headline, meaning) = status(live);
@@ -58,7 +58,7 @@ fn header(live: &Live) -> Markup {
     }
 }
 
-fn load_notice(live: &Live) -> Markup {
+fn load_notice(live: &Live) -> Html {
     let is_idle = live.record.series.sent.iter().rev().take(30).all(|sent| *sent == 0);
     let load = match live.load_ends_ns {
         Some(end) if end < live.record.simulated_ns => {
@@ -78,7 +78,7 @@ fn load_notice(live: &Live) -> Markup {
     }
 }
 
-fn damage_notice(live: &Live) -> Markup {
+fn damage_notice(live: &Live) -> Html {
     let mut damage = live.violations.clone();
     if live.lost_records > 0 {
         damage.insert(
@@ -93,7 +93,7 @@ fn damage_notice(live: &Live) -> Markup {
     }
 }
 
-fn active_faults(live: &Live) -> Markup {
+fn active_faults(live: &Live) -> Html {
     let heal_all = button("Heal all", "active faults", "POST /heal", "", !live.faults.is_empty());
     html! {
         section #faults {
@@ -112,7 +112,7 @@ fn active_faults(live: &Live) -> Markup {
     }
 }
 
-fn story(live: &Live) -> Markup {
+fn story(live: &Live) -> Html {
     let item = |kind, time: &str, words: &str| {
         let class = match kind {
             StoryKind::Fault => "bad",
@@ -132,7 +132,7 @@ fn story(live: &Live) -> Markup {
     }
 }
 
-fn charts(live: &Live) -> Markup {
+fn charts(live: &Live) -> Html {
     let record = &live.record;
     let time = TimeAxis::new(record.simulated_ns);
     // On a phone, these charts scroll along with the run.
@@ -149,7 +149,7 @@ fn charts(live: &Live) -> Markup {
             }
             div.scroll tabindex="0" role="group" aria-label="Charts" {
                 (timeline::draw(record, time))
-                @for block in &blocks { (PreEscaped(block.to_html())) }
+                @for block in &blocks { (already_escaped(block.to_html())) }
             }
         }
     }

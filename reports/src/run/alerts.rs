@@ -1,12 +1,12 @@
 //! Shows alerts in a run's report: as lanes under the faults, and rule by rule.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use trial_sorted::SortedMap;
 
 use crate::draw::axis::TimeAxis;
 use crate::draw::markup::{Printable, joined, legend, sentence, swatch};
 use crate::draw::{fault_bands, for_each_screen, lanes, timeline};
-use crate::layout::{Block, Section, ToHtml};
+use crate::layout::{Block, Section, ToHtml, already_escaped};
 use crate::{AlertRecord, Alerts, RunRecord};
 
 const LANES_MAX: usize = 50;
@@ -38,7 +38,7 @@ fn lanes(record: &RunRecord, alerts: &Alerts, time: TimeAxis) -> Vec<Block> {
     blocks
 }
 
-fn lane(rule: &AlertRecord, time: TimeAxis, y: f64) -> Markup {
+fn lane(rule: &AlertRecord, time: TimeAxis, y: f64) -> Html {
     let bar = (y + 15.0, 9.0);
     let firing: Vec<_> =
         rule.firings.iter().map(|firing| (firing.from_ns, firing.to_ns.unwrap_or(time.end_ns()))).collect();
@@ -73,7 +73,7 @@ fn entry(rule: &AlertRecord) -> Block {
             div {
                 @for line in &lines { p { (sentence(line)) } }
                 @if let Some(note) = Block::left_out(rule.firings.len(), FIRINGS_MAX, "record.json") {
-                    (PreEscaped(note.to_html()))
+                    (already_escaped(note.to_html()))
                 }
                 @for why in rule.blind.iter() { p.blame { "Blind: " (sentence(why)) } }
                 p.note { code { (Printable(&rule.expression)) } }

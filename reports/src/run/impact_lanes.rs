@@ -1,6 +1,6 @@
 //! Draws what clients saw over time: a lane per topic and consumer group, and consumer lag.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
@@ -67,7 +67,7 @@ pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
     blocks
 }
 
-fn keys(record: &RunRecord) -> Vec<(Markup, &'static str)> {
+fn keys(record: &RunRecord) -> Vec<(Html, &'static str)> {
     let mut keys = vec![(swatch("outage"), "outage, in part or whole")];
     if record.groups.iter().any(|group| !group.rebalances.is_empty()) {
         keys.push((swatch("rebalance"), "joining or rebalancing"));
@@ -78,7 +78,7 @@ fn keys(record: &RunRecord) -> Vec<(Markup, &'static str)> {
     keys
 }
 
-fn lane(name: &str, outages: &[&Outage], time: TimeAxis, y: f64) -> Markup {
+fn lane(name: &str, outages: &[&Outage], time: TimeAxis, y: f64) -> Html {
     let end = time.end_ns();
     let mut shapes =
         vec![lanes::caption(name, time, y - 4.0), lanes::rect("up", time, (0, end), (y, BAR_HEIGHT), "")];
@@ -106,7 +106,7 @@ fn lane(name: &str, outages: &[&Outage], time: TimeAxis, y: f64) -> Markup {
 }
 
 /// Writes each reason where it applied, if there is room.
-fn reason_labels(outage: &Outage, time: TimeAxis, y: f64) -> Markup {
+fn reason_labels(outage: &Outage, time: TimeAxis, y: f64) -> Html {
     let mut labels = Vec::new();
     let mut x = 0.0;
     for reason in &outage.reasons {
@@ -117,7 +117,7 @@ fn reason_labels(outage: &Outage, time: TimeAxis, y: f64) -> Markup {
 }
 
 /// Writes as much of `words` as fits between `x` and `right`, and moves `x` past it.
-fn label(words: &str, x: &mut f64, right: f64, y: f64) -> Option<Markup> {
+fn label(words: &str, x: &mut f64, right: f64, y: f64) -> Option<Html> {
     let room @ 9.. = ((right - *x) / lanes::LETTER) as usize else { return None };
     let words = shortened(&unmarked(words), room);
     let label = text("reason", *x, y, &words);

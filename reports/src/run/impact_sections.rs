@@ -1,12 +1,12 @@
 //! Renders the sections on what clients suffered: records that went wrong, outages and consumer groups.
 
-use maud::{PreEscaped, html};
+use maud::html;
 use trial_sorted::Sort;
 use trial_text::format::{count, counted, listed, span};
 
 use crate::draw::TimeAxis;
 use crate::draw::markup::{Printable, sentence};
-use crate::layout::{Block, Section, ToHtml};
+use crate::layout::{Block, Section, ToHtml, already_escaped};
 use crate::{Fencing, Outage, OutageKind, RecordCount, RunRecord};
 
 /// Limits for the page. record.json has everything.
@@ -139,7 +139,7 @@ fn entry(heading: &str, note: &str, body: &[Block]) -> Block {
     let entry = html! {
         article.entry {
             div { h3 { (Printable(heading)) } p.note { (sentence(note)) } }
-            div { @for block in body { (PreEscaped(block.to_html())) } }
+            div { @for block in body { (already_escaped(block.to_html())) } }
         }
         "\n"
     };

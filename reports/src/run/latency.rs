@@ -1,6 +1,6 @@
 //! Charts a run's throughput and latency over time, and its latency distributions.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, rate, span};
 
@@ -16,7 +16,7 @@ use crate::{Distribution, RunRecord};
 const BURST_MAX: f64 = 4.0;
 
 /// Draws a chart in each size that a page has.
-pub(crate) type Sizes = fn(TimeAxis, &dyn Fn(TimeAxis) -> Markup) -> Markup;
+pub(crate) type Sizes = fn(TimeAxis, &dyn Fn(TimeAxis) -> Html) -> Html;
 
 /// Charts records per second over time.
 pub(crate) fn throughput(record: &RunRecord, time: TimeAxis, sizes: Sizes) -> Vec<Block> {

@@ -65,7 +65,7 @@ pub(crate) fn faults(record: &RunRecord) -> Section {
     };
 
     let how = Text::code("trial why FOLDER").and(" tests the faults by repeating the run without them.");
-    Section::new("mattered", "Which faults mattered", vec![scrolling(&table.0), Block::note(how)])
+    Section::new("mattered", "Which faults mattered", vec![scrolling(&table.into_string()), Block::note(how)])
 }
 
 fn card(chain: &Chain) -> String {

@@ -74,7 +74,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 /// Takes only the compiler's path: flags for Trial itself, such as `-static`, do not suit a shared library.
 fn compiler() -> Result<Command, Box<dyn Error>> {
     let mut command = Command::new(cc::Build::new().try_get_compiler()?.path());
-    command.args(["-std=gnu11", "-O2", "-Wall", "-Wextra", "-shared", "-fPIC", "-s", "-fvisibility=hidden"]);
+    command.args(["-std=gnu23", "-O2", "-Wall", "-Wextra", "-shared", "-fPIC", "-s", "-fvisibility=hidden"]);
     command.args(["-nostdlib", "-ffreestanding", "-fno-stack-protector"]);
     if env::var_os("CARGO_CFG_TARGET_ARCH").is_some_and(|cpu| cpu == "aarch64") {
         command.arg("-mno-outline-atomics");

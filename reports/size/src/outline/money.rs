@@ -1,6 +1,6 @@
 //! The answer's bill, and those of managed services.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use trial_reports::draw::markup::{Printable, legend, sentence, swatch};
 use trial_reports::layout::{Block, ToHtml};
 use trial_sorted::Sort;
@@ -166,7 +166,7 @@ pub(crate) fn cost_class(kind: CostKind) -> &'static str {
 }
 
 /// Draws bars on one scale, each divided by the kinds of its costs.
-fn chart(bars: &[Bar<'_>]) -> Markup {
+fn chart(bars: &[Bar<'_>]) -> Html {
     let longest =
         bars.iter().map(|bar| bar.parts.iter().map(|cost| cost.usd_per_month).sum()).fold(1.0, f64::max);
     let divided = |parts: &[CostItem]| {

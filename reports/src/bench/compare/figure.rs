@@ -127,14 +127,14 @@ impl Figure {
         let seconds = run.measured_ns as f64 / 1e9;
         match self {
             Figure::Records => Some((load.acked_records as f64, seconds)),
-            Figure::Bytes => Some((load.acked_bytes as f64, seconds)).filter(|_| load.acked_bytes > 0),
+            Figure::Bytes if load.acked_bytes == 0 => None,
+            Figure::Bytes => Some((load.acked_bytes as f64, seconds)),
             Figure::Cpu => {
                 let bytes = total(run.loads.iter().map(|load| load.acked_bytes));
                 Some((run.client_cpu_ns? as f64, bytes as f64 / 1e6))
             }
-            Figure::Compression => {
-                Some((load.acked_bytes as f64, load.batch_bytes as f64)).filter(|_| load.batch_bytes > 0)
-            }
+            Figure::Compression if load.batch_bytes == 0 => None,
+            Figure::Compression => Some((load.acked_bytes as f64, load.batch_bytes as f64)),
             Figure::Produce(_) | Figure::EndToEnd(_) => None,
         }
     }

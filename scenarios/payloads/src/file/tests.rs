@@ -82,7 +82,7 @@ fn with_a_size_lines_are_joined_and_cut() {
 #[test]
 fn a_size_splits_text_evenly() {
     let text = bytes::Bytes::from("some words of a text\n".repeat(50));
-    let before = Corpus::new(text.chunks_exact(64).map(|value| text.slice_ref(value)).collect());
+    let before = Corpus::new(text.as_chunks::<64>().0.iter().map(|value| text.slice_ref(value)).collect());
     let (_, values) = file("text", &text, Some(64));
     let before: Vec<&[u8]> = (0..before.len() as u64).map(|i| before.value(i).as_ref()).collect();
     assert_eq!(values.iter().map(String::as_bytes).collect::<Vec<_>>(), before);

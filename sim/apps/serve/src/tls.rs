@@ -8,7 +8,6 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::{VerifierBuilderError, WantsServerCert, WebPkiClientVerifier};
@@ -19,6 +18,7 @@ use tokio_rustls::rustls::{
 use tokio_rustls::server::TlsStream;
 use trial_remote_cluster::store::{self, Identity, Passwords, StoreError};
 use trial_scenarios::ports::TlsStores;
+use trial_sockets::crypto_provider;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
 
@@ -123,7 +123,7 @@ impl Tls {
         let Identity { chain, key } =
             store::identity(&stores.keystore, passwords).map_err(|error| unusable("keystore", error))?;
         // `with_single_cert` would refuse X.509 v1, which `openssl x509 -req` has long made by default.
-        let key = CertifiedKey::new(chain, default_provider().key_provider.load_private_key(key)?);
+        let key = CertifiedKey::new(chain, crypto_provider().key_provider.load_private_key(key)?);
         let config = config.with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));
 
         let rules = stores
@@ -173,7 +173,7 @@ fn asking_clients(
     roots: Option<RootCertStore>,
     is_required: bool,
 ) -> Result<ConfigBuilder<ServerConfig, WantsServerCert>, TlsError> {
-    let provider = Arc::new(default_provider());
+    let provider = Arc::new(crypto_provider());
     let config =
         ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
     let Some(roots) = roots else { return Ok(config.with_no_client_auth()) };

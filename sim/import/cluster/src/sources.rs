@@ -358,7 +358,7 @@ impl Sources {
             self.rival_values.take().map_or(Ok(()), Err)?;
             helm::read(&self.values, cluster)?;
             self.values.iter().rev().for_each(|file| cluster.server_files.add_file(&file.document.path));
-            cluster.supervisor = Some(Supervisor::KUBERNETES).filter(|_| !cluster.nodes.is_empty());
+            cluster.supervisor = if cluster.nodes.is_empty() { None } else { Some(Supervisor::KUBERNETES) };
         } else {
             deployed.extend(values);
         }

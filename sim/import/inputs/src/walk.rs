@@ -7,7 +7,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 pub use walkdir::DirEntry;
-use walkdir::{FilterEntry, IntoIter, WalkDir};
+use walkdir::{FilterEntry, WalkDir};
 
 use crate::ImportError;
 use crate::files::unreadable;
@@ -26,7 +26,7 @@ impl fmt::Display for Skipped {
 /// The files and folders from a top down, in the order of their names. Only a link at the top is followed.
 pub struct Walk<'a> {
     top: &'a Path,
-    entries: FilterEntry<IntoIter, &'a dyn Fn(&DirEntry) -> bool>,
+    entries: FilterEntry<&'a dyn Fn(&DirEntry) -> bool>,
 }
 
 impl<'a> Walk<'a> {
@@ -87,7 +87,7 @@ impl Iterator for Walk<'_> {
 /// # Errors
 /// [`Skipped`].
 pub fn list(folder: &Path) -> Result<Vec<PathBuf>, Skipped> {
-    let top = if folder == "" { Path::new(".") } else { folder };
+    let top = if folder.is_empty() { Path::new(".") } else { folder };
     // A browser has no folders.
     if !top.is_dir() {
         return Ok(Vec::new());

@@ -87,7 +87,7 @@ impl<F: Read + Write + Seek> Archive<F> {
 /// Appends a block and returns its position.
 fn write_block(file: &mut (impl Write + Seek), value: &impl Serialize) -> io::Result<u64> {
     let position = file.stream_position()?;
-    let bytes = postcard::to_extend(value, Vec::new()).map_err(io::Error::other)?;
+    let bytes = postcard::to_vec(value).map_err(io::Error::other)?;
     file.write_all(&(bytes.len() as u64).to_be_bytes())?;
     file.write_all(&u64::from(crc32c::crc32c(&bytes)).to_be_bytes())?;
     file.write_all(&bytes)?;

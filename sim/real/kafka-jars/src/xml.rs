@@ -46,7 +46,7 @@ fn read_root(reader: &mut Reader<&[u8]>) -> Option<Element> {
     while open.len() < DEPTH_MAX {
         match (reader.read_event().ok()?, open.last_mut()) {
             (Event::Start(tag), _) => {
-                let name = String::from_utf8_lossy(tag.local_name().as_ref()).into_owned();
+                let name = tag.local_name().as_ref().to_owned();
                 open.push(Element { name, ..Element::default() });
             }
             (Event::End(_), _) => {
@@ -54,11 +54,11 @@ fn read_root(reader: &mut Reader<&[u8]>) -> Option<Element> {
                 let Some(parent) = open.last_mut() else { return Some(element) };
                 parent.children.push(element);
             }
-            (Event::Text(text), Some(element)) => element.text += &text.decode().ok()?,
-            (Event::CData(text), Some(element)) => element.text += &text.decode().ok()?,
+            (Event::Text(text), Some(element)) => element.text += &text,
+            (Event::CData(text), Some(element)) => element.text += &text,
             (Event::GeneralRef(name), Some(element)) => {
                 // Some POMs have HTML's entities in their authors' names.
-                let entity = format!("&{};", name.decode().ok()?);
+                let entity = format!("&{};", &*name);
                 element.text += unescape(&entity).as_deref().unwrap_or(&entity);
             }
             (Event::Eof, _) => break,

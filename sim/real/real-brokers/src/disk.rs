@@ -282,7 +282,7 @@ impl Disk {
         let files = entries.filter(|it| {
             it.file_type().is_file() && is_named(it.path()) && is_in(&self.root, part, it.path())
         });
-        files.filter_map(|file| Some((file.path().to_owned(), file.metadata().ok()?))).collect()
+        files.filter_map(|file| Some((file.path().to_owned(), file.path().metadata().ok()?))).collect()
     }
 }
 

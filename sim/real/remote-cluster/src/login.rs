@@ -188,7 +188,7 @@ async fn round(
 
 fn random() -> Result<u128, ConnectFailure> {
     let mut bytes = [0; 16];
-    let filled = tokio_rustls::rustls::crypto::ring::default_provider().secure_random.fill(&mut bytes);
+    let filled = trial_sockets::crypto_provider().secure_random.fill(&mut bytes);
     filled.map_err(|_| ConnectFailure::Io("cannot get random bytes from the OS".to_owned()))?;
     Ok(u128::from_be_bytes(bytes))
 }

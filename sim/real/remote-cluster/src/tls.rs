@@ -8,12 +8,12 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::crypto::CryptoProvider;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{
     self, ClientConfig, InconsistentKeys, SupportedCipherSuite, SupportedProtocolVersion,
 };
+use trial_sockets::crypto_provider;
 
 use crate::store::Identity;
 use crate::trust::{Verification, Verifier};
@@ -51,7 +51,7 @@ pub(super) struct Suites(Vec<SupportedCipherSuite>);
 
 impl Default for Suites {
     fn default() -> Suites {
-        Suites(default_provider().cipher_suites)
+        Suites(crypto_provider().cipher_suites)
     }
 }
 
@@ -93,7 +93,7 @@ impl ClientTls {
         Versions(versions): &Versions,
         Suites(suites): &Suites,
     ) -> Result<ClientTls, String> {
-        let provider = Arc::new(CryptoProvider { cipher_suites: suites.clone(), ..default_provider() });
+        let provider = Arc::new(CryptoProvider { cipher_suites: suites.clone(), ..crypto_provider() });
         let verifier = Verifier::new(authorities, checked, provider.signature_verification_algorithms);
         let config = ClientConfig::builder_with_provider(provider).with_protocol_versions(versions);
         let config = config

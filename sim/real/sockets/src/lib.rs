@@ -19,6 +19,9 @@
 
 #![allow(clippy::disallowed_types, reason = "engines and servers may read the real clock; nodes may not")]
 
+mod crypto;
 pub mod edge;
 pub mod engine;
 pub mod stream;
+
+pub use crypto::crypto_provider;

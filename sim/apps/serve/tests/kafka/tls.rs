@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, KeyPair};
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use trial_node::Request;
 use trial_serve::{BrokerListeners, CertificateLogin, TimeScale, Tls};
+use trial_sockets::crypto_provider;
 use trial_wire::frame::{encode_request_frame, split};
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::{RequestKind, StrBytes};
@@ -91,7 +91,7 @@ fn config(
 ) -> tokio_rustls::rustls::ConfigBuilder<ClientConfig, tokio_rustls::rustls::client::WantsClientCert> {
     let mut roots = RootCertStore::empty();
     roots.add(authority.der().clone()).expect("the input is valid");
-    ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    ClientConfig::builder_with_provider(Arc::new(crypto_provider()))
         .with_safe_default_protocol_versions()
         .expect("the provider has them")
         .with_root_certificates(roots)

@@ -125,7 +125,7 @@ mod tests {
             assert_eq!(read.topics, ["orders"]);
             let has = [TopicPartitions { topic: "orders", partitions: vec![1, 3] }];
             assert_eq!(read.owned, has[usize::from(version == 0)..]);
-            assert_eq!(read.rack_id, Some("r1").filter(|_| version >= 3));
+            assert_eq!(read.rack_id, (version >= 3).then_some("r1"));
             for end in 0..bytes.len() {
                 assert!(Subscription::decode(&bytes[..end]).is_err(), "version {version} cut at {end}");
             }

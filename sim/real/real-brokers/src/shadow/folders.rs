@@ -7,7 +7,8 @@ use std::{fs, io};
 use trial_node::{Offset, TopicIdPartition};
 use trial_sorted::SortedMap;
 use trial_wire::Uuid;
-use walkdir::{DirEntryExt as _, WalkDir};
+use walkdir::WalkDir;
+use walkdir::os::unix::DirEntryExt as _;
 
 use crate::election::{Election, METADATA_LOG};
 

@@ -3,7 +3,7 @@ use rcgen::{
     ExtendedKeyUsagePurpose, GeneralSubtree, IsCa, Issuer, KeyPair, KeyUsagePurpose, NameConstraints,
     SigningKey, date_time_ymd,
 };
-use tokio_rustls::rustls::crypto::ring::default_provider;
+use trial_sockets::crypto_provider;
 use x509_cert::der::asn1::BitString;
 use x509_cert::der::{Tag, Tagged};
 
@@ -98,7 +98,7 @@ fn custom(oid: &[u64], content: &[u8], critical: bool) -> impl FnOnce(&mut Certi
 
 fn verify(chain: &[&Made], trusted: &[&Made], host: &str) -> Result<(), Error> {
     let ders = |all: &[&Made]| all.iter().map(|made| made.der.clone()).collect::<Vec<_>>();
-    let algorithms = default_provider().signature_verification_algorithms;
+    let algorithms = crypto_provider().signature_verification_algorithms;
     let verifier = Verifier::new(ders(trusted), Verification::All, algorithms);
     let now = UnixTime::since_unix_epoch(Duration::from_secs(1_800_000_000));
     let host = ServerName::try_from(host).unwrap();

@@ -72,7 +72,7 @@ impl Login {
 
     fn update(&self, to: impl Fn(u8) -> Option<u8>) {
         // `Err` only means that the value was left unchanged.
-        self.steps_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, to).ok();
+        self.steps_left.try_update(Ordering::Relaxed, Ordering::Relaxed, to).ok();
     }
 
     pub(crate) fn is_done(&self) -> bool {

@@ -50,9 +50,9 @@ impl Inclusion<'_> {
         let mut matching =
             Matching { ours: &ours.parts, theirs: &theirs.parts, partners: vec![None; ours.parts.len()] };
         let mut unmatched = Vec::new();
-        for written in 0..theirs.parts.len() {
+        for (written, part) in theirs.parts.iter().enumerate() {
             if !matching.place(written, &mut SortedSet::new(), self)? {
-                unmatched.push(theirs.parts[written]);
+                unmatched.push(*part);
             }
         }
         if unmatched.len() <= theirs.parts.len().saturating_sub(ours.parts.len()) {

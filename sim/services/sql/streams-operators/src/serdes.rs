@@ -86,13 +86,13 @@ impl Serializer for Builtin {
 }
 
 /// Owned bytes. Most keys and many values are short enough to need no allocation.
-pub(crate) type Blob = SmallVec<[u8; 24]>;
+pub(crate) type Blob = SmallVec<u8, 24>;
 
 /// Joins the parts of a composite key.
 pub(crate) fn concat(parts: &[&[u8]]) -> Blob {
     let mut joined = Blob::new();
     for part in parts {
-        joined.extend_from_slice(part);
+        joined.extend(*part);
     }
     joined
 }

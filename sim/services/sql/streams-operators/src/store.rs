@@ -47,7 +47,7 @@ impl Layout {
     }
 
     pub fn slot(self, key: &[u8]) -> Slot {
-        Slot { prefix_hash: xxh3_64(self.split(key).0), key: Blob::from_slice(key) }
+        Slot { prefix_hash: xxh3_64(self.split(key).0), key: Blob::from(key) }
     }
 
     /// Scans the keys with `prefix` whose rest is at least `from`, in order.
@@ -126,7 +126,7 @@ impl Store {
                 return;
             }
         }
-        self.set(key, value.map(|value| Entry { bytes: Blob::from_slice(value), timestamp }));
+        self.set(key, value.map(|value| Entry { bytes: Blob::from(value), timestamp }));
     }
 
     /// Counts the entries.
@@ -194,7 +194,7 @@ impl Store {
         if self.newest.as_ref().is_some_and(|(newest, _)| *newest >= time) {
             return;
         }
-        self.newest = Some((time, Blob::from_slice(key)));
+        self.newest = Some((time, Blob::from(key)));
         while let Some((_, key)) = self.oldest().filter(|(time, _)| self.has_expired(*time)).cloned() {
             self.set(&key, None);
         }
@@ -214,9 +214,9 @@ impl Store {
         self.bytes = self.bytes + size - old_size;
         if time != old_time {
             if let Some(old_time) = old_time {
-                self.by_time.remove(&(old_time, Blob::from_slice(key)));
+                self.by_time.remove(&(old_time, Blob::from(key)));
             }
-            self.by_time.extend(time.map(|time| (time, Blob::from_slice(key))));
+            self.by_time.extend(time.map(|time| (time, Blob::from(key))));
         }
     }
 }

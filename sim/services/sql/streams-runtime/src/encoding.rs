@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 pub(crate) fn encode(value: &impl Serialize) -> Bytes {
-    postcard::to_extend(value, Vec::new()).expect("plain data can be written to memory").into()
+    postcard::to_vec(value).expect("plain data can be written to memory").into()
 }
 
 pub(crate) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {

@@ -237,16 +237,14 @@ impl ClassicGroup {
     ) -> Option<CoordinatorRecord> {
         if self.pending_join.contains(member_id) {
             self.remove(ctx, member_id);
-        } else if let Some(member) = self.members.get(member_id).filter(|it| !it.is_exempt_from_heartbeats())
-        {
+        } else {
+            let member = self.members.get(member_id).filter(|member| !member.is_exempt_from_heartbeats())?;
             ctx.session_timed_out(member.session_timeout());
             ctx.member_expired((&self.id, member_id), "session.timeout.ms", member.session_timeout());
             self.remove(ctx, member_id);
             if !self.state.is_preparing() {
                 return self.prepare_rebalance(ctx);
             }
-        } else {
-            return None;
         }
         if self.state.is_preparing() && self.all_joined() { self.complete_join(ctx) } else { None }
     }

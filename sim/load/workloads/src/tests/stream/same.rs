@@ -74,8 +74,8 @@ impl Machine for OneByOne {
     }
 
     fn timeout(&self) -> Option<Time> {
-        let next = Some(self.intended()).filter(|_| !self.blocked && !self.stopped);
-        let stop = Some(self.stop_at).filter(|_| !self.stopped);
+        let next = if self.blocked || self.stopped { None } else { Some(self.intended()) };
+        let stop = if self.stopped { None } else { Some(self.stop_at) };
         timeout::first([self.producer.poll_timeout(), next, stop])
     }
 }

@@ -163,9 +163,9 @@ fn elements(xml: &str, names: &[&'static str]) -> SortedMap<&'static str, String
         && event != Event::Eof
     {
         if let Event::Start(start) = event
-            && let Some(name) = names.iter().find(|name| name.as_bytes() == start.name().as_ref())
+            && let Some(name) = names.iter().find(|name| **name == start.name().as_ref())
             && let Ok(text) = reader.read_text(start.name())
-            && let Ok(text) = quick_xml::escape::unescape(&String::from_utf8_lossy(&text))
+            && let Ok(text) = quick_xml::escape::unescape(&text)
         {
             found.insert(*name, text.trim().to_owned());
         }

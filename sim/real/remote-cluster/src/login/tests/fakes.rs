@@ -118,7 +118,9 @@ impl FakeWeb {
         answer: impl Fn(usize, &str) -> (u16, String) + 'static,
     ) -> FakeWeb {
         let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
-        let config = ServerConfig::builder()
+        let config = ServerConfig::builder_with_provider(Arc::new(trial_sockets::crypto_provider()))
+            .with_safe_default_protocol_versions()
+            .unwrap()
             .with_no_client_auth()
             .with_single_cert(vec![made.cert.der().clone()], key.into());
         FakeWeb::serve(Some(Arc::new(config.unwrap()).into()), answer).await

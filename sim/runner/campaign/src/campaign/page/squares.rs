@@ -1,10 +1,11 @@
 //! Draws the grid of a campaign's runs: a row for each kind of fault, and in it a square for each run.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use trial_sorted::Sort;
 use trial_text::format::{count, counted};
 
 use crate::campaign::grid::{Grid, Outcome, Row, SEEDS_MAX, Seeds};
+use trial_reports::layout::already_escaped;
 
 /// The most squares in the row of a kind of fault, give or take one for each result.
 const SQUARES_MAX: u64 = 20;
@@ -34,7 +35,7 @@ pub(super) fn draw(grid: &Grid) -> String {
 }
 
 /// Draws the rows that have runs, those with the largest share of failures first.
-fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> Markup {
+fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> Html {
     rows.retain(|(_, row)| row.runs() > 0);
     let Some(most) = rows.iter().map(|(_, row)| row.runs()).max() else { return html! {} };
     let share = |row: &Row| row.failed() as f64 / row.runs() as f64;
@@ -62,7 +63,7 @@ fn table(title: &str, remark: &str, mut rows: Vec<(String, &Row)>) -> Markup {
     }
 }
 
-fn result(row: &Row) -> Markup {
+fn result(row: &Row) -> Html {
     html! {
         @match (row.failed(), row.runs()) {
             (0, 1) if row.0.contains_key(&Outcome::Undecided) => "no verdict",
@@ -75,21 +76,21 @@ fn result(row: &Row) -> Markup {
 }
 
 /// Rounds up, so that one failure among many runs still has a square.
-fn squares(row: &Row, runs_per_square: u64) -> Markup {
+fn squares(row: &Row, runs_per_square: u64) -> Html {
     html! {
         @for (outcome, cell) in &row.0 {
             @if runs_per_square == 1 {
                 @for seeds in &cell.seeds { (square(*outcome, &run_name(*seeds))) }
             } @else {
-                @let one = square(*outcome, &counted(cell.runs, "run")).0;
-                (PreEscaped(one.repeat(cell.runs.div_ceil(runs_per_square) as usize)))
+                @let one = square(*outcome, &counted(cell.runs, "run")).into_string();
+                (already_escaped(one.repeat(cell.runs.div_ceil(runs_per_square) as usize)))
             }
         }
     }
 }
 
 /// The square of a failed run leads to its failure.
-fn square(outcome: Outcome, runs: &str) -> Markup {
+fn square(outcome: Outcome, runs: &str) -> Html {
     let title = format!("{runs}: {}", name(outcome));
     html! {
         @if let Outcome::Failed(index) = outcome {
@@ -112,13 +113,13 @@ fn scale(runs_per_square: u64) -> String {
     }
 }
 
-fn legend(all: &Row) -> Markup {
+fn legend(all: &Row) -> Html {
     let has_one_failure = !all.0.contains_key(&Outcome::Failed(1));
     html! {
         p.legend {
             @for (outcome, cell) in &all.0 {
                 span {
-                    (PreEscaped(swatch(*outcome)))
+                    (already_escaped(swatch(*outcome)))
                     @if let Outcome::Failed(index) = outcome {
                         a href={ "#" (super::anchor(*index)) } {
                             @if has_one_failure { "failed" } @else { (name(*outcome)) }
@@ -176,7 +177,7 @@ mod tests {
     #[test]
     fn a_failed_run_leads_to_its_failure_and_has_the_seed_of_its_command() {
         let cell = Cell { runs: 1, seeds: vec![Seeds { schedule: 8, run: 1 }] };
-        let html = squares(&Row([(Outcome::Failed(6), cell)].into()), 1).0;
+        let html = squares(&Row([(Outcome::Failed(6), cell)].into()), 1).into_string();
         assert_eq!(
             html,
             r##"<a href="#failure-7"><i class="failed colour-3" title="fault schedule 8 with seed 1: failure 7"></i></a>"##

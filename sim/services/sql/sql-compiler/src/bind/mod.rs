@@ -182,7 +182,7 @@ fn struct_type(names: &[Name], values: &[Expr]) -> Result<Type> {
 /// Checks a `CASE`. One without an operand becomes `CASE TRUE`.
 fn case(args: &mut Vec<Expr>, at: usize) -> Result<Type> {
     if args.len() % 2 == 1 {
-        args.chunks_exact(2).try_for_each(|branch| require_boolean(&branch[0]))?;
+        args.as_chunks().0.iter().try_for_each(|[when, _]| require_boolean(when))?;
         args.insert(0, Expr::literal(true.into(), at));
     }
     let [operand, branches @ .., default] = &mut args[..] else { unreachable!("a CASE has a branch") };

@@ -46,7 +46,7 @@ impl Step<'_> {
             self.unencodable(&self.plan.0.node_names[node], cause);
             return None;
         }
-        Some(Blob::from_slice(&self.state.scratch))
+        Some(Blob::from(self.state.scratch.as_slice()))
     }
 
     /// Writes to a node's store and its changelog. Null deletes the key.

@@ -53,7 +53,7 @@ impl Step<'_> {
     fn emit_matches(&mut self, join: &StreamJoin, side: Side, key: &[u8], record: &Record) -> bool {
         let from = (record.timestamp - join.reach_ms(side.other())).max(0);
         let to = (record.timestamp + join.reach_ms(side)).max(0);
-        let partners: SmallVec<[(Value, i64); 4]> = self
+        let partners: SmallVec<(Value, i64), 4> = self
             .store(join.join.node(side.other()))
             .scan(key, &from.to_be_bytes())
             .take_while(|(_, entry)| entry.timestamp <= to)
@@ -143,7 +143,7 @@ impl Step<'_> {
             }
             let (side, _) = split_unmatched_key(key);
             if !join.is_open(side, entry.timestamp, now) {
-                closed.push((Blob::from_slice(key), entry.clone()));
+                closed.push((Blob::from(key), entry.clone()));
                 continue;
             }
             *side.pick(&mut left_open, &mut right_open) = true;
