@@ -1,7 +1,5 @@
 """Finds Trial's binary and spells its flags. The wheel `trial-swap` carries this file too."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Runs `trial serve` and talks to its control API."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os
@@ -12,14 +10,11 @@ import time
 import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self
 
 from . import binary, control
 from .binary import TrialError
 from .control import PATIENCE_SECONDS
-
-if TYPE_CHECKING:
-    from typing import Self
 
 ADDRESSES = re.compile(r"^bootstrap\.servers=(\S+)\n(?:.*\n)*?control=http://(\S+)\n", re.MULTILINE)
 

@@ -1,7 +1,5 @@
 """Sends requests to the control API of `trial serve`. The wheel `trial-swap` carries this file too."""
 
-from __future__ import annotations
-
 import http.client
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """The object behind the fixture `trial`."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

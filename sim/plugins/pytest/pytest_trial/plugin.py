@@ -1,7 +1,5 @@
 """The hooks and fixtures that pytest loads."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections.abc import Generator, Iterator
@@ -53,7 +51,7 @@ def trial_cluster(request: pytest.FixtureRequest, trial: Trial) -> Cluster:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any]:
     report = (yield).get_result()
     fixture: Trial | None = getattr(item, ATTRIBUTE, None)
     if fixture is None:

@@ -1,7 +1,5 @@
 """Runs `trial test` and reads its verdict."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -10,13 +10,12 @@ import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
-from typing import Union
 
 import pytest
 from test_action import ACTION, run
 
 # A file's content, or an HTTP status.
-Files = dict[str, Union[bytes, int]]
+Files = dict[str, bytes | int]
 NAME = "trial-1.2.3-aarch64-apple-darwin"
 TARBALL = f"{NAME}.tar.gz"
 

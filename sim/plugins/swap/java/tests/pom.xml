@@ -7,8 +7,7 @@
   <version>0</version>
 
   <properties>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
+    <maven.compiler.release>${java}</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <argLine>-XX:TieredStopAtLevel=1</argLine>
   </properties>
@@ -39,10 +38,10 @@
   </dependencies>
 
   <profiles>
-    <!-- It has no launcher of its own. -->
+    <!-- It stands for a project that has not been upgraded, and has no launcher of its own. -->
     <profile>
       <id>old</id>
-      <properties><set>old</set><boot>3.1.12</boot><testcontainers>1.19.8</testcontainers><surefire>2.22.2</surefire></properties>
+      <properties><set>old</set><java>17</java><boot>3.1.12</boot><testcontainers>1.19.8</testcontainers><surefire>2.22.2</surefire></properties>
       <dependencies>
         <dependency><groupId>org.testcontainers</groupId><artifactId>kafka</artifactId></dependency>
         <dependency><groupId>org.testcontainers</groupId><artifactId>junit-jupiter</artifactId></dependency>
@@ -51,7 +50,7 @@
     </profile>
     <profile>
       <id>new</id>
-      <properties><set>new</set><boot>4.1.0</boot><testcontainers>2.0.5</testcontainers><surefire>3.5.2</surefire></properties>
+      <properties><set>new</set><java>25</java><boot>4.2.1</boot><testcontainers>2.0.5</testcontainers><surefire>3.7.0</surefire></properties>
       <dependencies>
         <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-kafka</artifactId></dependency>
         <dependency><groupId>org.testcontainers</groupId><artifactId>testcontainers-kafka</artifactId></dependency>
@@ -66,10 +65,10 @@
       <testResource><directory>common</directory><includes><include>*.xml</include></includes></testResource>
     </testResources>
     <plugins>
-      <plugin><artifactId>maven-resources-plugin</artifactId><version>3.3.1</version></plugin>
+      <plugin><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.13.0</version>
+        <version>3.16.0</version>
         <configuration>
           <compileSourceRoots><root>${project.basedir}/common</root><root>${project.basedir}/${set}</root></compileSourceRoots>
           <proc>none</proc>

@@ -200,4 +200,4 @@ async function post(port, path, body) {
   return answer;
 }
 
-module.exports = { Cluster };
+exports.Cluster = Cluster;

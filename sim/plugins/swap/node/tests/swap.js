@@ -17,8 +17,6 @@ const RUNNERS = {
 };
 // With TRIAL_DUPLICATES=fail, the two tests of the planted duplicate fail, and only for that reason.
 const TWO_OF_FOUR = /2 failed\W+2 passed|2 passing.*\s+2 failing|pass 2\W+fail 2/;
-// Node 18 does not list the symbol under which Jest keeps its state.
-const HIDES_JEST = process.version.startsWith("v18.");
 
 async function node(args, variables = {}, expectedCode = 0) {
   const env = { ...process.env, NO_COLOR: "1", ...variables };
@@ -38,13 +36,6 @@ function reported(output) {
 
 describe("trial-swap", { concurrency: 3 }, () => {
   for (const [runner, args] of Object.entries(RUNNERS)) {
-    if (runner === "jest" && HIDES_JEST) {
-      it("warns that it sees no test under jest", async () => {
-        assert.match(await node(args, { TRIAL_DUPLICATES: "fail" }), /TRIAL_DUPLICATES had no effect/);
-      });
-      continue;
-    }
-
     it(`fails the tests with a duplicate under ${runner}`, async () => {
       const output = await node(args, { TRIAL_DUPLICATES: "fail" }, runner === "mocha" ? 2 : 1);
       assert.deepStrictEqual(reported(output), ["planted first", "planted second"], output);
@@ -59,7 +50,7 @@ describe("trial-swap", { concurrency: 3 }, () => {
   });
 
   it("has the original's API and types", async () => {
-    const flags = ["--strict", "--skipLibCheck", "--module", "node16", "--types", "node"];
+    const flags = ["--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"];
     await node(["node_modules/.bin/tsc", ...flags, "containers.ts"]);
 
     const output = await node(["containers.js"]);

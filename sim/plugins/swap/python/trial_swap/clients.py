@@ -3,8 +3,6 @@
 Some clients fetch in the background. If such a consumer got its input again, the next test's poll would find it.
 """
 
-from __future__ import annotations
-
 import functools
 import importlib
 import inspect

@@ -1,7 +1,5 @@
 """Tells the user things on standard error."""
 
-from __future__ import annotations
-
 import sys
 from typing import NamedTuple
 

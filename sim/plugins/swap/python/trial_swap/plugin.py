@@ -3,8 +3,6 @@
 Pytest loads this module wherever the wheel is installed, so it uses nothing that old releases lack, such as the stash.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import unittest
@@ -13,10 +11,13 @@ from typing import Any
 
 import pytest
 
-from . import clients, cluster, notes, settings
+from . import clients, cluster, install, notes, settings
 from .binary import TrialError
 
-Wrapper = Generator[None, Any, None]
+type Wrapper = Generator[None, Any]
+
+# Python reads no .start files on PYTHONPATH. Then this is the first call, and Testcontainers may be loaded already.
+install()
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -1,7 +1,5 @@
 """Reads the variables that control the swap."""
 
-from __future__ import annotations
-
 import os
 import platform
 import sys

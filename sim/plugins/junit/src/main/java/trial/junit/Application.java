@@ -85,7 +85,7 @@ public final class Application {
     private static int await(Process process) {
         try {
             return process.waitFor();
-        } catch (InterruptedException interrupt) {
+        } catch (InterruptedException _) {
             process.destroy();
             Thread.currentThread().interrupt();
             throw new TrialException("trial test was interrupted");
@@ -96,7 +96,7 @@ public final class Application {
         Map<String, Object> json;
         try {
             json = Json.parse(stdout);
-        } catch (IllegalArgumentException notJson) {
+        } catch (IllegalArgumentException _) {
             throw new TrialException("trial test gave no verdict (exit code " + code + "):\n" + stderr);
         }
         if (!SCHEMA.equals(json.get("schema"))) {

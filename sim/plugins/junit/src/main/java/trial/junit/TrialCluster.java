@@ -139,7 +139,7 @@ public final class TrialCluster implements BeforeAllCallback, BeforeEachCallback
 
         // A test may have several clusters.
         ExtensionContext.Store store = context.getStore(ExtensionContext.Namespace.create(TrialCluster.class, context.getUniqueId()));
-        Path folder = Folder.of(context, "cluster-" + store.getOrComputeIfAbsent(AtomicInteger.class).incrementAndGet());
+        Path folder = Folder.of(context, "cluster-" + store.computeIfAbsent(AtomicInteger.class).incrementAndGet());
         Folder.createEmpty(folder);
 
         String served = scenario != null ? scenario : Files.writeString(folder.resolve("cluster.toml"), scenarioText()).toString();

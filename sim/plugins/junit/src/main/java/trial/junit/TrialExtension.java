@@ -16,7 +16,7 @@ public final class TrialExtension implements ParameterResolver, AfterEachCallbac
 
     @Override
     public Trial resolveParameter(ParameterContext parameter, ExtensionContext context) {
-        return context.getStore(NAMESPACE).getOrComputeIfAbsent(Trial.class, key -> new Trial(Folder.of(context, "test")), Trial.class);
+        return context.getStore(NAMESPACE).computeIfAbsent(Trial.class, _ -> new Trial(Folder.of(context, "test")), Trial.class);
     }
 
     @Override

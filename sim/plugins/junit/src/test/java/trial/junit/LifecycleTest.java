@@ -33,7 +33,7 @@ class LifecycleTest {
         assertEquals(1, kept.length);
         Path recording = kept[0].toPath().resolve("session.trial");
         assertEquals(1, failures.size());
-        assertTrue(failures.get(0).getSuppressed()[0].getMessage().contains(recording.toString()));
+        assertTrue(failures.getFirst().getSuppressed()[0].getMessage().contains(recording.toString()));
 
         Process replay = Binary.start(Binary.command(List.of("replay", recording.toString())).directory(reports));
         assertTrue(new String(replay.getInputStream().readAllBytes()).contains("identical to the recording"));
@@ -58,7 +58,7 @@ class LifecycleTest {
 
     @Test
     void aBadConfigGetsTheMessageOfTheBinary() {
-        String message = run(Misspelled.class).get(0).getMessage();
+        String message = run(Misspelled.class).getFirst().getMessage();
         assertTrue(message.contains("min.insync.replicas"), message);
     }
 
