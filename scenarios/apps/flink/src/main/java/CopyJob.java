@@ -22,6 +22,7 @@ import org.apache.kafka.clients.consumer.OffsetResetStrategy;
 public final class CopyJob {
     private CopyJob() {}
 
+    @SuppressWarnings("deprecation") // The connector takes only OffsetResetStrategy.
     public static void main(String[] args) throws Exception {
         var servers = System.getenv("KAFKA_BOOTSTRAP_SERVERS");
         var source = KafkaSource.<String>builder()

@@ -112,6 +112,7 @@ public final class RunningTotal implements ConsumerRebalanceListener {
         producer.flush();
 
         // With the member's id and generation, the group refuses the offsets if the partitions have moved to another member.
+        @SuppressWarnings("removal") // Only the mistake needs that constructor.
         var membership = mistake.equals("no-fencing") ? new ConsumerGroupMetadata(GROUP) : consumer.groupMetadata();
         producer.sendOffsetsToTransaction(offsets, membership);
     }

@@ -1,14 +1,11 @@
-import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import javax.sql.DataSource;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.ApplicationArguments;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
-import org.springframework.boot.autoconfigure.jdbc.DataSourceAutoConfiguration;
-import org.springframework.boot.autoconfigure.kafka.KafkaAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
+import org.springframework.boot.kafka.autoconfigure.KafkaAutoConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.support.JdbcTransactionManager;
@@ -16,13 +13,13 @@ import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.listener.DefaultErrorHandler;
 import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.backoff.FixedBackOff;
+import tools.jackson.databind.ObjectMapper;
 
 /** Books each payment of `in` once in PostgreSQL: it adds the entry, and marks the id as seen in the same transaction. */
 // @SpringBootApplication would search the class path at each of a test's many starts.
 @SpringBootConfiguration(proxyBeanMethods = false)
 @ImportAutoConfiguration({DataSourceAutoConfiguration.class, KafkaAutoConfiguration.class})
 public class Ledger {
-    @JsonIgnoreProperties(ignoreUnknown = true)
     record Payment(long id, long amount) {}
 
     private final ObjectMapper json = new ObjectMapper();
@@ -51,7 +48,7 @@ public class Ledger {
     }
 
     @KafkaListener(topics = "in", groupId = "ledger")
-    void handle(String value) throws JsonProcessingException {
+    void handle(String value) {
         Payment payment = json.readValue(value, Payment.class);
 
         try {
