@@ -195,8 +195,10 @@ part_apps() {
 
 part_shelf() {
   tools python java go node postgresql mariadb
+  local home
+  jdk 17
   sampled scenarios/apps/shelf/install -- quix-streams
-  sampled scripts/check/apps --shelf --once --fail-fast --report target/apps/reports -- 'quix-streams/*'
+  sampled scripts/check/apps --shelf --java "$home" --once --fail-fast --report target/apps/reports -- 'quix-streams/*'
 }
 
 part_client-bugs() {

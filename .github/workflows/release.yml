@@ -48,6 +48,7 @@ jobs:
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
       - run: scripts/package
         env:
           PROFILE: dist
@@ -73,6 +74,9 @@ jobs:
       IMAGE: ${{ needs.version.outputs.image }}
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - uses: actions/download-artifact@v8
         with:
           pattern: packages-*

@@ -34,8 +34,14 @@ jobs:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     steps:
       - uses: actions/checkout@v7
-      - if: contains(fromJSON('["kubernetes", "compose", "maven", "dependencies"]'), matrix.part)
-        uses: mamba-org/setup-micromamba@v3
+      # These two parts run old programs. The next step puts its Python before these.
+      - if: matrix.part == 'shelf' || matrix.part == 'client-bugs'
+        uses: actions/setup-python@v7
+        with:
+          python-version: |
+            3.8
+            3.11
+      - uses: ./.github/actions/tools
       - run: scripts/soak "$NAME"
         env:
           NAME: ${{ matrix.part }}

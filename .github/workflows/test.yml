@@ -15,6 +15,7 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
       - run: .ci/run
       - run: scripts/check/workflows
 
@@ -23,7 +24,7 @@ jobs:
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v7
-      - uses: mamba-org/setup-micromamba@v3
+      - uses: ./.github/actions/tools
       - run: scripts/check/dependencies
 
   # The code that differs on macOS, and the promise that a run is the same there.

@@ -1,3 +1,3 @@
 module franz-go-cases
 
-go 1.24
+go 1.27

@@ -32,7 +32,7 @@ class Play:
     rival_before: Settings | None = None
     rival_meanwhile: Settings | None = None
 
-    def setting(self, name: str, value: str) -> "Play":
+    def setting(self, name: str, value: str) -> Play:
         return replace(self, config=self.config | {name: value})
 
 

@@ -2,7 +2,8 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>local</groupId><artifactId>avro-judge</artifactId><version>1</version>
   <dependencies>
+    <!-- The release inside the Schema Registry that Trial follows. -->
     <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.1</version></dependency>
-    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-nop</artifactId><version>2.0.17</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-nop</artifactId><version>2.0.20</version></dependency>
   </dependencies>
 </project>

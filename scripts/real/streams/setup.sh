@@ -1,5 +1,5 @@
 # Sourced by the scripts next to it. Builds both sides, and defines `ours EXAMPLE ...` and `kafka CLASS ...`.
-# Needs: java 17, mvn. EXAMPLES names a directory with the examples of trial-streams-operators, if they are already built.
+# Needs: Java 25, mvn. EXAMPLES names a directory with the examples of trial-streams-operators, if they are already built.
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 if [ -z "${EXAMPLES:-}" ]; then
   cargo build --quiet --release --manifest-path "$root/Cargo.toml" -p trial-streams-operators --examples
