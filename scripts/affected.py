@@ -16,7 +16,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-COMMON = {"Cargo.toml", "Cargo.lock", "clippy.toml", "rust-toolchain.toml", "scripts/affected.py", "scripts/build", "scripts/setup", "scripts/test"}
+COMMON = {"Cargo.toml", "Cargo.lock", "clippy.toml", "rust-toolchain.toml", ".python-version"}
+COMMON |= {"scripts/affected.py", "scripts/build", "scripts/setup", "scripts/test"}
 # Folders of a crate that are no part of its library.
 BESIDE_LIBRARY = {"tests", "benches", "examples"}
 

@@ -50,7 +50,7 @@ streams-groups  Kafka Streams with group.protocol=streams while brokers lose pow
 streams         random stream plans against Kafka Streams
 schemas         random pairs of Avro schemas against the checker of Apache Avro
 java-answers    the lists of patterns, dates and JSON that the tests use, against Java and Jackson
-maven           the repositories that --real asks for jars, against Maven 3.9
+maven           the repositories that --real asks for jars, against Maven 3.10
 mutants         only if named: the share of random mistakes in the broker that random faults find'
 
 # These compile a variant of Trial, or examples of its crates, so --quick leaves them out.
@@ -383,9 +383,8 @@ part_java-answers() {
 }
 
 part_maven() {
-  tools java
-  from_conda target/maven-3.9 mvn --no-deps maven=3.9
-  scripts/real/java/maven target/maven-3.9/bin/mvn
+  tools python java
+  scripts/real/java/maven "$(command -v mvn)"
 }
 
 part_mutants() {
