@@ -66,7 +66,13 @@ impl Iterator for Walk<'_> {
                     Err(error) if entry.path_is_symlink() && error.kind() != ErrorKind::PermissionDenied => {
                         continue;
                     }
-                    Err(error) => (entry.into_path(), error),
+                    Err(error) => {
+                        // The note on a folder covers all that it holds.
+                        if entry.file_type().is_dir() {
+                            self.leave_folder();
+                        }
+                        (entry.into_path(), error)
+                    }
                 },
                 Err(error) => {
                     let path = error.path().unwrap_or(self.top).to_owned();
