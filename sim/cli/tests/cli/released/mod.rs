@@ -165,7 +165,7 @@ fn json_keys_exist() {
 fn data_directories_open_with_all_records_and_offsets() {
     for release in RELEASES {
         let folder = release.unpack("data");
-        let cluster = Cluster::serve(&folder, &["--data-dir", "data"]);
+        let cluster = Cluster::serve(&folder, &["--data-dir", "data", "--set", "log.retention.ms=-1"]);
         let mut admin = cluster.admin("");
         let ends = admin.end_offsets(&cluster.topics("")).unwrap();
         // keyed, one topic per codec, txn

@@ -22,7 +22,9 @@ fn a_link_gives_the_run_that_its_author_saw() {
 fn a_data_directory_keeps_schemas_streams_connectors_and_tiered_topics() {
     for release in RELEASES {
         let folder = release.unpack("services").join("services");
-        let mut cluster = Cluster::serve(&folder, &["served.toml", "--all", "--data-dir", "data"]);
+        // The records are older than Kafka's default retention of a week.
+        let arguments = ["served.toml", "--all", "--data-dir", "data", "--set", "log.retention.ms=-1"];
+        let mut cluster = Cluster::serve(&folder, &arguments);
 
         assert_eq!(ask(&cluster.registry, "GET /subjects/notes-value/versions", "").to_string(), "[1,2]");
         assert_eq!(ask(&cluster.connect, "GET /connectors", "").to_string(), r#"["ticks"]"#);
