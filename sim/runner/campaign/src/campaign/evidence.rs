@@ -26,8 +26,8 @@ pub(super) struct RunEvidence {
     /// The bugs of Kafka that `longest_wait` names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bugs_in_longest_wait: Option<Vec<String>>,
-    /// The number of faults that struck.
-    struck: u64,
+    /// The number of faults that struck. A journal before 0.5.0 lacks it.
+    pub struck: Option<u64>,
     pub fault_kinds: SortedSet<String>,
     /// The number of records by harm, such as `duplicated`.
     harms: SortedMap<String, u64>,
@@ -135,7 +135,7 @@ impl RunEvidence {
             recovery,
             bugs_in_longest_wait: wait.why.is_some().then_some(wait.bugs),
             longest_wait: wait.why,
-            struck: record.timeline.faults.iter().filter(|fault| !fault.had_no_effect).count() as u64,
+            struck: Some(record.timeline.faults.iter().filter(|fault| !fault.had_no_effect).count() as u64),
             fault_kinds: plan.entries.iter().map(|entry| entry.fault.kind().name().to_owned()).collect(),
             harms: counts.map(|it| (it.title(), it.count)).chain(surplus).collect(),
             kinder_defaults: record.kinder_defaults.clone(),
@@ -150,7 +150,8 @@ impl Evidence {
     pub(super) fn add(&mut self, entry: &Entry, repeat: &str) -> bool {
         let run = &entry.facts.evidence;
         let passed = entry.failure.is_none();
-        self.faults += run.struck;
+        let struck = run.struck.unwrap_or_default();
+        self.faults += struck;
         self.kinder_defaults.extend(run.kinder_defaults.iter().cloned());
         if let (None, Some(promise)) = (&self.promise, &run.promise) {
             self.promise = Some(format!("{}; {} may fail", promise.in_words(), promise.survive.in_words()));
@@ -158,12 +159,9 @@ impl Evidence {
         }
 
         match &entry.plan.aim {
-            Some(aim) => self.aimed.push(AimedRun {
-                name: aim.name.clone(),
-                seed: entry.seed,
-                struck: run.struck,
-                passed,
-            }),
+            Some(aim) => {
+                self.aimed.push(AimedRun { name: aim.name.clone(), seed: entry.seed, struck, passed })
+            }
             None => run
                 .fault_kinds
                 .iter()

@@ -111,7 +111,8 @@ impl Entry {
             unmet.id = id;
         }
 
-        let Facts { evidence, tolerated, .. } = &mut entry.facts;
+        let Facts { evidence, tolerated, faults, .. } = &mut entry.facts;
+        evidence.struck.get_or_insert(*faults as u64);
         if let (Some(why), None) = (&evidence.longest_wait, &evidence.bugs_in_longest_wait) {
             evidence.bugs_in_longest_wait = Some(migrate::named_bugs(why, tolerated));
         }
