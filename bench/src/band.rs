@@ -256,6 +256,7 @@ pub fn note(question: &BenchQuestion, answer: &BenchAnswer, loads: &[Load], band
     let is_uneven = loads.iter().any(|load| matches!(load.pace, Pace::Stages(_) | Pace::Cycle(_)));
     let expected = match question {
         BenchQuestion::Count(Count { reads: true, .. }) => None,
+        _ if has_no_records(run) => None,
         BenchQuestion::HighestRate { .. } if answer.best.is_some() => Some(expected_rate(run, bands)),
         _ if (is_paced || is_uneven) && was_reached(run) => expected_latencies(run, bands),
         // The mean of a ramp or a burst is not the cluster's limit.
@@ -265,6 +266,11 @@ pub fn note(question: &BenchQuestion, answer: &BenchAnswer, loads: &[Load], band
     let tested = ERRORS.lines().next_back().unwrap_or_default();
     let expected = expected.map(|what| format!(" Expect a real cluster to {what}. {tested}"));
     note(&expected.unwrap_or_default())
+}
+
+/// A run that was interrupted before its first acknowledgement supports no forecast.
+pub(crate) fn has_no_records(run: &BenchRun) -> bool {
+    run.loads.iter().all(|load| load.acked_records == 0)
 }
 
 fn expected_rate(run: &BenchRun, bands: &Bands) -> String {

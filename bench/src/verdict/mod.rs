@@ -297,6 +297,7 @@ fn expectation(record: &BenchRecord, subject: BenchSubject, asked: Option<&Asked
     let expected = match subject {
         BenchSubject::Rates | BenchSubject::TradeOff if record.best.is_none() => return None,
         BenchSubject::Reading => return None,
+        _ if band::has_no_records(run) => return None,
         BenchSubject::Rates => band::expected_throughput(run, bands),
         _ if is_paced && was_reached(run) => band::expected_latencies(run, bands)?,
         _ if is_uneven => return None,
