@@ -90,8 +90,11 @@ impl<'a> Inquiry<'a> {
         self.explains(Damage::OutOfOrder(partition, late.offsets.first));
         self.began_by(appended.at);
         self.failed_attempts(partition, late.batch);
+        // A request can outlive its sender on the network.
+        let attempts = facts.attempts(partition).filter(|(_, attempt)| attempt.batch == late.batch).count();
+        let latecomer = if attempts > 1 { "the retry" } else { "the delayed request" };
         let order = format!(
-            "a later batch was appended first, as {}; the retry followed as {}",
+            "a later batch was appended first, as {}; {latecomer} followed as {}",
             early.offsets, late.offsets
         );
         self.say(appended.at, format!("{order} at {}", when(appended.at)));
