@@ -32,8 +32,11 @@ pub struct Malformed {
 pub fn parse(bytes: &[u8]) -> Result<Vec<Entry>, Malformed> {
     let text = decode_text(bytes);
     // Such a file would parse, as settings that nobody knows.
-    if text.contains('\0') {
-        return Err(Malformed { line: 1, what: "the file contains NUL bytes; save it as UTF-8".to_owned() });
+    if let Some(index) = natural_lines(&text).position(|line| line.contains('\0')) {
+        return Err(Malformed {
+            line: index + 1,
+            what: "the file contains NUL bytes; save it as UTF-8".to_owned(),
+        });
     }
 
     let mut lines = natural_lines(&text).zip(1..);
@@ -199,6 +202,7 @@ mod tests {
         for file in files {
             assert_eq!(pairs(&file), expected, "{file:x?}");
         }
+        assert_eq!(parse(b"a=1\nb=\0").unwrap_err().line, 2);
         let unmarked: Vec<u8> = wide(text, u16::to_le_bytes);
         assert_eq!(parse(&unmarked).unwrap_err().what, "the file contains NUL bytes; save it as UTF-8");
     }

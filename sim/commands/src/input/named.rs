@@ -156,7 +156,10 @@ impl Named {
 
         let file = self.file_name();
         let text = files::any_text(self.path()).with_context(|| format!("{file}: cannot be read"))?;
-        ensure!(!text.contains('\0'), "{file}: is not a text file; expected a scenario in TOML");
+        ensure!(
+            !text.contains('\0'),
+            "{file}: is not a text file, or has UTF-16 without a byte order mark; expected a scenario in TOML, saved as UTF-8"
+        );
         ensure!(!text.trim().is_empty(), "{file}: is empty; `trial list leader-crash` prints an example");
         if let Some(advice) = self.advice_on_other_file().filter(|_| text.parse::<toml::Table>().is_err()) {
             bail!("{file}: is not a scenario in TOML; {advice}");
