@@ -57,7 +57,7 @@ fn an_interrupted_campaign_is_merged() {
         assert_eq!(output.status.code(), Some(2), "a merge with an unfinished part is inconclusive");
         assert_eq!(summary["versions"][0]["version"], version);
         assert_eq!(summary["versions"][0]["runs"], 5);
-        assert_eq!(summary["evidence"]["faults"], 19, "{version}");
+        assert_eq!(summary["faults"], 19, "{version}");
     }
 }
 
