@@ -62,7 +62,7 @@ impl<E: Engine<Member>> BenchSession<E> {
         let name = format!("trial-bench-{kind}-{}", self.hosts_started);
         let config = ClientConfig {
             // The cluster is under test, so a fault of Kafka's producer must not cost records.
-            behavior: Behavior::default().mending([KafkaFault::FirstBatchOvertaken]),
+            behavior: Behavior::default().fixing([KafkaFault::FirstBatchOvertaken]),
             client_id: StrBytes::from_string(name.clone()),
             bootstrap: self.bootstrap.clone(),
             workloads: vec![workload],

@@ -12,8 +12,8 @@ const FAULT_WORDS: usize = words_for(KafkaFault::ALL[KafkaFault::ALL.len() - 1] 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Behavior {
     kafka: KafkaVersion,
-    /// The numbers of the mended faults.
-    mended: NumberSet<FAULT_WORDS>,
+    /// The numbers of the fixed faults.
+    fixed: NumberSet<FAULT_WORDS>,
     bug: Option<KnownBug>,
 }
 
@@ -32,17 +32,17 @@ impl Behavior {
 
     /// Returns this behavior without the given faults.
     #[must_use]
-    pub fn mending(mut self, faults: impl IntoIterator<Item = KafkaFault>) -> Behavior {
+    pub fn fixing(mut self, faults: impl IntoIterator<Item = KafkaFault>) -> Behavior {
         for fault in faults {
-            self.mended.insert(fault as usize);
+            self.fixed.insert(fault as usize);
         }
         self
     }
 
-    /// Returns true unless the fault is mended, by the user or in this version of Kafka.
+    /// Returns true unless the fault is fixed, by the user or in this version of Kafka.
     #[inline]
     pub fn has(self, fault: KafkaFault) -> bool {
-        !self.mended.contains(fault as usize) && fault.presence(self.kafka) != Presence::Gone
+        !self.fixed.contains(fault as usize) && fault.presence(self.kafka) != Presence::Gone
     }
 
     /// Returns this behavior with a bug put back.
@@ -88,13 +88,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_set_of_mended_faults_grows_beyond_one_word() {
-        let mut mended = NumberSet::<{ words_for(128) }>::default();
+    fn the_set_of_fixed_faults_grows_beyond_one_word() {
+        let mut fixed = NumberSet::<{ words_for(128) }>::default();
         for number in [63, 64, 128] {
-            mended.insert(number);
+            fixed.insert(number);
         }
 
-        assert_eq!(Vec::from_iter((0..=128).filter(|number| mended.contains(*number))), [63, 64, 128]);
+        assert_eq!(Vec::from_iter((0..=128).filter(|number| fixed.contains(*number))), [63, 64, 128]);
     }
 
     #[test]
@@ -105,13 +105,13 @@ mod tests {
     }
 
     #[test]
-    fn mending_a_fault_leaves_the_others() {
+    fn fixing_a_fault_leaves_the_others() {
         assert!(KafkaFault::ALL.is_sorted(), "the last fault sizes the set");
 
         for fault in KafkaFault::ALL {
-            let behavior = Behavior::default().mending([*fault]);
-            let mended = KafkaFault::ALL.iter().filter(|it| behavior.mended.contains(**it as usize));
-            assert_eq!((Vec::from_iter(mended), behavior.has(*fault)), (vec![fault], false));
+            let behavior = Behavior::default().fixing([*fault]);
+            let fixed = KafkaFault::ALL.iter().filter(|it| behavior.fixed.contains(**it as usize));
+            assert_eq!((Vec::from_iter(fixed), behavior.has(*fault)), (vec![fault], false));
         }
     }
 }

@@ -12,7 +12,7 @@ pub enum CauseKind {
     DamagedFile,
     /// A known fault of Apache Kafka.
     Kafka(KafkaFault),
-    /// A flaw of transaction version 1, which only version 2 mends (KAFKA-17754).
+    /// A flaw of transaction version 1, which only version 2 fixes (KAFKA-17754).
     LateEndTxn,
     /// A replica lost unflushed records in a power failure and then became the leader.
     PowerLoss,

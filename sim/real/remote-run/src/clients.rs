@@ -40,7 +40,7 @@ impl ClientSettings {
     ) -> HostPlan {
         let config = ClientConfig {
             // The cluster is under test, so a fault of Kafka's producer must not cost records.
-            behavior: Behavior::default().with_kafka(self.kafka).mending([KafkaFault::FirstBatchOvertaken]),
+            behavior: Behavior::default().with_kafka(self.kafka).fixing([KafkaFault::FirstBatchOvertaken]),
             client_id: StrBytes::from_string(format!("{}{name}", self.prefix)),
             bootstrap: self.bootstrap.clone(),
             workloads: vec![workload],

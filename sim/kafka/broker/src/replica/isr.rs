@@ -460,7 +460,7 @@ mod tests {
         assert_eq!(l.high_watermark(Offset(20), 1, secs(131), MAX_LAG, &failed), Some(Offset(15)));
         assert_eq!(l.awaited_in_vain(Offset(20), secs(131), MAX_LAG, &failed), Some(C));
         assert_eq!(l.awaited_in_vain(Offset(20), secs(131), MAX_LAG, &brokers()), None);
-        l.behavior = l.behavior.mending([KafkaFault::FailedDiskStall]);
+        l.behavior = l.behavior.fixing([KafkaFault::FailedDiskStall]);
         let at = l.high_watermark(Offset(20), 1, secs(131), MAX_LAG, &failed);
         assert_eq!(at, Some(Offset(20)), "its log directory has failed");
         assert_eq!(high_watermark(&l, 20, 1, secs(132)), Some(20), "no longer caught up");

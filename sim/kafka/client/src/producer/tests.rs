@@ -25,8 +25,8 @@ fn bench(partitions: i32, config: &[(&str, &str)]) -> Bench<Producer> {
 }
 
 /// Creates a producer that sends each partition's first batch alone.
-fn mended(partitions: i32, config: &[(&str, &str)]) -> Bench<Producer> {
-    bench_with(Behavior::default().mending([KafkaFault::FirstBatchOvertaken]), partitions, config)
+fn fixed(partitions: i32, config: &[(&str, &str)]) -> Bench<Producer> {
+    bench_with(Behavior::default().fixing([KafkaFault::FirstBatchOvertaken]), partitions, config)
 }
 
 fn bench_with(behavior: Behavior, partitions: i32, config: &[(&str, &str)]) -> Bench<Producer> {
@@ -576,7 +576,7 @@ fn expired_batch_in_retry_holds_back_new_ones_until_the_gap_is_closed() {
 
 #[test]
 fn second_batch_waits_until_the_broker_knows_the_producer() {
-    let mut bench = mended(2, &[("linger.ms", "0"), ("batch.size", "0")]);
+    let mut bench = fixed(2, &[("linger.ms", "0"), ("batch.size", "0")]);
     // Connect to the other broker so that we can learn of the new leader. An ack on partition 1 must not
     // unblock partition 0.
     bench.prime(1);
@@ -614,7 +614,7 @@ fn second_batch_waits_until_the_broker_knows_the_producer() {
 
 #[test]
 fn second_batch_under_a_new_epoch_waits_until_the_broker_knows_it() {
-    let mut bench = mended(1, &[("linger.ms", "0"), ("batch.size", "0")]);
+    let mut bench = fixed(1, &[("linger.ms", "0"), ("batch.size", "0")]);
     bench.prime(0);
     bench.send(0, 1);
     let request = bench.request();
@@ -663,7 +663,7 @@ fn gap_from_a_first_attempt_bumps_the_epoch() {
 
 #[test]
 fn fatal_error_is_ambiguous_only_for_in_flight_batches() {
-    let mut bench = mended(1, &[("linger.ms", "0"), ("batch.size", "0")]);
+    let mut bench = fixed(1, &[("linger.ms", "0"), ("batch.size", "0")]);
     bench.send(0, 1);
     bench.send(0, 2);
     assert_eq!(bench.waiting(), 1);
@@ -718,7 +718,7 @@ fn idle_producer_only_refreshes_metadata() {
 
 #[test]
 fn new_batch_goes_at_once_if_another_for_its_broker_is_due_and_held_back() {
-    let mut bench = mended(4, &[("linger.ms", "5")]);
+    let mut bench = fixed(4, &[("linger.ms", "5")]);
     bench.send(0, 1);
     bench.run_until(millis(5));
     // Held back until the broker knows the producer.

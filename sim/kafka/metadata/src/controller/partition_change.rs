@@ -27,9 +27,9 @@ pub(super) struct ElectionRules {
     /// its disk loses data.
     pub(super) elr_min_isr: Option<usize>,
     /// The replica count of partition 0 before the change, which Kafka takes for that of every partition.
-    /// `None` if `moved-replica-stays-eligible` is mended.
+    /// `None` if `moved-replica-stays-eligible` is fixed.
     pub(super) assumed_replicas: Option<usize>,
-    /// The ELR may date from a higher minimum, because `elr-cleared` is mended.
+    /// The ELR may date from a higher minimum, because `elr-cleared` is fixed.
     pub(super) elr_outlasts_minimum: bool,
 }
 

@@ -92,9 +92,9 @@ impl TestCluster {
         cluster
     }
 
-    /// Mends a fault of Kafka in the current controller.
-    pub(super) fn mend(&mut self, fault: KafkaFault) {
-        self.controller.broker_config.behavior = self.controller.behavior().mending([fault]);
+    /// Fixes a fault of Kafka in the current controller.
+    pub(super) fn fix(&mut self, fault: KafkaFault) {
+        self.controller.broker_config.behavior = self.controller.behavior().fixing([fault]);
     }
 
     /// The faults of Kafka that the last decision met.

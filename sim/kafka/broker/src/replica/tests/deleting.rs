@@ -220,10 +220,10 @@ fn a_recreated_topic_does_not_inherit_the_log_start_offset() {
 }
 
 #[test]
-fn deleted_records_return_only_after_a_crash_and_unless_mended() {
-    for (mended, clean, start) in [(false, false, 0), (false, true, 7), (true, false, 7)] {
+fn deleted_records_return_only_after_a_crash_and_unless_fixed() {
+    for (fixed, clean, start) in [(false, false, 0), (false, true, 7), (true, false, 7)] {
         let mut cluster = Cluster::new(&[]);
-        let behavior = Behavior::default().mending(mended.then_some(KafkaFault::DeletedRecordsReturn));
+        let behavior = Behavior::default().fixing(fixed.then_some(KafkaFault::DeletedRecordsReturn));
         cluster.with(A, |replicas, _| replicas.config.behavior = behavior);
         cluster.produce(A, ALL, &[(P0, batch("a", 9))]);
         cluster.delete_records(A, 0, 7);

@@ -202,9 +202,9 @@ fn a_new_leader_delivers_the_holes_in_the_stored_state() {
 }
 
 #[test]
-fn finished_records_behind_a_filled_hole_use_up_the_locks_unless_that_is_mended() {
-    let mended = rules().behavior.mending([KafkaFault::FilledHoleStall]);
-    for (behavior, expected) in [(rules().behavior, vec![]), (mended, vec![(60, 69, 1)])] {
+fn finished_records_behind_a_filled_hole_use_up_the_locks_unless_that_is_fixed() {
+    let fixed = rules().behavior.fixing([KafkaFault::FilledHoleStall]);
+    for (behavior, expected) in [(rules().behavior, vec![]), (fixed, vec![(60, 69, 1)])] {
         let stored = [range(10, 59, RecordState::Acknowledged, 1)];
         let mut queue = Queue::loaded(Rules { behavior, ..rules() }, 0, &stored);
         assert_eq!(queue.fetch("a", 10), [(0, 9, 1)]);
@@ -243,9 +243,9 @@ fn compacted_records_are_not_delivered_again() {
 }
 
 #[test]
-fn aborted_records_fill_the_window_unless_that_is_mended() {
-    let mended = rules().behavior.mending([KafkaFault::AbortedRecordsStall]);
-    for (behavior, expected) in [(rules().behavior, vec![]), (mended, vec![(50, 59, 1)])] {
+fn aborted_records_fill_the_window_unless_that_is_fixed() {
+    let fixed = rules().behavior.fixing([KafkaFault::AbortedRecordsStall]);
+    for (behavior, expected) in [(rules().behavior, vec![]), (fixed, vec![(50, 59, 1)])] {
         let mut queue = Queue::new(Rules { behavior, ..rules() });
         queue.log[..5].iter_mut().for_each(|batch| batch.is_aborted = true);
         assert_eq!(Vec::from_iter((0..3).flat_map(|_| queue.fetch("a", 20))), expected);

@@ -197,8 +197,8 @@ fn an_old_epoch_commits_only_for_tasks_that_the_member_has_had_since() {
 }
 
 #[test]
-fn a_lost_assignment_is_repeated_only_if_the_fault_is_mended() {
-    for (behavior, tasks) in [(newest(), 0), (newest().mending([KafkaFault::LostTaskAssignment]), 2)] {
+fn a_lost_assignment_is_repeated_only_if_the_fault_is_fixed() {
+    for (behavior, tasks) in [(newest(), 0), (newest().fixing([KafkaFault::LostTaskAssignment]), 2)] {
         let driver = &mut driver(behavior, StreamsConfig::default(), 2);
         let mut thread = Thread::new("a");
         thread.beat(driver).unwrap();
@@ -215,7 +215,7 @@ fn no_task_has_two_owners_and_every_history_settles() {
     for seed in 0..60 {
         let rng = &mut Rng::named(seed, "streams groups");
         let kafka = [KafkaVersion::V4_2, KafkaVersion::V4_4][seed as usize % 2];
-        let behavior = Behavior::default().with_kafka(kafka).mending([KafkaFault::LostTaskAssignment]);
+        let behavior = Behavior::default().with_kafka(kafka).fixing([KafkaFault::LostTaskAssignment]);
         let driver = &mut driver(behavior, prompt(1), 6);
         let mut threads = Vec::new();
 

@@ -81,10 +81,10 @@ fn static_member_is_removed_only_by_session_expiry_or_an_admin() {
 }
 
 #[test]
-fn mended_restart_rebalances_only_if_a_partition_has_no_owner() {
+fn fixed_restart_rebalances_only_if_a_partition_has_no_owner() {
     let mend = Some(KafkaFault::RestartSkipsRebalance);
-    for (mended, partitions, generation) in [(None, 5, 1), (mend, 5, 2), (mend, 4, 1)] {
-        let behavior = Behavior::default().mending(mended);
+    for (fixed, partitions, generation) in [(None, 5, 1), (mend, 5, 2), (mend, 4, 1)] {
+        let behavior = Behavior::default().fixing(fixed);
         let mut driver = Driver::with_config(GroupConfig { behavior, ..GroupConfig::default() });
         let call = driver.join(9, join("", Some("one")));
         driver.pass(Span::from_secs(3));

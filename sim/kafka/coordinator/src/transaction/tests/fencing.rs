@@ -56,7 +56,7 @@ fn highest_epoch_is_reserved_for_fencing() {
     assert_eq!(harness.settle(), ["init ok 1001/0"]);
 
     let mut harness = Harness::new(2);
-    harness.mend(trial_node::KafkaFault::LastEpoch);
+    harness.fix(trial_node::KafkaFault::LastEpoch);
     harness.open(5, B0);
     harness.set_epoch(32_766);
     assert_eq!(harness.init(5, NEW), ["append t PrepareAbort 1000/32767 b-0"]);

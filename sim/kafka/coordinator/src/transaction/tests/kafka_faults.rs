@@ -27,14 +27,14 @@ fn a_timeout_in_the_last_epoch_blocks_the_next_transaction_and_later_timeouts() 
 }
 
 #[test]
-fn a_marker_that_is_too_large_is_dropped_unless_mended() {
+fn a_marker_that_is_too_large_is_dropped_unless_fixed() {
     let mut harness = Harness::new(1);
     let producer = harness.open(3, B0);
     harness.end(4, producer, true);
     harness.commit();
-    let mut mended = harness.clone();
-    mended.mend(KafkaFault::MarkerDropped);
-    for (mut harness, resent) in [(harness, vec![]), (mended, vec!["send 1: commit v0 1000/0 by 7 b-0"])] {
+    let mut fixed = harness.clone();
+    fixed.fix(KafkaFault::MarkerDropped);
+    for (mut harness, resent) in [(harness, vec![]), (fixed, vec!["send 1: commit v0 1000/0 by 7 b-0"])] {
         harness.acknowledge(ErrorCode::MessageTooLarge.code());
         assert_eq!(harness.wait(PAST_TIMEOUT), resent);
     }

@@ -317,8 +317,8 @@ impl Harness {
         producer
     }
 
-    fn mend(&mut self, fault: KafkaFault) {
-        self.coordinator.config.behavior = Behavior::default().mending([fault]);
+    fn fix(&mut self, fault: KafkaFault) {
+        self.coordinator.config.behavior = Behavior::default().fixing([fault]);
     }
 
     /// Fast-forwards the producer epoch.

@@ -6,8 +6,8 @@ use super::*;
 
 const DAY_MS: i64 = 86_400_000;
 
-fn mended(fault: KafkaFault) -> LogConfig {
-    LogConfig { behavior: Behavior::default().mending([fault]), ..config() }
+fn fixed(fault: KafkaFault) -> LogConfig {
+    LogConfig { behavior: Behavior::default().fixing([fault]), ..config() }
 }
 
 impl Fixture {
@@ -45,8 +45,8 @@ fn a_clean_restart_forgets_all_but_the_last_batch() {
 }
 
 #[test]
-fn mended_a_retry_is_acknowledged_only_if_the_log_has_it() {
-    let mut f = Fixture::with_producer(mended(KafkaFault::RestartDuplicates));
+fn fixed_a_retry_is_acknowledged_only_if_the_log_has_it() {
+    let mut f = Fixture::with_producer(fixed(KafkaFault::RestartDuplicates));
     f.close();
     f.reopen(None);
     assert_eq!([f.send(0), f.send(1), f.send(2)], [(None, None), (Some(0), None), (Some(1), None)]);
@@ -64,8 +64,8 @@ fn an_active_producer_expires_by_its_timestamps() {
 }
 
 #[test]
-fn mended_only_an_idle_producer_expires() {
-    let mut f = Fixture::with_producer(mended(KafkaFault::ProducerForgotten));
+fn fixed_only_an_idle_producer_expires() {
+    let mut f = Fixture::with_producer(fixed(KafkaFault::ProducerForgotten));
     f.expire(0);
     assert_eq!([f.send(3), f.send(4)], [(Some(2), None), (Some(3), None)]);
     f.expire(1);
@@ -75,8 +75,8 @@ fn mended_only_an_idle_producer_expires() {
 }
 
 #[test]
-fn a_late_marker_ends_the_next_transaction_unless_mended() {
-    for (config, strikes) in [(config(), true), (mended(KafkaFault::LateMarker), false)] {
+fn a_late_marker_ends_the_next_transaction_unless_fixed() {
+    for (config, strikes) in [(config(), true), (fixed(KafkaFault::LateMarker), false)] {
         let mut f = Fixture::new(config);
         let abort = marker(1, 5, false, 0);
         f.mark(&abort, 2).unwrap();

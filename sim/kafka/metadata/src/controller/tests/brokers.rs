@@ -258,17 +258,17 @@ fn a_session_starts_with_a_heartbeat_and_outlasts_a_clean_shutdown() {
 }
 
 #[test]
-fn a_lagging_broker_blocks_a_shutdown_unless_mended() {
-    for mended in [false, true] {
+fn a_lagging_broker_blocks_a_shutdown_unless_fixed() {
+    for fixed in [false, true] {
         let mut cluster = TestCluster::of(2, &[]);
-        if mended {
-            cluster.mend(KafkaFault::ShutdownBlocked);
+        if fixed {
+            cluster.fix(KafkaFault::ShutdownBlocked);
         }
         cluster.create_assigned("orders", &[&[0, 1]], &[]);
         for second in 0..15 {
             cluster.heartbeat_at(1, 0, false, false);
-            assert_eq!(cluster.heartbeat(0, false, true).should_shut_down, mended && second >= 10);
-            assert_eq!(cluster.met() == [KafkaFault::ShutdownBlocked], !mended && second == 10);
+            assert_eq!(cluster.heartbeat(0, false, true).should_shut_down, fixed && second >= 10);
+            assert_eq!(cluster.met() == [KafkaFault::ShutdownBlocked], !fixed && second == 10);
             cluster.advance(Span::from_secs(1));
         }
     }

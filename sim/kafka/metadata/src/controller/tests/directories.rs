@@ -111,9 +111,9 @@ fn broker_is_unfenced_without_its_failed_directory() {
 }
 
 #[test]
-fn empty_replacement_directory_cannot_lead_if_mended() {
+fn empty_replacement_directory_cannot_lead_if_fixed() {
     let (mut cluster, id) = cluster();
-    cluster.mend(KafkaFault::UnmountedDisk);
+    cluster.fix(KafkaFault::UnmountedDisk);
     cluster.fence(1);
     cluster.fence(2);
     cluster.fence(0);
@@ -135,7 +135,7 @@ fn empty_replacement_directory_cannot_lead_if_mended() {
 fn clean_shutdown_does_not_make_a_lost_replica_eligible() {
     for others_are_eligible in [true, false] {
         let mut cluster = TestCluster::with_features(3, &[], &[("eligible.leader.replicas.version", 1)]);
-        cluster.mend(KafkaFault::EmptyReplicaElected);
+        cluster.fix(KafkaFault::EmptyReplicaElected);
         let min_isr = if others_are_eligible { "2" } else { "1" };
         let id = cluster.create_assigned("a", &[&[0, 1, 2]], &[("min.insync.replicas", min_isr)]);
         for broker in [2, 1, 0] {
@@ -198,21 +198,21 @@ fn an_assignment_is_checked() {
 }
 
 #[test]
-fn an_emptied_last_leader_beats_an_eligible_replica_unless_mended() {
-    for mended in [false, true] {
+fn an_emptied_last_leader_beats_an_eligible_replica_unless_fixed() {
+    for fixed in [false, true] {
         let mut cluster = TestCluster::with_features(2, &[], &[]);
-        if mended {
-            cluster.mend(KafkaFault::EmptyReplicaElected);
+        if fixed {
+            cluster.fix(KafkaFault::EmptyReplicaElected);
         }
         let id = cluster.create_assigned("a", &[&[0, 1]], &[("min.insync.replicas", "2")]);
         cluster.fence(1);
         cluster.fence(0);
         start(&mut cluster, &[Z]);
         assert_eq!(assign(&mut cluster, id, Z), 0);
-        assert_eq!(cluster.met() == [KafkaFault::EmptyReplicaElected], !mended);
-        assert_eq!(cluster.partition(id, 0).elr.is_empty(), !mended);
+        assert_eq!(cluster.met() == [KafkaFault::EmptyReplicaElected], !fixed);
+        assert_eq!(cluster.partition(id, 0).elr.is_empty(), !fixed);
         cluster.register(1, 900);
         cluster.heartbeat(1, false, false);
-        assert_eq!(state(&cluster, id).0, i32::from(mended));
+        assert_eq!(state(&cluster, id).0, i32::from(fixed));
     }
 }

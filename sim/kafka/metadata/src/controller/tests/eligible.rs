@@ -119,9 +119,9 @@ fn enabling_elr_makes_min_isr_cluster_wide() {
 }
 
 #[test]
-fn mended_a_leaderless_partition_keeps_its_candidates_until_one_leads() {
+fn fixed_a_leaderless_partition_keeps_its_candidates_until_one_leads() {
     let (mut cluster, id) = cluster();
-    cluster.mend(KafkaFault::ElrCleared);
+    cluster.fix(KafkaFault::ElrCleared);
     for broker in [2, 1, 0] {
         cluster.fence(broker);
     }

@@ -131,7 +131,7 @@ fn cancelling_restores_the_original_replicas() {
 #[test]
 fn a_newer_reassignment_replaces_the_older() {
     let mut cluster = TestCluster::of(6, &[]);
-    cluster.mend(KafkaFault::CancelledMove);
+    cluster.fix(KafkaFault::CancelledMove);
     let id = cluster.create_assigned("a", &[&[0, 1, 2]], &[]);
     reassign(&mut cluster, Some(&[0, 1, 3]));
     assert_eq!(assignment(&cluster, id), assigned(&[0, 1, 3, 2], &[3], &[2]));
@@ -193,10 +193,10 @@ fn only_ongoing_reassignments_are_listed() {
 #[test]
 fn a_target_that_keeps_every_replica_does_not_stop_their_removal() {
     let fault = KafkaFault::ReassignmentDropsKeptReplica;
-    for (is_mended, replicas, met) in [(false, &[1][..], vec![fault]), (true, &[0, 1], vec![])] {
+    for (is_fixed, replicas, met) in [(false, &[1][..], vec![fault]), (true, &[0, 1], vec![])] {
         let mut cluster = TestCluster::of(2, &[]);
-        if is_mended {
-            cluster.mend(fault);
+        if is_fixed {
+            cluster.fix(fault);
         }
         let id = cluster.create_assigned("a", &[&[0]], &[]);
         reassign(&mut cluster, Some(&[1]));
@@ -210,10 +210,10 @@ fn a_target_that_keeps_every_replica_does_not_stop_their_removal() {
 #[test]
 fn a_removed_replica_blocks_the_election_after_a_crash() {
     let fault = KafkaFault::MovedReplicaStaysEligible;
-    for (is_mended, leader, met) in [(false, -1, vec![fault]), (true, 1, vec![])] {
+    for (is_fixed, leader, met) in [(false, -1, vec![fault]), (true, 1, vec![])] {
         let mut cluster = TestCluster::with_features(2, &[], &[("eligible.leader.replicas.version", 1)]);
-        if is_mended {
-            cluster.mend(fault);
+        if is_fixed {
+            cluster.fix(fault);
         }
         let id = cluster.create_assigned("a", &[&[0]], &[("min.insync.replicas", "2")]);
         reassign(&mut cluster, Some(&[1]));

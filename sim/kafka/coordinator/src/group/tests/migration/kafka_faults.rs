@@ -5,17 +5,14 @@ use trial_wire::ErrorCode;
 
 use super::{Driver, GroupConfig, REBALANCE, assigned, beat, classic_group, join, rejoin};
 
-fn driver(mended: Option<KafkaFault>) -> Driver {
-    Driver::with_config(GroupConfig {
-        behavior: Behavior::default().mending(mended),
-        ..GroupConfig::default()
-    })
+fn driver(fixed: Option<KafkaFault>) -> Driver {
+    Driver::with_config(GroupConfig { behavior: Behavior::default().fixing(fixed), ..GroupConfig::default() })
 }
 
 #[test]
 fn failover_forgets_the_rebalance_after_a_downgrade() {
-    for (mended, error) in [(None, 0), (Some(KafkaFault::DowngradeForgetsPartitions), REBALANCE)] {
-        let mut driver = driver(mended);
+    for (fixed, error) in [(None, 0), (Some(KafkaFault::DowngradeForgetsPartitions), REBALANCE)] {
+        let mut driver = driver(fixed);
         let members = classic_group(&mut driver);
         beat(&mut driver, ("new", None), 0, None);
         for id in &members {
@@ -32,8 +29,8 @@ fn failover_forgets_the_rebalance_after_a_downgrade() {
 #[test]
 fn upgrade_fails_only_during_the_first_rebalance() {
     let fatal = ErrorCode::UnknownServerError.code();
-    for (mended, error) in [(None, fatal), (Some(KafkaFault::EarlyUpgradeKillsConsumer), 0)] {
-        let mut driver = driver(mended);
+    for (fixed, error) in [(None, fatal), (Some(KafkaFault::EarlyUpgradeKillsConsumer), 0)] {
+        let mut driver = driver(fixed);
         let classic = driver.new_member_id();
         let waits = driver.join(9, join(&classic, None));
         assert_eq!(beat(&mut driver, ("new", None), 0, None).error_code, error);

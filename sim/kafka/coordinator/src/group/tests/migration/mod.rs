@@ -194,7 +194,7 @@ fn upgrade_preserves_assignments() {
 
 #[test]
 fn group_downgrades_and_rebalances_when_last_kip_848_member_leaves() {
-    let behavior = Behavior::default().mending([KafkaFault::DowngradeForgetsPartitions]);
+    let behavior = Behavior::default().fixing([KafkaFault::DowngradeForgetsPartitions]);
     let mut driver = Driver::with_config(GroupConfig { behavior, ..GroupConfig::default() });
     let [one, two] = classic_group(&mut driver);
     beat(&mut driver, ("new", None), 0, None);

@@ -289,7 +289,7 @@ proptest! {
         steps in prop::collection::vec(step(), 1..150),
     ) {
         let classic = if cooperative { Protocol::Cooperative } else { Protocol::Eager };
-        let behavior = Behavior::default().mending([
+        let behavior = Behavior::default().fixing([
             KafkaFault::MigrationPause,
             KafkaFault::DowngradeForgetsPartitions,
             KafkaFault::EarlyUpgradeKillsConsumer,
