@@ -32,6 +32,12 @@ pub struct RecordCount {
 }
 
 impl RecordCount {
+    /// Returns true if it counts records that the log or a pipeline lost.
+    pub fn is_loss(&self) -> bool {
+        self.kind == Some(AnomalyKind::Lost)
+            || matches!(self.expected_as, Some(ExpectedHarm::PipelineLost { .. }))
+    }
+
     /// Returns the words that follow the number in a short form: `lost`, or `lost by pipeline billing`.
     pub fn title(&self) -> String {
         match &self.pipeline {
@@ -227,22 +233,22 @@ impl RunRecord {
         counts
     }
 
-    /// Counts the records that went wrong in services, by their fate. It leaves out zeros.
-    pub fn service_record_counts(&self) -> SortedMap<&'static str, u64> {
+    /// Counts the records that went wrong in services, by their fate in words, each with its kind. It leaves out zeros.
+    pub fn service_record_counts(&self) -> SortedMap<&'static str, (u64, Mishandling)> {
         let own = self
             .with_clusters()
             .flat_map(|it| it.services.presentations())
-            .flat_map(|service| service.record_counts())
-            .map(|(records, _, fate)| (records, fate));
+            .flat_map(|service| service.record_counts());
         let mishandled = self.mishandled.iter().filter_map(|it| match it.how {
-            Mishandling::Late => Some((it.count, "dropped as late")),
-            Mishandling::Failed => Some((it.count, "not processed")),
+            Mishandling::Late => Some((it.count, it.how, "dropped as late")),
+            Mishandling::Failed => Some((it.count, it.how, "not processed")),
             _ => None,
         });
 
         let mut counts = SortedMap::new();
-        for (records, fate) in own.chain(mishandled).filter(|(records, _)| *records > 0) {
-            *counts.entry(fate).or_default() += records;
+        for (records, how, fate) in own.chain(mishandled).filter(|(records, ..)| *records > 0) {
+            let (sum, _) = counts.entry(fate).or_insert((0, how));
+            *sum += records;
         }
         counts
     }

@@ -26,6 +26,9 @@ pub struct Damage {
     pub fate: String,
     /// Their number.
     pub records: u64,
+    /// True if they are gone for good. The JSON form leaves it out.
+    #[serde(skip)]
+    pub is_loss: bool,
 }
 
 impl LoadResult {
@@ -97,7 +100,7 @@ impl BenchRecord {
     /// Lists all damage, the gravest first.
     pub(crate) fn all_damage(&self) -> Vec<Damage> {
         let own = [("unread", self.unread_records()), ("failed", total(self.failed_records().into_values()))];
-        let own = own.map(|(fate, records)| Damage { fate: fate.to_owned(), records });
+        let own = own.map(|(fate, records)| Damage { fate: fate.to_owned(), records, is_loss: false });
         self.damage.iter().cloned().chain(own).filter(|damage| damage.records > 0).collect()
     }
 

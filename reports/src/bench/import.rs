@@ -97,11 +97,15 @@ pub fn from_run(record: &RunRecord) -> BenchRecord {
 
 /// Lists the records that went wrong in a run, with the losses first.
 fn damage(record: &RunRecord) -> Vec<Damage> {
-    let own = record.record_counts().into_iter().filter(|it| it.is_harm).map(|it| (it.title(), it.count));
-    let of_services =
-        record.service_record_counts().into_iter().map(|(fate, records)| (fate.to_owned(), records));
-    let all = own.chain([("unread".to_owned(), record.unread_records())]).chain(of_services);
-    all.map(|(fate, records)| Damage { fate, records }).collect()
+    let mut all = Vec::new();
+    for count in record.record_counts().into_iter().filter(|count| count.is_harm) {
+        all.push(Damage { fate: count.title(), records: count.count, is_loss: count.is_loss() });
+    }
+    all.push(Damage { fate: "unread".to_owned(), records: record.unread_records(), is_loss: false });
+    for (fate, (records, how)) in record.service_record_counts() {
+        all.push(Damage { fate: fate.to_owned(), records, is_loss: how == crate::Mishandling::Dropped });
+    }
+    all
 }
 
 /// Converts an OpenMessaging result.
@@ -166,21 +170,7 @@ fn note(what: &str) -> Vec<crate::Reservation> {
 /// Wraps a load in a single-run benchmark.
 fn benchmark(load: LoadResult) -> BenchRecord {
     let measured = total(load.series.iter().filter(|at| at.measured).map(|at| at.length_ns));
-    let run = BenchRun {
-        name: String::new(),
-        state: RunState::Sustained,
-        warmup_ns: 0,
-        measured_ns: measured,
-        loads: vec![load],
-        client_cpu_ns: None,
-        throttled: None,
-        machines: Vec::new(),
-        clients: Vec::new(),
-        parts: Vec::new(),
-        varied: Default::default(),
-        cost: None,
-        probe: None,
-    };
+    let run = BenchRun { measured_ns: measured, loads: vec![load], ..BenchRun::empty(RunState::Sustained) };
     BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),
         commit: "unknown".to_owned(),

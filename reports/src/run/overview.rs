@@ -85,7 +85,7 @@ fn story(record: &RunRecord) -> String {
 fn findings(record: &RunRecord) -> String {
     let checkers = counted(record.checkers.len() as u64, "checker");
     let has_damage = record.record_counts().iter().any(|figure| figure.is_harm && figure.count > 0)
-        || record.service_record_counts().into_iter().any(|(_, records)| records > 0);
+        || !record.service_record_counts().is_empty();
     match record.violation_total() {
         _ if record.checkers.is_empty() => "No checkers were enabled.".to_owned(),
         0 if has_damage => format!(
@@ -135,7 +135,7 @@ fn record_counts(record: &RunRecord) -> Block {
     let mut counts = vec![(record.failed_records, "failed".to_owned(), failed)];
     counts.extend(record.record_counts().into_iter().map(|it| (it.count, it.title(), it.in_words)));
 
-    for (fate, records) in record.service_record_counts() {
+    for (fate, (records, _)) in record.service_record_counts() {
         // The zeros are only about Kafka's logs. Beside a service's losses they would read as a denial.
         counts.retain(|(records, ..)| *records > 0);
         counts.push((records, fate.to_owned(), format!("{} {fate}", counted(records, "record"))));

@@ -20,9 +20,9 @@ pub(super) fn of(side: &Side) -> Vec<Damage> {
 /// Gives one sentence for each fate that records met on any side, with the losses first.
 pub(super) fn sentences(sides: &[ComparedSide]) -> Vec<String> {
     let mut fates: Vec<&str> = Vec::new();
-    for Damage { fate, .. } in sides.iter().flat_map(|side| &side.damage) {
+    for Damage { fate, is_loss, .. } in sides.iter().flat_map(|side| &side.damage) {
         if !fates.contains(&fate.as_str()) {
-            fates.insert(if fate.starts_with("lost") { 0 } else { fates.len() }, fate);
+            fates.insert(if *is_loss { 0 } else { fates.len() }, fate);
         }
     }
     fates.into_iter().map(|fate| sentence(sides, fate)).collect()

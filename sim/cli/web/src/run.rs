@@ -154,7 +154,7 @@ fn figures(record: &RunRecord) -> Vec<Value> {
             it.is_harm && it.count > 0,
         ));
     }
-    for (fate, records) in record.service_record_counts() {
+    for (fate, (records, _)) in record.service_record_counts() {
         figures.push(figure(&format!("Records {fate}"), &count(records), true));
     }
     let slowest = record.series.produce_max.iter().max().filter(|ns| **ns > 0);
