@@ -53,7 +53,7 @@ pub use queries::{PullFigures, QueryFigures, TaskFigures};
 pub use real::{LoggedException, Outcome, REAL_ENGINE, RealRecord};
 pub use record::*;
 pub use reproduction::{ComparedSymptom, IncidentSymptom, Reproduction, SymptomKind};
-pub use reservation::{Fate, Remarks, Reservation, ReservationKind, Tolerance};
+pub use reservation::{Concern, Fate, Remarks, Reservation, ReservationKind, Tolerance};
 pub use servers::{ProducerIds, Restarts};
 pub use services::{Cost, Placement, Presentation, ResultRow, ResultSet, ServiceRecord, ServiceRecords};
 pub use setting_edit::SettingEdit;

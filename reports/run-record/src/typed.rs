@@ -5,7 +5,7 @@ use trial_node::{CauseKind, Pending, Property};
 use trial_sorted::SortedMap;
 use trial_text::format::precise_span;
 
-use crate::{ExpectationId, GroupFigures, RunRecord, ViolationRecord, Work};
+use crate::{Concern, ExpectationId, GroupFigures, RunRecord, ViolationRecord, Work};
 
 /// The figure that an expectation puts a bound on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -182,6 +182,8 @@ pub struct TypedFacts {
     #[serde(default)]
     work: SortedMap<String, Vec<Work>>,
     #[serde(default)]
+    concerns: Vec<Option<Concern>>,
+    #[serde(default)]
     clusters: Vec<TypedFacts>,
 }
 
@@ -193,6 +195,7 @@ impl RunRecord {
             violations: self.violations.iter().map(|violation| violation.facts.clone()).collect(),
             slowest_writes_ns: self.slowest_writes_ns.clone(),
             breaches: self.breaches.clone(),
+            concerns: self.reservations.iter().map(|reservation| reservation.concern.clone()).collect(),
             beyond_survive_ns: self.beyond_survive_ns,
             acked_by_topic: self.acked_by_topic.clone(),
             failed_by_topic: self.failed_by_topic.clone(),
@@ -210,6 +213,9 @@ impl RunRecord {
     pub fn with_typed_facts(mut self, typed: &TypedFacts) -> RunRecord {
         for (violation, facts) in self.violations.iter_mut().zip(&typed.violations) {
             violation.facts.clone_from(facts);
+        }
+        for (reservation, concern) in self.reservations.iter_mut().zip(&typed.concerns) {
+            reservation.concern.clone_from(concern);
         }
 
         for (expectation, (id, subject)) in self.expectations.iter_mut().zip(&typed.expectations) {

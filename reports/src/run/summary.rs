@@ -208,9 +208,9 @@ fn warnings(out: &mut Summary, record: &RunRecord) {
     out.each(WARNING, record.warnings().map(|it| &it.what));
 }
 
-/// Returns true if a line stands among the warnings already.
-fn is_warning(record: &RunRecord, line: &str) -> bool {
-    record.reservations.iter().any(|it| it.what == line)
+/// Returns true if the fault at this index of the timeline stands among the warnings already.
+fn is_warning(record: &RunRecord, span: usize) -> bool {
+    record.reservations.iter().any(|reservation| reservation.missed_fault() == Some(span))
 }
 
 fn chains(out: &mut Summary, record: &RunRecord) {
@@ -460,8 +460,9 @@ fn aimed_faults(out: &mut Summary, record: &RunRecord) {
 }
 
 pub(super) fn idle_faults(out: &mut Summary, record: &RunRecord) {
-    let idle = record.timeline.faults.iter().filter(|fault| fault.had_no_effect);
-    let idle = Vec::from_iter(idle.filter(|fault| !is_warning(record, &fault.with_time())));
+    let faults = record.timeline.faults.iter().enumerate();
+    let idle = faults.filter(|(span, fault)| fault.had_no_effect && !is_warning(record, *span));
+    let idle = Vec::from_iter(idle.map(|(_, fault)| fault));
     let lines = idle.chunk_by(|a, b| a.what == b.what).map(|alike| match alike.len() as u64 - 1 {
         0 => alike[0].with_time(),
         more => format!("{}, and {}", alike[0].with_time(), counted(more, "more time")),

@@ -23,7 +23,7 @@ use trial_node::{Offset, Span, Time, TopicPartition};
 use trial_observer::Member;
 use trial_observer::lag::{Reading, UNBOUNDED, positions};
 use trial_run_record::{
-    Expectation, ExpectationId, GroupFigures, GroupLag, LagBound, ReservationKind, RunRecord,
+    Concern, Expectation, ExpectationId, GroupFigures, GroupLag, LagBound, ReservationKind, RunRecord,
     ShareGroupRecord, Subject,
 };
 use trial_service_api::GroupProgress;
@@ -205,7 +205,9 @@ impl ClusterView<'_> {
                 });
             } else {
                 let what = format!("expect.lag_max did not judge {whom}: {why}");
-                record.reservations.push(ReservationKind::NotJudged.because(what));
+                record
+                    .reservations
+                    .push(ReservationKind::NotJudged.because(what).about(Concern::Lag(whom.to_string())));
             }
         }
     }

@@ -4,7 +4,7 @@ use trial_checkers::{Part, Stall};
 use trial_node::{Pending, Symptom};
 use trial_observer::lag::positions;
 use trial_run_record::ReservationKind::{FaultMissed, NotJudged};
-use trial_run_record::{PoisonRecords, Reservation};
+use trial_run_record::{Concern, PoisonRecords, Reservation};
 use trial_text::format::counted;
 use trial_workloads::PoisonHandling;
 use trial_world::Role;
@@ -83,16 +83,21 @@ impl ClusterView<'_> {
                 && self.watch.poison.by_workload.keys().all(|met| group(*met) != group(*index))
         });
         let numbers = unmet.filter_map(|(index, _)| scenario.workload_number(index));
-        let unmet =
-            numbers.map(|number| FaultMissed.because(format!("workload {number} met no poison record")));
+        let unmet = numbers.map(|number| {
+            FaultMissed
+                .because(format!("workload {number} met no poison record"))
+                .about(Concern::Workload(number))
+        });
 
         let skipping = self.poison_records().into_iter().filter(|it| scenario.has_promise && it.skipped > 0);
         let skips = skipping.map(|it| {
-            NotJudged.because(format!(
-                "the guarantee does not cover the {} that group {} skipped",
-                counted(it.skipped, "poison record"),
-                it.group
-            ))
+            NotJudged
+                .because(format!(
+                    "the guarantee does not cover the {} that group {} skipped",
+                    counted(it.skipped, "poison record"),
+                    it.group
+                ))
+                .about(Concern::Poison(it.group.clone()))
         });
         unmet.chain(skips).collect()
     }

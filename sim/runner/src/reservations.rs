@@ -2,7 +2,7 @@
 
 use trial_node::{CauseKind, Property, Time};
 use trial_run_record::ReservationKind::{FaultMissed, LossAllowed, NotJudged, Unrecovered};
-use trial_run_record::{Reservation, TimelineEvent};
+use trial_run_record::{Concern, Reservation, TimelineEvent};
 use trial_text::format::{count, counted, listed};
 
 use crate::view::ClusterView;
@@ -33,7 +33,12 @@ impl ClusterView<'_> {
 
         let is_reported = self.watch.checkers.counts().contains_key(Property::Liveness.name());
         let kind = if is_reported { Unrecovered } else { NotJudged };
-        self.watch.checkers.unjudged().iter().map(|what| kind.because(what.clone())).collect()
+        self.watch
+            .checkers
+            .unjudged()
+            .iter()
+            .map(|what| kind.because(what.clone()).about(Concern::Audit))
+            .collect()
     }
 
     /// Most checks at the end need a run that has recovered. A replay of symptoms asks only whether they come.
@@ -45,7 +50,10 @@ impl ClusterView<'_> {
         }
 
         let kind = if scenario.symptoms.is_empty() || scenario.has_promise { NotJudged } else { Unrecovered };
-        Some(kind.because(format!("the checks at the end are incomplete, because {pending}")))
+        Some(
+            kind.because(format!("the checks at the end are incomplete, because {pending}"))
+                .about(Concern::Recovery),
+        )
     }
 
     /// Users allow `power-loss` for the failure of several replicas at once. One should lose nothing.

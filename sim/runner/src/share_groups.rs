@@ -19,7 +19,7 @@ pub(crate) fn pending(now: Time, workers: &[WorkerView], checkers: &Checkers) ->
     let outside = workers.iter().filter(|worker| !worker.is_member).map(|worker| {
         let summary =
             format!("worker {} is not a member of share group {}", worker.number, worker.group.as_str());
-        let pending = Pending::new(Symptom::ConsumerOutsideGroup, summary).remarking(worker.holdup);
+        let pending = worker.holdup.explain(Pending::new(Symptom::ConsumerOutsideGroup, summary));
         Stall::new(pending, vec![Part::Group(worker.group.to_string())])
     });
     let subscriptions = SortedSet::from_iter(workers.iter().map(|worker| (&worker.group, &worker.topic)));

@@ -77,6 +77,11 @@ pub struct Weakness {
 }
 
 impl Stage {
+    /// Returns the name of the stage in which producers write to a topic.
+    pub fn name_of_topic(topic: &str) -> String {
+        format!("topic {topic}")
+    }
+
     /// Notes that it harmed `count` records, unless that is zero. In `what`, `{}` stands for them.
     pub fn harmed(&mut self, kind: HarmKind, count: u64, what: &str) -> Option<&mut Damage> {
         if count == 0 {

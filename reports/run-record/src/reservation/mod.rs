@@ -11,7 +11,7 @@ pub use self::kinds::{Fate, ReservationKind};
 use crate::{RunRecord, Verdict};
 
 /// Something that Trial did not try, could not judge, or only points out. Its kind says what that does to the verdict.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Reservation {
     /// Its kind, as `--allow` names it. Later releases add kinds.
@@ -19,6 +19,40 @@ pub struct Reservation {
     pub kind: ReservationKind,
     /// One sentence without a full stop. It names settings, but has no value that could be a secret.
     pub what: String,
+    /// The thing that it is about, where a run can have several of one kind. The JSON form leaves it out.
+    #[serde(skip)]
+    pub concern: Option<Concern>,
+}
+
+/// A stored reservation has no concern, and must still equal the one that it was written from.
+impl PartialEq for Reservation {
+    fn eq(&self, other: &Reservation) -> bool {
+        self.kind == other.kind && self.what == other.what
+    }
+}
+
+/// The thing that a reservation is about. A proof finds it again in a changed run, whose times and counts differ.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Concern {
+    /// A fault that never struck.
+    Fault {
+        /// Its index in the run's fault schedule.
+        entry: usize,
+        /// Its first index among the faults of the timeline, which can move.
+        span: usize,
+    },
+    /// The workload with this number.
+    Workload(usize),
+    /// The lag of the group or reader with this name.
+    Lag(String),
+    /// The poison records that this group skipped.
+    Poison(String),
+    /// The checks that need the final audit.
+    Audit,
+    /// The checks that need a run that has recovered.
+    Recovery,
+    /// A roll.
+    Roll,
 }
 
 /// The reservations that the user accepts in a pass.
@@ -100,6 +134,29 @@ impl Tolerance {
 }
 
 impl Reservation {
+    /// Names the thing that it is about.
+    #[must_use]
+    pub fn about(self, concern: Concern) -> Reservation {
+        Reservation { concern: Some(concern), ..self }
+    }
+
+    /// Returns true if both have one kind and concern, whatever their words.
+    pub fn is_like(&self, other: &Reservation) -> bool {
+        let has_same_concern = match (&self.concern, &other.concern) {
+            (Some(Concern::Fault { entry, .. }), Some(Concern::Fault { entry: other, .. })) => entry == other,
+            (own, other) => own == other,
+        };
+        self.kind == other.kind && has_same_concern
+    }
+
+    /// Returns the index on the timeline of the fault that it is about.
+    pub fn missed_fault(&self) -> Option<usize> {
+        match self.concern {
+            Some(Concern::Fault { span, .. }) => Some(span),
+            _ => None,
+        }
+    }
+
     /// Says in whole sentences what is missing, what to do about it, and how to accept it.
     pub fn explained(&self) -> String {
         format!("{} {}", self.sentence(), self.kind.way_out())

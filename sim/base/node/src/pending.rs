@@ -23,18 +23,34 @@ pub struct Pending {
     pub reason: Option<String>,
     /// The end of the line, with its own leading punctuation.
     pub remark: String,
+    /// Kafka's name of the error that the reason or the remark tells of.
+    #[serde(default)]
+    pub error: Option<String>,
 }
 
 impl Pending {
     /// Describes a symptom in one clause.
     pub fn new(symptom: Symptom, summary: impl Into<String>) -> Pending {
-        Pending { symptom, partition: None, summary: summary.into(), reason: None, remark: String::new() }
+        Pending {
+            symptom,
+            partition: None,
+            summary: summary.into(),
+            reason: None,
+            remark: String::new(),
+            error: None,
+        }
     }
 
     /// Adds the reason.
     #[must_use]
     pub fn because(self, reason: impl fmt::Display) -> Pending {
         Pending { reason: Some(reason.to_string()), ..self }
+    }
+
+    /// Names the error that the reason or the remark tells of, if there is one.
+    #[must_use]
+    pub fn with_error(self, error: Option<&str>) -> Pending {
+        Pending { error: error.map(str::to_owned), ..self }
     }
 
     /// Adds the remark.

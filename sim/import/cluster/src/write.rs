@@ -99,7 +99,7 @@ impl Outline {
     pub fn finish(self, left_out: &LeftOut) -> Imported {
         let mut draft = self.draft();
         draft.declare_not_obeyed(left_out.not_obeyed.iter().chain(&self.not_obeyed).cloned().collect());
-        let unknown = self.design.unknown.iter().map(|Reservation { kind, what }| {
+        let unknown = self.design.unknown.iter().map(|Reservation { kind, what, .. }| {
             DraftSection::item("unknown", vec![Entry::text("kind", kind.name()), Entry::text("what", what)])
         });
         draft.sections.splice(..0, unknown);

@@ -162,7 +162,7 @@ impl ClusterView<'_> {
                 Workload::Consume(it) => {
                     it.group.as_deref().map_or(format!("the reader of {topic}"), GroupFigures::name_of)
                 }
-                Workload::Produce(_) | Workload::Bank(_) | Workload::Lists(_) => format!("topic {topic}"),
+                Workload::Produce(_) | Workload::Bank(_) | Workload::Lists(_) => Stage::name_of_topic(topic),
             };
 
             let group = trial_explain::group_of(scenario, index);

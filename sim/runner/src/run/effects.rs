@@ -18,7 +18,7 @@ use trial_faults::{AddressFault, DiskFault, Fault, FaultPlan, Hosts, Leadership,
 use trial_node::Time;
 use trial_node::view::BrokerView;
 use trial_observer::Member;
-use trial_run_record::{Reservation, ReservationKind};
+use trial_run_record::{Concern, Reservation, ReservationKind};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{HostId, Role};
 
@@ -119,9 +119,15 @@ impl AnyRun {
             by_entry.entry(turn.entry).or_default().push(*span);
         }
 
-        let missed =
-            by_entry.into_values().filter(|spans| spans.iter().all(|span| self.spans[*span].had_no_effect));
-        missed.map(|spans| ReservationKind::FaultMissed.because(self.spans[spans[0]].with_time()))
+        let missed = by_entry
+            .into_iter()
+            .filter(|(_, spans)| spans.iter().all(|span| self.spans[*span].had_no_effect));
+        missed.map(|(entry, spans)| {
+            let span = spans[0];
+            ReservationKind::FaultMissed
+                .because(self.spans[span].with_time())
+                .about(Concern::Fault { entry, span })
+        })
     }
 
     /// Returns the injected faults that can be blamed for an outage: one for each span that is not marked.

@@ -21,7 +21,7 @@ use trial_observer::Member;
 use trial_service_api::LogEnds;
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::ApiKey;
-use trial_workloads::{ClientView, ProducerView};
+use trial_workloads::{ClientView, ConsumerView, ProducerView};
 use trial_world::{HostId, Role};
 
 use super::{AnyRun, RunError};
@@ -320,9 +320,10 @@ impl ClusterView<'_> {
         state.outstanding += outstanding;
         state.senders.extend((outstanding > 0).then_some(Part::Host(host.0)));
 
-        let behind = |consumer: u32, tp: &TopicPartition, why: String| {
-            let pending =
-                Pending::new(Symptom::ConsumerBehind, format!("consumer {consumer} is behind in {tp}"));
+        let behind = |consumer: &ConsumerView, tp: &TopicPartition, why: String| {
+            let summary = format!("consumer {} is behind in {tp}", consumer.number);
+            let error = consumer.holdup.error.map(|(error, _)| error);
+            let pending = Pending::new(Symptom::ConsumerBehind, summary).with_error(error);
             // A client that writes too can be held up by any of its partitions.
             let reader =
                 if client.producers.is_empty() { Part::Membership(host.0) } else { Part::Host(host.0) };
@@ -354,7 +355,7 @@ impl ClusterView<'_> {
                 && matches!(consumer.holdup.request, Some((ApiKey::JoinGroup | ApiKey::SyncGroup, _)));
             if is_rejoining && !(client.producers.is_empty() && checkers.all_acked_are_read()) {
                 let summary = format!("consumer {} is still rejoining its group", consumer.number);
-                unfinished.push(Pending::new(Symptom::ConsumerRejoining, summary).remarking(consumer.holdup));
+                unfinished.push(consumer.holdup.explain(Pending::new(Symptom::ConsumerRejoining, summary)));
             }
 
             if let Some(group) = consumer.group.as_ref().filter(|_| !client.producers.is_empty()) {
@@ -369,7 +370,7 @@ impl ClusterView<'_> {
                 .filter(|tp| ends.contains_key(*tp) && !checkers.is_deleted(&tp.topic))
             {
                 let what = format!("it has no metadata for the topic{}", consumer.holdup);
-                state.behind.push(behind(consumer.number, tp, what));
+                state.behind.push(behind(consumer, tp, what));
             }
             for p in consumer.partitions.iter().filter(|p| !checkers.is_deleted(&p.tp.topic)) {
                 // The consumer's own end offset is stale if it has stopped fetching.
@@ -383,7 +384,7 @@ impl ClusterView<'_> {
                         text(end),
                         consumer.holdup
                     );
-                    state.behind.push(behind(consumer.number, &p.tp, what));
+                    state.behind.push(behind(consumer, &p.tp, what));
                 }
             }
         }
@@ -398,14 +399,14 @@ pub fn unfinished_at(view: &ClientView) -> Vec<Pending> {
         let Some(transaction) = producer.transaction else {
             return (producer.outstanding > 0).then(|| {
                 let summary = format!("producer {number} has unacknowledged records");
-                Pending::new(Symptom::ProducerWaiting, summary).remarking(holdup)
+                holdup.explain(Pending::new(Symptom::ProducerWaiting, summary))
             });
         };
         let id = transaction.id.number;
         let since = transaction.since;
         let summary =
             format!("transaction {id} of producer {number} has been open since {}", since.in_words());
-        Some(Pending::new(Symptom::TransactionOpenAtProducer, summary).remarking(holdup))
+        Some(holdup.explain(Pending::new(Symptom::TransactionOpenAtProducer, summary)))
     });
 
     let consumers = view.consumers.iter().filter_map(|consumer| {
@@ -419,7 +420,7 @@ pub fn unfinished_at(view: &ClientView) -> Vec<Pending> {
         } else {
             return None;
         };
-        Some(Pending::new(symptom, format!("consumer {} {what}", consumer.number)).remarking(consumer.holdup))
+        Some(consumer.holdup.explain(Pending::new(symptom, format!("consumer {} {what}", consumer.number))))
     });
     transactions.chain(consumers).collect()
 }

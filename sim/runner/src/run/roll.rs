@@ -22,7 +22,8 @@ use trial_node::view::BrokerView;
 use trial_node::{Offset, Span, Time};
 use trial_observer::{Member, MemberConfig};
 use trial_run_record::{
-    Account, ChainStep, ClientPeriod, Demand, Expectation, Reservation, ReservationKind, RunRecord, Subject,
+    Account, ChainStep, ClientPeriod, Concern, Demand, Expectation, Reservation, ReservationKind, RunRecord,
+    Subject,
 };
 use trial_scenarios::admin::{RollEntry, RollWait};
 use trial_scenarios::plan::broker_names;
@@ -296,7 +297,9 @@ impl AnyRun {
     /// Lists the rolls of a cluster that the load did not put to the test.
     pub(crate) fn untested_rolls(&self, cluster: ClusterId) -> impl Iterator<Item = Reservation> {
         let rolls = self.rolls.iter().filter(move |roll| roll.cluster == cluster);
-        rolls.filter_map(|roll| self.why_untested(roll)).map(|what| ReservationKind::NotJudged.because(what))
+        rolls
+            .filter_map(|roll| self.why_untested(roll))
+            .map(|what| ReservationKind::NotJudged.because(what).about(Concern::Roll))
     }
 
     fn why_untested(&self, roll: &Roll) -> Option<String> {

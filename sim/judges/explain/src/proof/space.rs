@@ -3,7 +3,7 @@
 use trial_disk::DiskFault;
 use trial_faults::Fault;
 use trial_node::Span;
-use trial_run_record::{FaultSpan, Reservation, RunRecord};
+use trial_run_record::{Reservation, RunRecord};
 use trial_scenarios::{Scenario, Topic};
 use trial_sorted::SortedSet;
 use trial_text::format::{bytes, counted};
@@ -31,10 +31,11 @@ pub(super) fn suspects(scenario: &Scenario, record: &RunRecord, harm: &Harm<'_>)
 /// Lists the reservations of a run, apart from those on a disk's capacity that was never reached. A change that stays
 /// below such a limit has not dodged the fault.
 pub(super) fn other_reservations(scenario: &Scenario, run: &RunRecord) -> Vec<Reservation> {
-    let limits =
-        run.timeline.faults.iter().filter(|it| capacities(scenario).any(|(at, _)| at.0 == it.from_ns));
-    let limits = Vec::from_iter(limits.map(FaultSpan::with_time));
-    run.reservations.iter().filter(|it| !limits.contains(&it.what)).cloned().collect()
+    let is_of_capacity = |reservation: &Reservation| {
+        let fault = reservation.missed_fault().and_then(|span| run.timeline.faults.get(span));
+        fault.is_some_and(|fault| capacities(scenario).any(|(at, _)| at.0 == fault.from_ns))
+    };
+    run.reservations.iter().filter(|reservation| !is_of_capacity(reservation)).cloned().collect()
 }
 
 /// Lists the times and sizes of the faults that give a disk a capacity.

@@ -107,59 +107,47 @@ fn boldest(group: &[Suspect]) -> RunEdit {
 
 /// A new reservation means that a fault no longer struck, or that something went unjudged.
 fn has_new_reservation(before: &[Reservation], after: &[Reservation]) -> bool {
-    let count = |all: &[Reservation], one: &Reservation| {
-        all.iter().filter(|it| it.kind == one.kind && subject(it) == subject(one)).count()
-    };
-    after.iter().any(|it| count(after, it) > count(before, it))
-}
-
-/// Returns the words of a reservation without its times and counts, which almost any change moves.
-fn subject(reservation: &Reservation) -> Vec<&str> {
-    let mut kept = Vec::new();
-    let mut words = reservation.what.split(' ');
-    while let Some(word) = words.next() {
-        let is_number = word.bytes().all(|byte| byte.is_ascii_digit() || b".,".contains(&byte));
-        if is_number && kept.last() != Some(&"workload") {
-            // Its unit or noun changes with it.
-            words.next();
-        } else {
-            kept.push(word);
-        }
-    }
-    kept
+    let count =
+        |all: &[Reservation], one: &Reservation| all.iter().filter(|other| other.is_like(one)).count();
+    after.iter().any(|reservation| count(after, reservation) > count(before, reservation))
 }
 
 #[cfg(test)]
 mod tests {
+    use trial_run_record::Concern;
     use trial_run_record::ReservationKind::{FaultMissed, NotJudged};
 
     use super::*;
 
     #[test]
-    fn a_reservation_whose_time_or_count_moves_is_not_new() {
+    fn a_reservation_is_new_by_its_concern_and_not_by_its_words() {
+        let fault = |entry, span| Concern::Fault { entry, span };
         for (before, after, is_new) in [
-            ("an admin step failed at 950 ms", "an admin step failed at 12.5 s", false),
-            ("could not decode 1 record", "could not decode 1,200 records", false),
-            ("pause broker-1 at 9 s", "pause broker-2 at 9 s", true),
-            ("workload 1 met no poison record", "workload 2 met no poison record", true),
+            (fault(0, 0), fault(0, 3), false),
+            (fault(0, 0), fault(1, 0), true),
+            (Concern::Workload(1), Concern::Workload(1), false),
+            (Concern::Workload(1), Concern::Workload(2), true),
         ] {
-            let [old, new] = [before, after].map(|what| [FaultMissed.because(what.to_owned())]);
-            assert_eq!(has_new_reservation(&old, &new), is_new, "{after}");
+            let old = FaultMissed.because("some words".to_owned()).about(before);
+            let new = FaultMissed.because("other words".to_owned()).about(after.clone());
+            assert_eq!(has_new_reservation(&[old], &[new]), is_new, "{after:?}");
         }
     }
 
     #[test]
     fn a_new_reservation_cannot_hide_behind_one_that_went_away() {
-        let missed = |fault: &str| FaultMissed.because(fault.to_owned());
+        let missed =
+            |entry| FaultMissed.because("a fault".to_owned()).about(Concern::Fault { entry, span: 0 });
         let unjudged = || NotJudged.because("lag".to_owned());
-        let before = [missed("kill"), unjudged()];
+        let before = [missed(0), unjudged()];
 
         for (after, is_new) in [
             (vec![], false),
-            (vec![unjudged(), missed("kill")], false),
-            (vec![missed("pause"), unjudged()], true),
-            (vec![missed("pause")], true),
-            (vec![missed("kill"), missed("kill")], true),
+            (vec![unjudged(), missed(0)], false),
+            (vec![missed(1), unjudged()], true),
+            (vec![missed(1)], true),
+            (vec![unjudged(), unjudged()], true),
+            (vec![FaultMissed.because("lag".to_owned())], true),
         ] {
             assert_eq!(has_new_reservation(&before, &after), is_new, "{after:?}");
         }

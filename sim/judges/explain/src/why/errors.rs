@@ -1,6 +1,6 @@
 //! Links a harm to the error that clients got in its group or topic, and tells that error's reason.
 
-use trial_node::{Span, Time};
+use trial_node::{Pending, Span, Symptom, Time};
 use trial_run_record::{GivenError, ViolationRecord};
 
 use super::facts::before;
@@ -22,7 +22,7 @@ impl Inquiry<'_> {
             |own: &Option<String>, other: &Option<String>| own.is_some() && other.is_some() && own != other;
 
         self.tell_error(&|it| {
-            let is_named = violation.evidence.first().is_some_and(|line| line.contains(&it.error));
+            let is_named = violation.facts.pending.as_ref().is_some_and(|pending| names(pending, &it.error));
             let is_there = is_same(group, &it.group) || is_same(topic, &it.topic);
             let is_elsewhere = is_other(group, &it.group) || is_other(topic, &it.topic);
             !is_elsewhere && (is_named || (is_there && it.last_ns >= lately))
@@ -79,4 +79,14 @@ impl Inquiry<'_> {
         self.blame_error(error);
         true
     }
+}
+
+/// Returns true if the thing that did not recover has got this error.
+fn names(pending: &Pending, error: &str) -> bool {
+    // A process that failed or cannot start leaves only its own message, as a real one does.
+    let quotes_process =
+        matches!(pending.symptom, Symptom::BrokerDown | Symptom::ClientDown | Symptom::ServiceStarting);
+    let is_in_message =
+        quotes_process && pending.reason.as_ref().is_some_and(|message| message.contains(error));
+    is_in_message || pending.error.as_deref() == Some(error)
 }

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 
 use trial_node::Time;
+use trial_run_record::promise::Stage;
 use trial_run_record::{Expectation, GroupFigures, IncidentSymptom, Subject, ViolationRecord};
 use trial_sorted::{Sort, SortedSet};
 
@@ -73,7 +74,7 @@ impl<'a> Facts<'a> {
 
         // A promise is judged for each topic, and the loss in another one did not break it.
         let is_meant = |it: &Separate<'_>| {
-            it.pieces.iter().any(|piece| id.is_about(&format!("topic {}", piece.places[0])))
+            it.pieces.iter().any(|piece| id.is_about(&Stage::name_of_topic(&piece.places[0])))
         };
         let has_meant = troubles.iter().any(is_meant);
         let (own, others): (Vec<_>, Vec<_>) = troubles.into_iter().partition(|it| !has_meant || is_meant(it));

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use trial_node::Time;
+use trial_node::{Pending, Time};
 use trial_wire::ApiKey;
 
 /// The likely causes of a client's stall. Displays as clauses to append to a sentence about the client.
@@ -14,6 +14,13 @@ pub struct Holdup {
     pub error: Option<(&'static str, Time)>,
     /// A consumer has given up on a partition and may not reset its position.
     pub no_reset: bool,
+}
+
+impl Holdup {
+    /// Adds these causes to the report of a stall.
+    pub fn explain(self, pending: Pending) -> Pending {
+        pending.remarking(self).with_error(self.error.map(|(error, _)| error))
+    }
 }
 
 impl fmt::Display for Holdup {

@@ -209,10 +209,18 @@ fn recoveries() {
         "an error without a place",
         anywhere(run().error("REFUSED", (10_000, END), |error| error.topic = None)),
     );
+    let long_ago = |pending: Pending| {
+        error(20_000, None, None).last_violation(|violation| violation.facts.pending = Some(pending))
+    };
+    let waiting = || Pending::new(Symptom::ProducerWaiting, "a producer waits");
+    table.explain("an error that the check names", long_ago(waiting().with_error(Some("REFUSED"))));
     table.explain(
-        "an error that the check names",
-        error(20_000, None, None)
-            .last_violation(|violation| violation.evidence[0] = "it got REFUSED".to_owned()),
+        "an error that is only in the check's words",
+        long_ago(waiting().because("it was not REFUSED")),
+    );
+    table.explain(
+        "an error with which a process failed",
+        long_ago(Pending::new(Symptom::ClientDown, "a client is down").because("it got REFUSED")),
     );
     table.explain("one stuck partition holds up a group", in_group(stuck(shrunk(run()), Some(ORDERS), None)));
 

@@ -75,12 +75,11 @@ fn of_worker(herder: &Herder) -> Option<Pending> {
     let host = &herder.config().host;
     if let Some((refusal, holdup)) = herder.loading() {
         let pending = Pending::new(Symptom::ServiceStarting, format!("{host} is still reading its topics"));
-        return Some(refusal.into_iter().fold(pending, Pending::because).remarking(holdup));
+        return Some(holdup.explain(refusal.into_iter().fold(pending, Pending::because)));
     }
     if let Some(holdup) = herder.rebalancing() {
         return Some(
-            Pending::new(Symptom::ServiceRebalancing, format!("{host} is still rebalancing"))
-                .remarking(holdup),
+            holdup.explain(Pending::new(Symptom::ServiceRebalancing, format!("{host} is still rebalancing"))),
         );
     }
     if let Some((what, error)) = herder.open_errand() {

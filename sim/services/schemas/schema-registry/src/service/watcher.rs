@@ -97,10 +97,10 @@ impl Watcher for RegistryWatcher {
         let instances = healthy_instances(run).filter_map(|Instance { host, log, election, .. }| {
             if !log.is_loaded() {
                 let summary = format!("{host} is still loading {TOPIC}");
-                Some(Pending::new(Symptom::ServiceStarting, summary).remarking(log.holdup()))
+                Some(log.holdup().explain(Pending::new(Symptom::ServiceStarting, summary)))
             } else if !election.member.is_stable() {
                 let summary = format!("{host} is still electing a leader");
-                Some(Pending::new(Symptom::ServiceRebalancing, summary).remarking(election.member.holdup()))
+                Some(election.member.holdup().explain(Pending::new(Symptom::ServiceRebalancing, summary)))
             } else {
                 (log.position() < end)
                     .then(|| Pending::new(Symptom::ServiceBehind, format!("{host} is behind in {TOPIC}")))
