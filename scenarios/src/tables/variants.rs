@@ -93,17 +93,20 @@ impl ProtocolChoice {
     }
 }
 
+impl Variant {
+    /// Lists the fields that are set, as names and values.
+    pub fn settings(self) -> Vec<(&'static str, String)> {
+        let protocol = self.group_protocol.map(|protocol| ("group.protocol", protocol.name().to_owned()));
+        let version = self.transaction_version.map(|version| ("transaction.version", version.to_string()));
+        protocol.into_iter().chain(version).collect()
+    }
+}
+
 impl fmt::Display for Variant {
     /// Formats as `group.protocol=consumer, transaction.version=1`, omitting unset fields.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(protocol) = self.group_protocol {
-            write!(f, "group.protocol={}", protocol.name())?;
-        }
-        if let Some(version) = self.transaction_version {
-            let separator = if self.group_protocol.is_some() { ", " } else { "" };
-            write!(f, "{separator}transaction.version={version}")?;
-        }
-        Ok(())
+        let settings = self.settings().into_iter().map(|(name, value)| format!("{name}={value}"));
+        f.write_str(&Vec::from_iter(settings).join(", "))
     }
 }
 

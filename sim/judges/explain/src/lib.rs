@@ -27,6 +27,7 @@ mod damage;
 mod debugger;
 mod describe;
 mod event;
+mod gist;
 mod load;
 mod parting;
 mod proof;

@@ -7,6 +7,7 @@ use trial_run_record::RunRecord;
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, span};
 
+use crate::gist::SharedNames;
 use crate::proof::{duplicated, lost};
 use crate::{Event, Fact, Recording};
 
@@ -48,15 +49,18 @@ struct Branch {
 /// Compares two named runs.
 pub fn parting(runs: [(&str, &Recording, &RunRecord); 2]) -> Parting {
     let [(_, a, a_record), (_, b, b_record)] = runs;
-    // Indexes of faults, and checksums of batches, say nothing about what a reader would see.
-    let is_same = |(x, y): &(&Event, &Event)| {
-        (x == y && x.fact.is_traffic()) || (x.at == y.at && story(a, x) == story(b, y))
-    };
+    let mut names = SharedNames::default();
+    let (of_a, of_b) = (names.of(&a.roster), names.of(&b.roster));
+    let gists = [&of_a, &of_b];
+
+    let is_same = |(x, y): &(&Event, &Event)| x.at == y.at && of_a.gist(x) == of_b.gist(y);
     let common_events = behavior(a).zip(behavior(b)).take_while(is_same).count();
     let branch = |index: usize| {
         let ((name, own, record), (_, other, other_record)) = (runs[index], runs[1 - index]);
-        let theirs: SortedSet<String> = milestones(other, common_events).map(|it| story(other, it)).collect();
-        let only_here = milestones(own, common_events).filter(|event| !theirs.contains(&story(own, event)));
+        let theirs =
+            Vec::from_iter(milestones(other, common_events).map(|event| gists[1 - index].gist(event)));
+        let only_here =
+            milestones(own, common_events).filter(|event| !theirs.contains(&gists[index].gist(event)));
         Branch {
             name: name.to_owned(),
             settings: settings(own, record).difference(&settings(other, other_record)).cloned().collect(),
@@ -87,25 +91,14 @@ fn milestones(recording: &Recording, after: usize) -> impl Iterator<Item = &Even
     behavior(recording).skip(after).filter(is_told)
 }
 
-/// Describes an event without the number of its fault, which may differ between two files.
-fn story(Recording { roster, .. }: &Recording, event: &Event) -> String {
-    match event.fact {
-        Fact::Injected(index) | Fact::Healed(index) => {
-            format!("{} {}", event.fact.kind(), roster.faults[index].what)
-        }
-        _ => roster.describe(event),
-    }
-}
-
 fn settings(Recording { roster, events }: &Recording, record: &RunRecord) -> SortedSet<String> {
     let configs = events.iter().filter_map(|event| match &event.fact {
         Fact::Configured(setting) => Some((&setting.name, &setting.value)),
         _ => None,
     });
     let all = configs.chain(&roster.settings).chain(roster.hosts.iter().flat_map(|host| &host.settings));
-    let variant = record.variant.split_terminator(", ").map(str::to_owned);
-    all.map(|(name, value)| format!("{name}={value}"))
-        .chain(variant)
+    all.chain(&roster.variant)
+        .map(|(name, value)| format!("{name}={value}"))
         .chain([format!("seed {}", record.seed)])
         .collect()
 }

@@ -1,6 +1,7 @@
 //! A recording, and the hosts, partitions and faults that its events refer to.
 
 use serde::{Deserialize, Serialize};
+use trial_faults::FaultKind;
 use trial_node::{Span, Time};
 use trial_sorted::{Sort, SortedMap};
 use trial_text::{nearest, quantity};
@@ -27,6 +28,8 @@ pub struct Roster {
     pub faults: Vec<Injection>,
     /// The scenario's own settings that explanations cite, by their key for `--set`.
     pub settings: SortedMap<String, String>,
+    /// The settings of the run's variant.
+    pub variant: SortedMap<String, String>,
     /// The time at which producers stop.
     pub load_end: Time,
     /// The end of the run.
@@ -90,8 +93,12 @@ pub struct Injection {
     pub to: Option<Time>,
     /// A clause in the past tense, such as `broker-1 lost power`.
     pub what: String,
-    /// The kind of harm.
-    pub harm: Harm,
+    /// The kind of fault that it is, or acts like.
+    pub kind: FaultKind,
+    /// Its effect.
+    pub effect: FaultEffect,
+    /// The most that it adds to the time of one message, if it only delays messages.
+    pub delay: Option<Span>,
     /// True if it deletes files that hold records.
     pub erases: bool,
     /// The hosts whose process, disk or clock it affects.
@@ -102,7 +109,7 @@ pub struct Injection {
 
 /// The effect of a fault, most severe first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Harm {
+pub enum FaultEffect {
     /// A process or link does nothing.
     Stops,
     /// A disk fails or loses data.

@@ -1,9 +1,9 @@
 //! Records the hosts of a run, their settings, and the faults that strike them.
 
-use crate::{Fact, Harm, Host, HostIndex, Injection, ProcessState};
+use crate::{Fact, FaultEffect, Host, HostIndex, Injection, ProcessState};
 use trial_client::producer::ProducerConfig;
 use trial_faults::{DiskFault, Fault, Links, RequestFault, ResolvedFault};
-use trial_node::Time;
+use trial_node::{Span, Time};
 use trial_scenarios::{Scenario, Workload, properties};
 use trial_sorted::SortedMap;
 use trial_text::quantity::format_span;
@@ -30,6 +30,8 @@ impl Recorder {
         roster.sampled = detail == Detail::Samples;
         roster.settings = scenario.values_in(&["machine", "network"]);
         roster.settings.extend(scenario.settle.map(|settle| ("settle".to_owned(), format_span(settle))));
+        let variant = scenario.variant().settings().into_iter();
+        roster.variant = variant.map(|(name, value)| (name.to_owned(), value)).collect();
         roster.load_end = Time::ZERO + scenario.duration;
 
         for (_, row) in hosts.all() {
@@ -103,7 +105,9 @@ impl Recorder {
             from: at,
             to: None,
             what,
-            harm: harm(fault),
+            kind: fault.kind(),
+            effect: effect(fault),
+            delay: delay(fault),
             erases: erases(fault),
             hosts,
             links,
@@ -170,22 +174,30 @@ fn erases(fault: &ResolvedFault) -> bool {
     matches!(fault, Fault::Disk { what: DiskFault::FileLost { file }, .. } if file == "*" || file.ends_with("log"))
 }
 
-fn harm(fault: &ResolvedFault) -> Harm {
+fn delay(fault: &ResolvedFault) -> Option<Span> {
+    match fault {
+        Fault::LinkDelay { add, jitter, .. } => Some(*add + *jitter),
+        Fault::Request { what: RequestFault::DelayResponse(delay), .. } => Some(*delay),
+        _ => None,
+    }
+}
+
+fn effect(fault: &ResolvedFault) -> FaultEffect {
     match fault {
         Fault::LinkDelay { .. }
         | Fault::LinkBandwidth { .. }
         | Fault::SlowDisk { .. }
-        | Fault::Request { what: RequestFault::DelayResponse(_), .. } => Harm::Slows,
+        | Fault::Request { what: RequestFault::DelayResponse(_), .. } => FaultEffect::Slows,
         Fault::Kill(_)
         | Fault::PowerOff(_)
         | Fault::Restart(_)
         | Fault::Pause(_)
         | Fault::Partition(_)
         | Fault::FsyncStall(_)
-        | Fault::Request { .. } => Harm::Stops,
-        Fault::Disk { .. } => Harm::Damages,
+        | Fault::Request { .. } => FaultEffect::Stops,
+        Fault::Disk { .. } => FaultEffect::Damages,
         Fault::ClockSkew { .. } | Fault::TransferLeadership(_) | Fault::Address(_) | Fault::Exec(_) => {
-            Harm::Disturbs
+            FaultEffect::Disturbs
         }
     }
 }

@@ -8,13 +8,13 @@ use trial_sorted::{Sort, SortedMap, SortedSet};
 use super::facts::{Facts, before};
 use super::finding::{Damage, Finding};
 use crate::describe::{list, printable, when};
-use crate::{Event, Fact, Harm, HostIndex, Injection, ProcessState, Roster};
+use crate::{Event, Fact, FaultEffect, HostIndex, Injection, ProcessState, Roster};
 
 /// The most faults that one sentence spells out.
 const CITED_MAX: usize = 3;
 /// The period before an event from which faults are listed as its circumstances.
 const CIRCUMSTANCES: Span = Span::from_secs(30);
-/// A fault is a mere blip in a period if another one lasts this many times as long.
+/// A fault is a mere blip in a period if another one lasts this many times as long, and so is a delay in a wait.
 const BLIP_SHARE: u64 = 10;
 
 /// A chain in the making.
@@ -37,6 +37,15 @@ pub(super) struct Inquiry<'a> {
 struct Suspicion {
     effect: String,
     suspect: String,
+}
+
+/// The sizes by which the faults of a period count as causes, or as blips.
+#[derive(Clone, Copy)]
+struct Scale {
+    /// The most time for which one fault stopped or slowed the hosts.
+    longest: Span,
+    /// False if all delays together were far shorter than the wait.
+    counts_delays: bool,
 }
 
 impl<'a> Inquiry<'a> {
@@ -199,7 +208,19 @@ impl<'a> Inquiry<'a> {
         from: Time,
         to: Time,
     ) -> Option<String> {
-        self.obstacle_beside(host, peer, (from, to), self.longest_fault(host, peer, from, to))
+        self.obstacle_in_wait(host, peer, (from, to), Span::ZERO)
+    }
+
+    /// Like [`Inquiry::obstacle`], but passes over delays that are far too short for a `wait` of this length.
+    pub(super) fn obstacle_in_wait(
+        &mut self,
+        host: HostIndex,
+        peer: HostIndex,
+        period: (Time, Time),
+        wait: Span,
+    ) -> Option<String> {
+        let scale = self.scale(&|fault| fault.hits(host, peer), period, wait);
+        self.obstacle_beside(host, peer, period, scale)
     }
 
     /// Like [`Inquiry::obstacle`], but a fault of the peer counts too.
@@ -210,38 +231,79 @@ impl<'a> Inquiry<'a> {
         from: Time,
         to: Time,
     ) -> Option<String> {
-        let longest = self.longest_fault(a, b, from, to).max(self.longest_fault(b, a, from, to));
-        self.obstacle_beside(a, b, (from, to), longest)
-            .or_else(|| self.obstacle_beside(b, a, (from, to), longest))
+        self.obstacle_of_either(a, b, (from, to), Span::ZERO)
     }
 
-    /// Returns the most time in a period for which one fault stopped or slowed `host` or its link with `peer`.
-    fn longest_fault(&self, host: HostIndex, peer: HostIndex, from: Time, to: Time) -> Span {
-        let hits = self.roster.faults.iter().filter(|it| it.hits(host, peer));
-        let hindering = hits.filter(|it| matches!(it.harm, Harm::Stops | Harm::Slows));
-        hindering.map(|it| it.time_within(from, to)).max().unwrap_or(Span::ZERO)
+    /// Like [`Inquiry::obstacle_between`], for one request that was under way for the whole period. A short delay can
+    /// build up a long backlog, but cannot hold one request for long.
+    pub(super) fn obstacle_of_request(
+        &mut self,
+        server: HostIndex,
+        client: HostIndex,
+        from: Time,
+        to: Time,
+    ) -> Option<String> {
+        self.obstacle_of_either(server, client, (from, to), to.since(from))
     }
 
-    /// Passes over pauses and cuts that are blips beside the `longest` fault. A crash counts however short it is.
+    fn obstacle_of_either(
+        &mut self,
+        a: HostIndex,
+        b: HostIndex,
+        period: (Time, Time),
+        wait: Span,
+    ) -> Option<String> {
+        let scale = self.scale(&|fault| fault.hits(a, b) || fault.hits(b, a), period, wait);
+        self.obstacle_beside(a, b, period, scale).or_else(|| self.obstacle_beside(b, a, period, scale))
+    }
+
+    /// Measures the faults of a period that meet a condition.
+    fn scale(&self, condition: &dyn Fn(&Injection) -> bool, (from, to): (Time, Time), wait: Span) -> Scale {
+        let faults = Vec::from_iter(
+            self.roster.faults.iter().filter(|fault| condition(fault) && fault.overlaps(from, to)),
+        );
+
+        let delay_at = |at: Time| {
+            let delays = faults.iter().filter(|fault| fault.overlaps(at, at)).filter_map(|fault| fault.delay);
+            delays.fold(Span::ZERO, |sum, delay| sum + delay)
+        };
+        let worst_delay =
+            faults.iter().map(|fault| delay_at(fault.from.max(from))).max().unwrap_or(Span::ZERO);
+        let counts_delays = worst_delay.times(BLIP_SHARE) >= wait;
+
+        let hindering = faults.iter().filter(|fault| {
+            matches!(fault.effect, FaultEffect::Stops | FaultEffect::Slows)
+                && (counts_delays || fault.delay.is_none())
+        });
+        let longest = hindering.map(|fault| fault.time_within(from, to)).max().unwrap_or(Span::ZERO);
+        Scale { longest, counts_delays }
+    }
+
+    /// Passes over pauses and cuts that are blips beside the longest fault. A crash counts however short it is.
     fn obstacle_beside(
         &mut self,
         host: HostIndex,
         peer: HostIndex,
         (from, to): (Time, Time),
-        longest: Span,
+        Scale { longest, counts_delays }: Scale,
     ) -> Option<String> {
         let facts = self.facts;
-        let hits = |it: &Injection, harm| it.harm == harm && it.overlaps(from, to) && it.hits(host, peer);
+        let hits =
+            |it: &Injection, effect| it.effect == effect && it.overlaps(from, to) && it.hits(host, peer);
         let stops = |it: &Injection| {
-            hits(it, Harm::Stops)
+            hits(it, FaultEffect::Stops)
                 && (it.time_within(from, to).times(BLIP_SHARE) >= longest
                     || it.hosts.contains(&host) && facts.is_down(host, it.from))
         };
         self.breakdown(host, to)
             .or_else(|| self.cite(&stops))
             .or_else(|| self.address_between(host, peer, (from, to)))
-            .or_else(|| self.cite(&|it| hits(it, Harm::Damages)))
-            .or_else(|| self.cite(&|it| hits(it, Harm::Slows)))
+            .or_else(|| self.cite(&|it| hits(it, FaultEffect::Damages)))
+            .or_else(|| {
+                self.cite(&|fault| {
+                    hits(fault, FaultEffect::Slows) && (counts_delays || fault.delay.is_none())
+                })
+            })
     }
 
     /// Describes a failure that outlasts its fault: a process that gave up, or an offline log directory.
@@ -268,7 +330,7 @@ impl<'a> Inquiry<'a> {
 
     /// Describes the disk faults that a host has had.
     pub(super) fn damage(&mut self, host: HostIndex, until: Time) -> Option<String> {
-        self.cite(&|it| it.harm == Harm::Damages && it.from <= until && it.hosts.contains(&host))
+        self.cite(&|it| it.effect == FaultEffect::Damages && it.from <= until && it.hosts.contains(&host))
     }
 
     /// Lists the latest faults before `at` without blaming them.

@@ -10,8 +10,8 @@ use super::finding::Damage;
 use super::inquiry::Inquiry;
 use crate::describe::when;
 use crate::{
-    Append, Attempt, Cut, Event, Fact, Harm, HostIndex, Injection, Offsets, PartitionIndex, ProcessState,
-    RequestOutcome,
+    Append, Attempt, Cut, Event, Fact, FaultEffect, HostIndex, Injection, Offsets, PartitionIndex,
+    ProcessState, RequestOutcome,
 };
 
 /// A batch, and the election that dropped it from the log.
@@ -305,7 +305,9 @@ impl<'a> Inquiry<'a> {
         let unflushed = counted(Offsets { first: cut.flushed, end: cut.removed.end }.count(), "record");
         self.say(outage.at, format!("{fault} with {unflushed} not yet flushed on {name}"));
         self.say(event.at, shortened);
-        self.tell_faults(&|it| it.harm == Harm::Damages && it.from <= event.at && it.hosts.contains(&host));
+        self.tell_faults(&|it| {
+            it.effect == FaultEffect::Damages && it.from <= event.at && it.hosts.contains(&host)
+        });
 
         match self.facts.number(loss.partition, "flush.messages", outage.at) {
             never if never == i64::MAX as u64 => self.suspect(

@@ -54,7 +54,7 @@ impl Inquiry<'_> {
         for reason in &outage.reasons {
             let from = Time(reason.from_ns);
             // Other steps tell a leader that is down from none at all.
-            let what = reason.what.replace("no leader", "no working leader");
+            let what = if reason.kind == ReasonKind::NoLeader { "no working leader" } else { &reason.what };
             self.say(from, format!("{}: {what}", period(from, Time(reason.to_ns))));
         }
 
@@ -204,12 +204,13 @@ impl Inquiry<'_> {
         let roster = self.roster;
         let tp = self.roster.partition(partition);
         let middle = Time(from.0.midpoint(to.0));
+        let length = to.since(from);
         let period = period(from, to);
         let minimum = facts.number(partition, "min.insync.replicas", middle);
         let needs_isr = facts.client_setting(client, "acks").is_none_or(|acks| acks == "all");
 
         let mut hindered = Vec::new();
-        if let Some(cause) = self.obstacle(leader, client, middle, middle) {
+        if let Some(cause) = self.obstacle_in_wait(leader, client, (middle, middle), length) {
             self.say(
                 from,
                 format!(
@@ -234,7 +235,9 @@ impl Inquiry<'_> {
             self.missing_from_isr(partition, assignment, from);
         } else if needs_isr && facts.appends(partition).next().is_some_and(|(first, _)| first.at <= to) {
             for &follower in assignment.isr.iter().filter(|replica| **replica != leader) {
-                let Some(cause) = self.obstacle(follower, leader, middle, middle) else { continue };
+                let Some(cause) = self.obstacle_in_wait(follower, leader, (middle, middle), length) else {
+                    continue;
+                };
                 let name = roster.host(follower);
                 let wait = format!("acks=all had to wait for {name} in the ISR of {tp} {period}");
                 self.because(from, &wait, Some(cause));

@@ -5,7 +5,7 @@ use trial_node::{LeaderEpoch, Span, Time};
 use super::facts::{before, pick};
 use super::inquiry::Inquiry;
 use crate::describe::when;
-use crate::{Assignment, Event, Fact, Harm, HostIndex, PartitionIndex};
+use crate::{Assignment, Event, Fact, FaultEffect, HostIndex, PartitionIndex};
 
 impl Inquiry<'_> {
     /// Explains why the replicas that an ISR lacks at `at` are missing.
@@ -257,7 +257,7 @@ impl Inquiry<'_> {
         let cause = self.cite(&|it| {
             let voters = || roster.servers().filter(|host| roster.hosts[host.0 as usize].is_voter);
             let hits_voters = || voters().any(|a| voters().any(|b| it.hits(a, b)));
-            it.harm <= Harm::Slows && it.overlaps(since, at) && hits_voters()
+            it.effect <= FaultEffect::Slows && it.overlaps(since, at) && hits_voters()
         });
         let mut voters = roster.servers().filter(|host| roster.hosts[host.0 as usize].is_voter);
         let cause = cause.or_else(|| voters.find_map(|host| self.breakdown(host, at)));

@@ -7,7 +7,7 @@ use trial_text::format::counted;
 use super::inquiry::Inquiry;
 use crate::describe::when;
 use crate::rollout::RestartEvent::{Loading, Recovering};
-use crate::{Fact, Harm};
+use crate::{Fact, FaultEffect};
 
 /// The most steps for one absence. A crash loop repeats them without end.
 const STEPS_MAX: usize = 4;
@@ -17,7 +17,8 @@ impl Inquiry<'_> {
     pub(super) fn slow_starts(&mut self, cited: &SortedSet<usize>) {
         let facts = self.facts;
         let roster = self.roster;
-        let stops = cited.iter().map(|index| &roster.faults[*index]).filter(|it| it.harm == Harm::Stops);
+        let stops =
+            cited.iter().map(|index| &roster.faults[*index]).filter(|it| it.effect == FaultEffect::Stops);
 
         let mut seen = SortedSet::new();
         for (from, host) in stops.flat_map(|it| it.hosts.iter().map(|host| (it.from, *host))) {

@@ -89,10 +89,17 @@ impl<'a> Inquiry<'a> {
         self.is_about(Trouble::OutOfOrder);
         self.explains(Damage::OutOfOrder(partition, late.offsets.first));
         self.began_by(appended.at);
-        self.failed_attempts(partition, late.batch);
+
+        let attempts =
+            Vec::from_iter(facts.attempts(partition).filter(|(_, attempt)| attempt.batch == late.batch));
         // A request can outlive its sender on the network.
-        let attempts = facts.attempts(partition).filter(|(_, attempt)| attempt.batch == late.batch).count();
-        let latecomer = if attempts > 1 { "the retry" } else { "the delayed request" };
+        let latecomer = if let [only] = attempts[..] {
+            self.failed_attempt_until(partition, only, appended.at);
+            "the delayed request"
+        } else {
+            self.failed_attempts(partition, late.batch);
+            "the retry"
+        };
         let order = format!(
             "a later batch was appended first, as {}; {latecomer} followed as {}",
             early.offsets, late.offsets
@@ -151,22 +158,42 @@ impl<'a> Inquiry<'a> {
         }
     }
 
-    pub(super) fn failed_attempt(&mut self, partition: PartitionIndex, (event, attempt): Found<'a, Attempt>) {
+    pub(super) fn failed_attempt(
+        &mut self,
+        partition: PartitionIndex,
+        failed @ (event, _): Found<'a, Attempt>,
+    ) {
+        self.failed_attempt_until(partition, failed, event.at);
+    }
+
+    /// Explains a failed attempt whose request may have `arrived` only after its sender had given up.
+    fn failed_attempt_until(
+        &mut self,
+        partition: PartitionIndex,
+        (event, attempt): Found<'a, Attempt>,
+        arrived: Time,
+    ) {
         let client = self.roster.host(event.host);
         let broker = self.roster.host(attempt.to);
         let sent = attempt.sent;
+        let arrival = if arrived > event.at {
+            format!(", and arrived only at {}", when(arrived))
+        } else {
+            String::new()
+        };
         let effect = format!(
-            "the request that {client} sent to {broker} at {} {} at {}",
+            "the request that {client} sent to {broker} at {} {} at {}{arrival}",
             when(sent),
             attempt.outcome,
             when(event.at)
         );
 
-        match self.obstacle_between(attempt.to, event.host, sent, event.at) {
+        let end = arrived.max(event.at);
+        match self.obstacle_of_request(attempt.to, event.host, sent, end) {
             cause @ Some(_) => self.because(event.at, &effect, cause),
             None => {
                 self.say(event.at, effect);
-                self.unavailability(partition, event.host, sent, event.at);
+                self.unavailability(partition, event.host, sent, end);
             }
         }
 

@@ -90,6 +90,14 @@ impl<'a> Facts<'a> {
     }
 }
 
+/// The messages that a wait was for.
+#[derive(Clone, Copy)]
+enum Traffic {
+    OneRequest,
+    /// Any number of requests, one after the other.
+    Backlog,
+}
+
 impl<'a> Inquiry<'a> {
     /// Splits a write's latency into stages, and explains the longest.
     pub(super) fn slow_write(&mut self, write: &Write<'a>) -> Option<String> {
@@ -130,7 +138,7 @@ impl<'a> Inquiry<'a> {
             WriteStage::Producer => self.in_producer(write, attempt, from, to),
             WriteStage::Replication => self.in_replication((partition, leader), offset, from, to),
             WriteStage::Request | WriteStage::Response => {
-                self.in_transit(partition, leader, client, from, to)
+                self.in_transit(partition, (leader, client), Traffic::OneRequest, from, to)
             }
         }
         Some(format!("{record} took {} to be acknowledged", span(write.latency().0)))
@@ -158,9 +166,9 @@ impl<'a> Inquiry<'a> {
         let longest = calls.max_by_key(|(event, call)| event.at.since(call.sent));
         if let Some((event, call)) = longest.filter(|_| !self.has_root()) {
             self.say(event.at, format!("at {}, {}", when(event.at), self.roster.describe(event)));
-            self.in_transit(write.partition, call.to, client, call.sent, event.at);
+            self.in_transit(write.partition, (call.to, client), Traffic::OneRequest, call.sent, event.at);
         } else if !self.has_root() {
-            self.in_transit(write.partition, attempt.to, client, from, to);
+            self.in_transit(write.partition, (attempt.to, client), Traffic::Backlog, from, to);
         }
     }
 
@@ -186,15 +194,15 @@ impl<'a> Inquiry<'a> {
             at.min(to),
             format!("acks=all waits for the whole ISR, and {} was the slowest", self.roster.host(last)),
         );
-        self.in_transit(partition, last, leader, from, to);
+        self.in_transit(partition, (last, leader), Traffic::Backlog, from, to);
     }
 
     /// Explains the time that two hosts needed for an exchange: a fault, a busy machine or the network.
     fn in_transit(
         &mut self,
         partition: PartitionIndex,
-        host: HostIndex,
-        peer: HostIndex,
+        (host, peer): (HostIndex, HostIndex),
+        traffic: Traffic,
         from: Time,
         to: Time,
     ) {
@@ -207,7 +215,11 @@ impl<'a> Inquiry<'a> {
             roster.host(host),
             span(waited.0)
         );
-        if let cause @ Some(_) = self.obstacle_between(host, peer, from, to) {
+        let cause = match traffic {
+            Traffic::OneRequest => self.obstacle_of_request(host, peer, from, to),
+            Traffic::Backlog => self.obstacle_between(host, peer, from, to),
+        };
+        if cause.is_some() {
             return self.because(from, &effect, cause);
         }
 
@@ -278,7 +290,7 @@ impl<'a> Inquiry<'a> {
     pub(super) fn slow_request(&mut self, (event, call): Found<'a, SentRequest>) -> String {
         let facts = self.facts;
         self.began_by(event.at);
-        let cause = self.obstacle_between(call.to, event.host, call.sent, event.at);
+        let cause = self.obstacle_of_request(call.to, event.host, call.sent, event.at);
         let group = self.roster.group_of(event.host);
         let mut changes = pick!(facts.during(call.sent, event.at), Fact::Group(it) if group.is_none_or(|own| own == it.name) => it);
         let rebalance = changes.rfind(|(it, _)| it.host == call.to && call.api == ApiKey::JoinGroup as i16);

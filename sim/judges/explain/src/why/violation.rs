@@ -10,7 +10,7 @@ use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use super::loss::Loss;
 use crate::describe::when;
-use crate::{Fact, Harm, PartitionIndex};
+use crate::{Fact, FaultEffect, PartitionIndex};
 
 /// The most lines of a checker's evidence in a sentence.
 const EVIDENCE_MAX: usize = 2;
@@ -93,7 +93,7 @@ impl<'a> Inquiry<'a> {
     /// Names the faults that damaged a broker's files, and what the broker made of them.
     fn damaged_file(&mut self, at: Time, record: &RunRecord) {
         let name = CauseKind::DamagedFile.name();
-        self.tell_faults(&|it| it.harm == Harm::Damages && it.from <= at);
+        self.tell_faults(&|it| it.effect == FaultEffect::Damages && it.from <= at);
         self.suspect(Some(name.to_owned()), &format!("Kafka goes on using a damaged file ({name})"));
         if let Some(cause) = record.causes.iter().find(|it| it.name == name)
             && let Some(facts) = cause.evidence.first()

@@ -98,3 +98,34 @@ fn two_runs_part_at_their_first_different_event() {
     }
     expect_file!["wording/parting.txt"].assert_eq(&text);
 }
+
+#[test]
+fn runs_do_not_part_at_their_own_numbers_or_at_checksums() {
+    let parted = |a: &BuiltRun, b: &BuiltRun| {
+        let parting = parting([("a", &a.recording, &a.record), ("b", &b.recording, &b.record)]);
+        serde_json::to_value(parting).unwrap()["at_ns"].as_u64()
+    };
+    let story = |producer, partition, batch| {
+        run()
+            .by(producer)
+            .on(partition)
+            .write(5_000, 1, 0)
+            .append(6_000, batch, 2)
+            .pause(producer, 7_000, 8_000)
+    };
+    let usual = story(PRODUCER, ORDERS_1, 2);
+    let renumbered = story(PRODUCER, INVOICES, 9).last_fault(|fault| fault.number = Some(7)).with(|run| {
+        let roster = &mut run.recording.roster;
+        roster.partitions.swap(ORDERS_1.0 as usize, INVOICES.0 as usize);
+        roster.hosts.swap(PRODUCER.0 as usize, APP.0 as usize);
+        roster.faults[0].hosts = vec![APP];
+        for event in run.recording.events.iter_mut().filter(|event| event.host == PRODUCER) {
+            event.host = APP;
+        }
+    });
+
+    assert_eq!(parted(&usual, &renumbered), None);
+    assert_eq!(parted(&usual, &story(PRODUCER, INVOICES, 2)), Some(ns(5_000)));
+    assert_eq!(parted(&usual, &story(OTHER_PRODUCER, ORDERS_1, 2)), Some(ns(5_004)));
+    assert_eq!(parted(&usual, &usual.clone().last_fault(|fault| fault.hosts = vec![B1])), Some(ns(7_000)));
+}

@@ -127,7 +127,7 @@ fn outages() {
             out()
                 .kill(CONTROLLER, 3_000, 4_000)
                 .kill(CONTROLLER, 9_000, 20_000)
-                .fault((9_000, 20_000), Harm::Disturbs, CONTROLLER, "had a wrong clock")
+                .fault((9_000, 20_000), FaultEffect::Disturbs, CONTROLLER, "had a wrong clock")
                 .kill(B1, 10_000, 30_000),
         ),
     );
@@ -163,7 +163,7 @@ fn outages() {
         |run: BuiltRun, at, host| run.at(at, host, Fact::Traced(None, note("recovering-logs", "needed 9 s")));
     let probe = |run: BuiltRun, at| {
         loading(
-            run.fault((at, at), Harm::Stops, B1, "was killed by its probe")
+            run.fault((at, at), FaultEffect::Stops, B1, "was killed by its probe")
                 .last_fault(|fault| fault.number = None),
             at + 1,
             B1,
@@ -176,10 +176,7 @@ fn outages() {
     outage("a crash loop", looping);
 
     let blamed = |outage: &mut Outage| {
-        outage.reasons = vec![Reason {
-            what: "it had no leader".to_owned(),
-            ..reason(ReasonKind::NoLeader, 10_000, 20_000)
-        }];
+        outage.reasons = vec![reason(ReasonKind::NoLeader, 10_000, 20_000)];
         outage.faults = vec![1, 2];
         outage.to_ns = None;
     };

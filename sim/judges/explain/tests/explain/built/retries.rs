@@ -66,7 +66,10 @@ fn duplicates_and_order() {
         retried(run().slow(PRODUCER, 10_000, 14_000).pause(B1, 11_000, 11_100)),
     );
     twice("a slow leader and a damaged one", retried(run().slow(B1, 10_000, 14_000).damage(B1, 11_000)));
-    twice("a wrong clock", retried(run().fault((10_000, 14_000), Harm::Disturbs, B1, "had a wrong clock")));
+    twice(
+        "a wrong clock",
+        retried(run().fault((10_000, 14_000), FaultEffect::Disturbs, B1, "had a wrong clock")),
+    );
     twice(
         "faults before and after the request",
         retried(run().pause(B1, 8_000, 9_998).pause(B1, 14_001, 14_050)),
@@ -222,4 +225,41 @@ fn failures() {
     fails("a buffer that was full for half of the time", blocked("produce-0", 10_500));
     fails("another producer's full buffer", blocked("produce-1", 9_000));
     table.check("failures");
+}
+
+#[test]
+fn delays() {
+    let mut table = Table::default();
+    let delayed = |by| run().delay((PRODUCER, B1), by, 9_000, 20_000);
+    let stuck = |run: BuiltRun| {
+        let first = run.append(10_001, 2, 0).attempt((10_000, 17_000), 2, Abandoned, -1);
+        first.append(17_200, 2, 2).answer([9_990, 17_100, 17_300], 2, 2)
+    };
+    let mut twice = |title, run| table.ask(title, stuck(run), WhyQuestion::Duplicated);
+
+    twice("a delay far shorter than the wait", delayed(176));
+    twice("just below a tenth of the wait", delayed(699));
+    twice("a tenth of the wait", delayed(700));
+    twice("delays that add up", delayed(350).delay((B1, PRODUCER), 350, 9_000, 20_000));
+    twice("a short delay beside a paused producer", delayed(176).pause(PRODUCER, 10_002, 16_900));
+    twice("a short delay beside a short pause", delayed(176).pause(B1, 10_002, 10_500));
+    twice("a short delay beside a slow disk", delayed(176).slow(B1, 9_000, 20_000));
+    twice("a short delay of a follower", run().delay((B2, B1), 176, 9_000, 20_000));
+
+    let outlived = |run: BuiltRun| {
+        let sent = run.attempt((10_000, 10_100), 2, RequestOutcome::SenderStopped, -1);
+        sent.write(12_000, 3, 0).append(17_000, 2, 2)
+    };
+    let mut late = |title, run| table.ask(title, outlived(run), WhyQuestion::OutOfOrder);
+    late("a request that was sent once", delayed(7_000));
+    late("it was stuck far longer than the delay", delayed(176));
+    late("a pause held it after its sender had gone", delayed(176).pause(B1, 10_150, 16_900));
+
+    let on_its_way = delayed(176).append(17_000, 1, 0).answer([9_999, 10_000, 17_004], 1, 0);
+    table.ask(
+        "a write that was slow on its way",
+        on_its_way,
+        WhyQuestion::Slow { partition: None, at: None },
+    );
+    table.check("delays");
 }

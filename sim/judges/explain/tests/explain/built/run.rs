@@ -1,6 +1,7 @@
 //! Builds a recording and its run record. All times are in ms.
 
 pub use trial_explain::*;
+use trial_faults::FaultKind;
 pub use trial_node::{
     CauseKind, DecisionEffect, KafkaFault, LeaderEpoch, Offset, Pending, ProducerEpoch, ProducerId, Property,
     Span, Symptom, Time,
@@ -234,7 +235,13 @@ impl BuiltRun {
         self.at(at, CONTROLLER, Fact::Unfenced(broker))
     }
 
-    pub fn fault(mut self, (from, to): (u64, u64), harm: Harm, host: HostIndex, deed: &str) -> BuiltRun {
+    pub fn fault(
+        mut self,
+        (from, to): (u64, u64),
+        effect: FaultEffect,
+        host: HostIndex,
+        deed: &str,
+    ) -> BuiltRun {
         let span = self.recording.roster.faults.len();
         let what = format!("{} {deed}", self.host(host).name);
         self.recording.roster.faults.push(Injection {
@@ -244,7 +251,9 @@ impl BuiltRun {
             from: ms(from),
             to: (to != NEVER).then(|| ms(to)),
             what,
-            harm,
+            kind: FaultKind::Kill,
+            effect,
+            delay: None,
             hosts: vec![host],
             links: Vec::new(),
         });
@@ -257,8 +266,11 @@ impl BuiltRun {
     }
 
     fn stop(self, host: HostIndex, (from, to): (u64, u64), down: ProcessState, up: ProcessState) -> BuiltRun {
-        let run =
-            self.fault((from, to), Harm::Stops, host, &down.to_string()).at(from, host, Fact::Process(down));
+        let run = self.fault((from, to), FaultEffect::Stops, host, &down.to_string()).at(
+            from,
+            host,
+            Fact::Process(down),
+        );
         if to == NEVER { run } else { run.at(to, host, Fact::Process(up)) }
     }
 
@@ -272,19 +284,32 @@ impl BuiltRun {
 
     pub fn pause(self, host: HostIndex, from: u64, to: u64) -> BuiltRun {
         self.stop(host, (from, to), ProcessState::Paused, ProcessState::Resumed)
+            .last_fault(|fault| fault.kind = FaultKind::Pause)
     }
 
     pub fn slow(self, host: HostIndex, from: u64, to: u64) -> BuiltRun {
-        self.fault((from, to), Harm::Slows, host, "got slow")
+        self.fault((from, to), FaultEffect::Slows, host, "got slow")
+    }
+
+    /// Delays each message between two hosts.
+    pub fn delay(self, (host, peer): (HostIndex, HostIndex), by: u64, from: u64, to: u64) -> BuiltRun {
+        self.fault((from, to), FaultEffect::Slows, host, &format!("had a delay of {by} ms")).last_fault(
+            |fault| {
+                fault.kind = FaultKind::LinkDelay;
+                fault.delay = Some(Span::from_millis(by));
+                fault.hosts.clear();
+                fault.links = vec![(host, peer)];
+            },
+        )
     }
 
     pub fn damage(self, host: HostIndex, at: u64) -> BuiltRun {
-        self.fault((at, at), Harm::Damages, host, "had a disk fault")
+        self.fault((at, at), FaultEffect::Damages, host, "had a disk fault")
     }
 
     pub fn cut_off(mut self, host: HostIndex, peer: HostIndex, from: u64, to: u64) -> BuiltRun {
         let deed = format!("was cut off from {}", self.host(peer).name);
-        self.fault((from, to), Harm::Stops, host, &deed).last_fault(|fault| {
+        self.fault((from, to), FaultEffect::Stops, host, &deed).last_fault(|fault| {
             fault.hosts.clear();
             fault.links = vec![(host, peer)];
         })
@@ -541,7 +566,7 @@ impl BuiltRun {
     /// Keeps a host from a peer by a stale address, for which the last fault is to blame.
     pub fn stale_address(mut self, host: &str, peer: &str, from: u64, to: u64) -> BuiltRun {
         self = self
-            .fault((from, from), Harm::Disturbs, B1, "got a new address")
+            .fault((from, from), FaultEffect::Disturbs, B1, "got a new address")
             .last_fault(|fault| fault.hosts.clear());
         self.record.address_problems.push(AddressProblem {
             kind: ReasonKind::StaleAddress,
