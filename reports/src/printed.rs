@@ -16,7 +16,8 @@ pub struct Confirmation<'a> {
     /// A run record for each real run.
     pub tries: Vec<&'a RunRecord>,
     /// The fix that was tried on real brokers, if any.
-    pub cure: Option<TriedFix<'a>>,
+    #[serde(rename = "cure")]
+    pub fix: Option<TriedFix<'a>>,
 }
 
 /// A fix on real brokers.

@@ -56,7 +56,7 @@ impl Scenario {
             other.variant = self.variant;
             other.strict = self.strict;
             other.removed_faults.clone_from(&self.removed_faults);
-            other.cluster.mend.clone_from(&self.cluster.mend);
+            other.cluster.fix_bugs.clone_from(&self.cluster.fix_bugs);
             other.cluster.bug = self.cluster.bug;
             other.expect.allow.clone_from(&self.expect.allow);
         }

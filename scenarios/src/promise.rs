@@ -31,7 +31,7 @@ const LONGEST_OUTAGES: RangeInclusive<Span> = Span::from_secs(10)..=Span::from_s
 
 impl Scenario {
     /// The time by which writes must go on without a dead broker: Kafka's default session, and two default request
-    /// timeouts. If it followed the scenario's timeouts, raising one would pass for a cure.
+    /// timeouts. If it followed the scenario's timeouts, raising one would pass for a fix.
     pub const FAILOVER_MAX: Span = Span::from_secs(69);
 
     /// Returns the failure within which random faults must stay, if there is such a limit.

@@ -165,7 +165,7 @@ impl Scenario {
     /// The behavior of the scenario's brokers and clients.
     pub fn behavior(&self) -> Behavior {
         let base = Behavior::default().with_kafka(self.cluster.kafka.unwrap_or_default());
-        base.fixing(self.cluster.mend.iter().copied()).with_bug(self.cluster.bug)
+        base.fixing(self.cluster.fix_bugs.iter().copied()).with_bug(self.cluster.bug)
     }
 
     /// The earliest simulated time at which the run can end.

@@ -1,4 +1,4 @@
-//! The results of repeating a run with one thing changed: proved causes, and cures.
+//! The results of repeating a run with one thing changed: proved causes, and fixes.
 
 use serde::{Deserialize, Serialize};
 use trial_node::DecisionEffect;
@@ -19,8 +19,8 @@ pub struct RunEdit {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_faults: Vec<usize>,
     /// The values of `--fix-bugs`.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub mend: Vec<String>,
+    #[serde(rename = "mend", skip_serializing_if = "Vec::is_empty")]
+    pub fix_bugs: Vec<String>,
 }
 
 /// A setting that decided what a broker or client did, or how long it waited.
@@ -119,8 +119,8 @@ pub enum CauseRole {
 
 /// A fix: a change that was tried and prevents a harm.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
-pub struct Cure {
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Cure"))]
+pub struct Fix {
     /// A sentence with the change, its result and its cost.
     pub what: String,
     /// The change.
@@ -176,7 +176,11 @@ impl RunEdit {
 
         let mut without_faults = merged(&self.without_faults, &other.without_faults);
         without_faults.stable_sort();
-        RunEdit { set: merged(&self.set, &other.set), without_faults, mend: merged(&self.mend, &other.mend) }
+        RunEdit {
+            set: merged(&self.set, &other.set),
+            without_faults,
+            fix_bugs: merged(&self.fix_bugs, &other.fix_bugs),
+        }
     }
 
     /// Returns true if it sets this key, to whatever value.
@@ -188,7 +192,7 @@ impl RunEdit {
     pub fn includes(&self, other: &RunEdit) -> bool {
         other.set.iter().all(|it| self.set.contains(it))
             && other.without_faults.iter().all(|it| self.without_faults.contains(it))
-            && other.mend.iter().all(|it| self.mend.contains(it))
+            && other.fix_bugs.iter().all(|it| self.fix_bugs.contains(it))
     }
 }
 

@@ -1,8 +1,8 @@
-//! Puts proofs and cures into lines, so that the terminal, the page and a campaign say the same.
+//! Puts proofs and fixes into lines, so that the terminal, the page and a campaign say the same.
 
 use trial_text::format::{counted, listed};
 
-use crate::{Chain, Cure, CutShort, Explanation, Proof, ProofEffort};
+use crate::{Chain, CutShort, Explanation, Fix, Proof, ProofEffort};
 
 impl Chain {
     /// Returns the causes alone, or the headline of a chain that reports a fact and seeks no cause.
@@ -40,9 +40,9 @@ impl Proof {
 }
 
 impl Explanation {
-    /// Returns the sentence that comes before the cures if none of them is safe, or in their place.
-    pub fn no_safe_cure(&self) -> Option<&'static str> {
-        match self.cures.as_deref()? {
+    /// Returns the sentence that comes before the fixes if none of them is safe, or in their place.
+    pub fn no_safe_fix(&self) -> Option<&'static str> {
+        match self.fixes.as_deref()? {
             // A proof may name a change that ends the failure, such as skipping every record, and yet is no fix.
             [] => Some("No change that was tried prevents it reliably and without other damage."),
             [first, ..] if first.trades_safety => Some("No safe change that was tried prevents it."),
@@ -51,15 +51,15 @@ impl Explanation {
     }
 
     /// Returns the best fix, if any worked.
-    pub fn best_fix(&self) -> Option<&Cure> {
-        self.cures.as_ref()?.first()
+    pub fn best_fix(&self) -> Option<&Fix> {
+        self.fixes.as_ref()?.first()
     }
 
     /// Describes the best fix, or says that none worked. Returns `None` if none was sought.
     pub fn best_fix_in_words(&self) -> Option<String> {
         let best = self.best_fix().map(|fix| fix.what.as_str());
-        let mut sentences = Vec::from_iter(self.no_safe_cure().into_iter().chain(best).map(str::to_owned));
-        if self.cures.as_ref().is_some_and(Vec::is_empty) {
+        let mut sentences = Vec::from_iter(self.no_safe_fix().into_iter().chain(best).map(str::to_owned));
+        if self.fixes.as_ref().is_some_and(Vec::is_empty) {
             let proof = self.chains.first().and_then(|chain| chain.proof.as_ref());
             sentences.extend(proof.and_then(Proof::ruled_out_in_words));
             sentences.push("To test an idea of your own, repeat the run with --set KEY=VALUE.".to_owned());
@@ -67,10 +67,10 @@ impl Explanation {
         (!sentences.is_empty()).then(|| sentences.join(" "))
     }
 
-    /// Lists the cures, each with its command below it.
-    pub fn cure_lines(&self) -> Vec<String> {
-        let mut lines = Vec::from_iter(self.no_safe_cure().map(str::to_owned));
-        for (Cure { what, command, trades_safety, .. }, number) in self.cures.iter().flatten().zip(1..) {
+    /// Lists the fixes, each with its command below it.
+    pub fn fix_lines(&self) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.no_safe_fix().map(str::to_owned));
+        for (Fix { what, command, trades_safety, .. }, number) in self.fixes.iter().flatten().zip(1..) {
             // A trade is no recommendation, so it gets no rank.
             lines.push(if *trades_safety { format!("!  {what}") } else { format!("{number}. {what}") });
             lines.extend(command.iter().map(|command| format!("   {command}")));

@@ -244,8 +244,8 @@ pub struct RunRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
     /// The names of the Kafka bugs that were fixed for this run, or just `all`.
-    #[serde(default)]
-    pub mended: Vec<String>,
+    #[serde(default, rename = "mended")]
+    pub fixed_bugs: Vec<String>,
     /// The scenario's expectations and whether they were met.
     pub expectations: Vec<crate::Expectation>,
     /// The results of the alert rules; only with `--alerts`.

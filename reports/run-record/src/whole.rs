@@ -58,7 +58,7 @@ impl RunRecord {
             tolerance: self.tolerance.clone(),
             beyond_survive_ns: self.beyond_survive_ns,
             promise: self.promise.clone(),
-            mended: self.mended.clone(),
+            fixed_bugs: self.fixed_bugs.clone(),
             aimed: self.aimed.clone(),
             fault_plan: self.fault_plan.clone(),
             drawn_scenario: self.drawn_scenario.clone(),

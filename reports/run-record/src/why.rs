@@ -24,8 +24,8 @@ pub struct Explanation {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside: Option<Chain>,
     /// The fixes for the first chain's harm, safe ones first; absent if none was sought.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cures: Option<Vec<crate::Cure>>,
+    #[serde(default, rename = "cures", skip_serializing_if = "Option::is_none")]
+    pub fixes: Option<Vec<crate::Fix>>,
     /// The repetitions behind the proofs and fixes; absent if everything here is a guess.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effort: Option<crate::ProofEffort>,

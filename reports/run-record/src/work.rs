@@ -1,4 +1,4 @@
-//! The work that a service did, by which a proof tells a cure from a change that merely stops the service.
+//! The work that a service did, by which a proof tells a fix from a change that merely stops the service.
 
 use serde::{Deserialize, Serialize};
 

@@ -52,7 +52,7 @@ pub fn best_fix(out: &mut Summary, why: &Explanation) {
     if let Some(fix) = why.best_fix_in_words() {
         out.paragraph(FIX, &fix);
     }
-    let others = why.cures.iter().flatten().skip(1).count() as u64;
+    let others = why.fixes.iter().flatten().skip(1).count() as u64;
     if others > 0 {
         out.more(format!("--details lists {} that worked.", counted(others, "other change")));
     }

@@ -116,7 +116,7 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
         guest(&mut out, record, cluster);
     }
     effort(&mut out, record);
-    cures(&mut out, record);
+    fixes(&mut out, record);
     out.each("report", html.map(Path::display));
     out
 }
@@ -126,7 +126,7 @@ pub fn failure_summary(record: &RunRecord) -> Summary {
     let mut out = Summary::default();
     chains(&mut out, record);
     failures(&mut out, record);
-    cures(&mut out, record);
+    fixes(&mut out, record);
     out
 }
 
@@ -235,14 +235,14 @@ fn has_same_guess(a: &Chain, b: &Chain) -> bool {
 }
 
 /// Ends a red run with what would have prevented it.
-fn cures(out: &mut Summary, record: &RunRecord) {
+fn fixes(out: &mut Summary, record: &RunRecord) {
     let Some((why, effort)) = record.why.as_ref().and_then(|why| Some((why, why.effort.as_ref()?))) else {
         return;
     };
     out.line("reruns", effort.in_words());
-    if why.cures.is_some() {
+    if why.fixes.is_some() {
         out.blank();
-        out.list(FIX, &why.cure_lines());
+        out.list(FIX, &why.fix_lines());
         out.blank();
     }
 }
@@ -565,7 +565,8 @@ pub(super) fn guest(out: &mut Summary, record: &RunRecord, guest: &GuestRecord) 
             format!("{} checkers need broker internals; see the report", guest.not_judged.len()),
         );
     }
-    out.each("skipped", guest.skipped.iter().filter(|it| !is_warning(record, it)));
+    let is_told = |line: &String| record.reservations.iter().any(|warning| warning.what == *line);
+    out.each("skipped", guest.skipped.iter().filter(|line| !is_told(line)));
     out.each("LEFT BEHIND", &guest.left_behind);
 }
 

@@ -21,16 +21,16 @@ pub(crate) fn chains(record: &RunRecord) -> Section {
 /// Renders all changes that prevented the failure, the best first.
 pub(crate) fn fixes(record: &RunRecord) -> Section {
     let Some(why) = &record.why else { return Section::default() };
-    let mut blocks = Vec::from_iter(why.no_safe_cure().map(Block::paragraph));
+    let mut blocks = Vec::from_iter(why.no_safe_fix().map(Block::paragraph));
 
-    let tried = why.cures.as_deref().unwrap_or_default();
+    let tried = why.fixes.as_deref().unwrap_or_default();
     if !tried.is_empty() {
         let list = html! {
             ol.fixes {
-                @for cure in tried {
-                    li style=[cure.trades_safety.then_some("list-style-type:'! '")] {
-                        (marked(&cure.what))
-                        @if let Some(command) = &cure.command { br; (Text::code(command).markup()) }
+                @for fix in tried {
+                    li style=[fix.trades_safety.then_some("list-style-type:'! '")] {
+                        (marked(&fix.what))
+                        @if let Some(command) = &fix.command { br; (Text::code(command).markup()) }
                     }
                     "\n"
                 }

@@ -53,7 +53,7 @@ pub fn leader_crash() -> RunRecord {
         schema: SCHEMA.into(),
         causes: Vec::new(),
         notes: Vec::new(),
-        mended: Vec::new(),
+        fixed_bugs: Vec::new(),
         why: None,
         frames: Vec::new(),
         drawn_scenario: None,

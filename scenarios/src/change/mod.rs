@@ -82,13 +82,13 @@ impl Scenario {
         file
     }
 
-    /// Returns the scenario's TOML, including what flags have mended or allowed.
+    /// Returns the scenario's TOML, including what flags have fixed or allowed.
     pub(crate) fn whole_file(&self) -> Table {
         let mut file: Table = self.source.parse().expect("the scenario was parsed from this text");
-        let mend: Vec<&str> = self.cluster.mend.iter().map(|fault| fault.name()).collect();
+        let fix_bugs: Vec<&str> = self.cluster.fix_bugs.iter().map(|fault| fault.name()).collect();
         let allow = self.expect.allow.names();
         for cluster in tables_mut(&mut file, "cluster") {
-            cluster.extend((!mend.is_empty()).then(|| ("fix_bugs".to_owned(), mend.clone().into())));
+            cluster.extend((!fix_bugs.is_empty()).then(|| ("fix_bugs".to_owned(), fix_bugs.clone().into())));
             cluster.extend(self.cluster.bug.map(|bug| ("bug".to_owned(), bug.name().into())));
         }
         if !allow.is_empty() {

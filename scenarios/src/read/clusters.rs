@@ -213,9 +213,9 @@ fn share_out(read: &mut [(Scenario, Vec<Undeployed>)]) {
     if read.len() < 2 {
         return;
     }
-    let mut mend = Vec::from_iter(read.iter().flat_map(|(it, _)| it.cluster.mend.clone()));
-    mend.stable_sort();
-    mend.dedup();
+    let mut fix_bugs = Vec::from_iter(read.iter().flat_map(|(it, _)| it.cluster.fix_bugs.clone()));
+    fix_bugs.stable_sort();
+    fix_bugs.dedup();
     let bug = read.iter().find_map(|(it, _)| it.cluster.bug);
     let groups = |it: &Scenario| {
         Vec::from_iter(it.workloads.iter().filter_map(|it| Some(it.get_ref().pipeline()?.group.to_owned())))
@@ -225,7 +225,7 @@ fn share_out(read: &mut [(Scenario, Vec<Undeployed>)]) {
     let all_worker_groups = Vec::from_iter(read.iter().flat_map(|(it, _)| worker_groups(it)));
 
     for (index, (scenario, _)) in read.iter_mut().enumerate() {
-        scenario.cluster.mend.clone_from(&mend);
+        scenario.cluster.fix_bugs.clone_from(&fix_bugs);
         scenario.cluster.bug = bug;
         // The first cluster keeps those of unknown groups, and reports them.
         let own = groups(scenario);

@@ -1,4 +1,4 @@
-//! `trial confirm`: tries a simulated failure, and its first cure, on real brokers.
+//! `trial confirm`: tries a simulated failure, and its first fix, on real brokers.
 //!
 //! It aims at the run's most serious failure. Each real run shifts the faults against the brokers' heartbeats. If the
 //! failure took three runs to appear, the fix is tested three times. A fix may add brokers.
@@ -25,7 +25,7 @@ use trial_real_broker_run::{Chain, Experiment, Failure, Fitting, RealError};
 use trial_reports::answer::WARNING;
 use trial_reports::layout::Summary;
 use trial_reports::printed::{Confirmation, TriedFix};
-use trial_reports::{CauseRecord, Cure, RunRecord};
+use trial_reports::{CauseRecord, Fix, RunRecord};
 use trial_runner::proof::edited;
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
 use trial_sorted::SortedSet;
@@ -110,27 +110,27 @@ pub fn confirm(mut args: ConfirmArgs) -> Result<bool> {
         say!("{}", summary(last, tries.len(), &failures));
     }
 
-    let mut cured = None;
+    let mut fixed = None;
     if is_confirmed && !args.no_fix {
-        cured =
-            try_cure(&args, &spec, &cures(&past, &spec)?, &failures, tries.len() + undecided.len(), &folder)?;
+        fixed =
+            try_fix(&args, &spec, &fixes(&past, &spec)?, &failures, tries.len() + undecided.len(), &folder)?;
     }
     if args.json {
-        let cure = cured.as_ref().map(|(cure, it)| TriedFix {
-            what: &cure.what,
-            edit: &cure.edit,
-            holds: it.is_cured(),
+        let fix = fixed.as_ref().map(|(fix, it)| TriedFix {
+            what: &fix.what,
+            edit: &fix.edit,
+            holds: it.is_fixed(),
             run: &it.record,
         });
         let tries = Vec::from_iter(tries.iter().map(|it| &it.record));
-        say!("{}", json!(Confirmation { schema: "trial.confirm/1", confirmed: is_confirmed, tries, cure }));
+        say!("{}", json!(Confirmation { schema: "trial.confirm/1", confirmed: is_confirmed, tries, fix }));
     }
     Ok(is_confirmed)
 }
 
 impl Tried {
     /// A run in which a fault has missed shows nothing.
-    fn is_cured(&self) -> bool {
+    fn is_fixed(&self) -> bool {
         self.shared.is_empty()
             && self.record.has_held()
             && self.record.timeline.faults.iter().all(|it| !it.had_no_effect || self.is_miss_simulated)
@@ -193,12 +193,12 @@ fn failures_to_seek(
         experiment.trimmed.join("\n  ")
     );
 
-    // Real Kafka has the faults that the run had mended, and one of them could pass for its failure.
-    let is_mended = |cause: &&CauseRecord| {
-        cause.kafka_fault.is_some() && simulated.mended.iter().any(|it| *it == cause.name || it == "all")
+    // Real Kafka has the faults that the run had fixed, and one of them could pass for its failure.
+    let is_fixed = |cause: &&CauseRecord| {
+        cause.kafka_fault.is_some() && simulated.fixed_bugs.iter().any(|it| *it == cause.name || it == "all")
     };
     if let Some(cause) =
-        experiment.simulated().flat_map(|it| &it.causes).filter(|it| it.violations > 0).find(is_mended)
+        experiment.simulated().flat_map(|it| &it.causes).filter(|it| it.violations > 0).find(is_fixed)
     {
         bail!("{name} cannot be tried: it turns off the bug {}, which real Kafka has", cause.name);
     }
@@ -263,46 +263,46 @@ fn summary(last: &Tried, tries: usize, sought: &[Failure]) -> Summary {
     out
 }
 
-/// Takes the cures from the report, or else searches for them.
-fn cures(past: &PastRun, spec: &RunSpec) -> Result<Vec<Cure>> {
+/// Takes the fixes from the report, or else searches for them.
+fn fixes(past: &PastRun, spec: &RunSpec) -> Result<Vec<Fix>> {
     let saved = past
         .original
         .as_ref()
         .and_then(|file| serde_json::from_slice::<RunRecord>(&std::fs::read(file).ok()?).ok());
-    if let Some(cures) = saved.and_then(|record| record.why?.cures) {
-        return Ok(cures);
+    if let Some(fixes) = saved.and_then(|record| record.why?.fixes) {
+        return Ok(fixes);
     }
     let mut record = rerun::run(spec, Detail::Off)?.record;
     Proving { stored: spec, named: &past.named, folder: None, limit: ProofArgs::default(), announces: false }
         .explain_if_red(&mut record);
-    Ok(record.why.and_then(|why| why.cures).unwrap_or_default())
+    Ok(record.why.and_then(|why| why.fixes).unwrap_or_default())
 }
 
-/// Tries the first cure in as many `runs` as the failure has needed.
-fn try_cure(
+/// Tries the first fix in as many `runs` as the failure has needed.
+fn try_fix(
     args: &ConfirmArgs,
     spec: &RunSpec,
-    cures: &[Cure],
+    fixes: &[Fix],
     failures: &[Failure],
     runs: usize,
     folder: &Path,
-) -> Result<Option<(Cure, Tried)>> {
+) -> Result<Option<(Fix, Tried)>> {
     let mut out = Summary::default();
-    let mut cured = None;
-    match cures.iter().find(|cure| cure.edit.mend.is_empty()) {
-        None if cures.is_empty() => out.line("fix", "the simulator has none to try"),
+    let mut fixed = None;
+    match fixes.iter().find(|fix| fix.edit.fix_bugs.is_empty()) {
+        None if fixes.is_empty() => out.line("fix", "the simulator has none to try"),
         None => out.line("fix", "it needs a change to Kafka's code, and cannot be tried"),
-        Some(cure) => {
-            let experiment = experiment(args, &edited(spec, &cure.edit))?;
+        Some(fix) => {
+            let experiment = experiment(args, &edited(spec, &fix.edit))?;
             let run =
                 |number| attempt(args, &experiment, failures, number, &folder.join(format!("cure-{number}")));
             let tried = (2..=runs)
-                .try_fold(run(1)?, |last, number| if last.is_cured() { run(number) } else { Ok(last) })?;
+                .try_fold(run(1)?, |last, number| if last.is_fixed() { run(number) } else { Ok(last) })?;
 
-            out.line("fix", format!("In the simulator: {}", cure.what));
+            out.line("fix", format!("In the simulator: {}", fix.what));
             out.more(match tried.record.inconclusive() {
                 Some(why) => format!("undecided: {why}"),
-                None if tried.is_cured() => {
+                None if tried.is_fixed() => {
                     format!("CONFIRMED: with it, {} passed", counted(runs as u64, "real run"))
                 }
                 None if Failure::all(&tried.record).is_empty() => {
@@ -315,14 +315,14 @@ fn try_cure(
             });
             out.each(WARNING, tried.record.reservations.iter().map(|it| &it.what));
             out.line("report", tried.page.display());
-            cured = Some((cure.clone(), tried));
+            fixed = Some((fix.clone(), tried));
         }
     }
 
     if !args.json {
         say!("\n{out}");
     }
-    Ok(cured)
+    Ok(fixed)
 }
 
 fn in_words(failures: &[Failure]) -> String {

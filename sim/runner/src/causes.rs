@@ -143,10 +143,10 @@ fn absence(scenario: &Scenario, fault: KafkaFault, causes: &[CauseRecord]) -> Op
     }
 }
 
-/// Names the mended faults as `--fix-bugs` takes them.
-pub(crate) fn mended(scenario: &Scenario) -> Vec<String> {
-    let mended = KafkaFault::ALL.iter().filter(|fault| scenario.cluster.mend.contains(fault));
-    let names: Vec<String> = mended.map(|fault| fault.name().to_owned()).collect();
+/// Names the fixed faults as `--fix-bugs` takes them.
+pub(crate) fn fixed_bugs(scenario: &Scenario) -> Vec<String> {
+    let fixed = KafkaFault::ALL.iter().filter(|fault| scenario.cluster.fix_bugs.contains(fault));
+    let names: Vec<String> = fixed.map(|fault| fault.name().to_owned()).collect();
     if names.len() == KafkaFault::ALL.len() { vec!["all".to_owned()] } else { names }
 }
 

@@ -34,9 +34,9 @@ impl PreparedRun {
         self.scenario = without_causes(&self.scenario, record);
         self.options.detail = Detail::default();
         self.options.monitoring = None;
-        let Ok(mended) = self.run_once(progress) else { return };
+        let Ok(fixed) = self.run_once(progress) else { return };
 
-        let mut left = mended.record.violations.iter().filter(|it| !it.expected && it.cause.is_none());
+        let mut left = fixed.record.violations.iter().filter(|it| !it.expected && it.cause.is_none());
         if let Some(ViolationRecord { property, .. }) = left.find(|it| doubted.contains(&it.property)) {
             record.tell([ReservationKind::Explanation.because(format!(
                 "no known cause excuses {property}: it also fails in a rerun without those causes"
@@ -56,18 +56,18 @@ fn without_causes(scenario: &Scenario, record: &RunRecord) -> Scenario {
         pinned.faults.iter().all(|it| it.get_ref().lasts.is_some() || it.get_ref().fault.is_instant());
 
     // A partition may need an unclean election to get over a broker that never returns.
-    let mut mended = clean.ok().filter(|_| has_healed).unwrap_or(pinned);
-    mended
+    let mut fixed = clean.ok().filter(|_| has_healed).unwrap_or(pinned);
+    fixed
         .cluster
-        .mend
+        .fix_bugs
         .extend(record.causes.iter().filter_map(|cause| cause.name.parse::<KafkaFault>().ok()));
-    mended.faults.retain(|entry| !matches!(entry.get_ref().fault, Fault::Disk { .. }));
-    for entry in mended.faults.iter_mut().map(|entry| entry.get_mut()) {
+    fixed.faults.retain(|entry| !matches!(entry.get_ref().fault, Fault::Disk { .. }));
+    for entry in fixed.faults.iter_mut().map(|entry| entry.get_mut()) {
         if let Fault::PowerOff(on) = &entry.fault {
             entry.fault = Fault::Kill(on.clone());
         }
     }
-    mended
+    fixed
 }
 
 fn withdraw(record: &mut RunRecord, property: &str) {

@@ -3,7 +3,7 @@
 use trial_run_record::{RunEdit, RunRecord};
 
 use crate::spec::RunSpec;
-use crate::spec::options::{MEND, RunOption, SET, WITHOUT_FAULT};
+use crate::spec::options::{FIX_BUGS, RunOption, SET, WITHOUT_FAULT};
 
 /// The chains that are proved unless the user asks for more.
 pub const CHAINS_OF_RUN: usize = 2;
@@ -41,9 +41,9 @@ pub fn edited(spec: &RunSpec, edit: &RunEdit) -> RunSpec {
 
 /// Lists the options that make a change, each with one value.
 pub fn options_of(edit: &RunEdit) -> Vec<(&'static RunOption, String)> {
-    let RunEdit { set, without_faults, mend } = edit;
+    let RunEdit { set, without_faults, fix_bugs } = edit;
     let set = set.iter().map(|setting| (&SET, setting.to_string()));
     let without_faults = without_faults.iter().map(|number| (&WITHOUT_FAULT, number.to_string()));
-    let mend = mend.iter().map(|name| (&MEND, name.clone()));
-    set.chain(without_faults).chain(mend).collect()
+    let fix_bugs = fix_bugs.iter().map(|name| (&FIX_BUGS, name.clone()));
+    set.chain(without_faults).chain(fix_bugs).collect()
 }

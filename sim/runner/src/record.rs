@@ -224,7 +224,7 @@ impl AnyRun {
             expected_harms: expected_harms(&scenario.expect),
             causes: causes::records(scenario, checkers),
             notes: causes::notes(checkers),
-            mended: causes::mended(scenario),
+            fixed_bugs: causes::fixed_bugs(scenario),
 
             checkpoints: checkpoints.map(|c| (c.event, c.at.0, format!("{:032x}", c.hash))).collect(),
             timeline: watch.timeline.clone().finish(now, spans.collect()),

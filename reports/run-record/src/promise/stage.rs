@@ -73,7 +73,8 @@ pub struct Weakness {
     pub effect: String,
     /// The fix, as values of `--set` that must be given together.
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
-    pub cure: Vec<SettingEdit>,
+    #[serde(rename = "cure")]
+    pub fix: Vec<SettingEdit>,
 }
 
 impl Stage {
@@ -106,12 +107,12 @@ impl Stage {
 }
 
 impl Weakness {
-    /// Describes a `setting` that is cured by a `better` value. `prefix` leads `--set` to its table.
+    /// Describes a `setting` that is fixed by a `better` value. `prefix` leads `--set` to its table.
     pub fn new(prefix: &str, (name, value): (&str, &str), better: &str, effect: &str) -> Weakness {
         Weakness {
             setting: format!("{name}={value}"),
             effect: effect.to_owned(),
-            cure: vec![SettingEdit::new(format!("{prefix}{name}"), better)],
+            fix: vec![SettingEdit::new(format!("{prefix}{name}"), better)],
         }
     }
 

@@ -86,9 +86,9 @@ pub struct Cluster {
     /// The time that brokers take to load their logs, as in `{ clean = "10s", unclean = "10m" }`. By default it is none.
     pub recovery: Option<Recovery>,
     /// Known bugs of Apache Kafka to fix in brokers and clients, by name, or `"all"`.
-    #[serde(default, rename = "fix_bugs", deserialize_with = "crate::causes::fault_list")]
+    #[serde(default, deserialize_with = "crate::causes::fault_list")]
     #[cfg_attr(feature = "schemars", schemars(with = "Vec<String>"))]
-    pub mend: Vec<KafkaFault>,
+    pub fix_bugs: Vec<KafkaFault>,
     /// A fixed bug of Apache Kafka to put back. Needs a build with the feature `known-bugs`.
     #[serde(default, deserialize_with = "crate::causes::bug")]
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]

@@ -1,4 +1,4 @@
-//! Checks the faults of names and addresses: their harm, their reasons, their causes and their cures.
+//! Checks the faults of names and addresses: their harm, their reasons, their causes and their fixes.
 
 use trial_reports::{ReasonKind, RunRecord, Verdict};
 

@@ -153,7 +153,7 @@ fn capacity_is_the_cause_only_if_the_steady_load_is_too_much() {
         let why: Explanation = serde_json::from_str(&said).expect(&said);
         let causes = &why.chains[0].proof.as_ref().unwrap().causes;
         assert_eq!(Vec::from_iter(causes.iter().map(|it| &*it.name)), [cause], "{said}");
-        assert!(!why.cures.unwrap().is_empty(), "{said}");
+        assert!(!why.fixes.unwrap().is_empty(), "{said}");
     }
 }
 

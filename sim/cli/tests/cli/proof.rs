@@ -1,4 +1,4 @@
-//! Proved causes and cures, in real runs.
+//! Proved causes and fixes, in real runs.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -46,7 +46,7 @@ pub(crate) fn causes(why: &Value) -> Vec<String> {
     names
 }
 
-/// Lists the commands below the cures in a command's output.
+/// Lists the commands below the fixes in a command's output.
 fn commands(printed: &str) -> Vec<&str> {
     let lines = Vec::from_iter(printed.lines().map(str::trim));
     lines
@@ -194,7 +194,7 @@ expect = { checkers = ["lost-write"], write_outage_max = "10s", failed_max = 0 }
 }
 
 #[test]
-fn a_change_that_only_dodges_an_aimed_fault_is_no_cure() {
+fn a_change_that_only_dodges_an_aimed_fault_is_no_fix() {
     let scenario = r#"duration = "30s"
 cluster = { nodes = 1, config = { "offsets.topic.replication.factor" = 1, "offsets.topic.num.partitions" = 1 } }
 topic = [{ name = "t", partitions = 1, replication_factor = 1 }]
@@ -231,23 +231,23 @@ fault = [{ at = "12s", pause = "consume-0", for = "30s" }]"#;
 }
 
 #[test]
-fn a_cure_does_not_work_by_sending_nothing() {
+fn a_fix_does_not_work_by_sending_nothing() {
     let printed = says(&folder("proof-idle"), &["why", "kafka-late-marker", "--reruns", "100"]);
     assert!(printed.contains("late-marker fixed. With that, no record is lost"), "{printed}");
     assert!(!printed.contains("Set transaction.state.log"), "{printed}");
 }
 
 #[test]
-fn a_setting_that_stops_a_group_is_neither_cause_nor_cure() {
+fn a_setting_that_stops_a_group_is_neither_cause_nor_fix() {
     let why = why("synced-too-early", &["--reruns", "60"]);
     let claims = format!("{:?} {}", causes(&why), why["cures"]);
     assert!(!claims.contains("offsets.topic.replication.factor"), "{claims}");
 }
 
 #[test]
-fn a_cure_does_not_leave_the_run_red_for_the_same_reason() {
-    let cures = why("slow-store", &["--reruns", "80"])["cures"].to_string();
-    assert!(cures.contains("everything recovers") && !cures.contains(" fails "), "{cures}");
+fn a_fix_does_not_leave_the_run_red_for_the_same_reason() {
+    let fixes = why("slow-store", &["--reruns", "80"])["cures"].to_string();
+    assert!(fixes.contains("everything recovers") && !fixes.contains(" fails "), "{fixes}");
 }
 
 #[cfg(target_os = "linux")]
@@ -276,7 +276,7 @@ fn a_proof_obeys_jobs_and_starts_after_the_results_are_written() {
 }
 
 #[test]
-fn the_commands_of_cures_can_be_pasted() {
+fn the_commands_of_fixes_can_be_pasted() {
     let folder = with_scenario("paste", LONE_LEADER);
     let printed = says(&folder, &["run", "my case.toml"]);
     let headline = printed.lines().nth(1).unwrap();
@@ -310,7 +310,7 @@ fn without_reruns_there_is_only_a_guess() {
 }
 
 #[test]
-fn groups_and_small_cases_have_causes_and_cures() {
+fn groups_and_small_cases_have_causes_and_fixes() {
     let folder = with_scenario(
         "groups",
         include_str!("../../../../scenarios/weakened.toml")
@@ -375,7 +375,7 @@ fault = [{ at = "8s", kill = "broker-1", for = "20s" }, { at = "26s", pause = "c
 }
 
 #[test]
-fn a_cure_says_that_it_fails_if_the_leader_is_the_controller() {
+fn a_fix_says_that_it_fails_if_the_leader_is_the_controller() {
     let scenario = r#"duration = "30s"
 cluster = { nodes = 5 }
 topic = [{ name = "t", partitions = 1, replication_factor = 3 }]

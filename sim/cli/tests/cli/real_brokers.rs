@@ -82,7 +82,7 @@ fn a_step_waits_for_a_slow_start_and_the_load_goes_on() {
 }
 
 #[test]
-fn a_red_run_and_its_cure_are_confirmed() {
+fn a_red_run_and_its_fix_are_confirmed() {
     let more = "fault = [{ when = { after = 'Produce', nth = 3 }, close_connection = true }]\nexpect = { duplicated_max = 0 }";
     let folder = prepare("real-confirm", more, SERVE);
     expect(&folder, "run small.toml --report red", 1, &["  on real Kafka trial confirm red\n"]);

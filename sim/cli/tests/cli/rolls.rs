@@ -113,9 +113,9 @@ fn a_probe_that_is_shorter_than_the_recovery_is_a_crash_loop() {
     let more = "cluster.recovery.unclean = '40s'\ncluster.supervisor = { restart_after = '1s', liveness_probe = '15s' }\nfault = [{ at = '6s', kill = 'broker-2' }]";
     let looping = run("probe", more, "");
     assert!(looping.verdict == Verdict::Fail && hosts_with(&looping, "probe-kill-starting").len() > 1);
-    for cure in ["cluster.supervisor.startup_probe=1m", "num.recovery.threads.per.data.dir=20"] {
-        let cured = run("probe", more, &format!("--set {cure}"));
-        assert!(cured.verdict == Verdict::Pass && cured.restarts.is_empty(), "{cure}");
+    for fix in ["cluster.supervisor.startup_probe=1m", "num.recovery.threads.per.data.dir=20"] {
+        let fixed = run("probe", more, &format!("--set {fix}"));
+        assert!(fixed.verdict == Verdict::Pass && fixed.restarts.is_empty(), "{fix}");
     }
 
     let (why, _) = trial("probe", more, "why s.toml");
@@ -200,13 +200,13 @@ fn a_broker_without_a_cleaner_compacts_nothing() {
 }
 
 #[test]
-fn a_cured_story_says_that_its_harm_is_gone_and_how_to_pass() {
-    for (story, cure, key) in [
+fn a_fixed_story_says_that_its_harm_is_gone_and_how_to_pass() {
+    for (story, fix, key) in [
         ("hasty-roll", "admin.1.roll.wait=in-sync", "violations"),
         ("stale-address", "workload.2.dns_ttl=30s", "violations"),
         ("consumer-falls-behind", "workload.2.clients=4", "falls_behind"),
     ] {
-        let (red, _) = trial("cured", "", &format!("run {story} --set {cure}"));
+        let (red, _) = trial("cured", "", &format!("run {story} --set {fix}"));
         assert!(
             red.starts_with(&format!("{story}: FAIL (seed 1)\n  WHY           The run fails only"))
                 && red.matches("WHY").count() == 1,
@@ -214,7 +214,7 @@ fn a_cured_story_says_that_its_harm_is_gone_and_how_to_pass() {
         );
         assert!(red.contains(&format!("--set 'expect.{key}=[]'")), "{red}");
 
-        let (green, _) = trial("cured", "", &format!("run {story} --set {cure} --set expect.{key}=[]"));
+        let (green, _) = trial("cured", "", &format!("run {story} --set {fix} --set expect.{key}=[]"));
         assert!(green.starts_with(&format!("{story}: pass (seed 1)\n")), "{green}");
     }
 

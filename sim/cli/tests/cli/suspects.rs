@@ -144,7 +144,7 @@ fn an_application_that_blocks_is_the_only_cause() {
 }
 
 #[test]
-fn a_timer_that_never_ran_out_is_named_although_its_cure_keeps_a_disk_from_filling() {
+fn a_timer_that_never_ran_out_is_named_although_its_fix_keeps_a_disk_from_filling() {
     let scenario = r#"settle = "20s"
 duration = "90s"
 cluster = { nodes = 3, config = { "log.retention.check.interval.ms" = 500, "log.segment.delete.delay.ms" = 0 } }

@@ -68,7 +68,7 @@ fn a_later_fault_that_tips_a_count_over_its_bound_did_not_cause_the_earlier_part
 }
 
 #[test]
-fn a_longer_session_does_not_mend_a_partition_that_is_offline() {
+fn a_longer_session_does_not_fix_a_partition_that_is_offline() {
     let rest = r#"fault = [{ at = "7s", kill = "broker-1", for = "12s" }]
         symptom = [{ kind = "offline", topic = "a", max = "6s" }]"#;
     let printed = says(&with_scenario("renamed", &format!("{TWO_TOPICS}{rest}")), &["why", "my case.toml"]);

@@ -175,7 +175,7 @@ fn the_default_settle_exceeds_the_longest_client_timeout() {
 }
 
 #[test]
-fn a_known_fault_is_red_by_name_until_it_is_mended_or_allowed() {
+fn a_known_fault_is_red_by_name_until_it_is_fixed_or_allowed() {
     let folder = folder("known-fault");
     let (_, source) = catalog::FILES.iter().find(|(name, _)| *name == "kafka-elr-cleared").unwrap();
     std::fs::write(folder.join("mine.toml"), source.replace("\nshows =", "\n# shows =")).unwrap();
@@ -225,7 +225,7 @@ fn the_summary_names_refused_admin_steps_and_a_missing_reset_policy() {
 }
 
 #[test]
-fn a_mended_clock_spares_group_offsets() {
+fn a_fixed_clock_spares_group_offsets() {
     let plan = include_str!("../../../../scenarios/regressions/clock-expires-offsets.toml");
     let record = run(&plan.replace("[cluster]", "[cluster]\nmend = ['clock-ahead']"));
     assert_eq!((record.verdict, record.violations.len()), (Verdict::Pass, 0));

@@ -1,6 +1,6 @@
 //! Carries out the repetitions of a proof one after another, since a page has no processes.
 
-use trial_explain::{CuresWanted, ProofScope, Repeater, Repetition};
+use trial_explain::{FixesWanted, ProofScope, Repeater, Repetition};
 use trial_reports::RunRecord;
 use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited, events_per_rerun};
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
@@ -15,7 +15,7 @@ pub(crate) fn prove(spec: &RunSpec, pinned: &Scenario, record: &mut RunRecord) -
     let scope = ProofScope {
         reruns_max,
         chains: CHAINS_OF_RUN,
-        cures: CuresWanted::Several,
+        fixes: FixesWanted::Several,
         has_other_seeds: true,
         has_all_figures: true,
     };

@@ -49,7 +49,7 @@ impl PageRun {
         Ok(())
     }
 
-    /// Proves the causes that [`PageRun::explain`] has proposed, and tries cures.
+    /// Proves the causes that [`PageRun::explain`] has proposed, and tries fixes.
     ///
     /// # Errors
     /// If memory runs out.
@@ -60,13 +60,13 @@ impl PageRun {
     /// Returns the report, and the link for the page at `base`. `opened` is the link that led to the run, if any.
     pub fn outcome(&self, base: &str, opened: Option<String>) -> String {
         let mut record = RunRecord { repeat: Some(command(&self.spec, base)), ..self.record.clone() };
-        let mut cures = Vec::new();
-        for cure in record.why.iter_mut().flat_map(|why| why.cures.iter_mut().flatten()) {
-            let cured = self.with(&cure.edit);
-            // Any other command would be a long link, and the page has a button for each cure.
-            cure.command = matches!(cured.source, ScenarioSource::Catalog(_)).then(|| command(&cured, base));
-            cures.push(
-                json!({ "edit": cure.edit, "trades_safety": cure.trades_safety, "form": Form::of(&cured) }),
+        let mut fixes = Vec::new();
+        for fix in record.why.iter_mut().flat_map(|why| why.fixes.iter_mut().flatten()) {
+            let fixed = self.with(&fix.edit);
+            // Any other command would be a long link, and the page has a button for each fix.
+            fix.command = matches!(fixed.source, ScenarioSource::Catalog(_)).then(|| command(&fixed, base));
+            fixes.push(
+                json!({ "edit": fix.edit, "trades_safety": fix.trades_safety, "form": Form::of(&fixed) }),
             );
         }
 
@@ -87,7 +87,7 @@ impl PageRun {
             "figures": figures(&record),
             "link": link.ok(),
             "notes": notes,
-            "cures": cures,
+            "cures": fixes,
             "proves_unasked": has_harm && affordable_reruns(&record) >= RERUNS_MIN,
         });
         outcome.to_string()
@@ -100,13 +100,13 @@ impl PageRun {
         self.scenario.pinned(self.record.drawn_scenario.as_deref())
     }
 
-    /// Returns the run in which a cure was tried.
-    fn with(&self, cure: &RunEdit) -> RunSpec {
+    /// Returns the run in which a fix was tried.
+    fn with(&self, fix: &RunEdit) -> RunSpec {
         if self.scenario.nemesis.is_none() {
-            return edited(&self.spec, cure);
+            return edited(&self.spec, fix);
         }
         let source = ScenarioSource::generated(self.pinned().current_text());
-        edited(&RunSpec { source, changes: Changes::default(), ..self.spec.clone() }, cure)
+        edited(&RunSpec { source, changes: Changes::default(), ..self.spec.clone() }, fix)
     }
 }
 

@@ -57,13 +57,13 @@ groups! {
     /// For `serve` and `test`, whose clients are real.
     SessionFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, ALLOW, STRICT];
     /// For `campaign` and `shrink`.
-    SearchFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, MEND, BUG, ALLOW, PROMISE, SURVIVE, FAIL_ON_KAFKA_BUGS, SET];
+    SearchFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, FIX_BUGS, BUG, ALLOW, PROMISE, SURVIVE, FAIL_ON_KAFKA_BUGS, SET];
     /// For the results of a campaign or a merge.
     ResultFlags = &[STRICT];
     /// For a merge, which has no scenario of its own.
     MergeFlags = &[ALLOW];
     /// For `why`, `inspect` and `debug`.
-    PastRunFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, MEND, NEMESIS, PROMISE, SURVIVE, FAIL_ON_KAFKA_BUGS, SET, WITHOUT_FAULT];
+    PastRunFlags = &[KAFKA, GROUP_PROTOCOL, TRANSACTION_VERSION, FIX_BUGS, NEMESIS, PROMISE, SURVIVE, FAIL_ON_KAFKA_BUGS, SET, WITHOUT_FAULT];
     /// For `upgrade`.
     UpgradeFlags = &[NEMESIS, GROUP_PROTOCOL, ALLOW, SET];
 }

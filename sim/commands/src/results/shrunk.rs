@@ -46,7 +46,7 @@ pub fn print_finding(finding: &Finding) {
     } else {
         out.list(WHY, &finding.why);
         out.list("proof", &finding.proof);
-        out.list(FIX, &finding.cures);
+        out.list(FIX, &finding.fixes);
     }
     print_all(&out);
 }

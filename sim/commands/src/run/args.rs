@@ -150,7 +150,7 @@ impl RunArgs {
             "--topic requires a real cluster; add --bootstrap HOST:PORT"
         );
         ensure!(
-            self.options.changes.mend.is_empty() || !self.guest.is_real(),
+            self.options.changes.fix_bugs.is_empty() || !self.guest.is_real(),
             "--fix-bugs cannot change a real cluster; remove it"
         );
         Ok(())

@@ -303,7 +303,7 @@ fn verdict(
     };
     let Some(config) = scene.replicas.config(tp) else { return Due::Unknown };
 
-    // A broker in which this fault is mended may go by the controller's clock.
+    // A broker in which this fault is fixed may go by the controller's clock.
     if !scene.config.behavior.has(KafkaFault::ClockBehind) && batch.header().max_timestamp > scene.now.wall_ms
     {
         return Due::Unknown;

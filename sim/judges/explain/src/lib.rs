@@ -5,7 +5,7 @@
 //! - [`State`] and [`Snapshot`]: the cluster at one instant, for `trial inspect` and the report's [`frames`]
 //! - [`Debugger`]: steps forwards and backwards
 //! - [`explain`] and [`answer`]: chains of events, with suspects
-//! - [`prove`]: causes and cures, from runs that the caller repeats
+//! - [`prove`]: causes and fixes, from runs that the caller repeats
 //! - [`parting`]: the first difference between two runs
 //!
 //! An [`Archive`] keeps a recording in a file, from which any instant can be read quickly.
@@ -15,7 +15,7 @@
 //! for the next command.
 //!
 //! A *harm* is a loss, duplicate, outage or other failure to explain. Its *chain* is the recorded events that
-//! lead to it by Kafka's rules. A *suspect* may be to blame, and a *cure* is a change that prevents the harm
+//! lead to it by Kafka's rules. A *suspect* may be to blame, and a *fix* is a change that prevents the harm
 //! in every seed tried.
 //!
 //! A retry is recognized by its batch's checksum. A batch that is rebuilt or recompressed counts as a new
@@ -47,7 +47,7 @@ pub use event::*;
 pub use load::{group_of, load_changes};
 pub use parting::{Parting, parting};
 pub use proof::{
-    CuresWanted, ProofScope, Repeater, Repetition, RerunNeeds, RerunQuestion, prove, setting_tables,
+    FixesWanted, ProofScope, Repeater, Repetition, RerunNeeds, RerunQuestion, prove, setting_tables,
 };
 pub use recorder::{Detail, Recorder};
 pub use recording::*;

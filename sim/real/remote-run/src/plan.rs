@@ -135,7 +135,7 @@ impl GuestPlan {
         scenario.cluster.config.clear();
         scenario.cluster.nodes = 0;
         scenario.cluster.controllers = 0;
-        scenario.cluster.mend.clear();
+        scenario.cluster.fix_bugs.clear();
         scenario.expect.shows.clear();
         scenario.expect.lag_max = Default::default();
         scenario.expect.falls_behind.clear();
@@ -306,7 +306,11 @@ fn skipped_settings(scenario: &Scenario) -> Skipped {
             Some(SettingIgnored),
             "cluster.features: the real cluster's feature levels apply",
         ),
-        (!scenario.cluster.mend.is_empty(), None, "cluster.fix_bugs: only applies to a simulated cluster"),
+        (
+            !scenario.cluster.fix_bugs.is_empty(),
+            None,
+            "cluster.fix_bugs: only applies to a simulated cluster",
+        ),
         (
             scenario.expect.leaderless_max.is_some(),
             Some(NotJudged),

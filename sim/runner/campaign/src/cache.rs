@@ -114,6 +114,6 @@ mod tests {
         assert_ne!(start_key(&job("duration = '8s'")), key);
         assert_ne!(key_after(|spec| spec.seed = 2), key);
         assert_ne!(key_after(|spec| spec.changes.set = vec!["acks=1".parse().unwrap()]), key);
-        assert_ne!(key_after(|spec| spec.changes.mend = vec!["late-marker".into()]), key);
+        assert_ne!(key_after(|spec| spec.changes.fix_bugs = vec!["late-marker".into()]), key);
     }
 }

@@ -1,4 +1,4 @@
-//! The cause and the cure of a failure, as the lines that `shrink` and `campaign` print.
+//! The cause and the fix of a failure, as the lines that `shrink` and `campaign` print.
 
 use serde::{Deserialize, Serialize};
 use trial_reports::{Explanation, SettingEdit};
@@ -16,7 +16,8 @@ pub struct Finding {
     /// The evidence for the causes.
     pub proof: Vec<String>,
     /// The fixes, each followed by its command.
-    pub cures: Vec<String>,
+    #[serde(rename = "cures")]
+    pub fixes: Vec<String>,
     /// What went wrong in this run, in a sentence.
     pub happened: String,
     /// Its causes alone.
@@ -33,11 +34,11 @@ pub struct Finding {
 impl Finding {
     /// Words the first chain of `why`. `repeat` is the command of its run.
     pub(crate) fn new(mut why: Explanation, repeat: &str) -> Finding {
-        for cure in why.cures.iter_mut().flatten() {
-            let options = options_of(&cure.edit).into_iter();
+        for fix in why.fixes.iter_mut().flatten() {
+            let options = options_of(&fix.edit).into_iter();
             let flags =
                 Vec::from_iter(options.flat_map(|(option, value)| [option.flag.into(), value.into()]));
-            cure.command = Some(format!("{repeat}{}", shell_words(&flags)));
+            fix.command = Some(format!("{repeat}{}", shell_words(&flags)));
         }
 
         let Some(chain) = why.chains.first() else { return Finding::default() };
@@ -45,7 +46,7 @@ impl Finding {
         Finding {
             why: [&chain.headline].into_iter().chain(steps).cloned().collect(),
             proof: chain.proof_lines(),
-            cures: why.cure_lines(),
+            fixes: why.fix_lines(),
             happened: if chain.harm.is_empty() { String::new() } else { format!("{}.", chain.harm) },
             cause: chain.cause.clone(),
             fix: why.best_fix_in_words(),

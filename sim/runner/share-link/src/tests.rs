@@ -178,6 +178,6 @@ fn a_link_of_an_earlier_release_has_todays_names() {
     let choices: Choices = serde_json::from_str(old).unwrap();
     let changes = choices.spec("leader-crash", 1).unwrap().changes;
 
-    assert_eq!([changes.allow, changes.mend], [["kafka-bugs"], ["kafka-bugs"]]);
+    assert_eq!([changes.allow, changes.fix_bugs], [["kafka-bugs"], ["kafka-bugs"]]);
     assert_eq!(changes.set, ["cluster.fix_bugs=sixth-batch".parse().unwrap()]);
 }

@@ -19,7 +19,7 @@ use crate::{Finished, PreparedRun, causes};
 
 impl PreparedRun {
     /// Makes a red `record` of this run pass if bugs explain all that failed, and the same faults do no harm with
-    /// those bugs mended. That takes a campaign, or a scenario that accepts them all.
+    /// those bugs fixed. That takes a campaign, or a scenario that accepts them all.
     pub fn excuse_kafka_bugs(mut self, record: &mut RunRecord, progress: &mut dyn FnMut(Time, Time)) {
         let bugs = suspects(record);
         if self.scenario.expect.fail_on_kafka_bugs || bugs.is_empty() {
@@ -39,15 +39,15 @@ impl PreparedRun {
         }
 
         self.scenario = self.scenario.pinned(record.drawn_scenario.as_deref());
-        self.scenario.cluster.mend.extend(&bugs);
+        self.scenario.cluster.fix_bugs.extend(&bugs);
         self.options.detail = Detail::default();
-        let Ok(Finished { record: mended, .. }) = self.run_once(progress) else { return };
-        if !mended.has_held() {
+        let Ok(Finished { record: fixed, .. }) = self.run_once(progress) else { return };
+        if !fixed.has_held() {
             return;
         }
 
         let names = Vec::from_iter(bugs.iter().map(|bug| bug.name().to_owned()));
-        if let Some(failure) = unexplained(record, &bugs, &mended) {
+        if let Some(failure) = unexplained(record, &bugs, &fixed) {
             let names = listed(&names, usize::MAX);
             record.tell([Explanation
                 .because(format!("a rerun with {names} fixed passes, but no known bug explains {failure}"))]);
@@ -71,7 +71,7 @@ impl PreparedRun {
     }
 }
 
-/// Lists the bugs that may be the whole story. Mending one shifts the timing, which could hide a mistake of the
+/// Lists the bugs that may be the whole story. Fixing one shifts the timing, which could hide a mistake of the
 /// design by chance. So a bug must have done harm itself, and no setting may be under suspicion.
 fn suspects(record: &RunRecord) -> Vec<KafkaFault> {
     if record.promise.as_ref().is_none_or(|it| !it.weaknesses.is_empty()) {
@@ -85,12 +85,12 @@ fn suspects(record: &RunRecord) -> Vec<KafkaFault> {
     harmful.filter_map(|cause| cause.name.parse().ok()).collect()
 }
 
-/// Names the first failure that the `bugs` do not explain. The `mended` run may lack it only by its other timing.
-fn unexplained(record: &RunRecord, bugs: &[KafkaFault], mended: &RunRecord) -> Option<String> {
+/// Names the first failure that the `bugs` do not explain. The `fixed` run may lack it only by its other timing.
+fn unexplained(record: &RunRecord, bugs: &[KafkaFault], fixed: &RunRecord) -> Option<String> {
     let is_explained = |violation: &ViolationRecord| {
         let is_of_bug = matches!(violation.cause_kind(), Some(CauseKind::Kafka(bug)) if bugs.contains(&bug));
         // A kept promise tolerates harm that it does not forbid. Such harm counts here only because a bug broke the promise.
-        let is_tolerated = mended.violations.iter().any(|other| {
+        let is_tolerated = fixed.violations.iter().any(|other| {
             (&other.property, &other.cause, &other.facts.topic)
                 == (&violation.property, &violation.cause, &violation.facts.topic)
         });
@@ -202,7 +202,7 @@ mod tests {
         const OWN: Violation = ("duplicate", Some("sixth-batch"));
         const POWER_LOSS: Violation = ("lost-write", Some("power-loss"));
 
-        // The violations of the run, those that the mended run tolerates, and the property that stays unexplained.
+        // The violations of the run, those that the fixed run tolerates, and the property that stays unexplained.
         let table: [(&[Violation], &[Violation], Option<&str>); 7] = [
             (&[OWN], &[], None),
             (&[OWN, ("duplicate", None)], &[], Some("duplicate")),

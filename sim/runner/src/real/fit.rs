@@ -144,17 +144,17 @@ fn trim(scenario: &mut Scenario, fitting: Fitting) -> Vec<String> {
         scenario.machine = Machine::default();
         trimmed.push("[machine]: real brokers run on this machine".to_owned());
     }
-    let mends = Vec::from_iter(
+    let fixed = Vec::from_iter(
         scenario
             .cluster
-            .mend
+            .fix_bugs
             .extract_if(.., |fault| !CLIENT_FAULTS.contains(fault))
             .map(|fault| fault.name().to_owned()),
     );
-    if !mends.is_empty() {
+    if !fixed.is_empty() {
         trimmed.push(format!(
             "fixes of {}: Trial cannot change a real broker; remove --fix-bugs and cluster.fix_bugs",
-            listed(&mends, 3)
+            listed(&fixed, 3)
         ));
     }
     for workload in &mut scenario.workloads {

@@ -246,7 +246,7 @@ impl AnyRun {
         Some(Holdup { host, what: format!("{} {state}", self.world.name(host)) })
     }
 
-    /// Finds a replica that is out of sync. Those of the next host do not count, since its restart may be their cure.
+    /// Finds a replica that is out of sync. Those of the next host do not count, since its restart may be their fix.
     fn out_of_sync(&self, roll: &Roll) -> Option<Holdup> {
         let mut found = None;
         self.cluster(roll.cluster).partitions(&mut |partition| {

@@ -5,7 +5,7 @@ use trial_node::{KafkaVersion, KnownBug};
 use trial_run_record::promise::{Survive, Terms};
 use trial_scenarios::{RemovedFaults, Scenario, Setting};
 
-use super::options::{ALLOW, FAIL_ON_KAFKA_BUGS, MEND, PROMISE, SET, SURVIVE, WITHOUT_FAULT};
+use super::options::{ALLOW, FAIL_ON_KAFKA_BUGS, FIX_BUGS, PROMISE, SET, SURVIVE, WITHOUT_FAULT};
 use super::{RunSpec, SpecError, as_text};
 
 /// The differences between a run and its scenario. They apply in the order of the fields.
@@ -28,7 +28,8 @@ pub struct Changes {
     /// The things that a pass may have, named as in `expect.allow`.
     pub allow: Vec<String>,
     /// The faults of Apache Kafka to fix, named as in `cluster.fix_bugs`.
-    pub mend: Vec<String>,
+    #[serde(rename = "mend")]
+    pub fix_bugs: Vec<String>,
     /// A fixed bug of Apache Kafka to put back.
     #[serde(with = "bug_name")]
     pub bug: Option<KnownBug>,
@@ -65,7 +66,7 @@ impl Changes {
         Ok(())
     }
 
-    /// Adds the causes to allow, the faults to mend and the bug to those of `scenario`.
+    /// Adds the causes to allow, the faults to fix and the bug to those of `scenario`.
     ///
     /// # Errors
     /// [`SpecError::Setting`] for an unknown name.
@@ -73,11 +74,11 @@ impl Changes {
         for name in &self.allow {
             scenario.expect.allow.add(name).map_err(SpecError::of(ALLOW.flag))?;
         }
-        for name in &self.mend {
+        for name in &self.fix_bugs {
             scenario
                 .cluster
-                .mend
-                .extend(trial_scenarios::kafka_faults(name).map_err(SpecError::of(MEND.flag))?);
+                .fix_bugs
+                .extend(trial_scenarios::kafka_faults(name).map_err(SpecError::of(FIX_BUGS.flag))?);
         }
         scenario.cluster.bug = self.bug.or(scenario.cluster.bug);
         Ok(())

@@ -68,7 +68,7 @@ pub const ALL: &[RunOption] = &[
     GROUP_PROTOCOL,
     TRANSACTION_VERSION,
     ENGINE,
-    MEND,
+    FIX_BUGS,
     ALLOW,
     BUG,
     NEMESIS,
@@ -182,13 +182,13 @@ const ENGINE: RunOption = RunOption {
 };
 
 /// The faults of Kafka to fix.
-pub const MEND: RunOption = RunOption {
+pub const FIX_BUGS: RunOption = RunOption {
     flag: "--fix-bugs",
     help: "Fix these known bugs of Apache Kafka (see `trial list --kafka-bugs`), or `all` of them",
     takes: Takes::List("BUG,..."),
     in_link: InLink::Key("mend"),
-    set: |spec, text| parsed(text).map(|name| spec.changes.mend.push(name)),
-    values: |spec| texts(spec.changes.mend.iter().map(|name| dashed(name))),
+    set: |spec, text| parsed(text).map(|name| spec.changes.fix_bugs.push(name)),
+    values: |spec| texts(spec.changes.fix_bugs.iter().map(|name| dashed(name))),
 };
 
 /// The causes that do not fail a run.

@@ -21,7 +21,7 @@ fn with_everything() -> RunSpec {
     let changes = Changes {
         nemesis: true,
         allow: vec!["Power_Loss".to_owned()],
-        mend: vec!["all".to_owned()],
+        fix_bugs: vec!["all".to_owned()],
         set: vec!["acks=1".parse().unwrap()],
         without_faults: vec![2],
         ..Changes::default()

@@ -1,6 +1,6 @@
 //! The shortcuts of a proof's repetitions change no answer.
 
-use trial_explain::{CuresWanted, ProofScope, Repeater, Repetition};
+use trial_explain::{FixesWanted, ProofScope, Repeater, Repetition};
 use trial_run_record::{Explanation, RunRecord, Trouble};
 use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::{Scenario, Setting};
@@ -50,7 +50,7 @@ fn prove(text: &str, takes_shortcuts: bool) -> (Explanation, InTurn) {
     let scope = ProofScope {
         reruns_max: 100,
         chains: 1,
-        cures: CuresWanted::Several,
+        fixes: FixesWanted::Several,
         has_other_seeds: true,
         has_all_figures: takes_shortcuts,
     };
@@ -63,7 +63,7 @@ fn prove(text: &str, takes_shortcuts: bool) -> (Explanation, InTurn) {
 fn runs_that_stop_early_prove_the_same_and_causes_are_told_on_the_way() {
     let [(whole, _), (quick, repeater)] = [false, true].map(|it| prove(OUTAGE, it));
     assert!(repeater.stopped > 0);
-    assert_eq!((&quick.chains, &quick.cures), (&whole.chains, &whole.cures));
+    assert_eq!((&quick.chains, &quick.fixes), (&whole.chains, &whole.fixes));
     assert_eq!(quick.chains[0].faults, [2]);
     assert_eq!(repeater.proved[0], "broker-1 was killed at 8 s (fault 2)");
 }
@@ -73,6 +73,6 @@ fn a_wait_that_breaks_no_bound_is_seen_early_too() {
     let (unbounded, _) = OUTAGE.split_once("expect.").unwrap();
     let [(whole, _), (quick, repeater)] = [false, true].map(|it| prove(unbounded, it));
     assert!(matches!(quick.chains[0].trouble, Some(Trouble::Outage { .. })) && repeater.stopped > 0);
-    assert_eq!((&quick.chains, &quick.cures), (&whole.chains, &whole.cures));
+    assert_eq!((&quick.chains, &quick.fixes), (&whole.chains, &whole.fixes));
     assert_eq!(quick.chains[0].faults, [2]);
 }

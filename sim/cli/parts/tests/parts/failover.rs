@@ -76,7 +76,7 @@ fn a_failover_that_costs_too_much_fails_the_run_but_neither_cluster() {
 }
 
 #[test]
-fn a_group_without_offsets_skips_its_backlog_and_checkpoints_cure_that() {
+fn a_group_without_offsets_skips_its_backlog_and_checkpoints_fix_that() {
     let skipping = run(REGION_LOST, &[]);
     assert_eq!(skipping.violated(), ["failover-skip"]);
     assert!(skipping.group(0, "skipped") > 50);

@@ -1,6 +1,6 @@
 //! Workloads that write and read with the schemas of a registry.
 
-use trial_explain::{CuresWanted, ProofScope, Repeater, Repetition};
+use trial_explain::{FixesWanted, ProofScope, Repeater, Repetition};
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::{Scenario, Setting};
@@ -277,13 +277,13 @@ impl Repeater for Story {
 
 #[test]
 #[ignore = "slow; scripts/soak runs it"]
-fn each_story_has_its_cause_and_cure() {
+fn each_story_has_its_cause_and_fix() {
     trial_parts::install();
     let stories = [
         ("schema-change-under-load", "registry.compatibility=BACKWARD", "registry.compatibility=FULL"),
         ("registry-leader-cut-off", "registry.eligible=2", "registry.eligible=1"),
     ];
-    for (name, cause, cure) in stories {
+    for (name, cause, fix) in stories {
         let story = Scenario::from_catalog(name).unwrap().unwrap();
         let options = RunOptions { seed: 1, detail: Detail::Full, ..RunOptions::default() };
         let mut finished = Run::new(story.clone(), options).unwrap().finish(&mut |_| {}).unwrap();
@@ -293,14 +293,14 @@ fn each_story_has_its_cause_and_cure() {
         let scope = ProofScope {
             reruns_max: 60,
             chains: 1,
-            cures: CuresWanted::Several,
+            fixes: FixesWanted::Several,
             has_other_seeds: true,
             has_all_figures: false,
         };
         trial_explain::prove(record, &story, scope, &mut Story(story.clone()));
         let why = record.why.as_ref().unwrap();
         assert_eq!(why.chains[0].settings, [cause], "{why:#?}");
-        let set = &why.cures.as_ref().unwrap()[0].edit.set;
-        assert_eq!(Vec::from_iter(set.iter().map(ToString::to_string)), [cure], "{why:#?}");
+        let set = &why.fixes.as_ref().unwrap()[0].edit.set;
+        assert_eq!(Vec::from_iter(set.iter().map(ToString::to_string)), [fix], "{why:#?}");
     }
 }

@@ -181,7 +181,7 @@ impl<'a> Investigation<'a> {
     }
 
     fn test_likely(&mut self, lab: &mut Lab<'_>) -> Result<(), CutShort> {
-        // A safeguard can be a cure, or hide a cause, whatever its standing.
+        // A safeguard can be a fix, or hide a cause, whatever its standing.
         self.screen(lab, &|it| {
             it.standing <= Standing::Noted || it.kind.is_event() || super::is_safeguard(it)
         })?;
@@ -210,7 +210,7 @@ impl<'a> Investigation<'a> {
             let mut found = vec![found];
             keep_usable(lab.scenario, &mut found);
             for suspect in found {
-                let screening = self.mildest_cure(lab, baseline, &suspect)?;
+                let screening = self.mildest_fix(lab, baseline, &suspect)?;
                 self.tested.push(Tested {
                     suspect,
                     is_late: false,
@@ -224,7 +224,7 @@ impl<'a> Investigation<'a> {
         Ok(())
     }
 
-    fn mildest_cure(
+    fn mildest_fix(
         &self,
         lab: &mut Lab<'_>,
         baseline: &RunRecord,
@@ -315,9 +315,10 @@ impl<'a> Investigation<'a> {
         let is_linked = suspects.iter().all(|it| it.standing == Standing::Linked);
         let is_event = suspects[0].kind.is_event();
 
-        // A mended Kafka acts the same until the fault would strike. If that is just before the harm, nothing is left
+        // A fixed Kafka acts the same until the fault would strike. If that is just before the harm, nothing is left
         // to luck.
-        let is_branch = !finding.change.edit.mend.is_empty() && suspects.iter().all(|it| self.is_near(it));
+        let is_branch =
+            !finding.change.edit.fix_bugs.is_empty() && suspects.iter().all(|it| self.is_near(it));
         if is_linked && finding.role == CauseRole::Needed && is_branch {
             self.keep(lab, finding);
             return Ok(());

@@ -9,7 +9,7 @@ use super::harm::{duplicated, group_outage_ns, lost, write_outage_ns};
 const MILLISECOND: u64 = 1_000_000;
 /// The least stop that is worth a mention, in ns.
 const OUTAGE_MIN: u64 = 500 * MILLISECOND;
-/// The most costs that a cure lists.
+/// The most costs that a fix lists.
 const COSTS_MAX: usize = 2;
 
 /// Something that clients feel.

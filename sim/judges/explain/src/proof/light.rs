@@ -2,7 +2,7 @@
 //! and with a shorter wait for recovery.
 //!
 //! A run costs what its records cost, and most harms need only a few. One that never recovers also idles for minutes.
-//! So the runs with other seeds are light ones. Each cause and cure is still tried at full size, in the run's own
+//! So the runs with other seeds are light ones. Each cause and fix is still tried at full size, in the run's own
 //! seed, and a change that passed there but fails in light runs is tested again at full size.
 
 use std::rc::Rc;
@@ -104,8 +104,8 @@ fn shows_in_other_seeds(lab: &mut Lab<'_>, harm: &Harm<'_>, edit: &RunEdit) -> R
 /// Returns a time at which the load can end, because all faults and steps and their effects are well over.
 fn early_end(scenario: &Scenario, harm: &Harm<'_>, began_ns: Option<u64>) -> Option<Span> {
     // With a change, the request that a fault waits for may come later.
-    let is_aimed = scenario.faults.iter().any(|it| it.get_ref().when.is_some());
-    if is_aimed || scenario.has_several_clusters() || harm.needs_whole_load() {
+    let is_targeted = scenario.faults.iter().any(|it| it.get_ref().when.is_some());
+    if is_targeted || scenario.has_several_clusters() || harm.needs_whole_load() {
         return None;
     }
 

@@ -1,8 +1,8 @@
-//! Proves causes and finds cures by repeating a run with one thing changed.
+//! Proves causes and finds fixes by repeating a run with one thing changed.
 //!
 //! Chains, the notes of nodes and each part's table of settings only propose suspects.
 //! `causes` tests them, `luck` guards against a harm that
-//! vanishes by chance, and `cures` tries changes in the whole run. `light` makes most of those runs cheap, and a
+//! vanishes by chance, and `fixes` tries changes in the whole run. `light` makes most of those runs cheap, and a
 //! [`Repeater`] makes them.
 //!
 //! Architecture invariant: no decision depends on how many runs are made at once, so an answer is the same on
@@ -30,8 +30,8 @@ mod application;
 mod causes;
 mod clients;
 mod cost;
-mod cures;
 mod events;
+mod fixes;
 mod harm;
 mod lab;
 mod lag;
@@ -97,26 +97,26 @@ pub struct ProofScope {
     pub reruns_max: u32,
     /// The number of chains to prove, from the first.
     pub chains: usize,
-    /// The cures to seek for the first chain's harm.
-    pub cures: CuresWanted,
+    /// The fixes to seek for the first chain's harm.
+    pub fixes: FixesWanted,
     /// False for a session, whose recorded requests fit no other seed.
     pub has_other_seeds: bool,
     /// True if the record has its series and its timeline, so that it can stand for the unchanged run.
     pub has_all_figures: bool,
 }
 
-/// The cures that a proof seeks.
+/// The fixes that a proof seeks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CuresWanted {
+pub enum FixesWanted {
     /// Only causes matter.
     None,
-    /// The one that [`CuresWanted::Several`] would list first.
+    /// The one that [`FixesWanted::Several`] would list first.
     Best,
     /// Up to three.
     Several,
 }
 
-/// Replaces the guesses in `record.why` with proofs, and adds cures. `scenario` is that of the run, with any random
+/// Replaces the guesses in `record.why` with proofs, and adds fixes. `scenario` is that of the run, with any random
 /// faults written out, and `repeater` must run the same one.
 pub fn prove(record: &mut RunRecord, scenario: &Scenario, scope: ProofScope, repeater: &mut dyn Repeater) {
     let Some(mut why) = record.why.take() else { return };
@@ -153,11 +153,11 @@ impl ChainProver<'_> {
     fn prove_chain(&mut self, why: &mut Explanation, index: usize) {
         let chain = why.chains[index].clone();
         let Some(harm) = Harm::of(&chain, self.record).filter(|_| !chain.harm.is_empty()) else { return };
-        let seeks_cures = self.scope.cures != CuresWanted::None && index == 0;
+        let seeks_fixes = self.scope.fixes != FixesWanted::None && index == 0;
         let suspects = sources::suspects(self.scenario, self.record, &why.faults, &chain, &harm);
 
-        // However many suspects there are, some repetitions remain for the cures.
-        self.lab.limit = if seeks_cures {
+        // However many suspects there are, some repetitions remain for the fixes.
+        self.lab.limit = if seeks_fixes {
             self.scope.reruns_max - self.scope.reruns_max / 3
         } else {
             self.scope.reruns_max
@@ -175,16 +175,16 @@ impl ChainProver<'_> {
             investigation.weigh(&mut why.faults);
         }
 
-        if seeks_cures && matches!(self.cut_short, None | Some(CutShort::Limit)) {
+        if seeks_fixes && matches!(self.cut_short, None | Some(CutShort::Limit)) {
             self.lab.limit = self.scope.reruns_max;
-            let mut cures = Vec::new();
+            let mut fixes = Vec::new();
             let moved = if self.scope.has_other_seeds {
                 moved::all(self.scenario, self.record, &why.faults)
             } else {
                 Vec::new()
             };
-            let ended = cures::find(&mut investigation, &mut self.lab, self.scope, &moved, &mut cures).err();
-            why.cures = (ended.or(self.cut_short).is_none() || !cures.is_empty()).then_some(cures);
+            let ended = fixes::find(&mut investigation, &mut self.lab, self.scope, &moved, &mut fixes).err();
+            why.fixes = (ended.or(self.cut_short).is_none() || !fixes.is_empty()).then_some(fixes);
             self.cut_short = ended.or(self.cut_short);
         }
     }

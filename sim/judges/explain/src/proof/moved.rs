@@ -1,4 +1,4 @@
-//! Tries a cure with the faults moved in time and onto other roles, which a few other seeds seldom do.
+//! Tries a fix with the faults moved in time and onto other roles, which a few other seeds seldom do.
 //!
 //! Only a fault on a `leader_of`, or one that stops a named broker, gets another role: the active controller or a
 //! group's coordinator. An operator's steps are not moved, and neither are the faults of a session or of several
@@ -39,10 +39,10 @@ pub(super) fn all(scenario: &Scenario, record: &RunRecord, faults: &[FaultWeight
 }
 
 impl MovedFaults {
-    /// Makes the run with a cure. It has no outcome if the two do not go together.
-    pub(super) fn run(&self, lab: &mut Lab<'_>, cure: &RunEdit) -> Result<Outcome, CutShort> {
-        let both = self.edit.and(cure);
-        if cure.set.iter().any(|it| self.edit.sets(&it.key)) || edited_file(lab.scenario, &both).is_none() {
+    /// Makes the run with a fix. It has no outcome if the two do not go together.
+    pub(super) fn run(&self, lab: &mut Lab<'_>, fix: &RunEdit) -> Result<Outcome, CutShort> {
+        let both = self.edit.and(fix);
+        if fix.set.iter().any(|it| self.edit.sets(&it.key)) || edited_file(lab.scenario, &both).is_none() {
             return Ok(None);
         }
         Ok(lab.run_one(Draw::Own, &both)?.filter(|run| (self.has_struck)(run)))

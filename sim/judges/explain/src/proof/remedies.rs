@@ -44,7 +44,7 @@ pub(super) fn of_kafka(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
         let name = &cause.name;
         let change = match CauseKind::named(name)? {
             CauseKind::Kafka(_) => {
-                let edit = RunEdit { mend: vec![name.clone()], ..RunEdit::default() };
+                let edit = RunEdit { fix_bugs: vec![name.clone()], ..RunEdit::default() };
                 Change::with(edit, format!("the bug {name} fixed"))
                     .costing("only a new release of Kafka can do that")
             }

@@ -2,7 +2,7 @@
 //!
 //! Most suspects change nothing. The report names events and linked suspects even then, so those are tried at full
 //! size. The others are tried in a [light](super::light) run first, if there is one. But a setting may act only on
-//! many records, so if nothing else explains or cures the harm, they are all tried again at full size.
+//! many records, so if nothing else explains or fixes the harm, they are all tried again at full size.
 //!
 //! Making several changes in one run would save little: together they mostly shift the harm, and then each needs its
 //! own run after all.

@@ -36,10 +36,10 @@ pub(super) fn weaknesses(record: &RunRecord, chain: &Chain) -> Vec<Suspect> {
     let suspects = weaknesses.clone().map(|weakness| {
         let clause = super::blame_of(chain, &weakness.setting)
             .unwrap_or_else(|| format!("{} {}", weakness.setting, weakness.effect));
-        let edit = RunEdit { set: weakness.cure.clone(), ..RunEdit::default() };
+        let edit = RunEdit { set: weakness.fix.clone(), ..RunEdit::default() };
         // If several clients have this setting, only the whole key tells which one is meant.
         let is_alone = weaknesses.clone().filter(|it| it.setting == weakness.setting).count() == 1;
-        let change = Change::set(edit, phrase(if is_alone { &weakness.setting } else { "" }, &weakness.cure));
+        let change = Change::set(edit, phrase(if is_alone { &weakness.setting } else { "" }, &weakness.fix));
         Suspect::setting(&weakness.setting, clause, Standing::Linked, vec![change])
     });
     suspects.collect()

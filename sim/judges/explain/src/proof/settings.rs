@@ -94,7 +94,7 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain, harm: &Harm<'_>) -> V
 }
 
 impl Lead {
-    /// Splits off the changes that weaken a safeguard. They may be cures, but a safeguard is no cause.
+    /// Splits off the changes that weaken a safeguard. They may be fixes, but a safeguard is no cause.
     fn into_suspects(self, scenario: &Scenario, harm: &Harm<'_>) -> [Suspect; 2] {
         let mut seen = SortedSet::from([self.value.clone()]);
         let others = self.others.iter().filter(|other| seen.insert((*other).clone()));

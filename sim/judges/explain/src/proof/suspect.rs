@@ -79,7 +79,7 @@ pub(super) struct Change {
     pub(super) trades_safety: bool,
     /// True if it only raises a timeout or buys capacity. That outlasts the trouble without removing it, so the search goes on.
     pub(super) is_palliative: bool,
-    /// True if it mends a trouble of its own, so that the cure of another may need it too.
+    /// True if it ends a trouble of its own, so that the fix of another may need it too.
     pub(super) is_repair: bool,
 }
 

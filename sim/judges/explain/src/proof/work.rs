@@ -63,7 +63,7 @@ pub(super) fn puts_off_failures(before: &RunRecord, after: &RunRecord) -> bool {
 }
 
 /// Returns true if the load gets going later, so that the faults meet another situation. This looks at the whole run,
-/// because a cure may put off the move to a second cluster.
+/// because a fix may put off the move to a second cluster.
 fn starts_late(before: &RunRecord, after: &RunRecord) -> bool {
     let first_ns = |run: &RunRecord| {
         Some(run.series.acked.iter().position(|acked| *acked > 0)? as u64 * run.series.interval_ns)
@@ -173,7 +173,7 @@ fn acked(run: &RunRecord) -> u64 {
     run.acked_records + run.outside.as_ref().map_or(0, |it| it.acked_records)
 }
 
-/// Counts the records that readers in one cluster may have got, and that a cure may rightly keep from them.
+/// Counts the records that readers in one cluster may have got, and that a fix may rightly keep from them.
 fn surplus(run: &RunRecord, name: &str) -> u64 {
     let work = clusters(run).into_iter().flat_map(|(_, record)| record.services.work());
     let repeated = work.filter_map(|(_, work)| match work {

@@ -167,7 +167,7 @@ impl Inquiry<'_> {
         if assignment.replicas.len() == 1 {
             self.blame_single_replica(partition, "left no other replica to lead");
         } else if !self.no_quorum(middle) && !stale.is_empty() {
-            // Only an unclean election could have helped, and that is no cure, so the setting is not blamed.
+            // Only an unclean election could have helped, and that is no fix, so the setting is not blamed.
             let names = self.roster.names(&stale);
             self.say(
                 from,

@@ -65,7 +65,7 @@ fn an_upsert_undoes_repeats_but_no_loss() {
 }
 
 #[test]
-fn an_upsert_does_not_mend_a_sum() {
+fn an_upsert_does_not_fix_a_sum() {
     let mut stages = chain();
     stages[0].stage.harmed(HarmKind::Twice, 1, "repeated {}");
     stages[1].stage.adds_up = true;

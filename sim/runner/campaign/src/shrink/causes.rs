@@ -2,7 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use trial_explain::{CuresWanted, ProofScope};
+use trial_explain::{FixesWanted, ProofScope};
 use trial_faults::FaultKind;
 use trial_reports::{CauseRole, Explanation, SuspectKind};
 
@@ -27,7 +27,7 @@ impl KeptCauses {
         (failure, known): (&RunFailure, Option<&JobResult>),
         pool: &mut Pool,
     ) -> Result<KeptCauses, CampaignError> {
-        let why = case.prove_run(failure, known, pool, CuresWanted::None)?;
+        let why = case.prove_run(failure, known, pool, FixesWanted::None)?;
         let proofs = why.iter().flat_map(|why| &why.chains).filter_map(|chain| chain.proof.as_ref());
 
         let mut kept = KeptCauses::default();
@@ -63,13 +63,13 @@ impl Case {
         Ok(answer.ok().map(|run| self.with_faults_of(&run.record).unwrap_or_else(|| self.clone())))
     }
 
-    /// Runs the case, and proves the causes and cures of one of its failures. The result has only that failure's chain.
+    /// Runs the case, and proves the causes and fixes of one of its failures. The result has only that failure's chain.
     pub(crate) fn prove(
         &self,
         failure: &RunFailure,
         pool: &mut Pool,
     ) -> Result<Option<Explanation>, CampaignError> {
-        self.prove_run(failure, None, pool, CuresWanted::Several)
+        self.prove_run(failure, None, pool, FixesWanted::Several)
     }
 
     /// Returns the job whose record a proof can take for the unchanged run.
@@ -82,7 +82,7 @@ impl Case {
         failure: &RunFailure,
         known: Option<&JobResult>,
         pool: &mut Pool,
-        cures: CuresWanted,
+        fixes: FixesWanted,
     ) -> Result<Option<Explanation>, CampaignError> {
         // Real brokers record no causes.
         if !failure.has_verdict() || self.real.is_some() {
@@ -100,7 +100,7 @@ impl Case {
         let scope = ProofScope {
             reruns_max,
             chains: 1,
-            cures,
+            fixes,
             has_other_seeds: self.session.is_none(),
             has_all_figures: true,
         };

@@ -28,7 +28,7 @@ impl Undo {
     /// Keeps an edit of `case`. Returns `None` if it only takes faults out, which are kept by their kind.
     pub(super) fn of(edit: &RunEdit, case: &Case) -> Option<Undo> {
         let settings = Vec::from_iter(edit.set.iter().map(|it| Setting::read(it, &case.file)));
-        let edit = RunEdit { mend: edit.mend.clone(), ..RunEdit::default() };
+        let edit = RunEdit { fix_bugs: edit.fix_bugs.clone(), ..RunEdit::default() };
         (!settings.is_empty() || edit != RunEdit::default()).then_some(Undo { settings, edit })
     }
 

@@ -1,4 +1,4 @@
-//! The catalog's stories, with their cures.
+//! The catalog's stories, with their fixes.
 
 use trial_runner::{ReadScenario, RunOptions};
 use trial_scenarios::Scenario;
@@ -16,17 +16,17 @@ fn run(story: &str, settings: &[&str]) -> Outcome {
 }
 
 #[test]
-fn a_delay_cures_late_commits() {
+fn a_delay_fixes_late_commits() {
     run(LATE_COMMIT, &[]).has(&["missed-row"], &[], &["table.late"]);
-    let cure = "connector.orders.config.timestamp.delay.interval.ms=3000";
-    run(LATE_COMMIT, &[cure]).has(&[], &["source.missed"], &["table.late", "source.delivered"]);
+    let fix = "connector.orders.config.timestamp.delay.interval.ms=3000";
+    run(LATE_COMMIT, &[fix]).has(&[], &["source.missed"], &["table.late", "source.delivered"]);
 }
 
 #[test]
 fn a_slot_that_stays_brings_every_row_through_the_restarts() {
     run(WORKERS, &[]).has(&["missed-row"], &[], &["copy.extra"]).says("found its replication slot gone");
 
-    let cured = run(WORKERS, &["connector.capture.config.slot.drop.on.stop=false"]);
-    let cured = cured.has(&[], &["source.missed", "source.duplicates", "copy.extra"], &["table.deletes"]);
-    assert_eq!(cured.figure("copy.equal"), cured.figure("table.rows"));
+    let fixed = run(WORKERS, &["connector.capture.config.slot.drop.on.stop=false"]);
+    let fixed = fixed.has(&[], &["source.missed", "source.duplicates", "copy.extra"], &["table.deletes"]);
+    assert_eq!(fixed.figure("copy.equal"), fixed.figure("table.rows"));
 }

@@ -43,7 +43,7 @@ impl Harm<'_> {
         outage(before) * 2 > was && outage(before).saturating_sub(outage(after)) * 4 < was.saturating_sub(is)
     }
 
-    /// Returns true if a consumer is stuck. That its records expire, or that it jumps past them, does not mend that.
+    /// Returns true if a consumer is stuck. That its records expire, or that it jumps past them, does not fix that.
     fn is_about_unread(&self) -> bool {
         let Trouble::Violation { property } = &self.trouble else { return false };
         let first = self.violations_in(self.original).find(|it| it.property == *property);

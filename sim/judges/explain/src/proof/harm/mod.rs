@@ -36,7 +36,7 @@ pub(super) struct Harm<'a> {
     /// The damage that is not part of it.
     others: OtherTroubles,
     began_ns: u64,
-    /// False if the waits of other troubles count too, as they must for a cure.
+    /// False if the waits of other troubles count too, as they must for a fix.
     is_local: bool,
     /// True if it is measured in [light](super::light) runs.
     is_light: bool,
@@ -197,7 +197,7 @@ impl<'a> Harm<'a> {
                 let is_ours = |it: &&ViolationRecord| {
                     it.property == *property || self.properties.contains(&it.property)
                 };
-                // That a service lags does not show that the cluster is still stuck. A cure must end both.
+                // That a service lags does not show that the cluster is still stuck. A fix must end both.
                 let first = self.violations_in(self.original).find(is_ours).and_then(symptom);
                 let lag_counts = !self.is_local || first.is_none_or(is_of_service);
                 // A consumer that loses its partitions is no longer behind in them, but it has not recovered.
@@ -310,7 +310,7 @@ impl<'a> Harm<'a> {
                 || (is_about_progress && is_unfinished(it))
                 || (self.is_loss() && it.kafka_property().is_some_and(is_sign_of_loss))
         };
-        // A lag has its own measure, and a cure rightly fails the expectation that the group falls behind.
+        // A lag has its own measure, and a fix rightly fails the expectation that the group falls behind.
         let mut expectations =
             run.expectations.iter().filter(|_| self.lag(run).is_none() && self.others.is_empty());
         self.violations_in(run).any(|it| !it.expected && is_same(it))

@@ -13,7 +13,7 @@ fault = [{ at = "10s", kill = "broker-1" }, { at = "20s", kill = "broker-2" }, {
 pub const SCOPE: ProofScope = ProofScope {
     reruns_max: 400,
     chains: 1,
-    cures: CuresWanted::Several,
+    fixes: FixesWanted::Several,
     has_other_seeds: true,
     has_all_figures: false,
 };

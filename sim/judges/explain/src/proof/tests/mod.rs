@@ -58,7 +58,7 @@ pub(super) fn read(text: &str) -> Scenario {
 fn parts(edit: &RunEdit) -> Vec<String> {
     let set = edit.set.iter().map(ToString::to_string);
     let faults = edit.without_faults.iter().map(|number| format!("-fault.{number}"));
-    set.chain(faults).chain(edit.mend.iter().map(|bug| format!("-{bug}"))).collect()
+    set.chain(faults).chain(edit.fix_bugs.iter().map(|bug| format!("-{bug}"))).collect()
 }
 
 fn text(edit: &RunEdit) -> String {

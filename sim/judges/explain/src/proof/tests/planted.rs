@@ -5,7 +5,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use trial_run_record::{CauseRole, Cure, Proof};
+use trial_run_record::{CauseRole, Fix, Proof};
 use trial_sorted::SortedSet;
 
 use super::made_up::{MadeUp, SCOPE, has, is_own_draw, own_run};
@@ -137,7 +137,7 @@ fn prove_loss(
     scenario: &Scenario,
     suspects: &[Suspect],
     is_lost: impl Fn(&Repetition) -> bool,
-) -> (Proof, Vec<Cure>) {
+) -> (Proof, Vec<Fix>) {
     let mut made_up = MadeUp::losing(is_lost);
     let record = made_up.record(&own_run());
     let chain = chain(Trouble::Lost);
@@ -149,9 +149,9 @@ fn prove_loss(
     investigation.run(&mut lab, Vec::new()).unwrap();
     let proof = investigation.conclude(&chain).proof.unwrap();
 
-    let mut cures = Vec::new();
-    cures::find(&mut investigation, &mut lab, SCOPE, &[], &mut cures).unwrap();
-    (proof, cures)
+    let mut fixes = Vec::new();
+    fixes::find(&mut investigation, &mut lab, SCOPE, &[], &mut fixes).unwrap();
+    (proof, fixes)
 }
 
 #[test]
@@ -168,13 +168,12 @@ fn a_proof_names_exactly_the_planted_causes_and_their_fixes() {
 
         for _ in 0..ORDERS {
             dice.shuffle(&mut suspects);
-            let (proof, cures) = prove_loss(&scenario, &suspects, |run| system.is_harmed(run));
+            let (proof, fixes) = prove_loss(&scenario, &suspects, |run| system.is_harmed(run));
 
             let causes = SortedSet::from_iter(
                 proof.causes.iter().map(|cause| format!("{} {:?}", cause.name, cause.role)),
             );
-            let fixes =
-                SortedSet::from_iter(cures.iter().map(|cure| SortedSet::from_iter(parts(&cure.edit))));
+            let fixes = SortedSet::from_iter(fixes.iter().map(|fix| SortedSet::from_iter(parts(&fix.edit))));
             assert_eq!((causes, fixes), (system.causes(), system.fixes()), "system {seed}: {system:#?}");
         }
     }
@@ -193,13 +192,13 @@ fn a_harm_that_comes_by_chance_has_no_cause_and_no_fix() {
 
     let mut doubted = 0;
     for dice in 0..20 {
-        let (proof, cures) = prove_loss(&scenario, &suspects, |run| {
+        let (proof, fixes) = prove_loss(&scenario, &suspects, |run| {
             let mut hasher = DefaultHasher::new();
             (dice, run.seed, parts(&run.edit)).hash(&mut hasher);
             (run.seed == 1 && run.edit == RunEdit::default()) || hasher.finish() % 5 < 2
         });
 
-        assert_eq!((proof.causes, cures), (Vec::new(), Vec::new()), "dice {dice}");
+        assert_eq!((proof.causes, fixes), (Vec::new(), Vec::new()), "dice {dice}");
         doubted += proof.guesses.len();
     }
     assert!(doubted > 20, "a single run would often have been taken for proof: {doubted}");

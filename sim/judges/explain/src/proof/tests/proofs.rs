@@ -30,11 +30,11 @@ impl Table {
             ));
             self.words(format!("  evidence: {}", cause.evidence));
         }
-        for cure in why.cures.iter().flatten() {
-            assert!(system.made.iter().any(|run| run.edit == cure.edit), "{title}: {cure:?} was not run");
-            let risk = if cure.trades_safety { ", unsafe" } else { "" };
-            self.fact(format!("fix {} in {} runs{risk}", text(&cure.edit), cure.runs));
-            self.words(format!("  fix: {}", cure.what));
+        for fix in why.fixes.iter().flatten() {
+            assert!(system.made.iter().any(|run| run.edit == fix.edit), "{title}: {fix:?} was not run");
+            let risk = if fix.trades_safety { ", unsafe" } else { "" };
+            self.fact(format!("fix {} in {} runs{risk}", text(&fix.edit), fix.runs));
+            self.words(format!("  fix: {}", fix.what));
         }
         proof.guesses.iter().for_each(|guess| self.words(format!("  {guess}")));
         self.words(format!(
@@ -58,7 +58,7 @@ impl Table {
             system.stopped,
             system.announced,
             effort.cut_short,
-            why.cures.is_some()
+            why.fixes.is_some()
         ));
     }
 }
@@ -170,7 +170,7 @@ fn causes() {
     table.prove("a timer that never ran out", MadeUp::failing(|run| has(run, 2) && !is_warier(run)));
     table.prove("the same timer against a loss", MadeUp::losing(|run| has(run, 2) && !is_warier(run)));
 
-    let has_bug = |run: &Repetition| run.edit.mend.is_empty();
+    let has_bug = |run: &Repetition| run.edit.fix_bugs.is_empty();
     table.prove(
         "a bug that struck just before",
         with_bug(MadeUp::losing(|run| has_bug(run) && is_weak(run)), 15),
@@ -210,7 +210,7 @@ fn luck_and_limits() {
         "the record stands for its own rerun",
         usual().with(|system| system.scope.has_all_figures = true),
     );
-    table.prove("no fix is wanted", usual().with(|system| system.scope.cures = CuresWanted::None));
+    table.prove("no fix is wanted", usual().with(|system| system.scope.fixes = FixesWanted::None));
     table.prove("it does not repeat", MadeUp::losing(|run| run.forks.is_empty()));
 
     let reason = |system: &mut MadeUp<'_>| {
@@ -373,7 +373,7 @@ fn fixes() {
     );
     let several = || MadeUp::losing(|run| is_weak(run) && unflushed(run) && alone(run) && lingers(run));
     table.prove("several fixes", several());
-    table.prove("the best fix", several().with(|system| system.scope.cures = CuresWanted::Best));
+    table.prove("the best fix", several().with(|system| system.scope.fixes = FixesWanted::Best));
     let bolder = |run: &Repetition| {
         !sets(run, "buffer.memory=32000") && (run.seed == 4 || !sets(run, "buffer.memory=4000"))
     };

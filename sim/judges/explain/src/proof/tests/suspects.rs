@@ -255,7 +255,7 @@ fn settings() {
     let weakness = |setting: &str, key: &str| Weakness {
         setting: setting.to_owned(),
         effect: "is weak".to_owned(),
-        cure: vec![SettingEdit::new(key, 9)],
+        fix: vec![SettingEdit::new(key, 9)],
     };
     let weaknesses = vec![
         weakness("linger.ms=40", "workload.1.config.linger.ms"),

@@ -45,7 +45,7 @@ impl TableWatcher {
                 "saw only new rows",
             );
             let column = self.deployment.catalog.tables[route.table].timestamp_column();
-            by_id.cure.push(SettingEdit::new(format!("{prefix}timestamp.column.name"), column));
+            by_id.fix.push(SettingEdit::new(format!("{prefix}timestamp.column.name"), column));
             damage.weaknesses.push(by_id);
         }
 
@@ -181,7 +181,7 @@ fn inserting(sink: &Sink) -> Weakness {
         Weakness::new(&prefix, ("insert.mode", "insert"), "upsert", "made a new row of each repeat");
     if sink.settings.key_mode == KeyMode::None {
         let key = format!("{prefix}{}", sink.settings.dialect.key_mode_name());
-        weakness.cure.push(SettingEdit::new(key, "kafka"));
+        weakness.fix.push(SettingEdit::new(key, "kafka"));
     }
     weakness
 }

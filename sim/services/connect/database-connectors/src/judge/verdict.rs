@@ -195,7 +195,7 @@ impl TableWatcher {
                 ..figures
             }));
 
-            // Records that are still to come again could mend a row.
+            // Records that are still to come again could fix a row.
             if narrator.source.is_finished() && destination.unfinished().is_none() {
                 verdict.harms.extend(narrator.wrong_copy(sink, &wrong));
             } else if verdict.excuse.is_none() {

@@ -1,18 +1,18 @@
 //! Finds the changes that prevent a harm in the whole run and in every seed that is tried.
 //!
-//! A cure removes the first harm in the run's own seed and in those after it. Five are enough if all of them have the
+//! A fix removes the first harm in the run's own seed and in those after it. Five are enough if all of them have the
 //! harm and the change works in each. Otherwise luck plays a part, and there are 19; a large run gets as few as 7.
-//! If no bound fails, halving a wait is enough. A change that does less work is no cure. If a seed
+//! If no bound fails, halving a wait is enough. A change that does less work is no fix. If a seed
 //! still has the harm, the safeguards that it needs are added.
 //!
-//! The cost is what got worse in the worst seed, or for a typical write in the median one. A cure that trades
+//! The cost is what got worse in the worst seed, or for a typical write in the median one. A fix that trades
 //! safety for availability comes last.
 
 use std::rc::Rc;
 
 use trial_run_record::layout::sentences;
 use trial_run_record::{
-    CauseRole, Cure, CutShort, ExpectationId, ReservationKind, RunEdit, RunRecord, Subject, SuspectKind,
+    CauseRole, CutShort, ExpectationId, Fix, ReservationKind, RunEdit, RunRecord, Subject, SuspectKind,
 };
 use trial_sorted::Sort;
 
@@ -26,21 +26,21 @@ use super::moved::MovedFaults;
 use super::question::was_stopped;
 use super::suspect::{Change, Standing};
 use super::work::{puts_off_failures, shirks};
-use super::{CuresWanted, ProofScope};
+use super::{FixesWanted, ProofScope};
 
-const CURES_MAX: usize = 3;
+const FIXES_MAX: usize = 3;
 const REMEDY_RANK: u8 = 2;
-/// The number of runs in which a cure is tried if luck plays a part and the limit allows.
+/// The number of runs in which a fix is tried if luck plays a part and the limit allows.
 const RUNS: usize = 20;
 /// The fewest that are worth reporting then.
 const RUNS_MIN: usize = 8;
 /// The highest chance with which a change that undoes no proved cause may pass by luck. It is laxer than that for
-/// causes, because a cure claims only what its runs showed.
+/// causes, because a fix claims only what its runs showed.
 const CHANCE_MAX: f64 = 0.03;
 /// The most times that a change is extended because some seed has the harm for another reason.
 const EXTENSIONS_MAX: usize = 2;
 
-/// A change that may be a cure.
+/// A change that may be a fix.
 struct Candidate {
     change: Change,
     /// Bolder changes of the same thing, for when this one is not enough.
@@ -80,24 +80,24 @@ enum Trial {
     FailsIn(Unchanged),
 }
 
-/// Adds cures to `cures`. Those that it has found stay valid if it is cut short.
+/// Adds fixes to `fixes`. Those that it has found stay valid if it is cut short.
 pub(super) fn find(
     investigation: &mut Investigation<'_>,
     lab: &mut Lab<'_>,
     scope: ProofScope,
     moved: &[MovedFaults],
-    cures: &mut Vec<Cure>,
+    fixes: &mut Vec<Fix>,
 ) -> Result<(), CutShort> {
     let original = lab.run_one(Draw::Own, &RunEdit::default())?.ok_or(CutShort::NotRepeatable)?;
     let family = if scope.has_other_seeds { Family::Seeds } else { Family::Retimings };
 
-    // A cure for all troubles of this kind turns the run green, so one for this trouble alone is the second choice.
+    // A fix for all troubles of this kind turns the run green, so one for this trouble alone is the second choice.
     for harm in
         [Some(investigation.harm.at_any_time()), investigation.harm.in_own_places()].into_iter().flatten()
     {
-        if cures.is_empty() {
+        if fixes.is_empty() {
             let original = original.clone();
-            let wanted = scope.cures;
+            let wanted = scope.fixes;
             Search {
                 investigation,
                 harm,
@@ -107,7 +107,7 @@ pub(super) fn find(
                 others: None,
                 hard: Vec::new(),
                 moved,
-                cures,
+                fixes,
             }
             .run(lab)?;
         }
@@ -121,12 +121,12 @@ struct Search<'s, 'a> {
     family: Family,
     /// The unchanged run in its own draw.
     original: Rc<RunRecord>,
-    wanted: CuresWanted,
+    wanted: FixesWanted,
     others: Option<OtherDraws>,
     /// The draws in which a change has failed that worked in the run's own. With any, a few draws show too little.
     hard: Vec<Unchanged>,
     moved: &'s [MovedFaults],
-    cures: &'s mut Vec<Cure>,
+    fixes: &'s mut Vec<Fix>,
 }
 
 impl Search<'_, '_> {
@@ -135,7 +135,7 @@ impl Search<'_, '_> {
         candidates.retain(|it| !it.is_last_resort);
         let known = Vec::from_iter(candidates.iter().map(|it| it.change.clone()));
 
-        // Remedies take runs of their own, which are wasted if better cures fill the list.
+        // Remedies take runs of their own, which are wasted if better fixes fill the list.
         let (first, mut candidates): (Vec<_>, Vec<_>) =
             candidates.into_iter().partition(|it| it.rank < REMEDY_RANK && !it.change.trades_safety);
         self.try_each(lab, first)?;
@@ -146,7 +146,7 @@ impl Search<'_, '_> {
             candidates.into_iter().partition(|it| it.change.trades_safety);
         self.try_each(lab, best)?;
 
-        if self.cures.is_empty() {
+        if self.fixes.is_empty() {
             self.investigation.screen_rest(lab)?;
             let is_new = |it: &Candidate| known.iter().all(|change| *change != it.change);
             later.extend(self.of_causes().into_iter().filter(is_new));
@@ -155,17 +155,17 @@ impl Search<'_, '_> {
     }
 
     fn wants_more(&self) -> bool {
-        // A cure of several changes may yet give way to one of its parts.
-        let is_final = |cure: &Cure| cure.edit.set.len() + cure.edit.mend.len() == 1;
-        let has_best = self.wanted == CuresWanted::Best && self.cures.first().is_some_and(is_final);
-        self.cures.len() < CURES_MAX && !has_best
+        // A fix of several changes may yet give way to one of its parts.
+        let is_final = |fix: &Fix| fix.edit.set.len() + fix.edit.fix_bugs.len() == 1;
+        let has_best = self.wanted == FixesWanted::Best && self.fixes.first().is_some_and(is_final);
+        self.fixes.len() < FIXES_MAX && !has_best
     }
 
     fn try_each(&mut self, lab: &mut Lab<'_>, mut candidates: Vec<Candidate>) -> Result<(), CutShort> {
         candidates.stable_sort_by_key(|it| (it.change.trades_safety, it.rank));
         for candidate in candidates {
-            let is_known = self.cures.iter().any(|cure| touches_all_of(&candidate.change.edit, &cure.edit));
-            let is_needless = candidate.is_last_resort && !self.cures.is_empty();
+            let is_known = self.fixes.iter().any(|fix| touches_all_of(&candidate.change.edit, &fix.edit));
+            let is_needless = candidate.is_last_resort && !self.fixes.is_empty();
             if self.wants_more() && !is_known && !is_needless {
                 self.try_candidate(lab, candidate)?;
             }
@@ -256,12 +256,12 @@ impl Search<'_, '_> {
         Ok(candidates)
     }
 
-    /// Returns true if a light run dismisses a remedy. It may do so only once there is a cure.
+    /// Returns true if a light run dismisses a remedy. It may do so only once there is a fix.
     fn is_idle_in_light_run(&self, lab: &mut Lab<'_>, remedy: &Change) -> Result<bool, CutShort> {
         let Investigation { light: Some(light), screens_lightly: true, .. } = &*self.investigation else {
             return Ok(false);
         };
-        if self.cures.is_empty() || light.lightening.collides_with(&remedy.edit) {
+        if self.fixes.is_empty() || light.lightening.collides_with(&remedy.edit) {
             return Ok(false);
         }
         let run = lab.ask_one(
@@ -295,7 +295,7 @@ impl Search<'_, '_> {
     }
 
     fn many_draws(&self, lab: &mut Lab<'_>) -> Result<OtherDraws, CutShort> {
-        let count = (lab.left() / (CURES_MAX + 1)).clamp(RUNS_MIN, RUNS);
+        let count = (lab.left() / (FIXES_MAX + 1)).clamp(RUNS_MIN, RUNS);
         let draws = Vec::from_iter((1..count as u32).map(|number| self.family.draw(number)));
         let outcomes = lab.run_in(&draws, &RunEdit::default())?;
         let runs = draws.into_iter().zip(outcomes).filter_map(|(draw, run)| Some((draw, run?)));
@@ -334,17 +334,17 @@ impl Search<'_, '_> {
                 Trial::Works(runs) => {
                     debug_assert!(lab.knows(&change.edit), "a fix was run in the run's own draw");
                     let others = self.others(lab)?;
-                    self.cures.retain(|larger| !larger.edit.includes(&change.edit));
+                    self.fixes.retain(|larger| !larger.edit.includes(&change.edit));
                     let limits = self.limits(lab, &change, others.light.as_ref())?;
-                    let cure = self.describe(change, &others, &runs);
-                    self.cures.push(Cure { what: cure.what + &limits, ..cure });
+                    let fix = self.describe(change, &others, &runs);
+                    self.fixes.push(Fix { what: fix.what + &limits, ..fix });
                     break;
                 }
                 Trial::FailsIn(failing) => failing,
             };
 
             let extended = self.extend(lab, &change, &failing)?;
-            match extended.filter(|it| self.cures.iter().all(|cure| !it.edit.includes(&cure.edit))) {
+            match extended.filter(|it| self.fixes.iter().all(|fix| !it.edit.includes(&fix.edit))) {
                 Some(extended) => change = extended,
                 None => break,
             }
@@ -454,11 +454,11 @@ impl Search<'_, '_> {
         Ok(Some(with(&added)))
     }
 
-    /// Says with which moved faults a cure does not hold.
+    /// Says with which moved faults a fix does not hold.
     fn limits(
         &self,
         lab: &mut Lab<'_>,
-        cure: &Change,
+        fix: &Change,
         light: Option<&Lightening>,
     ) -> Result<String, CutShort> {
         if lab.left() < 2 * self.moved.len() {
@@ -467,16 +467,16 @@ impl Search<'_, '_> {
 
         let fails = |run: &Rc<RunRecord>| {
             self.harm.size(run) > self.size_max()
-                || (!cure.trades_safety && new_violations(&self.original, run).next().is_some())
+                || (!fix.trades_safety && new_violations(&self.original, run).next().is_some())
         };
         let mut clauses = Vec::new();
         for moved in self.moved {
             if let Some(light) = light
-                && moved.run(lab, &light.edit.and(&cure.edit))?.is_some_and(|run| !fails(&run))
+                && moved.run(lab, &light.edit.and(&fix.edit))?.is_some_and(|run| !fails(&run))
             {
                 continue;
             }
-            if let Some(run) = moved.run(lab, &cure.edit)?.filter(fails) {
+            if let Some(run) = moved.run(lab, &fix.edit)?.filter(fails) {
                 let size = self.harm.size(&run);
                 let amount = self
                     .harm
@@ -513,7 +513,7 @@ impl Search<'_, '_> {
         self.harm.size(after) <= self.size_max() && !self.harm.keeps_red(after) && (is_price || is_sound)
     }
 
-    fn describe(&self, change: Change, others: &OtherDraws, runs: &[Rc<RunRecord>]) -> Cure {
+    fn describe(&self, change: Change, others: &OtherDraws, runs: &[Rc<RunRecord>]) -> Fix {
         let original = &*self.original;
         let worst = runs.iter().map(|run| self.harm.size(run)).max().unwrap_or(0);
         let result = match self.harm.amount(worst).zip(self.harm.amount(self.harm.size(original))) {
@@ -554,7 +554,7 @@ impl Search<'_, '_> {
             change.as_order(),
             still_red(original, &runs[0])
         );
-        Cure {
+        Fix {
             what,
             edit: change.edit,
             runs: count as u32,
@@ -587,16 +587,17 @@ fn dodges_fault(before: &RunRecord, after: &RunRecord) -> bool {
 
 /// Returns true if `edit` changes all that `other` changes, to whatever value.
 fn touches_all_of(edit: &RunEdit, other: &RunEdit) -> bool {
-    other.set.iter().all(|known| edit.sets(&known.key)) && other.mend.iter().all(|it| edit.mend.contains(it))
+    other.set.iter().all(|known| edit.sets(&known.key))
+        && other.fix_bugs.iter().all(|it| edit.fix_bugs.contains(it))
 }
 
-/// Warns that the command of a cure ends red for another reason, if it does.
-fn still_red(original: &RunRecord, cured: &RunRecord) -> String {
-    let violated = cured.violations.iter().find(|it| !it.expected).map(|it| &it.facts.harm);
-    let unmet = cured.expectations.iter().find(|it| !it.met);
+/// Warns that the command of a fix ends red for another reason, if it does.
+fn still_red(original: &RunRecord, fixed: &RunRecord) -> String {
+    let violated = fixed.violations.iter().find(|it| !it.expected).map(|it| &it.facts.harm);
+    let unmet = fixed.expectations.iter().find(|it| !it.met);
     match (violated, unmet) {
         (Some(harm), _) => format!(" The run then fails for another reason: {harm}."),
-        (None, Some(_)) if cured.lacks_only_expected_harm() => {
+        (None, Some(_)) if fixed.lacks_only_expected_harm() => {
             " The run then fails only because the scenario expects the failure that is gone.".to_owned()
         }
         // Its `what` is Trial's name for a part of the guarantee, and not something that the user wrote.
