@@ -5,7 +5,6 @@ mod doubts;
 mod estimates;
 mod headroom;
 mod lead;
-mod migrate;
 mod opening;
 mod outline;
 mod page;

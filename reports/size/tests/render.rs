@@ -1,12 +1,13 @@
-//! Renders a `size.json` that an earlier release wrote, with and without the parts that it lacks.
+//! Renders a `size.json`, with and without its optional parts.
 
 use trial_size_report::*;
 use trial_text::yaml::Yaml;
 
 const MARKUP: &str = "<script>\"'";
 
-fn earlier() -> SizeRecord {
-    SizeRecord::from_json(include_str!("earlier-size.json")).expect("an earlier record still opens")
+fn sample() -> SizeRecord {
+    let record = serde_json::from_str(include_str!("size.json")).unwrap();
+    SizeRecord { headline_has_price: true, ..record }
 }
 
 fn with_pod(mut record: SizeRecord) -> SizeRecord {
@@ -24,8 +25,8 @@ fn with_pod(mut record: SizeRecord) -> SizeRecord {
 }
 
 #[test]
-fn an_earlier_record_gets_its_figures_and_all_charts() {
-    let record = earlier();
+fn a_record_gets_its_figures_and_all_charts() {
+    let record = sample();
     let page = to_html(&record);
     let top = &page[page.find("<header>").unwrap()..page.find("</header>").unwrap()];
     for figure in ["misses the goal", "$392 a month", "use against the limit", "<dt>headroom</dt><dd>none;"] {
@@ -45,7 +46,7 @@ fn an_earlier_record_gets_its_figures_and_all_charts() {
 fn the_first_limit_is_the_one_that_the_headroom_names() {
     let with_space = |space| {
         let headroom = Some(0.2);
-        to_text(&SizeRecord { headroom, space_headroom: Some(space), grown_headroom: Some(0.9), ..earlier() })
+        to_text(&SizeRecord { headroom, space_headroom: Some(space), grown_headroom: Some(0.9), ..sample() })
     };
     let text = with_space(0.2);
     assert!(
@@ -59,13 +60,13 @@ fn the_first_limit_is_the_one_that_the_headroom_names() {
 #[test]
 fn the_p99_beside_managed_offers_names_its_state() {
     let offer = ManagedCluster { usd_per_month: Some(100.0), ..ManagedCluster::default() };
-    let text = to_text(&SizeRecord { managed: vec![offer], ..earlier() });
+    let text = to_text(&SizeRecord { managed: vec![offer], ..sample() });
     assert!(text.contains("The runs are at the peak, with "), "{text}");
 }
 
 #[test]
 fn a_brief_answer_keeps_its_warnings_and_what_was_asked() {
-    let record = SizeRecord { met: true, warnings: vec!["Its disks fill up.".to_owned()], ..earlier() };
+    let record = SizeRecord { met: true, warnings: vec!["Its disks fill up.".to_owned()], ..sample() };
     let brief = to_brief_text(&record, &[], &[]);
     assert_eq!(brief.lines().next(), to_text(&record).lines().next());
     assert!(brief.contains("Its disks fill up.") && brief.lines().count() <= 24, "{brief}");
@@ -78,7 +79,7 @@ fn a_brief_answer_keeps_its_warnings_and_what_was_asked() {
 #[test]
 fn the_band_and_the_chance_are_shown() {
     let band = ErrorBand { p99_low: 0.5, p99_high: 3.0, throughput_low: 0.8, throughput_high: 1.2 };
-    let record = SizeRecord { band: Some(band), chance: Some(0.61), met: true, ..earlier() };
+    let record = SizeRecord { band: Some(band), chance: Some(0.61), met: true, ..sample() };
     // The slowest state has a p99 of 804 ms.
     let said = first_lines(&to_text(&record));
     assert!(said.contains("60 % that real machines") && said.contains("p99 of 400 ms to 2.4 s"), "{said}");
@@ -92,7 +93,7 @@ fn the_caption_names_a_dashed_line_only_if_one_is_drawn() {
         let page = to_html(record);
         [page.contains("stroke-dasharray=\""), page.contains("A dashed line")]
     };
-    let mut record = earlier();
+    let mut record = sample();
     assert_eq!(dashes(&record), [true, true]);
 
     for curve in &mut record.curves {
@@ -103,7 +104,7 @@ fn the_caption_names_a_dashed_line_only_if_one_is_drawn() {
 
 #[test]
 fn users_text_stays_text_on_the_page() {
-    let mut record = with_pod(earlier());
+    let mut record = with_pod(sample());
     let text = || MARKUP.to_owned();
     let costs = vec![CostItem { item: text(), basis: text(), usd_per_month: 9.0, ..CostItem::default() }];
     let unfit = ManagedCluster {
@@ -125,7 +126,7 @@ fn users_text_stays_text_on_the_page() {
 #[test]
 fn users_text_stays_text_in_the_node_pools() {
     let hostile = "a\"\n---\nkind: Secret # \\ \u{85}\u{2028} ü";
-    let mut record = with_pod(earlier());
+    let mut record = with_pod(sample());
     record.cluster.brokers = 5;
     (record.cluster.machine, record.cluster.volume) = (hostile.to_owned(), Some(hostile.to_owned()));
     record.settings.get_mut("server.properties").unwrap().insert("a: b".to_owned(), hostile.to_owned());
@@ -150,17 +151,17 @@ fn first_lines(text: &str) -> String {
 
 #[test]
 fn a_missed_goal_has_its_reason_and_a_remedy_that_was_run_before_any_caveat() {
-    let run = earlier().limits.iter().find_map(|limit| limit.raised.clone()).unwrap();
+    let run = sample().limits.iter().find_map(|limit| limit.raised.clone()).unwrap();
     let record = SizeRecord {
         met: false,
         reason: Some("with a broker down it is too slow.".to_owned()),
         fix: Some(trial_size_report::Fix {
             change: "a network of 0.1 Gbit/s".to_owned(),
-            cluster: earlier().cluster,
+            cluster: sample().cluster,
             run,
         }),
         warnings: vec!["Its disks fill up.".to_owned()],
-        ..earlier()
+        ..sample()
     };
     let said = first_lines(&to_brief_text(&record, &[], &[]));
     let remedy = "WHY With a broker down it is too slow. FIX Use a network of 0.1 Gbit/s, for $392 a month in all. That is the \
@@ -170,8 +171,7 @@ fn a_missed_goal_has_its_reason_and_a_remedy_that_was_run_before_any_caveat() {
 
 #[test]
 fn the_picture_holds_each_use_against_its_limit() {
-    let page =
-        to_html(&SizeRecord { p99_goal_ns: Some(500_000_000), space_headroom: Some(0.2), ..earlier() });
+    let page = to_html(&SizeRecord { p99_goal_ns: Some(500_000_000), space_headroom: Some(0.2), ..sample() });
     for bar in [
         "<b>804 ms</b><div><i class=\"over\"",
         "disk space</span><b>83 %</b><div><i class=\"tight\"",
@@ -184,7 +184,7 @@ fn the_picture_holds_each_use_against_its_limit() {
 #[test]
 fn the_page_folds_many_topics_and_keeps_their_names_as_text() {
     let topics = vec![TopicCost { name: MARKUP.to_owned(), ..TopicCost::default() }; 30];
-    let record = SizeRecord { topics, ..earlier() };
+    let record = SizeRecord { topics, ..sample() };
 
     let page = to_html(&record);
     assert!(
@@ -200,8 +200,7 @@ fn the_first_lines_say_if_the_goal_fails_while_a_broker_returns() {
             throttle: (0..n).map(|_| Default::default()).collect(),
             ..Restore::default()
         });
-        let said =
-            first_lines(&to_text(&SizeRecord { met: true, restores: restores.collect(), ..earlier() }));
+        let said = first_lines(&to_text(&SizeRecord { met: true, restores: restores.collect(), ..sample() }));
         ["Bring brokers back outside the peak", "Throttle replication while a broker returns"]
             .map(|phrase| said.contains(phrase))
     };
@@ -214,13 +213,13 @@ fn the_first_lines_say_if_the_goal_fails_while_a_broker_returns() {
 fn a_saving_on_made_up_records_is_followed_by_a_sure_one() {
     let saving = |usd_per_month, is_guess| Saving { usd_per_month, is_guess, ..Saving::default() };
     let savings = vec![saving(90.0, true), saving(50.0, false), saving(11.0, false)];
-    let said = first_lines(&to_text(&SizeRecord { savings, ..earlier() }));
+    let said = first_lines(&to_text(&SizeRecord { savings, ..sample() }));
     assert!(said.contains("to save $90") && said.contains("$50 a month") && !said.contains("$11"), "{said}");
 }
 
 #[test]
 fn the_node_pools_claim_each_volume_and_leave_listed_topics_alone() {
-    let mut record = with_pod(SizeRecord { topics: vec![TopicCost::default()], ..earlier() });
+    let mut record = with_pod(SizeRecord { topics: vec![TopicCost::default()], ..sample() });
     record.cluster.disk_bytes = 100 << 40;
     record.kubernetes.as_mut().unwrap().volumes = 2;
     let yaml = to_strimzi(&record).unwrap();

@@ -5,6 +5,7 @@ use trial_world::{Allowance, Credits, Delays, Device, FileSystem, Hardware, Logs
 
 use super::rows::Row;
 use super::{GIB, Volume, VolumeType, delays, volume};
+use crate::read::migrate;
 
 /// Bytes per second in a Gbit/s.
 const GBIT: f64 = 125e6;
@@ -79,8 +80,6 @@ impl MachineType {
             bytes_each: (row.required("local_tb_each") * 1e12) as u64,
         });
         let cpu_percent = row.optional("cpu_percent").unwrap_or(100.0).ceil() as u32;
-        // Earlier releases fitted no pauses, and a fitted CPU time says nothing about them.
-        let unstretched = row.text("source").starts_with("trial calibrate").then_some(cpu_percent.min(100));
 
         MachineType {
             name: row.name("type"),
@@ -91,7 +90,10 @@ impl MachineType {
             usd_per_hour: row.optional("usd_per_hour"),
             vcpu: row.required("vcpu").ceil() as u32,
             cpu_percent,
-            pause_percent: row.optional("pause_percent").map(|percent| percent.ceil() as u32).or(unstretched),
+            pause_percent: row
+                .optional("pause_percent")
+                .map(|percent| percent.ceil() as u32)
+                .or_else(|| migrate::pause_percent(&row.text("source"), cpu_percent)),
             delays: delays::read(row),
             failed_check: Some(row.text("failed_check")).filter(|clause| !clause.is_empty()),
             memory_bytes: (row.required("memory_gib") * GIB) as u64,

@@ -1,5 +1,5 @@
-//! Brings the scenarios and links of earlier releases into today's form as they are read. No other code knows their
-//! keys.
+//! Brings the scenarios, links and machines of earlier releases into today's form as they are read. No other code
+//! knows their keys.
 
 use toml::Value;
 use trial_text::{dashed, spelled};
@@ -61,6 +61,12 @@ pub fn migrate_link_option(key: &str, mut value: String) -> String {
         _ => {}
     }
     value
+}
+
+/// Returns the pauses of a machine whose row gives none. The calibrations of earlier releases fitted no pauses, and a
+/// fitted CPU time says nothing about them.
+pub(crate) fn pause_percent(source: &str, cpu_percent: u32) -> Option<u32> {
+    source.starts_with("trial calibrate").then_some(cpu_percent.min(100))
 }
 
 fn renamed_setting(setting: &str) -> Option<String> {

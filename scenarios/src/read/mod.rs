@@ -10,7 +10,7 @@ mod files;
 mod findings;
 mod jobs;
 mod lenient;
-mod migrate;
+pub(crate) mod migrate;
 mod references;
 mod services;
 mod syntax;

@@ -42,7 +42,7 @@ impl ServedRun {
     /// [`RunError`].
     pub fn new(prepared: PreparedRun, wall_start_ms: i64) -> Result<ServedRun, RunError> {
         let mut run = prepared.open_to_clients(wall_start_ms)?;
-        run.hash_batches(session::batch_hashing(session::VERSION));
+        run.hash_batches(session::BATCH_HASHING);
         Ok(ServedRun::of(run))
     }
 

@@ -23,7 +23,7 @@ mod finding;
 mod job;
 mod json;
 mod junit;
-pub mod migrate;
+mod migrate;
 mod pool;
 pub mod proof;
 mod real;

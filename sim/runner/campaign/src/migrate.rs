@@ -1,5 +1,5 @@
-//! Brings the campaigns of earlier releases, and the builds that their sessions name, into today's form as they are
-//! read. `trial-scenarios` migrates the scenarios in them.
+//! Brings the campaigns of earlier releases into today's form as they are read. `trial-scenarios` migrates the
+//! scenarios in them.
 
 use serde::{Deserialize, Deserializer};
 use toml::Value;
@@ -10,16 +10,9 @@ use trial_runner::spec::Build;
 use trial_scenarios::write::section;
 use trial_text::quantity::parse_span;
 
-use crate::Finding;
-use crate::campaign::CampaignSetup;
+use crate::campaign::{CampaignSetup, Entry};
 use crate::failure::AbortKind;
-
-/// Names the build in a session's header. Release 0.2.0 still called itself 0.1.0, but it was the first to write a
-/// revision.
-pub fn session_build(version: &str, commit: &str, revision: Option<u32>) -> Build {
-    let is_second = version == "0.1.0" && (revision.is_some() || commit.starts_with("86d774b"));
-    Build::new(if is_second { "0.2.0" } else { version }, commit)
-}
+use crate::{Finding, RunFailure};
 
 /// Names the build in a campaign's folder. The first release had no campaigns, so 0.1.0 stands for the second.
 pub(crate) fn campaign_build(version: &str, commit: &str) -> Build {
@@ -31,15 +24,30 @@ pub(crate) fn campaign_build(version: &str, commit: &str) -> Build {
 pub(crate) fn finding<'de, D: Deserializer<'de>>(from: D) -> Result<Finding, D::Error> {
     let mut finding = Finding::deserialize(from)?;
     if finding.fix.is_none() {
-        let command = finding.cures.get(1).and_then(|line| line.strip_prefix("   "));
+        let command = finding.fixes.get(1).and_then(|line| line.strip_prefix("   "));
         finding.fix_command = command.map(str::to_owned);
-        finding.fix = finding.cures.first().map(|line| line.trim_start_matches("1. ").to_owned());
+        finding.fix = finding.fixes.first().map(|line| line.trim_start_matches("1. ").to_owned());
     }
     Ok(finding)
 }
 
+/// Fills in what a line of a journal lacks.
+pub(crate) fn entry(entry: &mut Entry) {
+    if let (Some((RunFailure::Expectation(unmet), _)), None) = (&entry.failure, &entry.expectation) {
+        entry.expectation = guarantee(&unmet.what);
+    }
+
+    // Releases before 0.5.0 counted only the faults before the first violation.
+    let facts = &mut entry.facts;
+    facts.evidence.struck.get_or_insert(facts.faults as u64);
+
+    if let (Some(why), None) = (&facts.evidence.longest_wait, &facts.evidence.bugs_in_longest_wait) {
+        facts.evidence.bugs_in_longest_wait = Some(named_bugs(why, &facts.tolerated));
+    }
+}
+
 /// Finds the part of a guarantee that a sentence stands for. Releases up to 0.6.0 stored no id beside it.
-pub(crate) fn guarantee(what: &str) -> Option<ExpectationId> {
+fn guarantee(what: &str) -> Option<ExpectationId> {
     let (claim, end) = what.split_once(" on the way to ")?;
     let id = match claim {
         "no record is lost" => Demand::NoHarm(HarmKind::Lost).id(),
@@ -57,7 +65,7 @@ pub(crate) fn guarantee(what: &str) -> Option<ExpectationId> {
 }
 
 /// Picks the known `causes` that the sentences on a wait name. Releases up to 0.6.0 did not list them.
-pub(crate) fn named_bugs(why: &str, causes: &[String]) -> Vec<String> {
+fn named_bugs(why: &str, causes: &[String]) -> Vec<String> {
     causes.iter().filter(|cause| why.contains(&format!("({cause})"))).cloned().collect()
 }
 
@@ -154,11 +162,5 @@ mod tests {
             let what = format!("recovery takes at most {} on the way to topic b", max.in_words());
             assert_eq!(guarantee(&what), Some(Demand::Recovers.id().bounded(max.0).of("topic b")), "{what}");
         }
-    }
-
-    #[test]
-    fn the_second_release_gets_its_own_name() {
-        assert_eq!(session_build("0.1.0", "03d19e2", None).to_string(), "0.1.0 (03d19e2)");
-        assert_eq!(session_build("0.1.0", "86d774b", Some(2)).to_string(), "0.2.0 (86d774b)");
     }
 }

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use trial_runner::spec::Build;
 use trial_runner::{RunError, RunSpec};
 
-use super::batch_hashing;
 use super::header::{HeaderError, SessionHeader};
+use super::migrate;
 use super::reader::{SessionReadError, SessionReader};
 use super::replay::{OnMismatch, ReplayError, Replayed, SessionEnding, replay};
 use crate::{ServedCluster, ServedRun};
@@ -78,7 +78,7 @@ impl SessionFile {
     ) -> Result<Replayed, ReplayError<RunError>> {
         let is_own = self.header.build() == *build;
         let on_mismatch = if is_own { OnMismatch::Stop } else { OnMismatch::Skip };
-        served.run.hash_batches(batch_hashing(self.entries.version()));
+        served.run.hash_batches(migrate::batch_hashing(self.entries.version()));
         let brokers = served.run.destinations();
         let replayed = replay(&mut self.entries, served, &brokers, on_mismatch)?;
 

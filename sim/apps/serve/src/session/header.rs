@@ -1,10 +1,11 @@
 //! The first entry of a session file: the stored form of its [`RunSpec`].
 
 use serde::{Deserialize, Serialize};
-use trial_campaign::migrate;
 use trial_runner::RunSpec;
 use trial_runner::spec::{Build, ScenarioSource};
 use trial_scenarios::{ProtocolChoice, RemovedFaults, Variant};
+
+use super::migrate;
 
 /// The latest revision of the header that this version can follow. A correction does not raise it: a replay reports
 /// where it changes a run.
@@ -62,7 +63,7 @@ impl SessionHeader {
 
     /// The build that recorded the session.
     pub fn build(&self) -> Build {
-        migrate::session_build(&self.version, &self.commit, self.revision)
+        migrate::build(&self.version, &self.commit, self.revision)
     }
 
     /// Returns the header as a file has it.

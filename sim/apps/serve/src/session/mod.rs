@@ -23,8 +23,8 @@
 //! | 7 | end of input; the run continues without clients | time |
 //! | 8 | outcome | event count (8), trace hash (16), 0 if a check failed, else 1 |
 //!
-//! The versions differ only in the trace hash. In version 1, which releases up to 0.5.0 wrote, it covers every byte of a
-//! batch. In version 2, a batch's header with its checksum stands for the records.
+//! The versions differ only in the trace hash. In version 1, it covers every byte of a batch. In version 2, a
+//! batch's header with its checksum stands for the records.
 //!
 //! If the recording process died, the session ends at the last complete entry.
 //!
@@ -39,6 +39,7 @@ mod file;
 mod header;
 mod job;
 mod mask;
+mod migrate;
 mod reader;
 mod recorded;
 mod replay;
@@ -65,7 +66,5 @@ pub use writer::Journal;
 /// The version of the format in which sessions are recorded. All earlier ones can be replayed.
 pub const VERSION: u32 = 2;
 
-/// Returns the way in which a version of the format hashes batches.
-pub(crate) fn batch_hashing(version: u32) -> BatchHashing {
-    if version == 1 { BatchHashing::Whole } else { BatchHashing::ByChecksum }
-}
+/// The way in which that version hashes batches.
+pub(crate) const BATCH_HASHING: BatchHashing = BatchHashing::ByChecksum;

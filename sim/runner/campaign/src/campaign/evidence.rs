@@ -17,7 +17,7 @@ const SLOW_RECOVERY_NS: u64 = 20_000_000_000;
 /// One run's part, as the journal keeps it.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct RunEvidence {
+pub(crate) struct RunEvidence {
     promise: Option<PromiseRecord>,
     recovery: Option<Recovery>,
     /// What took so long, if the recovery was slow.
@@ -26,7 +26,7 @@ pub(super) struct RunEvidence {
     /// The bugs of Kafka that `longest_wait` names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bugs_in_longest_wait: Option<Vec<String>>,
-    /// The number of faults that struck. A journal before 0.5.0 lacks it.
+    /// The number of faults that struck.
     pub struck: Option<u64>,
     pub fault_kinds: SortedSet<String>,
     /// The number of records by harm, such as `duplicated`.

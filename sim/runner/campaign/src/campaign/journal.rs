@@ -23,18 +23,18 @@ pub(super) const JOURNAL: &str = "runs.ndjson";
 
 /// The part of a run's results that a campaign keeps.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Entry {
+pub(crate) struct Entry {
     pub(super) seed: u64,
     pub(super) plan: SeedPlan,
     /// The run's first failure, with a line of evidence.
-    pub(super) failure: Option<(RunFailure, String)>,
+    pub(crate) failure: Option<(RunFailure, String)>,
     /// The id of its expectation, of which `failure` stores only the sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    expectation: Option<ExpectationId>,
+    pub(crate) expectation: Option<ExpectationId>,
     /// The settings that are blamed for it.
     #[serde(default)]
     pub(super) settings: SortedSet<String>,
-    pub(super) facts: Facts,
+    pub(crate) facts: Facts,
     pub(super) junit: JunitCase,
     /// The build that made the run, unless it is the one in the folder's setup.
     #[serde(default, with = "super::stored::optional_build", skip_serializing_if = "Option::is_none")]
@@ -43,23 +43,23 @@ pub(super) struct Entry {
 
 /// Figures of a run that came to a verdict.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Facts {
+pub(crate) struct Facts {
     pub(super) trace_hash: String,
     /// The number of faults before the first violation.
-    pub(super) faults: usize,
+    pub(crate) faults: usize,
     pub(super) lost_records: u64,
     /// The first thing that clients missed or saw twice because a setting allows it.
     pub(super) allowed: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) reservations: Vec<Reservation>,
     /// The known causes that struck without failing the run.
-    pub(super) tolerated: Vec<String>,
+    pub(crate) tolerated: Vec<String>,
     pub(super) reached: Reached,
     pub(super) alerts: Option<RunAlerts>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) costs: Vec<Cost>,
     #[serde(default)]
-    pub(super) evidence: RunEvidence,
+    pub(crate) evidence: RunEvidence,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) real: Option<RealFacts>,
     /// The reason why real brokers gave no verdict.
@@ -105,16 +105,12 @@ impl Entry {
     /// Reads a line of the journal, unless it is torn.
     fn read(line: &str) -> Option<Entry> {
         let mut entry: Entry = serde_json::from_str(line).ok()?;
-        if let Some((RunFailure::Expectation(unmet), _)) = &mut entry.failure
-            && let Some(id) = entry.expectation.clone().or_else(|| migrate::guarantee(&unmet.what))
-        {
-            unmet.id = id;
-        }
+        migrate::entry(&mut entry);
 
-        let Facts { evidence, tolerated, faults, .. } = &mut entry.facts;
-        evidence.struck.get_or_insert(*faults as u64);
-        if let (Some(why), None) = (&evidence.longest_wait, &evidence.bugs_in_longest_wait) {
-            evidence.bugs_in_longest_wait = Some(migrate::named_bugs(why, tolerated));
+        if let Some((RunFailure::Expectation(unmet), _)) = &mut entry.failure
+            && let Some(id) = &entry.expectation
+        {
+            unmet.id = id.clone();
         }
         Some(entry)
     }

@@ -54,7 +54,8 @@ use std::time::{Duration, Instant};
 
 pub use alerts::{AlertTotals, RuleTotals};
 pub use evidence::{AimedRun, Evidence, WorstRecovery};
-use journal::{Entry, Journal, Reader};
+pub(crate) use journal::Entry;
+use journal::{Journal, Reader};
 pub use margins::Margin;
 pub use parcel::{Inbox, Outbox};
 use plans::{Planner, SeedPlan};
