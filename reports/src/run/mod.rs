@@ -38,7 +38,7 @@ mod why;
 
 pub use brief::{best_fix, failure_brief, run_brief};
 pub use causes::{LongestWait, longest_wait, other_problems};
-pub use files::{RUN_FILES, run_files, to_json};
+pub use files::{RUN_FILES, portable_run_files, run_files, to_json};
 pub use history::{HistoryLine, history_edn, history_ndjson};
 pub(crate) use junit::CaseResult;
 pub use junit::{CaseFailure, Junit, JunitCase};

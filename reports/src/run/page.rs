@@ -20,6 +20,10 @@ const CHECKPOINTS_MAX: usize = 500;
 
 /// Renders a run's HTML report.
 pub fn to_html(record: &RunRecord) -> String {
+    page(record).to_html()
+}
+
+pub(super) fn page(record: &RunRecord) -> Page {
     let time = picture::time_axis(record);
     let mut sections = Vec::new();
     for own in record.with_clusters() {
@@ -69,7 +73,7 @@ pub fn to_html(record: &RunRecord) -> String {
 
     let mut blocks = sections.iter().flat_map(|section| &section.blocks);
     let has_topology = blocks.any(|block| matches!(block, Block::Topology(_)));
-    let page = Page {
+    Page {
         title: format!("{}, seed {}: {}", record.scenario, record.seed, overview::verdict(record)),
         style: if has_topology { topology::STYLE.to_owned() } else { String::new() },
         answer,
@@ -80,8 +84,7 @@ pub fn to_html(record: &RunRecord) -> String {
         },
         sections,
         footer: footer(record),
-    };
-    page.to_html()
+    }
 }
 
 /// Renders what the clients and services of one cluster did.

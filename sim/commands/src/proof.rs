@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use signal_hook::consts::SIGINT;
 use trial_campaign::proof::{ProofProgress, Prover};
 use trial_campaign::{Job, Pool};
-use trial_explain::{CuresWanted, ProofScope};
+use trial_explain::{FixesWanted, ProofScope};
 use trial_reports::{CutShort, ProofEffort, RunEdit, RunRecord};
 use trial_runner::RunSpec;
 use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited};
@@ -32,7 +32,7 @@ const QUIET: Duration = Duration::from_secs(1);
 pub struct Proving<'a> {
     /// The run as a recipe holds it.
     pub stored: &'a RunSpec,
-    /// The run as a command names it. The commands of cures add their flags to that.
+    /// The run as a command names it. The commands of fixes add their flags to that.
     pub named: &'a RunSpec,
     /// The folder of its report, if it has one.
     pub folder: Option<&'a Path>,
@@ -48,7 +48,7 @@ impl Proving<'_> {
     pub fn add_to_report(&self, record: &mut RunRecord) -> Result<()> {
         self.explain_if_red(record);
         let folder = self.folder.filter(|_| record.why.is_some());
-        folder.map_or(Ok(()), |folder| report::write(record, folder).map(drop))
+        folder.map_or(Ok(()), |folder| report::write_portable(record, self.named, folder).map(drop))
     }
 
     /// Adds the likely cause to the report of a run that passed with damage. That takes one more run, and no proof.
@@ -57,7 +57,7 @@ impl Proving<'_> {
             return Ok(());
         }
         crate::rerun::explain(self.stored, record);
-        self.folder.map_or(Ok(()), |folder| report::write(record, folder).map(drop))
+        self.folder.map_or(Ok(()), |folder| report::write_portable(record, self.named, folder).map(drop))
     }
 
     /// Explains a red run and proves its causes. A failure to do so does not cost the verdict.
@@ -77,25 +77,25 @@ impl Proving<'_> {
             return;
         }
 
-        if let Err(error) = self.prove(record, (CHAINS_OF_RUN, CuresWanted::Several), is_told) {
+        if let Err(error) = self.prove(record, (CHAINS_OF_RUN, FixesWanted::Several), is_told) {
             complain!("note: no cause was proved: {error:#}");
         }
     }
 
     /// Proves the chains that `record` has, however large the run is.
-    pub fn answer(&self, record: &mut RunRecord, cures: CuresWanted) -> Result<()> {
-        if self.limit.no_reruns { Ok(()) } else { self.prove(record, (CHAINS_ASKED, cures), false) }
+    pub fn answer(&self, record: &mut RunRecord, fixes: FixesWanted) -> Result<()> {
+        if self.limit.no_reruns { Ok(()) } else { self.prove(record, (CHAINS_ASKED, fixes), false) }
     }
 
     fn prove(
         &self,
         record: &mut RunRecord,
-        (chains, cures): (usize, CuresWanted),
+        (chains, fixes): (usize, FixesWanted),
         is_verdict_told: bool,
     ) -> Result<()> {
         let reruns_max = self.limit.reruns.unwrap_or(affordable_reruns(record).max(RERUNS_MIN));
         let has_other_seeds = self.stored.session.is_none();
-        let scope = ProofScope { reruns_max, chains, cures, has_other_seeds, has_all_figures: true };
+        let scope = ProofScope { reruns_max, chains, fixes, has_other_seeds, has_all_figures: true };
         let scenario = self.stored.scenario()?;
 
         // The corpus may have come from a pipe, so the workers read a copy.
@@ -141,20 +141,17 @@ impl Proving<'_> {
 
     fn add_commands(&self, scenario: &Scenario, record: &mut RunRecord) {
         let pinned = scenario.pinned(record.drawn_scenario.as_deref());
-        let cures = record.why.iter_mut().flat_map(|why| why.cures.iter_mut().flatten());
-        for cure in cures {
+        let fixes = record.why.iter_mut().flat_map(|why| why.fixes.iter_mut().flatten());
+        for fix in fixes {
             let spec = self.editable(&pinned, scenario.nemesis.is_some());
-            let edit = if self.named.session.is_some() {
-                for_replay(&cure.edit, scenario)
-            } else {
-                cure.edit.clone()
-            };
-            cure.command =
+            let edit =
+                if self.named.session.is_some() { for_replay(&fix.edit, scenario) } else { fix.edit.clone() };
+            fix.command =
                 spec.map(|spec| repeat::command(&with_fix(spec, &edit), &scenario.mask(), self.folder));
         }
     }
 
-    /// Returns a spec whose command makes the run in which the cures were tried. Random faults would answer a
+    /// Returns a spec whose command makes the run in which the fixes were tried. Random faults would answer a
     /// change, and a recipe is no scenario file, so those get a copy of the `pinned` scenario.
     fn editable(&self, pinned: &Scenario, is_random: bool) -> Option<RunSpec> {
         if self.named.session.is_some() || !(is_random || self.named.source.is_stored()) {
@@ -203,13 +200,17 @@ fn with_fix(mut spec: RunSpec, fix: &RunEdit) -> RunSpec {
 
 /// `trial replay` has no `--fix-bugs`.
 fn for_replay(edit: &RunEdit, scenario: &Scenario) -> RunEdit {
-    if edit.mend.is_empty() {
+    if edit.fix_bugs.is_empty() {
         return edit.clone();
     }
-    let mended =
-        scenario.cluster.mend.iter().map(|fault| fault.name()).chain(edit.mend.iter().map(String::as_str));
-    let setting = RunEdit::setting("cluster.fix_bugs", format!("{:?}", Vec::from_iter(mended)));
-    RunEdit { mend: Vec::new(), ..edit.and(&setting) }
+    let fixed = scenario
+        .cluster
+        .fix_bugs
+        .iter()
+        .map(|fault| fault.name())
+        .chain(edit.fix_bugs.iter().map(String::as_str));
+    let setting = RunEdit::setting("cluster.fix_bugs", format!("{:?}", Vec::from_iter(fixed)));
+    RunEdit { fix_bugs: Vec::new(), ..edit.and(&setting) }
 }
 
 /// Lets the first Ctrl-C during `work` set a flag. A second one, or one afterwards, ends the process as usual.

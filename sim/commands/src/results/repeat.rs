@@ -5,7 +5,8 @@ use std::hash::{DefaultHasher, Hasher};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use trial_campaign::command::{absolute, program, repeat_command};
+use trial_campaign::command::{absolute, path_word, portable, program, repeat_command};
+use trial_reports::RunRecord;
 use trial_reports::words::shell_word;
 use trial_runner::RunSpec;
 use trial_runner::spec::ScenarioSource;
@@ -13,6 +14,9 @@ use trial_scenarios::secret::Mask;
 use trial_user_files::{OutputError, OutputFolder};
 
 use crate::input::files;
+
+/// The copies of scenario files that the commands on a report's page name.
+pub const SCENARIO_COPIES: &str = "repeat-*.toml";
 
 /// Returns the command that repeats a run from any folder. A pipe cannot be read again, so the command names a copy
 /// in the `report` folder.
@@ -24,6 +28,40 @@ pub fn command(spec: &RunSpec, mask: &Mask, report: Option<&Path>) -> String {
         // In a read-only folder, the user has to pipe the input again.
         Some(Err(_)) => path.to_owned(),
     })
+}
+
+/// Returns the record of the run of `spec` with commands that work in a copy of its report's `folder`, on any machine.
+///
+/// Only the scenario is copied there. A file of records may be large or private, so it keeps its path.
+pub fn in_folder(record: &RunRecord, spec: &RunSpec, folder: &Path) -> RunRecord {
+    let mut record = record.clone();
+    if record.confirm.is_some() {
+        record.confirm = Some(confirm_command(Path::new(".")));
+    }
+
+    let moved =
+        copy_scenario(spec, folder).map(|paths| paths.map(|path| format!(" run {} ", path_word(&path))));
+    let fixes = record.why.iter_mut().flat_map(|why| why.fixes.iter_mut().flatten());
+    let fixes = fixes.filter_map(|fix| fix.command.as_mut());
+    for command in fixes.chain(&mut record.repeat).chain(&mut record.confirm) {
+        if let Some([file, copy]) = &moved {
+            *command = command.replacen(file, copy, 1);
+        }
+        *command = portable(command, folder);
+    }
+    record
+}
+
+/// Saves a scenario file in `folder`, and returns the paths of the file and its copy. [`command`] saves a piped one.
+fn copy_scenario(spec: &RunSpec, folder: &Path) -> Option<[PathBuf; 2]> {
+    let ScenarioSource::File { path, .. } = &spec.source else { return None };
+    let path = PathBuf::from(path);
+    if files::piped(&path).is_some() {
+        return None;
+    }
+
+    let copy = keep_as(&without_secrets(spec)?, folder, "repeat", "toml").ok()?;
+    Some([path, copy])
 }
 
 /// Returns the command that replays a session from this folder.
@@ -40,6 +78,11 @@ fn piped(spec: &RunSpec, path: &Path) -> Option<Bytes> {
     if !matches!(&spec.source, ScenarioSource::File { path: scenario, .. } if path == scenario) {
         return Some(bytes);
     }
+    without_secrets(spec)
+}
+
+/// Returns the scenario as a file that needs no other, before the changes of flags.
+fn without_secrets(spec: &RunSpec) -> Option<Bytes> {
     let scenario = spec.source.parse(spec.changes.kafka).ok()?;
     Some(scenario.masked_text(&scenario.mask()).into())
 }

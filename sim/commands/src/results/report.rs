@@ -8,6 +8,7 @@ use trial_runner::{Finished, RunSpec};
 use trial_scenarios::Scenario;
 use trial_user_files::OutputFolder;
 
+use super::repeat;
 use crate::input::recipe::{self, RECORD};
 use crate::out::file::FlagFile;
 use crate::out::say;
@@ -41,7 +42,7 @@ pub fn begin(folder: &Path) -> Result<()> {
     if folder.join(RECORD).exists() {
         out.clear(&RUN_FILES)?;
     }
-    Ok(out.clear(&[recipe::FILE, BROKERS])?)
+    Ok(out.clear(&[recipe::FILE, repeat::SCENARIO_COPIES, BROKERS])?)
 }
 
 /// Puts a run's recipe into its report folder. A run that cannot be repeated has no `spec`.
@@ -56,6 +57,12 @@ pub fn attach(spec: Option<&RunSpec>, folder: Option<&Path>) -> Result<()> {
 pub fn write(record: &RunRecord, folder: &Path) -> Result<PathBuf> {
     OutputFolder::at(folder).seal(&[BROKERS])?;
     replace(folder, &[], &trial_reports::run_files(record))
+}
+
+/// Like [`write()`], for a run that repeats on another machine. Its commands name the run as `spec` does.
+pub fn write_portable(record: &RunRecord, spec: &RunSpec, folder: &Path) -> Result<PathBuf> {
+    let portable = repeat::in_folder(record, spec, folder);
+    replace(folder, &[], &trial_reports::portable_run_files(record, &portable))
 }
 
 /// Writes any report in place of the `earlier` files, and returns the path of its page.

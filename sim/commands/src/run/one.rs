@@ -52,8 +52,8 @@ pub fn run(
     report::attach(stored.as_ref(), folder)?;
 
     // This may save a copy of a piped input, so it is called only if the command is shown.
-    let repeat = || repeat_command(args, spec, &scenario, folder);
-    finished.record.repeat = folder.is_some().then(repeat);
+    let repeat = |copies| repeat_command(args, spec, &scenario, folder, copies);
+    finished.record.repeat = folder.is_some().then(|| repeat(folder));
 
     let can_be_confirmed = stored.is_some()
         && finished.record.verdict == Verdict::Fail
@@ -68,7 +68,11 @@ pub fn run(
         history.write(&finished)?;
     }
     let Finished { mut record, recorded: events, .. } = finished;
-    let html = folder.map(|folder| report::write(&record, folder)).transpose()?;
+    let html = match folder {
+        Some(folder) if is_repeatable => Some(report::write_portable(&record, spec, folder)?),
+        Some(folder) => Some(report::write(&record, folder)?),
+        None => None,
+    };
 
     // The proof may be killed, so the verdict is saved first.
     suites.end(&record)?;
@@ -91,7 +95,7 @@ pub fn run(
         if let Some(exported) = exported {
             say!("  metrics       {exported}");
         }
-        say!("  repeat        {}", repeat());
+        say!("  repeat        {}", repeat(args.report.as_deref()));
         if let Some(command) = &record.confirm {
             say!("  on real Kafka {command}");
         }
@@ -107,7 +111,14 @@ pub fn run(
     Ok(record.verdict)
 }
 
-fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario, folder: Option<&Path>) -> String {
+/// Returns the command that repeats the run, whose report is in `folder`. Piped inputs are saved in `copies`.
+fn repeat_command(
+    args: &RunArgs,
+    spec: &RunSpec,
+    scenario: &Scenario,
+    folder: Option<&Path>,
+    copies: Option<&Path>,
+) -> String {
     let mut spec = spec.clone();
     let mut words = Vec::new();
     if args.real.is_wanted {
@@ -119,7 +130,7 @@ fn repeat_command(args: &RunArgs, spec: &RunSpec, scenario: &Scenario, folder: O
             words.extend(["--report".to_owned(), absolute(folder).display().to_string()]);
         }
     }
-    repeat::extended(repeat::command(&spec, &scenario.mask(), args.report.as_deref()), &words)
+    repeat::extended(repeat::command(&spec, &scenario.mask(), copies), &words)
 }
 
 /// Runs to the end, with a progress bar on a terminal.

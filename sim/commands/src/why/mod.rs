@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use trial_explain::{CuresWanted, WhyQuestion};
+use trial_explain::{FixesWanted, WhyQuestion};
 use trial_node::Time;
 use trial_reports::answer::{ALSO, WHY};
 use trial_reports::layout::{Length, Summary};
@@ -101,7 +101,7 @@ pub struct WhyArgs {
     pub json: bool,
 }
 
-/// Prints what went wrong, its proved causes, and the cures.
+/// Prints what went wrong, its proved causes, and the fixes.
 pub fn why(args: &WhyArgs) -> Result<bool> {
     if args.search_evidence()? {
         return Ok(true);
@@ -145,7 +145,7 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
             None => record.frames = frames,
         }
         report::attach(Some(&run.spec), Some(folder))?;
-        report::write(&record, folder)?;
+        report::write_portable(&record, &run.named, folder)?;
     }
     if !args.json {
         for line in trial_reports::reproduction_brief(&record).lines() {
@@ -153,7 +153,7 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
         }
     }
     let shows_one_fix = out::length() == Length::Brief && !args.json && folder.is_none();
-    proving.answer(&mut record, if shows_one_fix { CuresWanted::Best } else { CuresWanted::Several })?;
+    proving.answer(&mut record, if shows_one_fix { FixesWanted::Best } else { FixesWanted::Several })?;
 
     let why = record.why.clone().unwrap_or_default();
     let is_open = question.is_none() && !args.json && !args.proof.no_reruns;
@@ -169,7 +169,7 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
     }
 
     if let Some(folder) = folder {
-        report::write(&record, folder)?;
+        report::write_portable(&record, &run.named, folder)?;
     }
     Ok(true)
 }
@@ -245,7 +245,7 @@ fn brief(why: &Explanation, record: &RunRecord, question: Option<&WhyQuestion>) 
         untold.for_each(|guess| out.paragraph("", guess));
     }
     other_problems(first, others).iter().for_each(|problem| out.paragraph(ALSO, problem));
-    let looks = if why.cures.is_some() { "looks for more fixes, and " } else { "" };
+    let looks = if why.fixes.is_some() { "looks for more fixes, and " } else { "" };
     out.line("more", format!("--details {looks}prints every problem, test and fault"));
     out
 }
@@ -261,7 +261,7 @@ fn print(why: &Explanation, record: &RunRecord) {
     if let Some(effort) = &why.effort {
         say!("\n{}", effort.in_words());
     }
-    if why.cures.is_some() {
-        say!("\nWhat would have prevented it:\n  {}", why.cure_lines().join("\n  "));
+    if why.fixes.is_some() {
+        say!("\nWhat would have prevented it:\n  {}", why.fix_lines().join("\n  "));
     }
 }

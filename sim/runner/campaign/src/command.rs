@@ -52,6 +52,18 @@ pub fn path_word(path: &Path) -> String {
     shell_word(&absolute(path).to_string_lossy())
 }
 
+/// Takes this machine's paths of the program and of a report's `folder` out of the commands in `text`. A report may be
+/// read on another machine, and the commands then work in the copy of the folder.
+pub fn portable(text: &str, folder: &Path) -> String {
+    let word = shell_word(&absolute(folder).join("").to_string_lossy());
+    // A quoted path keeps its quotes.
+    let (path, start) = match word.strip_suffix('\'') {
+        Some(quoted) => (format!(" {quoted}"), " '"),
+        None => (format!(" {word}"), " "),
+    };
+    text.replace(&format!("{} ", program()), "trial ").replace(&path, start)
+}
+
 /// Returns the command that runs a scenario file.
 pub(crate) fn run_command(file: &Path, seed: u64, alerts: &AlertSpec) -> String {
     // A command has only the file's name.
@@ -66,4 +78,21 @@ pub(crate) fn run_command(file: &Path, seed: u64, alerts: &AlertSpec) -> String 
 /// Returns the flags that put a command on real brokers, if any, each after a space.
 pub(crate) fn real_words(real: Option<&RealJob>) -> String {
     shell_words(&Vec::from_iter(real.into_iter().flat_map(RealJob::words).map(OsString::from)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_in_a_report_starts_from_its_folder() {
+        let command = |folder: &str| {
+            let folder = Path::new(folder);
+            portable(&run_command(&folder.join("plans/seed-8.toml"), 1, &AlertSpec::default()), folder)
+        };
+        for folder in ["/ci/out", "out/", "."] {
+            assert_eq!(command(folder).replace('\'', ""), "trial run plans/seed-8.toml --seed 1", "{folder}");
+        }
+        assert_eq!(command("/ci/it's here"), "trial run 'plans/seed-8.toml' --seed 1");
+    }
 }

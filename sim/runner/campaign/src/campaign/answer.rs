@@ -3,14 +3,13 @@
 use std::path::Path;
 
 use trial_reports::layout::Summary;
-use trial_reports::words::shell_word;
 use trial_reports::{Answer, Badge, Part, Verdict};
 use trial_text::format::counted;
 
 use super::words::Total;
 use super::{CampaignSummary, FailureGroup};
 use crate::Finding;
-use crate::command::{absolute, program};
+use crate::command::portable;
 
 impl Finding {
     /// Answers with its causes and its best fix.
@@ -89,35 +88,3 @@ impl CampaignSummary {
 
 /// The remark that goes with [`portable`] commands.
 pub(super) const WHERE_TO_RUN: &str = "Commands start from the campaign's folder, which has this file.";
-
-/// Takes this machine's paths of the program and of the campaign's `folder` out of the commands in `text`. A report
-/// may be read on another machine, and the commands then work in the copy of the folder.
-pub(super) fn portable(text: &str, folder: &Path) -> String {
-    let word = shell_word(&absolute(folder).join("").to_string_lossy());
-    // A quoted path keeps its quotes.
-    let (path, start) = match word.strip_suffix('\'') {
-        Some(quoted) => (format!(" {quoted}"), " '"),
-        None => (format!(" {word}"), " "),
-    };
-    text.replace(&format!("{} run ", program()), "trial run ").replace(&path, start)
-}
-
-#[cfg(test)]
-mod tests {
-    use trial_runner::spec::AlertSpec;
-
-    use super::*;
-    use crate::command::run_command;
-
-    #[test]
-    fn a_command_in_a_report_starts_from_its_folder() {
-        let command = |folder: &str| {
-            let folder = Path::new(folder);
-            portable(&run_command(&folder.join("plans/seed-8.toml"), 1, &AlertSpec::default()), folder)
-        };
-        for folder in ["/ci/out", "out/", "."] {
-            assert_eq!(command(folder).replace('\'', ""), "trial run plans/seed-8.toml --seed 1", "{folder}");
-        }
-        assert_eq!(command("/ci/it's here"), "trial run 'plans/seed-8.toml' --seed 1");
-    }
-}

@@ -11,10 +11,11 @@ use maud::html;
 use trial_reports::layout::{Block, Column, Section, Table, Text, ToHtml};
 use trial_reports::{PAGE_FILE, Page, Part, RunRecord};
 
-use super::answer::{WHERE_TO_RUN, portable};
+use super::answer::WHERE_TO_RUN;
 use super::grid::Outcome;
 use super::words::Total;
 use super::{Campaign, CampaignSummary, FailureGroup};
+use crate::command::portable;
 use crate::json::get_json;
 use crate::shrink::RECORD;
 
@@ -73,7 +74,7 @@ fn failure(campaign: &Campaign, group: &FailureGroup, is_first: bool) -> Vec<Blo
     blocks.push(Block::html(answer.lines(&[Part::Next]).to_html()));
 
     if let Some(finding) = finding {
-        for (title, lines) in [("Tested by running again", &finding.proof), ("All fixes", &finding.cures)] {
+        for (title, lines) in [("Tested by running again", &finding.proof), ("All fixes", &finding.fixes)] {
             if !lines.is_empty() {
                 blocks.push(Block::folded(title, vec![Block::Code(portable(&lines.join("\n"), folder))]));
             }
