@@ -2,7 +2,7 @@
 
 use trial_node::Span;
 use trial_reports::layout::capitalized;
-use trial_reports::{TargetKind, rate};
+use trial_reports::{Reservation, ReservationKind, TargetKind, rate};
 use trial_text::format::{count, counted, listed, precise_span};
 
 use super::record::{Contender, ContenderKind};
@@ -101,12 +101,11 @@ fn of_latencies(work: &Work, kept_up: &[&Contender]) -> Option<String> {
 }
 
 /// Lists the caveats of the figures, most important first.
-pub fn notes(work: &Work, contenders: &[Contender]) -> Vec<String> {
+pub fn notes(work: &Work, contenders: &[Contender]) -> Vec<Reservation> {
     let mut notes = Vec::new();
     if work.rate.records_per_s() >= work.capacity_per_s() {
-        notes.push(
-            "No queue can keep up, because the workers cannot; lower --rate or add --workers.".to_owned(),
-        );
+        let text = "No queue can keep up, because the workers cannot; lower --rate or add --workers.";
+        notes.push(ReservationKind::Workers.because(text.to_owned()));
     }
     for contender in contenders {
         notes.extend(of_contender(work, contender));
@@ -117,63 +116,67 @@ pub fn notes(work: &Work, contenders: &[Contender]) -> Vec<String> {
     if is_simulated {
         let text = "Kafka's figures come from a model, whose costs of share groups are not fitted to a real \
                     cluster; --bootstrap measures one.";
-        notes.push(text.to_owned());
+        notes.push(ReservationKind::ModelError.because(text.to_owned()));
     }
     if contenders.iter().any(|it| it.target.kind == TargetKind::Real) {
         let text = "There is no warm-up. Brokers that are new to share groups serve them slowly at first; on \
                     those, repeat the run until the figures settle.";
-        notes.push(text.to_owned());
+        notes.push(ReservationKind::Measurement.because(text.to_owned()));
     }
     let text = if has_rabbitmq {
         "RabbitMQ's quorum queue syncs each job to disk before it delivers it; by default, Kafka only replicates it."
     } else {
         "RabbitMQ was not measured; a whole run with --rabbitmq adds it."
     };
-    notes.push(text.to_owned());
+    notes.push(ReservationKind::Measurement.because(text.to_owned()));
     notes
 }
 
-fn of_contender(work: &Work, contender: &Contender) -> Vec<String> {
+fn of_contender(work: &Work, contender: &Contender) -> Vec<Reservation> {
     let Contender { kind, partitions, throttled, client_cpu_permille, figures, .. } = contender;
     let name = kind.in_words();
     let mut notes = Vec::new();
 
     if let Some(throttled) = throttled {
-        notes.push(format!("The clients of {name} met {throttled}."));
+        notes.push(ReservationKind::Quota.because(format!("The clients of {name} met {throttled}.")));
     }
     if client_cpu_permille.is_some_and(|used| used >= CPU_SATURATED) {
-        notes.push(format!("The clients of {name} used a whole core, and may have been the bottleneck."));
+        let text = format!("The clients of {name} used a whole core, and may have been the bottleneck.");
+        notes.push(ReservationKind::BusyWorkers.because(text));
     }
     if figures.duplicates > 0 {
-        notes.push(format!(
+        notes.push(ReservationKind::JobsRepeated.because(format!(
             "In {name}, {} went to jobs that had already ended, as when a job outlasts its lock or its worker's \
              membership.",
             counted(figures.duplicates, "attempt")
-        ));
+        )));
     }
 
     // A run ends when each job has ended once, so it may never see the repeat.
     let longest =
         Span(work.job_time.0 / 2 * 3).max(if work.slow_jobs.0 > 0 { work.slow_time } else { Span::ZERO });
     if *kind == ContenderKind::ShareGroup && longest > DEFAULT_LOCK {
-        notes.push(format!(
+        notes.push(ReservationKind::JobsRepeated.because(format!(
             "Jobs of {} outlast a share group's default lock of {}. They are delivered again, which these figures \
              may not show.",
             longest.in_words(),
             DEFAULT_LOCK.in_words()
-        ));
+        )));
     }
 
     match (kind, *partitions) {
-        (ContenderKind::ConsumerGroup, Some(partitions)) if partitions < work.workers => notes.push(format!(
-            "A consumer group needs a partition for each worker, so {} of its {} had nothing to do.",
-            count((work.workers - partitions).into()),
-            counted(work.workers.into(), "worker")
-        )),
+        (ContenderKind::ConsumerGroup, Some(partitions)) if partitions < work.workers => {
+            let text = format!(
+                "A consumer group needs a partition for each worker, so {} of its {} had nothing to do.",
+                count((work.workers - partitions).into()),
+                counted(work.workers.into(), "worker")
+            );
+            notes.push(ReservationKind::Workers.because(text));
+        }
         (ContenderKind::ShareGroup, Some(partitions)) if partitions >= work.workers && partitions > 1 => {
             let text = "A share group spreads its workers over the partitions. With this many, a worker has its \
                         partitions to itself, and a slow job holds them up.";
-            notes.push(text.to_owned());
+            notes.push(ReservationKind::Workers.because(text.to_owned()));
         }
         _ => {}
     }

@@ -41,7 +41,13 @@ pub struct QueueRecord {
     /// The findings, in a few sentences.
     pub answer: String,
     /// Caveats, most important first.
-    pub notes: Vec<String>,
+    #[serde(
+        flatten,
+        serialize_with = "trial_reports::write_notes",
+        deserialize_with = "trial_reports::read_notes"
+    )]
+    #[cfg_attr(feature = "schemars", schemars(with = "trial_reports::StoredNotes"))]
+    pub notes: Vec<Reservation>,
     /// The effective settings.
     pub settings: Vec<BenchSetting>,
     /// The contenders that were measured to the end.

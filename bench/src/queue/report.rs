@@ -3,7 +3,7 @@
 use trial_reports::layout::{Block, Column, Grid, Section, Table, ToHtml, strip};
 use trial_reports::{
     Answer, BENCH_STYLE, MARKDOWN_FILE, PAGE_FILE, Page, Part, ReportFiles, Tolerance, Verdict,
-    latency_chart, settings_section, with_verdict,
+    latency_chart, note_in_words, settings_section, with_verdict,
 };
 use trial_text::format::{count, precise_span};
 
@@ -44,7 +44,7 @@ impl QueueRecord {
         let answer = self.answer(tolerance);
         let mut out = format!("{}\n{}\n\n{}\n", answer.subject, self.work, answer.table);
         for note in &self.notes {
-            out += &format!("note: {note}\n");
+            out += &format!("note: {}\n", note_in_words(note));
         }
 
         let headline = answer.happened.concat();
@@ -72,7 +72,7 @@ impl QueueRecord {
         let mut answer = Answer::measured(self.targets(), vec![with_verdict(self.verdict, &self.answer)]);
         answer.add_reservations(self.verdict, &self.reservations, tolerance);
         answer.context.paragraph("work", &self.work);
-        answer.notes.paragraphs("note", &self.notes);
+        answer.notes.paragraphs("note", self.notes.iter().map(note_in_words));
 
         let names = self.contenders.iter().map(|contender| contender.kind.name().to_owned());
         let mut rows = vec![Vec::from_iter([String::new()].into_iter().chain(names))];

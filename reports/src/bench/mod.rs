@@ -36,7 +36,7 @@ pub use files::{BENCH_FILES, INTERVAL_LOGS, bench_files, bench_json};
 pub use hlog::interval_logs;
 pub use import::from_run;
 pub use merge::{MergeError, SHARE, merge};
-pub use notes::{is_background, note_in_words};
+pub use notes::{StoredNotes, is_background, note_in_words, read_notes, write_notes};
 pub use packed::PackedHistogram;
 pub use page::{BENCH_STYLE, bench_html, settings_section};
 pub use pool::pooled;

@@ -8,7 +8,7 @@ use crate::{Fate, Reservation, ReservationKind};
 /// The notes, as JSON has them.
 #[derive(Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
-pub(super) struct StoredNotes {
+pub struct StoredNotes {
     /// Caveats, most important first. Examples: the client was the bottleneck, a run never became steady, or
     /// payloads were synthetic.
     notes: Vec<String>,
@@ -56,7 +56,11 @@ pub fn is_background(note: &Reservation) -> bool {
     matches!(note.kind, ModelError | SizesOnly | ZoneTraffic | RecordContents | Build)
 }
 
-pub(super) fn write<S: Serializer>(notes: &[Reservation], to: S) -> Result<S::Ok, S::Error> {
+/// Writes notes as [`StoredNotes`].
+///
+/// # Errors
+/// Those of the serializer.
+pub fn write_notes<S: Serializer>(notes: &[Reservation], to: S) -> Result<S::Ok, S::Error> {
     let typed =
         |note: &Reservation| StoredNote { kind: note.kind.name().to_owned(), what: note.what.clone() };
     let stored = StoredNotes {
@@ -66,7 +70,11 @@ pub(super) fn write<S: Serializer>(notes: &[Reservation], to: S) -> Result<S::Ok
     stored.serialize(to)
 }
 
-pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Reservation>, D::Error> {
+/// Reads notes from [`StoredNotes`].
+///
+/// # Errors
+/// Those of the deserializer.
+pub fn read_notes<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Reservation>, D::Error> {
     let StoredNotes { notes, typed_notes } = StoredNotes::deserialize(from)?;
     if typed_notes.len() != notes.len() {
         return Ok(notes.into_iter().map(migrate::note).collect());

@@ -39,7 +39,7 @@ pub struct BenchRecord {
     /// The answer, in one sentence.
     pub answer: String,
     /// The caveats that cannot change the verdict, most important first.
-    #[serde(flatten, serialize_with = "super::notes::write", deserialize_with = "super::notes::read")]
+    #[serde(flatten, serialize_with = "super::write_notes", deserialize_with = "super::read_notes")]
     #[cfg_attr(feature = "schemars", schemars(with = "super::notes::StoredNotes"))]
     pub notes: Vec<Reservation>,
     /// The effective settings.

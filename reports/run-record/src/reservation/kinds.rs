@@ -1,8 +1,13 @@
 //! The table of all kinds of warning and note. A row cannot be written without its [`Fate`].
 //!
-//! To add a warning or a note, add a row with its fate here. Then pass `KIND.because(sentence)` to `RunRecord::tell` in a
-//! run, to `TestRecord::add` in a test, or to `BenchRecord::tell` in a benchmark. The terminal, the page and the JSON then
-//! show it. A warning also needs a row in `docs/reference/verdicts.md`.
+//! To add a warning or a note, add a row with its fate here. Then pass `KIND.because(sentence)` on:
+//!
+//! - in a run, to `RunRecord::tell` in `sim/runner/src/record.rs`;
+//! - in a test, to `TestRecord::add`;
+//! - in a benchmark, to `BenchRecord::tell` in `sim/commands/src/bench/record.rs`;
+//! - in a comparison of queues, to the list in `bench/src/queue/answer.rs`, if it is a note.
+//!
+//! The terminal, the page and the JSON then show it. Any kind but a note also needs a row in `docs/reference/verdicts.md`.
 
 use serde::{Deserialize, Serialize};
 
@@ -172,12 +177,18 @@ kinds! {
     BusyPart "busy-part" Note "Add parts, each with a core of its own, or raise batch.size.",
     /// Only some parts of a split load fell behind.
     SlowPart "slow-part" Note,
+    /// The workers of a queue are too few for its jobs, or do not fit its partitions.
+    Workers "workers" Note,
+    /// The clients of a queue, which cannot be split into parts, had no CPU to spare.
+    BusyWorkers "busy-workers" Note,
+    /// A queue delivered jobs again that no worker had failed, or may do so.
+    JobsRepeated "jobs-repeated" Note,
 }
 
 impl ReservationKind {
     /// Creates a reservation of this kind.
     pub fn because(self, what: String) -> Reservation {
-        Reservation { kind: self, what }
+        Reservation { kind: self, what, concern: None }
     }
 
     /// Lists the kinds that `--allow` takes. A note needs no allowing.

@@ -61,7 +61,7 @@ pub struct Comparison {
     /// any side, the first opens with that.
     pub answers: Vec<String>,
     /// Caveats, such as simulated versus real time, overloaded runs or different loads.
-    #[serde(flatten, serialize_with = "super::notes::write")]
+    #[serde(flatten, serialize_with = "super::write_notes")]
     #[cfg_attr(feature = "schemars", schemars(with = "super::notes::StoredNotes"))]
     pub notes: Vec<crate::Reservation>,
     /// Settings that differ between sides.

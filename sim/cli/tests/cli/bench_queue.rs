@@ -64,6 +64,13 @@ fn a_consumer_group_uses_one_worker_per_partition() {
     assert_eq!([share.state, consumer.state], [RunState::Sustained, RunState::Overloaded]);
     assert_eq!(consumer.idle_hundredths / 10, 30);
 
+    let json: serde_json::Value = serde_json::from_str(&read("queue.json")).unwrap();
+    assert_eq!(
+        Vec::from_iter(record.notes.iter().map(|note| note.kind.name())),
+        ["workers", "model-error", "measurement"]
+    );
+    assert_eq!(json["typed_notes"][0], serde_json::json!({ "kind": "workers", "what": json["notes"][0] }));
+
     for shown in [summary, read("report.html").replace('\u{a0}', " "), read("trial-summary.md")] {
         for expected in ["in simulated time", "The consumer group fell behind", "3 of its 4 workers"] {
             assert!(shown.contains(expected), "{expected}: {shown}");

@@ -19,7 +19,7 @@ use trial_world::Engine;
 
 use super::args::Bench;
 use super::progress::TerminalProgress;
-use super::{preflight, report_folder, request};
+use super::{measurement_notes, preflight, report_folder, request};
 use crate::out::say;
 use crate::results::report;
 use crate::version::{self, Clients};
@@ -229,11 +229,12 @@ pub fn contend<E: Engine<Member>>(
 }
 
 fn record(plan: &QueuePlan, results: Results, started: Option<String>, verdict: Verdict) -> QueueRecord {
-    let Results { contenders, mut notes, reservations, settings } = results;
+    let Results { contenders, notes, reservations, settings } = results;
     let work = &plan.work;
+    let mut notes = measurement_notes(notes);
     notes.extend(queue::notes(work, &contenders));
     if started.is_some() {
-        notes.push(version::note(version::PROFILE, Clients::Queues));
+        notes.push(ReservationKind::Build.because(version::note(version::PROFILE, Clients::Queues)));
     }
 
     QueueRecord {
