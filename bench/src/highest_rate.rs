@@ -195,21 +195,7 @@ mod tests {
     fn run(rate: u64) -> BenchRun {
         let mut load = LoadResult { acked_records: rate, ..LoadResult::default() };
         load.produce.record_n(rate * 1_000_000, rate);
-        BenchRun {
-            name: String::new(),
-            state: RunState::Sustained,
-            warmup_ns: 0,
-            measured_ns: 1_000_000_000,
-            loads: vec![load],
-            client_cpu_ns: None,
-            throttled: None,
-            machines: Vec::new(),
-            clients: Vec::new(),
-            parts: Vec::new(),
-            varied: Default::default(),
-            cost: None,
-            probe: None,
-        }
+        BenchRun { measured_ns: 1_000_000_000, loads: vec![load], ..BenchRun::empty(RunState::Sustained) }
     }
 
     #[test]

@@ -531,18 +531,13 @@ impl<E: Engine<Member>> BenchSession<E> {
         let status = self.status(stage);
         let mut run = BenchRun {
             name: stage.name.clone(),
-            state: RunState::Sustained,
-            warmup_ns: 0,
             measured_ns: measured.0,
             loads: self.meter.end(&status),
             client_cpu_ns,
             throttled: self.meter.throttled(),
             machines: self.utilization(&start.brokers, measured),
             clients: self.utilization(&start.clients, measured),
-            parts: Vec::new(),
-            varied: Properties::new(),
-            cost: None,
-            probe: None,
+            ..BenchRun::empty(RunState::Sustained)
         };
 
         let threads = [Resource::ProducerThread, Resource::SenderThread, Resource::ConsumerThread];

@@ -96,19 +96,9 @@ mod tests {
     #[test]
     fn a_client_that_takes_half_the_machine_is_mentioned() {
         let run = BenchRun {
-            name: String::new(),
-            state: RunState::Sustained,
-            warmup_ns: 0,
             measured_ns: 10_000,
-            loads: Vec::new(),
             client_cpu_ns: Some(13_000),
-            throttled: None,
-            machines: Vec::new(),
-            clients: Vec::new(),
-            parts: Vec::new(),
-            varied: Default::default(),
-            cost: None,
-            probe: None,
+            ..BenchRun::empty(RunState::Sustained)
         };
         let answer =
             BenchAnswer { question: String::new(), answer: String::new(), runs: vec![run], best: Some(0) };

@@ -204,18 +204,11 @@ impl<'a> RabbitSession<'a> {
         let ending = self.stop(work, progress).await?;
         let mut run = BenchRun {
             name: stage.name.clone(),
-            state,
             warmup_ns: from.since(begun).0,
             measured_ns: measured.0,
             loads: results,
             client_cpu_ns,
-            throttled: None,
-            machines: Vec::new(),
-            clients: Vec::new(),
-            parts: Vec::new(),
-            varied: Default::default(),
-            cost: None,
-            probe: None,
+            ..BenchRun::empty(state)
         };
         if progress.is_interrupted() {
             run.state = RunState::Interrupted;

@@ -34,20 +34,16 @@ pub(crate) fn run(parts: &[Part<'_>]) -> BenchRun {
     let measured = if rates > 0.0 { (all as f64 * 1e9 / rates).round() as u64 } else { first.measured_ns };
     let state = |state| parts.iter().any(|part| part.run.state == state);
     let states = [RunState::Failed, RunState::Overloaded, RunState::Interrupted, RunState::Unsteady];
+    let worst = states.into_iter().find(|one| state(*one)).unwrap_or(RunState::Sustained);
     BenchRun {
         name: first.name.clone(),
-        state: states.into_iter().find(|one| state(*one)).unwrap_or(RunState::Sustained),
         warmup_ns: parts.iter().map(|part| part.offset.saturating_add(part.run.warmup_ns)).max().unwrap_or(0),
         measured_ns: measured,
         loads: (0..first.loads.len()).map(|load| self::load(parts, load)).collect(),
         client_cpu_ns: total_if_all(parts.iter().map(|part| part.run.client_cpu_ns)),
         throttled: parts.iter().filter_map(|part| part.run.throttled).reduce(crate::Throttled::longest),
-        machines: Vec::new(),
-        clients: Vec::new(),
-        parts: Vec::new(),
         varied: first.varied.clone(),
-        cost: None,
-        probe: None,
+        ..BenchRun::empty(worst)
     }
 }
 

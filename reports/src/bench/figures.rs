@@ -55,6 +55,25 @@ impl LoadResult {
 }
 
 impl BenchRun {
+    /// Creates a run that has no name, and has measured nothing.
+    pub fn empty(state: RunState) -> BenchRun {
+        BenchRun {
+            name: String::new(),
+            state,
+            warmup_ns: 0,
+            measured_ns: 0,
+            loads: Vec::new(),
+            client_cpu_ns: None,
+            throttled: None,
+            machines: Vec::new(),
+            clients: Vec::new(),
+            parts: Vec::new(),
+            varied: Default::default(),
+            cost: None,
+            probe: None,
+        }
+    }
+
     /// Converts a count into a rate over the measured time.
     pub fn per_second(&self, n: u64) -> f64 {
         if self.measured_ns == 0 { 0.0 } else { n as f64 * 1e9 / self.measured_ns as f64 }

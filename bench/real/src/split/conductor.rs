@@ -368,19 +368,5 @@ impl Drop for Conductor<'_> {
 
 /// A run that was interrupted before it had any figures.
 fn unmeasured(stage: &BenchStage) -> BenchRun {
-    BenchRun {
-        name: stage.name.clone(),
-        state: RunState::Interrupted,
-        warmup_ns: 0,
-        measured_ns: 0,
-        loads: Vec::new(),
-        client_cpu_ns: None,
-        throttled: None,
-        machines: Vec::new(),
-        clients: Vec::new(),
-        parts: Vec::new(),
-        varied: Default::default(),
-        cost: None,
-        probe: None,
-    }
+    BenchRun { name: stage.name.clone(), ..BenchRun::empty(RunState::Interrupted) }
 }
