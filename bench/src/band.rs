@@ -16,24 +16,19 @@
 //! percentile, which says how far another run of the same simulation would move it.
 
 use trial_client::producer::ProducerConfig;
-use trial_reports::{
-    Bands, BenchRun, Histogram, LatencyBand, LoadResult, Reservation, ReservationKind, RunBands, Spread,
-    words,
-};
+use trial_reports::{Bands, BenchRun, Histogram, LatencyBand, LoadResult, RunBands};
 use trial_scenarios::machines::Fleet;
-use trial_workloads::Pace;
 use trial_world::Resource;
 
-use crate::answer::{merged, throughput, was_reached};
+use crate::answer::{merged, was_reached};
 use crate::limits;
 use crate::load::Load;
-use crate::question::{BenchAnswer, BenchQuestion, Count};
+use crate::question::BenchAnswer;
 use crate::simulated::Setup;
 
 /// One line per band: its name, its two ends, then each run's measurement over its prediction, in ascending
 /// order. For a latency, all are factors on the uncertain part. The last line says how the bands held in a test.
 const ERRORS: &str = include_str!("errors.txt");
-const MORE: &str = "docs/accuracy.md gives its error, and `trial calibrate` fits it to your machines.";
 
 /// The utilization of any resource from which a cluster is near a limit.
 const NEAR_LIMIT_PERMILLE: u64 = 500;
@@ -246,62 +241,9 @@ pub fn bands(answer: &BenchAnswer, loads: &[Load], setup: &Setup) -> Bands {
     }
 }
 
-/// Says what a real cluster is expected to show in place of a simulated answer.
-pub fn note(question: &BenchQuestion, answer: &BenchAnswer, loads: &[Load], bands: &Bands) -> Reservation {
-    let note = |expected: &str| {
-        ReservationKind::ModelError.because(format!("These figures come from a model.{expected} {MORE}"))
-    };
-    let Some(run) = answer.runs.get(answer.best.unwrap_or(0)) else { return note("") };
-    let is_paced = run.loads.iter().all(|load| load.offered_per_1000_s.is_some());
-    let is_uneven = loads.iter().any(|load| matches!(load.pace, Pace::Stages(_) | Pace::Cycle(_)));
-    let expected = match question {
-        BenchQuestion::Count(Count { reads: true, .. }) => None,
-        _ if has_no_records(run) => None,
-        BenchQuestion::HighestRate { .. } if answer.best.is_some() => Some(expected_rate(run, bands)),
-        _ if (is_paced || is_uneven) && was_reached(run) => expected_latencies(run, bands),
-        // The mean of a ramp or a burst is not the cluster's limit.
-        _ if is_uneven => None,
-        _ => Some(expected_rate(run, bands)),
-    };
-    let tested = ERRORS.lines().next_back().unwrap_or_default();
-    let expected = expected.map(|what| format!(" Expect a real cluster to {what}. {tested}"));
-    note(&expected.unwrap_or_default())
-}
-
-/// A run that was interrupted before its first acknowledgement supports no forecast.
-pub(crate) fn has_no_records(run: &BenchRun) -> bool {
-    run.loads.iter().all(|load| load.acked_records == 0)
-}
-
-fn expected_rate(run: &BenchRun, bands: &Bands) -> String {
-    if limits::is_bound_by_application(run) {
-        return expected_throughput(run, bands);
-    }
-    let [faster, slower] = bands.p99;
-    format!(
-        "{}, and below that have {faster:.1} to {slower:.1} times the p99",
-        expected_throughput(run, bands)
-    )
-}
-
-pub(crate) fn expected_throughput(run: &BenchRun, bands: &Bands) -> String {
-    let [low, high] = bands.throughput.map(|factor| words::rate(throughput(run).records_per_s() * factor));
-    if limits::is_bound_by_application(run) {
-        return format!(
-            "stay below {high}, and maybe far below: the limit is a client's thread, which a real application also needs for its own work"
-        );
-    }
-    format!("reach {low} to {high}")
-}
-
-pub(crate) fn expected_latencies(run: &BenchRun, bands: &Bands) -> Option<String> {
-    let latencies = merged(run);
-    let range = |[low, high]: [f64; 2], ppm| {
-        let ns = latencies.percentile(ppm)? as f64;
-        Some(Spread { low_ns: (ns * low) as u64, high_ns: (ns * high) as u64 })
-    };
-    let p99 = range(bands.p99, 990_000).map(|range| format!(" and a p99 of {range}"));
-    Some(format!("have a p50 of {}{}", range(bands.p50, 500_000)?, p99.unwrap_or_default()))
+/// Says in a sentence how well the bands held in a test.
+pub(crate) fn track_record() -> &'static str {
+    ERRORS.lines().next_back().unwrap_or_default()
 }
 
 /// The model's errors in one figure.
@@ -390,19 +332,8 @@ mod tests {
         let regime = |state, permille: u64, replicas| {
             let resources = [(Resource::DiskBytes.key().to_owned(), permille)].into();
             let run = BenchRun {
-                name: String::new(),
-                state,
-                warmup_ns: 0,
-                measured_ns: 0,
-                loads: Vec::new(),
-                client_cpu_ns: None,
-                throttled: None,
                 machines: vec![MachineUse { resources, ..MachineUse::default() }],
-                clients: Vec::new(),
-                parts: Vec::new(),
-                varied: Default::default(),
-                cost: None,
-                probe: None,
+                ..BenchRun::empty(state)
             };
             LatencyDoubt::of(&run, &[], 1, replicas).regime
         };

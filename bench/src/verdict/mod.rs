@@ -3,6 +3,7 @@
 mod cause;
 mod comparison;
 mod decision;
+mod forecast;
 mod real_limit;
 #[cfg(test)]
 mod tests;
@@ -17,13 +18,15 @@ use trial_text::format::{counted, precise_span};
 use trial_workloads::Pace;
 
 use crate::answer::{merged, peak, throughput, was_reached};
+use crate::limits;
 use crate::plan::BenchPlan;
 use crate::question::{BenchQuestion, Count};
-use crate::{band, limits};
 use cause::Cause;
+use forecast::Forecast;
 
 pub use comparison::headline as sweep_headline;
 pub use decision::{RECORDS_MIN, decide, gaps, is_stopped};
+pub use forecast::model_note;
 
 /// The question of a benchmark, which its record has only in words.
 #[derive(Clone, Debug)]
@@ -275,7 +278,9 @@ fn notes(
     let mut notes = Vec::new();
     for note in &record.notes {
         match note.kind {
-            ReservationKind::ModelError => notes.extend(expectation(record, subject, asked)),
+            ReservationKind::ModelError => {
+                notes.extend(Forecast::of(record, subject, asked).as_ref().map(Forecast::in_brief));
+            }
             ReservationKind::RecordContents if is_compressed => notes.push(note_in_words(note)),
             ReservationKind::Build if was_busy => notes.push(note_in_words(note)),
             _ if is_background(note) || cause.is_some_and(|cause| cause.told.contains(note)) => {}
@@ -283,30 +288,4 @@ fn notes(
         }
     }
     notes
-}
-
-/// Says what a real cluster would show in place of the simulated one.
-fn expectation(record: &BenchRecord, subject: BenchSubject, asked: Option<&Asked>) -> Option<String> {
-    let bands = record.target.bands.as_ref()?;
-    let pooled = (subject == BenchSubject::TradeOff).then(|| record.pooled());
-    let record = pooled.as_ref().unwrap_or(record);
-    let run = record.runs.get(record.best.unwrap_or(0))?;
-    let is_uneven = asked.is_some_and(|asked| asked.is_uneven);
-    let is_paced = run.offered_per_s().is_some() || is_uneven;
-
-    let expected = match subject {
-        BenchSubject::Rates | BenchSubject::TradeOff if record.best.is_none() => return None,
-        BenchSubject::Reading => return None,
-        _ if band::has_no_records(run) => return None,
-        BenchSubject::Rates => band::expected_throughput(run, bands),
-        _ if is_paced && was_reached(run) => band::expected_latencies(run, bands)?,
-        _ if is_uneven => return None,
-        _ => band::expected_throughput(run, bands),
-    };
-    Some(match subject {
-        BenchSubject::Values | BenchSubject::TradeOff if !run.name.is_empty() => {
-            format!("With {}, expect a real cluster to {expected}.", run.name)
-        }
-        _ => format!("Expect a real cluster to {expected}."),
-    })
 }

@@ -252,3 +252,23 @@ fn a_timeout_fails_a_search_only_at_the_rate_that_it_reports() {
     assert_eq!(decided(1, "REQUEST_TIMED_OUT"), Verdict::Pass);
     assert_eq!([decided(0, "REQUEST_TIMED_OUT"), decided(1, "MESSAGE_TOO_LARGE")], [Verdict::Fail; 2]);
 }
+
+#[test]
+fn a_run_without_records_gets_no_forecast() {
+    let has_forecast = |run: BenchRun| {
+        let mut record = record(vec![run], "5");
+        let bands = json!({ "throughput": [0.5, 2.0], "p50": [0.5, 2.0], "p99": [0.5, 2.0] });
+        record.target.bands = serde_json::from_value(bands).unwrap();
+        let asked = asked(BenchQuestion::Latency);
+        record.tell(model_note(&record, &asked));
+
+        let (report, _) = verdict(&record, Some(&asked), &Tolerance::default());
+        [&record.notes[0].what, &report.answer.to_markdown()]
+            .map(|text| text.contains("Expect a real cluster"))
+    };
+    let interrupted = BenchRun { state: RunState::Interrupted, ..run(4, 3) };
+    assert_eq!(has_forecast(interrupted.clone()), [true, true]);
+
+    let idle = LoadResult { offered_per_1000_s: Some(1_000_000), ..LoadResult::default() };
+    assert_eq!(has_forecast(BenchRun { loads: vec![idle], ..interrupted }), [false, false]);
+}

@@ -3,7 +3,7 @@
 use trial_bench::plan::BenchPlan;
 use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::settings;
-use trial_bench::verdict::{Asked, decide, gaps, is_stopped};
+use trial_bench::verdict::{Asked, decide, gaps, is_stopped, model_note};
 use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchTarget, Reservation, ReservationKind, RunState};
 use trial_text::format::counted;
 
@@ -41,6 +41,7 @@ pub fn record(
     if answer.best.is_some_and(|best| answer.runs[best].state == RunState::Unsteady) {
         record.tell([ReservationKind::Unsteady.because(UNSTEADY.to_owned())]);
     }
+    let urgent_notes = record.notes.len();
     record.tell(remarks);
     record.tell(of_plan(bench, plan, &answer));
     record.runs = answer.runs;
@@ -63,6 +64,10 @@ pub fn record(
     }
     if plan.compares_codecs() && plan.contents.iter().all(|contents| contents.made_up) {
         record.answer += " The records are made up, so yours will compress differently.";
+    }
+
+    if let Some(note) = model_note(&record, &asked) {
+        record.notes.insert(urgent_notes, note);
     }
 
     record.lead_with_damage();

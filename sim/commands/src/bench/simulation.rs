@@ -43,7 +43,7 @@ pub(super) fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     progress.done();
 
     let bands = band::bands(&answer, &plan.loads, &setup);
-    let mut notes = vec![band::note(&plan.question, &answer, &plan.loads, &bands)];
+    let mut notes = Vec::new();
     let target = BenchTarget {
         kind: TargetKind::Simulated,
         name: format!("a simulated cluster of {} x {name}", plan.cluster.nodes),

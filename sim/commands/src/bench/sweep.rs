@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use tempfile::NamedTempFile;
-use trial_bench::band;
 use trial_bench::plan::{BenchPlan, ValueStyle};
 use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::trade_off::Goal;
@@ -234,7 +233,6 @@ fn concluded(bench: &Bench, plan: &BenchPlan, all: BenchRecord, goal: Goal) -> B
         if let Some(best) = answer.best.and_then(|best| bands.runs.get(best)) {
             (bands.p50, bands.p99) = (best.p50.factors, best.p99.factors);
         }
-        notes.insert(0, band::note(&plan.question, &answer, &plan.loads, bands));
         notes.extend(super::simulation::zone_note(&answer));
     }
 
