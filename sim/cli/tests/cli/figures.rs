@@ -290,7 +290,7 @@ fn the_commands_of_a_report_work_where_its_folder_is_moved() {
         line.unwrap_or_else(|| panic!("{output:?}"))
     };
 
-    for (source, report) in [("'my orders.toml'", "my-orders-1"), ("- < 'my orders.toml'", "stdin-1")] {
+    for (source, report) in [("'my orders.toml'", "my orders-1"), ("- < 'my orders.toml'", "stdin-1")] {
         let (home, elsewhere) = (folder("moved/it's home"), folder("moved/elsewhere").join("report"));
         std::fs::write(home.join("my orders.toml"), scenario).unwrap();
         let first = shell(&home, &format!("trial run {source}"));
