@@ -35,11 +35,6 @@ macro_rules! rendered_by {
 }
 rendered_by!(Phrase => phrase, Text => text, Block => block, [Block] => blocks, Section => section, Summary => summary);
 
-/// Renders blocks that stand outside a section, or inside a drawing.
-pub fn blocks_to_html<'a>(blocks: impl IntoIterator<Item = &'a Block>) -> String {
-    blocks.into_iter().map(Block::to_html).collect()
-}
-
 /// Like [`Block::html`], for a drawing that scrolls sideways on a narrow page.
 pub fn scrolling(drawing: &str) -> Block {
     Block::html(html! { div.scroll { (already_escaped(drawing)) } "\n" }.into())

@@ -11,7 +11,7 @@ mod length;
 pub(crate) use escape::{NOT_IN_XML, is_unprintable, quoted_parts, unmarked};
 pub use escape::{already_escaped, marked, printable, prose};
 pub use figures::{Tile, by_screen, strip, tiles};
-pub use html::{ToHtml, blocks_to_html, scrolling};
+pub use html::{ToHtml, scrolling};
 pub use length::Length;
 pub use trial_run_record::layout::*;
 

@@ -103,7 +103,6 @@ struct Job {
     stage: Stage,
     /// Set when the job begins, and again with each stage.
     deadline: Option<Time>,
-    is_awaited: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -198,14 +197,6 @@ impl TopicLog {
         place.map_or(Poll::Pending, |place| Poll::Ready(self.outcomes.remove(place).1))
     }
 
-    /// Drops a result that nobody will take. The write itself goes on.
-    pub fn forget(&mut self, ticket: Ticket) {
-        self.outcomes.retain(|(other, _)| *other != ticket);
-        for job in &mut self.jobs {
-            job.is_awaited &= job.ticket != ticket;
-        }
-    }
-
     /// Returns true if `conn` belongs to one of its clients.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.reader.owns(conn)
@@ -263,7 +254,7 @@ impl TopicLog {
                 Poll::Pending => Err(LogError::TimedOut),
             };
             self.writer.withdraw(job.ticket.0);
-            self.outcomes.extend(job.is_awaited.then_some((job.ticket, result)));
+            self.outcomes.push((job.ticket, result));
         }
     }
 
@@ -308,7 +299,7 @@ impl TopicLog {
     fn enqueue(&mut self, stage: Stage, entries: Vec<Entry>) -> Ticket {
         self.tickets += 1;
         let ticket = Ticket(WriteId(self.tickets));
-        self.jobs.push_back(Job { ticket, unsent: entries.into(), stage, deadline: None, is_awaited: true });
+        self.jobs.push_back(Job { ticket, unsent: entries.into(), stage, deadline: None });
         ticket
     }
 

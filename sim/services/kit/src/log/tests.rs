@@ -47,9 +47,6 @@ impl Node for Words {
                 self.waiting.push_back((conn, handler(&mut self.log, &request)));
             }
             Input::Closed { conn, .. } if !self.log.owns(conn) => {
-                for (_, ticket) in self.waiting.iter().filter(|(other, _)| *other == conn) {
-                    self.log.forget(*ticket);
-                }
                 self.waiting.retain(|(other, _)| *other != conn);
             }
             input => self.log.handle(now, input, io),

@@ -69,13 +69,3 @@ pub struct TaskView {
     /// The records since the task came to this instance.
     pub counts: Counts,
 }
-
-impl TaskView {
-    /// Returns the total lag in offsets, or `None` if a position or end offset is unknown.
-    pub fn lag(&self) -> Option<u64> {
-        self.inputs
-            .iter()
-            .map(|input| Some((input.end_offset? - input.position?).max(0).unsigned_abs()))
-            .sum()
-    }
-}

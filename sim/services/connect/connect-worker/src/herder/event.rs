@@ -60,20 +60,17 @@ pub struct RebalanceFigures {
     pub since: Option<Time>,
     /// The end of the last.
     pub last_completed_at: Option<Time>,
-    /// The time that all have taken.
-    pub time_total: Span,
-    /// The time that the longest has taken.
-    pub time_max: Span,
 }
 
 impl RebalanceFigures {
     /// Ends the rebalance in progress. Returns false if there is none.
     pub(super) fn complete(&mut self, now: Time) -> bool {
-        let Some(since) = self.since.take() else { return false };
+        if self.since.take().is_none() {
+            return false;
+        }
+
         self.completed += 1;
         self.last_completed_at = Some(now);
-        self.time_total += now.since(since);
-        self.time_max = self.time_max.max(now.since(since));
         true
     }
 }

@@ -19,7 +19,7 @@ use std::collections::VecDeque;
 
 use trial_client::network::Holdup;
 use trial_client::timeout;
-use trial_connect_api::{Connector, ConnectorType};
+use trial_connect_api::ConnectorType;
 use trial_node::{Input, Io, Now, OpenError, Span, Time};
 use trial_service_api::GroupMember;
 use trial_sorted::SortedMap;
@@ -137,11 +137,6 @@ impl Herder {
     /// Lists its tasks, also those that have failed or are stopping.
     pub fn tasks(&self) -> impl Iterator<Item = &Task> {
         self.tasks.values().map(|slot| &slot.task)
-    }
-
-    /// Lists its connectors that run.
-    pub fn connectors(&self) -> impl Iterator<Item = (&str, &dyn Connector)> {
-        self.connectors.iter().filter_map(|(job, slot)| Some((job.connector(), slot.instance.as_deref()?)))
     }
 
     /// Lists its connectors and tasks, each with the state that it last reported. One that is starting has none.

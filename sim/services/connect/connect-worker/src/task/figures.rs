@@ -17,22 +17,14 @@ pub struct TaskFigures {
     pub records_sent: u64,
     /// The partitions that a sink has now.
     pub partitions: u64,
-    /// The polls of a source that gave records, or the puts of a sink.
-    pub batches: u64,
-    /// The records in the largest of them.
+    /// The most records in one poll of a source, or in one put of a sink.
     pub batch_size_max: u64,
     /// The commits of offsets that succeeded.
     pub commits: u64,
     /// The commits that failed or timed out.
     pub commit_failures: u64,
-    /// The time of the commits that succeeded.
-    pub commit_time_total: Span,
-    /// The longest of them.
+    /// The time of the longest commit that succeeded.
     pub commit_time_max: Span,
-    /// The time of the puts that succeeded.
-    pub put_time_total: Span,
-    /// The longest of them.
-    pub put_time_max: Span,
     /// The transactions that an exactly-once source has committed.
     pub transactions: u64,
     /// The failed attempts at a record, retries included.
@@ -49,26 +41,20 @@ pub struct TaskFigures {
     pub dead_letter_requests: u64,
     /// Those of them that Kafka refused.
     pub dead_letter_failures: u64,
-    /// The wall clock at the last error, in milliseconds since 1970; 0 without one.
-    pub last_error_ms: i64,
 }
 
 impl TaskFigures {
     pub(super) fn count_batch(&mut self, records: usize) {
-        self.batches += 1;
         self.batch_size_max = self.batch_size_max.max(records as u64);
     }
 
     pub(super) fn count_commit(&mut self, time: Span) {
         self.commits += 1;
-        self.commit_time_total += time;
         self.commit_time_max = self.commit_time_max.max(time);
     }
 
-    pub(super) fn count_put(&mut self, records: usize, time: Span) {
+    pub(super) fn count_put(&mut self, records: usize) {
         self.count_batch(records);
         self.records_sent += records as u64;
-        self.put_time_total += time;
-        self.put_time_max = self.put_time_max.max(time);
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 
-use trial_node::Now;
 use trial_sorted::SortedSet;
 use trial_wire::TopicName;
 
@@ -46,11 +45,10 @@ impl Status {
     }
 
     /// Counts the error of one record. The record is skipped if `is_tolerated`, and otherwise the task fails.
-    pub fn record_failed(&mut self, now: Now, failure: Failure, is_tolerated: bool, is_logged: bool) {
+    pub fn record_failed(&mut self, failure: Failure, is_tolerated: bool, is_logged: bool) {
         self.figures.record_failures += 1;
         self.figures.record_errors += 1;
         self.figures.errors_logged += u64::from(is_logged);
-        self.figures.last_error_ms = now.wall_ms;
 
         if is_tolerated {
             self.figures.records_skipped += 1;

@@ -132,7 +132,7 @@ impl SinkRun {
     /// Returns true while Java's thread would be inside a converter, a `put` or the producer's `send`.
     fn is_blocked(&self) -> bool {
         !self.unconverted.is_empty()
-            || matches!(self.put, Put::Running { .. })
+            || matches!(self.put, Put::Running)
             || self.dead_letters.as_ref().is_some_and(DeadLetters::is_blocked)
     }
 
@@ -293,7 +293,7 @@ impl SinkRun {
             _ if self.is_blocked() => None,
             _ if self.consumer.has_events() => Some(now.mono),
             Put::Backoff { until } => timeout::first([Some(until), self.next_commit()]),
-            Put::Idle | Put::Running { .. } => self.next_commit(),
+            Put::Idle | Put::Running => self.next_commit(),
         };
 
         timeout::first([

@@ -15,9 +15,7 @@ use crate::task::{Failure, Stage};
 pub(super) enum Put {
     /// It is empty, or still grows.
     Idle,
-    Running {
-        since: Time,
-    },
+    Running,
     /// The sink has failed retriably, and gets it again.
     Backoff {
         until: Time,
@@ -31,7 +29,7 @@ impl SinkRun {
 
         let is_due = match self.put {
             Put::Idle => self.unconverted.is_empty(),
-            Put::Running { .. } => false,
+            Put::Running => false,
             Put::Backoff { until } => until <= now.mono,
         };
         if is_due && !status.is_ending() {
@@ -39,12 +37,12 @@ impl SinkRun {
                 self.end_batch(true);
             } else {
                 self.task.put(now, &self.batch, io);
-                self.put = Put::Running { since: now.mono };
+                self.put = Put::Running;
             }
         }
         self.take_put_result(now, status);
 
-        if status.is_ending() && !matches!(self.put, Put::Running { .. }) {
+        if status.is_ending() && !matches!(self.put, Put::Running) {
             self.unconverted.clear();
             self.end_batch(false);
         }
@@ -76,23 +74,25 @@ impl SinkRun {
                     self.originals.push(consumed);
                 }
                 Ok(None) => {}
-                Err(failure) => self.report(now, consumed, *failure, status),
+                Err(failure) => self.report(consumed, *failure, status),
             }
         }
     }
 
     /// Skips a record or fails the task. As in Kafka, the dead letter queue gets the record either way.
-    fn report(&mut self, now: Now, consumed: Consumed, failure: Failure, status: &mut Status) {
+    fn report(&mut self, consumed: Consumed, failure: Failure, status: &mut Status) {
         let failure = Failure { record: Some((consumed.origin.clone(), consumed.offset)), ..failure };
         if let Some(letters) = &mut self.dead_letters {
             letters.report(consumed, &failure, &mut status.figures);
         }
         let errors = self.pipeline.errors;
-        status.record_failed(now, failure, errors.is_tolerant, errors.is_logged);
+        status.record_failed(failure, errors.is_tolerant, errors.is_logged);
     }
 
     fn take_put_result(&mut self, now: Now, status: &mut Status) {
-        let Put::Running { since } = self.put else { return };
+        if !matches!(self.put, Put::Running) {
+            return;
+        }
         let Poll::Ready(result) = self.task.put_result() else { return };
 
         match result {
@@ -101,10 +101,10 @@ impl SinkRun {
                     let failure =
                         Failure { class: self.task_class, ..Failure::new(Stage::TaskPut, error, now) };
                     if status.failure.is_none() {
-                        self.report(now, self.originals[index].clone(), failure, status);
+                        self.report(self.originals[index].clone(), failure, status);
                     }
                 }
-                status.figures.count_put(self.batch.len(), now.mono.since(since));
+                status.figures.count_put(self.batch.len());
                 self.end_batch(status.failure.is_none());
             }
             Err(error) => match error.retry_after {

@@ -46,7 +46,7 @@ impl SourceRun {
             Poll::Pending => Sending::Held,
             Poll::Ready(Ok(true)) => self.produce(now, io, timestamp, status),
             Poll::Ready(Ok(false)) => Sending::Dropped,
-            Poll::Ready(Err(failure)) => self.skip_or_fail(now, *failure, status),
+            Poll::Ready(Err(failure)) => self.skip_or_fail(*failure, status),
         };
         let was_sent = match sending {
             Sending::Held => return false,
@@ -71,9 +71,9 @@ impl SourceRun {
         true
     }
 
-    fn skip_or_fail(&mut self, now: Now, failure: Failure, status: &mut Status) -> Sending {
+    fn skip_or_fail(&mut self, failure: Failure, status: &mut Status) -> Sending {
         let errors = self.pipeline.errors;
-        status.record_failed(now, failure, errors.is_tolerant, errors.is_logged);
+        status.record_failed(failure, errors.is_tolerant, errors.is_logged);
         if errors.is_tolerant { Sending::Dropped } else { Sending::Held }
     }
 
@@ -193,7 +193,7 @@ impl SourceRun {
         let failure =
             Failure::new(Stage::KafkaProduce, kafka_error(format!("write to {}", &*topic.0), error), now);
         if self.transactions().is_none() {
-            return self.skip_or_fail(now, failure, status);
+            return self.skip_or_fail(failure, status);
         }
         status.fail(failure);
         Sending::Held
