@@ -664,3 +664,22 @@ fn faults_are_moved_in_time_and_onto_other_roles() {
     moved("a leader that is the controller", leader, "broker-3", "broker-3");
     table.check("moved-faults");
 }
+
+#[test]
+fn a_fault_strikes_a_zone_only_with_several_hosts_and_beside_a_survivor() {
+    let cluster = "cluster = { nodes = 6, racks = ['a', 'a', 'a', 'b', 'b', 'c'] }";
+    let scenario = read(&SCENARIO.replace("cluster = { nodes = 3 }", cluster));
+
+    for (brokers, zones) in [
+        (&[1, 2, 3][..], Some("every broker in zone a")),
+        (&[4, 5], Some("every broker in zone b")),
+        (&[1, 4, 6], Some("across the zones a, b and c")),
+        (&[1, 2], None),
+        (&[6], None),
+        (&[1, 2, 3, 4, 5, 6], None),
+    ] {
+        let hosts = brokers.iter().map(|number| format!("broker-{number}")).collect();
+        let fault = FaultSpan { hosts, ..fault(9, 20, &[]) };
+        assert_eq!(placement::zones_struck(&scenario.cluster, &fault).as_deref(), zones, "{brokers:?}");
+    }
+}
