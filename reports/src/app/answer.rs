@@ -34,7 +34,9 @@ impl TestRecord {
             self.promise,
             self.extent()
         ));
+        answer.notes.paragraphs("timing", self.repeatability());
         answer.next.commands("repeat", &self.repeat);
+        answer.next.commands("smallest", self.repetition.iter().flat_map(|again| &again.smallest));
         Answer {
             subject: self.app.clone(),
             verdict: Some(Badge::of(self.verdict, self.qualification())),

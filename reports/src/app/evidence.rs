@@ -6,7 +6,10 @@ use trial_text::format::seconds;
 use super::{HarmRecord, TryRecord};
 use crate::layout::{Block, Cell, Column, Row, Table, Text};
 
-/// Lays out the events and the requests by time. Each host has a column, and the faults have the last.
+/// Lays out the events, the requests and the application's lines by time. Each host has a column, and the events have the last.
+///
+/// Under the scheduler, the lines of one instant come before the requests that leave then, and a fault that a request sets off
+/// comes after it. The sort keeps that order.
 pub(super) fn timeline(case: &TryRecord) -> Vec<Block> {
     if case.events.is_empty() {
         return Vec::new();
@@ -30,7 +33,15 @@ pub(super) fn timeline(case: &TryRecord) -> Vec<Block> {
         let class = if Some(event.at_ns) == case.fault_ns { "fault" } else { "" };
         row(event.at_ns, class, hosts.len(), Text::from(&event.what))
     });
-    let mut rows = Vec::from_iter(requests.chain(events));
+    let lines = case.log.iter().map(|line| {
+        row(
+            line.at_ns,
+            "line",
+            hosts.len(),
+            Text::from(format!("{} printed ", line.host)).and(Text::code(&line.text)),
+        )
+    });
+    let mut rows = Vec::from_iter(lines.chain(requests).chain(events));
     rows.stable_sort_by_key(|(at_ns, _)| *at_ns);
 
     let mut columns = vec![Column::figures("simulated time")];
@@ -38,7 +49,7 @@ pub(super) fn timeline(case: &TryRecord) -> Vec<Block> {
     columns.push(Column::words("event"));
     let table = Table { class: "course", columns, rows: rows.into_iter().map(|(_, row)| row).collect() };
 
-    let note = "Only the requests around the fault and after the application's return are shown, without heartbeats and empty fetches.";
+    let note = "Only the requests and lines around the fault and after the application's return are shown, without heartbeats and empty fetches.";
     let mut blocks = vec![Block::Subheading("Requests and events".into()), Block::Table(table)];
     blocks.extend((!hosts.is_empty()).then(|| Block::note(note)));
     blocks

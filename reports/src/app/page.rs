@@ -20,6 +20,7 @@ const STYLE: &str = "\
 #cases .strip { margin-top: 12px; }
 table.course, .harmed { width: 100%; min-width: 620px; }
 .course td:first-child { white-space: nowrap; }
+.course .line code { white-space: pre-wrap; overflow-wrap: anywhere; color: var(--label); }
 .course .fault td { background: var(--soft); color: var(--bad); font-weight: 600; }
 .harmed .input td { background: var(--soft); }
 .harmed td:last-child code { white-space: pre-wrap; overflow-wrap: anywhere; }
@@ -108,8 +109,12 @@ impl TestRecord {
             ]);
         }
 
-        let note = "Each test case has a new cluster. `no-faults` is the control run. Repeating a test case injects \
-                    the same fault at the same request, but the application's own timing may differ.";
+        let timing = if cases.iter().all(|case| case.trace_hash.is_some()) {
+            "The seed decides the order of the application's threads."
+        } else {
+            "Repeating a test case injects the same fault at the same request, but the application's own timing may differ."
+        };
+        let note = format!("Each test case has a new cluster. `no-faults` is the control run. {timing}");
         let mut blocks = vec![Block::Table(table), Block::note(note)];
         blocks.extend(Block::left_out(self.tries.len(), CASES_MAX, RECORD_FILE));
         blocks.push(strip(&[("real time", &span(self.wall_ns)), ("commit", &self.commit)]));

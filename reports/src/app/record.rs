@@ -29,7 +29,7 @@ pub struct TestRecord {
     /// The name and release of the real brokers on which the tries ran; absent if they were simulated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub brokers: Option<String>,
-    /// The reason why those tries ran on the real clock, and so will not repeat exactly.
+    /// The reason why the seeded scheduler could not hold the application, so that its tries will not repeat exactly.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why_real_clock: Option<String>,
     /// The verdict.
@@ -47,6 +47,9 @@ pub struct TestRecord {
     pub mistake: Option<String>,
     /// The command that repeats the most telling failed try.
     pub repeat: Option<String>,
+    /// A second run of that try; absent if there was none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repetition: Option<Repetition>,
     /// The position of that try in `tries`.
     #[serde(skip)]
     pub leading: Option<usize>,
@@ -73,6 +76,22 @@ pub struct TestRecord {
     pub wall_ns: u64,
 }
 
+/// A second run of a failed try under the seeded scheduler, in another environment.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct Repetition {
+    /// True if it had the same trace hash.
+    pub is_exact: bool,
+    /// True if it failed in the same way.
+    pub has_failed: bool,
+    /// The first statement or HTTP request that got another answer, if the runs agreed until then.
+    pub different_answer: Option<String>,
+    /// The fewest inputs with which Trial saw the same failure, if that is fewer than the test had.
+    pub fewest_records: Option<usize>,
+    /// The command that shows it with those.
+    pub smallest: Option<String>,
+}
+
 /// The search with combined faults. Of its tries, only the failed ones and the one with the longest stall are listed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
@@ -96,6 +115,8 @@ pub struct TryRecord {
     pub about: String,
     /// The cluster's seed.
     pub seed: u64,
+    /// The order of threads, for `--orders`. Each after the first also varies the cluster's seed.
+    pub order: u64,
     /// The outcome.
     pub outcome: TryOutcome,
     /// The harm and its moment, or the reason why the try shows nothing.
@@ -128,11 +149,13 @@ pub struct TryRecord {
     pub events: Vec<TryEvent>,
     /// The requests around the fault, if the try failed.
     pub requests: Vec<RequestRecord>,
+    /// The application's lines around the fault, if the try failed under the seeded scheduler.
+    pub log: Vec<OutputLine>,
     /// The last lines of the application's output.
     pub output: Vec<OutputLine>,
     /// The path of the recording, for `trial why` and `trial inspect`.
     pub session: Option<PathBuf>,
-    /// The hash of all messages, if the application took turns with real brokers. The same try then has the same hash.
+    /// The hash of all messages, if the application ran under the seeded scheduler. It covers its databases and its HTTP too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trace_hash: Option<String>,
     /// The simulated time that the try took.

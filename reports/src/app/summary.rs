@@ -27,11 +27,10 @@ impl TestRecord {
             Length::Brief => self.add_first_limits(&mut out),
             Length::Full => self.add_details(&mut out),
         }
-        if let Some(why) = &self.why_real_clock {
-            out.paragraph("real time", &format!("This will not repeat exactly: {why}."));
+        if length == Length::Full || self.brokers.is_some() {
+            let last = self.leading_case().or(self.tries.last());
+            out.each("trace hash", last.and_then(|case| case.trace_hash.as_ref()));
         }
-        let last = self.leading_case().or(self.tries.last());
-        out.each("trace hash", last.and_then(|case| case.trace_hash.as_ref()));
 
         answer.tell(&mut out, &[Next]);
         out.each("report", self.report.as_ref().map(|page| page.display()));

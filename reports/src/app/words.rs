@@ -46,10 +46,38 @@ impl TestRecord {
         numbered.into_iter().map(|(_, case)| case).collect()
     }
 
-    /// Names a test case, with its seed if it ran with several.
+    /// Names a test case, with its seed and its order of threads if it ran with several.
     pub(super) fn title(&self, case: &TryRecord) -> String {
-        let has_one_seed = self.tries.iter().all(|other| other.name != case.name || other.seed == case.seed);
-        if has_one_seed { case.name.clone() } else { format!("{}, seed {}", case.name, case.seed) }
+        let alike = || self.tries.iter().filter(|other| other.name == case.name);
+        let mut title = case.name.clone();
+        if alike().any(|other| other.seed != case.seed) {
+            title += &format!(", seed {}", case.seed);
+        }
+        if alike().any(|other| other.order != case.order) {
+            title += &format!(", order {}", case.order);
+        }
+        title
+    }
+
+    /// Says whether another run would be the same, as far as Trial has seen that.
+    pub(super) fn repeatability(&self) -> Option<String> {
+        if let Some(why) = &self.why_real_clock {
+            return Some(format!(
+                "This will not repeat exactly, because the scheduler cannot hold the application: {why}."
+            ));
+        }
+
+        let again = self.repetition.as_ref()?;
+        if again.is_exact {
+            return Some("This failure repeats exactly: a second run had the same trace hash.".to_owned());
+        }
+        let outcome = if again.has_failed { "failed too" } else { "did not fail in this way" };
+        let cause = match &again.different_answer {
+            Some(statement) => format!("The first answer that differed was that to `{statement}`."),
+            None => "Something outside the schedule differs between runs, such as a file or a process id."
+                .to_owned(),
+        };
+        Some(format!("A second run took another course, and {outcome}. {cause}"))
     }
 
     /// Says how many test cases the verdict rests on: `in 2 of 17 test cases`.

@@ -24,26 +24,23 @@ fn main() -> Result<(), Box<dyn Error>> {
         fs::write(out.join("go.so"), [])?;
     }
 
-    let turns = [
-        "blocking",
-        "channel",
-        "files",
-        "folders",
-        "forks",
-        "locks",
-        "scheduler",
-        "sockets",
-        "start",
-        "threads",
-        "time",
-    ]
-    .map(|name| format!("preload/turns/{name}.c"));
+    let mut turns = Vec::new();
+    for entry in fs::read_dir("preload/turns")? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|extension| extension == "c") {
+            turns.push(path.display().to_string());
+        }
+    }
+    // The library's bytes must not depend on the order of a folder.
+    #[allow(clippy::disallowed_methods, reason = "a build script is not part of the binary")]
+    turns.sort();
+
     let libraries: [(&str, &[&str]); 5] = [
         ("clock.so", &clock),
         ("writes.so", &["preload/writes.c"]),
         ("ports.so", &["preload/ports.c"]),
         ("server.so", &["preload/server.c"]),
-        ("turns.so", &turns.each_ref().map(String::as_str)),
+        ("turns.so", &Vec::from_iter(turns.iter().map(String::as_str))),
     ];
 
     let is_known_cpu = is("CARGO_CFG_TARGET_ARCH", "x86_64") || is("CARGO_CFG_TARGET_ARCH", "aarch64");

@@ -30,7 +30,7 @@ use crate::script::{Player, Strike};
 use crate::share_group::ShareGroup;
 use crate::stall_limit::{self, StallLimit};
 use crate::tries::{Script, Try, WriteRates};
-use crate::{Outside, TestPlan, account, client_bugs, evidence, warnings, words};
+use crate::{Outside, Schedule, TestPlan, account, client_bugs, evidence, warnings, words};
 
 /// A varied run has another date, hour and minute, so that no time in an output passes for a result.
 const VARIED_CLOCK: Span = Span::from_secs(26 * 3600 + 7 * 60);
@@ -98,7 +98,7 @@ pub(crate) fn attempt(
     match baseline.and_then(|usual| real_time::doubt(shared.plan, usual, record.outcome, findings, seen)) {
         Some(Doubt::Repeat) => {
             (shared.oversight.notice)(Oddity::NeedsRealTime, &[]);
-            let plan = &TestPlan { speed: 1, ..shared.plan.clone() };
+            let plan = &TestPlan { speed: 1, schedule: Schedule::Off, ..shared.plan.clone() };
             let mut again = attempt(Shared { plan, ..shared }, it, baseline, session)?;
             // A race need not come again, but a lease that has ended in real time explains the first outcome.
             if seen.has_hurried_call && !again.record.outcome.is_failure() {
@@ -133,7 +133,8 @@ fn attempt_once(
     let began = Instant::now();
     let is_varied = it.script == Script::Calm { is_varied: true };
     let setup = ClusterSetup {
-        seed: it.seed,
+        seed: it.seed.wrapping_add(it.order - 1),
+        is_repetition: it.is_repetition,
         is_as_written: it.script == Script::AsWritten,
         has_faults: !matches!(it.script, Script::Calm { .. }),
         clock_shift: if is_varied { VARIED_CLOCK } else { Span::ZERO },
@@ -170,6 +171,9 @@ fn attempt_once(
     events.extend(seen.events.iter().cloned());
     events.stable_sort_by_key(|event| event.at_ns);
     let caught = &findings.caught;
+    let rows = caught.delivered.outputs.iter().filter(|output| output.place.is_none());
+    let mut rows = Vec::from_iter(rows.filter_map(|row| row.id.as_ref()));
+    rows.stable_sort();
     let mut record = TryRecord {
         inputs: (caught.delivered.inputs.len() + caught.offers.iter().filter(|it| it.is_accepted).count())
             as u64,
@@ -181,7 +185,7 @@ fn attempt_once(
         events,
         output: seen.output.clone(),
         session: session.map(Path::to_owned),
-        trace_hash: shared.plan.takes_turns().then(|| cluster.trace_hash.clone()),
+        trace_hash: shared.plan.takes_turns().then(|| seen.transcript.hash(&cluster.trace_hash, &rows)),
         simulated_ns,
         wall_ns: began.elapsed().as_nanos() as u64,
         ..blank_record(shared.plan, it)
@@ -208,6 +212,7 @@ fn attempt_once(
     }
     if record.outcome.is_failure() {
         record.requests = evidence::requests_around(&seen.requests, &record);
+        record.log = evidence::lines_around(&seen.log, &record);
     }
     if is_overloaded && record.outcome == TryOutcome::Stuck {
         return Err(Halt::because(trial_real_broker_run::TOO_SLOW));
@@ -218,7 +223,13 @@ fn attempt_once(
 
 /// Describes a try that has shown nothing yet.
 pub(crate) fn blank_record(plan: &TestPlan, it: &Try) -> TryRecord {
-    TryRecord { name: it.name.clone(), about: words::about(plan, it), seed: it.seed, ..TryRecord::default() }
+    TryRecord {
+        name: it.name.clone(),
+        about: words::about(plan, it),
+        seed: it.seed,
+        order: it.order,
+        ..TryRecord::default()
+    }
 }
 
 fn find(rig: &mut Rig<'_>, input: &[Prepared], it: &Try) -> Result<Findings, Halt> {

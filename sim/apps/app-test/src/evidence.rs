@@ -1,7 +1,7 @@
 //! Picks what the report shows of a failed try.
 
 use trial_promises::{Entry, Harm, shown};
-use trial_reports::app::{HarmRecord, RequestRecord, ShownRecord, TryRecord};
+use trial_reports::app::{HarmRecord, OutputLine, RequestRecord, ShownRecord, TryRecord};
 
 /// The number of examples in words for each kind of harm.
 const EXAMPLES: usize = 5;
@@ -10,6 +10,8 @@ const CASES: usize = 20;
 const OUTPUTS_MAX: usize = 6;
 /// The number of requests before the fault and after it. The application's return gets twice as many, for its start.
 const REQUESTS: usize = 12;
+/// The same for the application's own lines.
+const LINES: usize = 25;
 
 /// Sums up harms that are sorted by kind.
 pub(crate) fn harms(harms: &[Harm]) -> Vec<HarmRecord> {
@@ -41,13 +43,27 @@ fn records(harm: &Harm) -> Vec<ShownRecord> {
 
 /// Picks the requests just before and after the fault, and the first ones after its downtime.
 pub(crate) fn requests_around(all: &[crate::rig::Exchange], tried: &TryRecord) -> Vec<RequestRecord> {
-    let Some(fault_ns) = tried.fault_ns else { return Vec::new() };
-    let [fault, back] = [0, tried.downtime_ns.unwrap_or(0)]
-        .map(|later| all.partition_point(|request| request.line.at_ns <= fault_ns + later));
+    around(all, |request| request.line.at_ns, REQUESTS, tried).map(|request| request.line.clone()).collect()
+}
 
-    let is_near = |index: &usize| {
-        (fault.saturating_sub(REQUESTS)..fault + REQUESTS).contains(index)
-            || (back..back + 2 * REQUESTS).contains(index)
-    };
-    (0..all.len()).filter(is_near).map(|index| all[index].line.clone()).collect()
+/// Picks the application's lines in the same way.
+pub(crate) fn lines_around(all: &[OutputLine], tried: &TryRecord) -> Vec<OutputLine> {
+    around(all, |line| line.at_ns, LINES, tried).cloned().collect()
+}
+
+fn around<'a, T>(
+    all: &'a [T],
+    at_ns: fn(&T) -> u64,
+    count: usize,
+    tried: &TryRecord,
+) -> impl Iterator<Item = &'a T> {
+    let mut places = Vec::new();
+    if let Some(fault_ns) = tried.fault_ns {
+        let [fault, back] = [0, tried.downtime_ns.unwrap_or(0)]
+            .map(|later| all.partition_point(|item| at_ns(item) <= fault_ns + later));
+        places = vec![fault.saturating_sub(count)..fault + count, back..back + 2 * count];
+    }
+
+    let is_near = move |index: &usize| places.iter().any(|place| place.contains(index));
+    (0..all.len()).filter(is_near).map(|index| &all[index])
 }

@@ -13,7 +13,8 @@
 //! the cluster, ports and processes of a try. Tries run side by side, unless they disturb each other, as
 //! through a fixed port.
 //!
-//! An application that waits for another service looks idle. So if it has a TCP connection to anything but
+//! Where it can, the application *takes turns* under the seeded scheduler, so that a try repeats (`sweep::schedule`, `rig::turns`).
+//! Otherwise it runs freely, on a clock that skips while it is idle. One that waits for another service looks idle too. So if it has a TCP connection to anything but
 //! the cluster and the proxies, or its tries share a database without a proxy, its clock runs at most 10 times as fast. If its waits do not
 //! follow the skips, the test starts again on the real clock. `real_time` keeps a database's or a service's own clock from making a try red.
 //!
@@ -55,6 +56,7 @@ mod subject;
 mod sweep;
 #[cfg(test)]
 mod timeline;
+mod transcript;
 mod tries;
 mod verdict;
 mod warnings;
@@ -70,6 +72,7 @@ pub use rig::DEFAULT_CLUSTER;
 pub use secrets::{Secrets, is_plain_header};
 pub use subject::values::wrong_values;
 pub use subject::{ReadText, Subject};
+pub use sweep::Schedule;
 pub use trial_process::{Keeper, keep};
 pub use trial_promises::{Comparison, IdSource, Promise};
 use trial_reports::app::{PlannedTry, TestRecord, TryRecord};
@@ -104,6 +107,13 @@ pub enum Progress<'a> {
         tries: u64,
         /// The time that it has left.
         left: std::time::Duration,
+    },
+    /// A failure is being repeated, to see whether it comes out the same.
+    Repeating,
+    /// A failure is being tried with fewer inputs.
+    ShrinkingInput {
+        /// Their number in this try.
+        records: usize,
     },
     /// A failed chain of faults is being shortened.
     Shrinking {

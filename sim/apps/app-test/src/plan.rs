@@ -1,7 +1,7 @@
 //! The description of a test: the application, its promise, its input and the tries to make.
 
 use std::num::NonZeroUsize;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 
 use bytes::Bytes;
@@ -15,7 +15,7 @@ use trial_scenarios::ports::PortPlan;
 use trial_user_files::OutputFolder;
 use trial_workloads::UserSchema;
 
-use crate::{HttpTarget, Outside};
+use crate::{HttpTarget, Outside, Schedule};
 
 /// Everything that `trial test` was asked.
 #[derive(Clone, Debug)]
@@ -72,6 +72,8 @@ pub struct TestPlan {
     pub jobs: Option<NonZeroUsize>,
     /// The highest speed of the application's clock, from 1 (the real clock) to [`SPEED_MAX`](crate::SPEED_MAX).
     pub speed: u32,
+    /// The use of the seeded scheduler.
+    pub schedule: Schedule,
     /// The report that gets the recordings. Without it, none is kept.
     pub sessions: Option<OutputFolder>,
     /// The way to start the process that ends the application if Trial dies.
@@ -94,9 +96,9 @@ pub(crate) enum Drive {
 }
 
 impl TestPlan {
-    /// Returns true if the application runs under the seeded scheduler of its real brokers.
+    /// Returns true if the application runs under the seeded scheduler.
     pub(crate) fn takes_turns(&self) -> bool {
-        self.real.as_ref().is_some_and(|it| it.is_seeded())
+        matches!(self.schedule, Schedule::On(_))
     }
 
     pub(crate) fn drive(&self) -> Drive {
@@ -311,6 +313,8 @@ pub struct Selection {
     pub seed: u64,
     /// The number of consecutive seeds for the try `scenario`, at least 1.
     pub seeds: u64,
+    /// The orders of threads under which each try is made, from 1 on. The later ones follow only if all tries pass the first.
+    pub orders: RangeInclusive<u64>,
     /// Ends the test at the first failure if true.
     pub fails_fast: bool,
     /// The real time from the start of the test until which to search.

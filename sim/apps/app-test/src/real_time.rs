@@ -51,7 +51,7 @@ pub(crate) fn doubt(
         return None;
     }
 
-    let is_fast = seen.follows_clock() == Some(true) && !plan.takes_turns();
+    let is_fast = seen.follows_clock() == Some(true) && plan.real.is_none();
     let may_come_later = |kind| matches!(kind, HarmKind::Lost | HarmKind::Partial);
     let Caught { harms, unreached, stall, .. } = &findings.caught;
     // Without `--max-stall`, any other failure is a stall that nothing else explains.
@@ -65,7 +65,7 @@ pub(crate) fn doubt(
         Some(Doubt::Inconclusive(UNKNOWN_LEASE))
     } else if is_fast && (may_hold_lease || seen.has_hurried_call) {
         Some(Doubt::Repeat)
-    } else if is_fast && only_lacks_results && baseline.has_other_peers {
+    } else if is_fast && !plan.takes_turns() && only_lacks_results && baseline.has_other_peers {
         Some(Doubt::Unwatched)
     } else {
         None

@@ -116,6 +116,10 @@ impl Secrets {
         for text in sentences.chain(&mut record.not_checked).chain(doubts).chain(reservations) {
             *text = self.output(text);
         }
+        if let Some(statement) = record.repetition.as_mut().and_then(|again| again.different_answer.as_mut())
+        {
+            *statement = shortened(&self.output(statement), REQUEST_MAX);
+        }
         for tried in &mut record.tries {
             self.hide_in_try(tried);
         }
@@ -141,6 +145,7 @@ impl Secrets {
             *text = shortened(&self.output(text), REQUEST_MAX);
         }
         self.hide_in_lines(&mut tried.output);
+        self.hide_in_lines(&mut tried.log);
     }
 
     /// A PEM block takes several lines, between which other hosts may print.

@@ -190,7 +190,12 @@ pub struct TestArgs {
     /// The number of test cases at once. By default it follows from the cores and the application.
     #[arg(short, long, value_name = "N", value_parser = flags::jobs)]
     pub jobs: Option<NonZeroUsize>,
-    /// Let the application's clock run at most this many times faster; 1 leaves it alone. [default: 100]
+    /// Let the application's threads run freely. By default the seed decides their order where that is possible, so that a test
+    /// case repeats exactly.
+    #[arg(long, conflicts_with = "real")]
+    pub no_scheduler: bool,
+    /// Run without the scheduler, and let the application's clock run at most this many times faster; 1 leaves it alone.
+    /// [default: 100]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=i64::from(trial_app_test::SPEED_MAX)))]
     pub speed: Option<u32>,
     /// Seed for the cluster's randomness. [default: 1]
@@ -199,6 +204,9 @@ pub struct TestArgs {
     /// Run the scenario's own faults with seeds 1 to N, or A to B. The other test cases use the first.
     #[arg(long, value_name = "N|A-B", value_parser = flags::seeds, allow_hyphen_values = true, conflicts_with = "seed")]
     pub seeds: Option<Range>,
+    /// Run each test case under orders of threads 1 to N, or A to B. The later ones follow only if the first passes. [default: 1]
+    #[arg(long, value_name = "N|A-B", value_parser = orders)]
+    pub orders: Option<Range>,
     #[command(flatten)]
     pub options: SessionFlags,
     /// Report folder, created if needed. [default: trial-report/NAME-test]
@@ -283,6 +291,16 @@ fn header(text: &str) -> Result<(String, String), Infallible> {
 fn named_url(text: &str) -> Result<(String, String), Infallible> {
     let (name, url) = text.split_once('=').unwrap_or(("", text));
     Ok((name.trim().to_owned(), url.to_owned()))
+}
+
+fn orders(text: &str) -> Result<Range, String> {
+    const COUNT_MAX: u64 = 10_000;
+    let is_sound =
+        |range: &Range| range.first > 0 && range.last - range.first < COUNT_MAX && range.last < u64::MAX / 2;
+    let range = flags::seeds(text).ok().filter(is_sound);
+    range.ok_or_else(|| {
+        format!("expected a count, as in 20, or a range from 1 on, as in 41-60; at most {COUNT_MAX} orders")
+    })
 }
 
 fn case_name(text: &str) -> Result<String, &'static str> {

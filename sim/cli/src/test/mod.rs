@@ -183,6 +183,10 @@ fn with_progress<T>(
             count(tries),
             left.as_secs()
         )),
+        Progress::Repeating => status.show(format!("{name}: repeating the failure")),
+        Progress::ShrinkingInput { records } => {
+            status.show(format!("{name}: looking for the fewest inputs that fail it, now {records}"))
+        }
         Progress::Shrinking { steps } => {
             status.show(format!("{name}: looking for the fewest faults that fail it, now {steps}"))
         }

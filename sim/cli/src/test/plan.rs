@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use trial_app_test::{Keeper, Selection, Subject, TestPlan};
+use trial_app_test::{Keeper, Schedule, Selection, Subject, TestPlan};
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
 use trial_commands::flags::app::{SEPARATOR_ADVICE, SETTINGS_FILE};
@@ -66,7 +66,14 @@ pub fn subject(args: &TestArgs) -> Result<Subject> {
 pub fn plan(subject: &Subject, args: &TestArgs, keeper: Keeper) -> Result<TestPlan> {
     let selection = selection(args, subject)?;
     let read = |file: &Path| input::files::any_text(file).map_err(|error| format!("{error:#}"));
-    Ok(subject.plan(selection, keeper, BUILD.clone(), &read, &|note| complain!("note: {note}"))?)
+    let mut plan =
+        subject.plan(selection, keeper, BUILD.clone(), &read, &|note| complain!("note: {note}"))?;
+
+    // The scheduler has a clock of its own, which no speed limits.
+    if args.no_scheduler || subject.app.speed.is_some() {
+        plan.schedule = Schedule::Off;
+    }
+    Ok(plan)
 }
 
 /// Returns the scenario, its application as it was written, and the ports of a Compose project.
@@ -200,5 +207,6 @@ fn selection(args: &TestArgs, Subject { app, scenario, .. }: &Subject) -> Result
         search_for: app.search_for,
         seed: seeds.first,
         seeds: more + 1,
+        orders: args.orders.map_or(1..=1, |orders| orders.first..=orders.last),
     })
 }

@@ -46,6 +46,7 @@ pub fn repeat(
         plan.selection.only = vec![chosen.name.clone()];
         plan.selection.seed = chosen.seed;
         plan.selection.seeds = 1;
+        plan.selection.orders = chosen.order..=chosen.order;
         simulated = Some(record);
     }
 

@@ -15,11 +15,22 @@ use trial_text::quantity::format_span;
 use super::args::SEED;
 use super::{Caller, TestArgs};
 
+/// The number of orders of threads that a command tries if the recorded one passes, as it may after any change of the application.
+const ORDERS: u64 = 20;
+
 /// Gives each try its command, and the record that of the leading try. Piped input is copied into `folder`.
 pub fn fill_in(record: &mut TestRecord, args: &TestArgs, folder: Option<&Path>) {
-    let start = start(args, folder);
+    let whole = start(args, args.records, folder);
     for tried in &mut record.tries {
-        tried.repeat = Some(command(start.clone(), args, tried));
+        tried.repeat = Some(command(whole.clone(), args, tried));
+    }
+
+    let fewest = record.repetition.as_ref().and_then(|again| again.fewest_records);
+    let smallest = fewest
+        .zip(record.leading_case())
+        .map(|(records, tried)| command(start(args, Some(records), folder), args, tried));
+    if let Some(again) = &mut record.repetition {
+        again.smallest = smallest;
     }
     record.repeat = record.leading_case().and_then(|tried| tried.repeat.clone());
 }
@@ -34,6 +45,9 @@ fn command(mut words: Words, args: &TestArgs, tried: &TryRecord) -> String {
     } else {
         words.value("seed", (seed != SEED).then_some(seed));
     }
+    if args.caller == Caller::Test {
+        words.value("orders", orders(args, tried));
+    }
 
     if !args.command.is_empty() {
         words.list.push("--".to_owned());
@@ -42,8 +56,18 @@ fn command(mut words: Words, args: &TestArgs, tried: &TryRecord) -> String {
     words.list.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" ")
 }
 
+/// On real brokers each order takes a minute, and a free run only has the order in the cluster's seed.
+fn orders(args: &TestArgs, tried: &TryRecord) -> Option<String> {
+    let count = if tried.trace_hash.is_some() && !args.real.is_wanted { ORDERS } else { 1 };
+    match (tried.order, count) {
+        (..=1, 1) => None,
+        (..=1, _) => Some(count.to_string()),
+        (first, _) => Some(format!("{first}-{}", first + count - 1)),
+    }
+}
+
 /// Returns the words that all tries share, up to the choice of the try.
-fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
+fn start(args: &TestArgs, records: Option<usize>, folder: Option<&Path>) -> Words {
     let mask = Mask::default();
     let subcommand = match args.caller {
         Caller::Test => "test",
@@ -76,7 +100,7 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("env-file", args.project.env_file.iter().map(|file| file.display()));
     words.value("cluster", args.project.cluster.as_ref());
     words.value("input", args.input.iter().map(|file| lasting(file, folder)));
-    words.value("records", args.records);
+    words.value("records", records);
     words.value("schema", args.schema.iter().map(|file| lasting(file, folder)));
     words.value("message", &args.message);
     words.value("key-schema", args.key_schema.iter().map(|file| lasting(file, folder)));
@@ -105,6 +129,7 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("max-stall", args.max_stall.map(format_span));
     words.value("skip", &args.skip);
     words.value("jobs", args.jobs);
+    words.switch("no-scheduler", args.no_scheduler);
     words.value("speed", args.speed);
     let mut chosen = args.options.0.clone();
     if args.real.is_wanted {
@@ -183,7 +208,7 @@ mod tests {
             --id=-x --in-id i --id-key --id-header h --compare ids --ordered --resend --result r --reset s \
             --cleanup c --database d --proxy A=u --env A=b --template t --own-folder \
             --start-timeout 9s --max-delay 8s --min-downtime 2s --max-downtime 3s --max-stall 4s --skip k \
-            --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1 --allow not-hit --strict";
+            --jobs 6 --no-scheduler --speed 7 --group-protocol consumer --transaction-version 1 --allow not-hit --strict";
         let line = format!("trial test {flags} --only kill-after:EndTxn");
         assert_eq!(repeated(&line.replace(' ', "|"), Caller::Test, 1), line);
     }

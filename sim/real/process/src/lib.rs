@@ -5,8 +5,8 @@
 //! A [`SharedClock`] lets processes skip the time in which they only wait; its page lists what it cannot speed up.
 //! A [`WriteWatch`] holds a process at a write to a database, a file or an HTTP service.
 //! [`PortRoutes`] lead its connections to other ports.
-//! A real broker runs under the seeded [`Scheduler`] instead, and gets [`HostControls`] for its disk.
-//! It is a fork of a [`Template`], which has done the slow part of the start.
+//! Under the seeded [`Scheduler`], the command's [`Service`] does the same in each run. So does a real broker, which also gets
+//! [`HostControls`] for its disk. It is a fork of a [`Template`], which has done the slow part of the start.
 //!
 //! # Limits
 //!
@@ -44,5 +44,7 @@ pub use output::Line;
 pub use ports::PortRoutes;
 pub use process::Process;
 pub use server::{CAN_PRELOAD, DiskEffect, FileChange, FileEvent, HostControls};
-pub use turns::{Child, Fork, Patience, Scheduler, SharedCore, Template, TurnError, TurnFolder, Turns};
+pub use turns::{
+    Child, Fork, Patience, Scheduler, Service, SharedCore, Template, TurnError, TurnFolder, Turns,
+};
 pub use writes::{WriteAim, WriteKind, WriteWatch};

@@ -1,6 +1,7 @@
 //! A running command, with all the processes that it starts.
 
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
@@ -16,7 +17,7 @@ use crate::output::{Backlog, Pipes};
 use crate::protocol::Input;
 use crate::sockets::{sockets_of, tcp_sockets};
 use crate::tree::{HAS_PROCFS, Tree};
-use crate::{Exit, Keeper, Launch, Line, SharedClock, StartError};
+use crate::{Exit, Keeper, Launch, Line, Service, SharedClock, StartError};
 
 /// A running command, with all the processes that it starts. Dropping it kills them.
 pub struct Process {
@@ -133,6 +134,14 @@ impl Process {
     /// Returns true if a Go program is among its processes. No [`WriteWatch`](crate::WriteWatch) sees that one.
     pub fn has_go(&mut self) -> bool {
         crate::clock::has_go(&mut self.tree)
+    }
+
+    /// Finds the process that uses these ports, for [`Scheduler::start_service`](crate::Scheduler::start_service). Scans `/proc`.
+    ///
+    /// # Errors
+    /// The reason why the scheduler cannot hold it, as a lower-case clause.
+    pub fn service(&mut self, ports: &[u16], scratch: &Path) -> Result<Service, &'static str> {
+        Service::find(&mut self.tree, ports, scratch)
     }
 
     /// Tells whether a thread was seen to wait for a time on the real clock, although it has the [`SharedClock`].

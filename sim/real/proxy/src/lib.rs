@@ -5,6 +5,8 @@
 //! statement in autocommit. Every HTTP request is a commit. A trap can also aim at a *statement*, which is a write that
 //! the server would still roll back; see [`Aim`].
 //!
+//! A [`Stepper`] serves the same proxy without threads, for an application that takes turns.
+//!
 //! # Libraries
 //!
 //! `httparse` reads HTTP; the framing of `trial-wire` has no chunks. `postgres-protocol` and `mysql_common` serve clients:
@@ -38,9 +40,11 @@ mod proxy;
 mod readdress;
 mod side;
 mod state;
+mod stepped;
 mod trouble;
 
 pub use address::{Address, AddressError, Protocol};
 pub use proxy::Proxy;
 pub use state::{Action, Aim, Trap};
+pub use stepped::{Call, Stepper, Waits};
 pub use trouble::Trouble;

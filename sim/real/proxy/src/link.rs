@@ -2,10 +2,11 @@
 
 use std::mem;
 use std::net::{Shutdown, TcpStream};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use rustix::event::{Timespec, poll};
+use rustix::event::{PollFd, Timespec, poll};
 use rustix::io::Errno;
 
 use crate::follow::{self, Follower, Request, Stage};
@@ -13,7 +14,7 @@ use crate::readdress::Route;
 use crate::side::{Side, WINDOW};
 use crate::state::{Activity, Shared, State};
 use crate::trouble::Cause;
-use crate::{Action, Address, Aim, Protocol, Trap};
+use crate::{Action, Address, Aim, Call, Protocol, Trap};
 
 const UNAVAILABLE: &[u8] =
     b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
@@ -22,41 +23,26 @@ const SILENCE: Duration = Duration::from_secs(5);
 const RECHECK_HELD: Timespec = Timespec { tv_sec: 0, tv_nsec: 2_000_000 };
 const RECHECK: Timespec = Timespec { tv_sec: 0, tv_nsec: 200_000_000 };
 
-pub(crate) fn serve(id: u32, application: &TcpStream, address: &Address, shared: &Shared) {
-    let server = match address.connect() {
-        Ok(server) => server,
-        Err(cause) => return shared.lock().note_cause(cause),
-    };
-    let (Ok(local), Ok(remote)) = (application.local_addr(), server.peer_addr()) else { return };
-    let (Ok(application), Ok(server)) = (Side::new(application), Side::new(&server)) else { return };
-
-    let mut link = Link {
-        id,
-        protocol: address.protocol(),
-        route: Route { server: address, server_ip: remote.ip(), proxy_port: local.port() },
-        follower: follow::follower(address.protocol()),
-        application,
-        server,
-        mode: Mode::Forwarding,
-        withheld: BytesMut::new(),
-        unanswered_since: None,
-        has_heard_server: false,
-    };
+/// Serves a connection to its end, on the caller's thread.
+pub(crate) fn serve(id: u32, application: Arc<TcpStream>, (address, port): (&Address, u16), shared: &Shared) {
+    let Some(mut link) = Link::open(id, application, (address, port), shared) else { return };
     while link.turn(shared) && link.wait() {}
 }
 
-struct Link<'a> {
-    id: u32,
+pub(crate) struct Link {
+    pub id: u32,
     protocol: Protocol,
-    route: Route<'a>,
+    route: Route,
     follower: Box<dyn Follower>,
-    application: Side<'a>,
-    server: Side<'a>,
+    pub application: Side,
+    pub server: Side,
     mode: Mode,
     /// The trapped request, or its answer.
     withheld: BytesMut,
     unanswered_since: Option<Instant>,
     has_heard_server: bool,
+    /// The calls after the login, if they are wanted. The last may lack some of its answer.
+    pub calls: Option<Vec<Call>>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -69,9 +55,56 @@ enum Mode {
     Closing,
 }
 
-impl Link<'_> {
+impl Link {
+    /// Connects to the server. `port` is that of the proxy.
+    pub fn open(
+        id: u32,
+        application: Arc<TcpStream>,
+        (address, port): (&Address, u16),
+        shared: &Shared,
+    ) -> Option<Link> {
+        let server = address.connect().map_err(|cause| shared.lock().note_cause(cause)).ok()?;
+        Some(Link {
+            id,
+            protocol: address.protocol(),
+            route: Route {
+                server: address.clone(),
+                server_ip: server.peer_addr().ok()?.ip(),
+                proxy_port: port,
+            },
+            follower: follow::follower(address.protocol()),
+            application: Side::new(application).ok()?,
+            server: Side::new(Arc::new(server)).ok()?,
+            mode: Mode::Forwarding,
+            withheld: BytesMut::new(),
+            unanswered_since: None,
+            has_heard_server: false,
+            calls: None,
+        })
+    }
+
+    /// Returns true if only the server can move things on.
+    pub fn awaits_server(&self) -> bool {
+        let is_forwarding = matches!(self.mode, Mode::Forwarding | Mode::Collecting(_));
+        let is_owed = is_forwarding && self.follower.is_waiting() && self.has_room();
+        !self.server.has_ended && (is_owed || !self.server.output.is_empty())
+    }
+
+    pub fn is_holding(&self) -> bool {
+        matches!(self.mode, Mode::Holding(_))
+    }
+
+    pub fn is_in_transaction(&self) -> bool {
+        self.follower.is_in_transaction()
+    }
+
+    /// Lists the sockets with the events that it waits for.
+    pub fn interests(&self) -> impl Iterator<Item = PollFd<'_>> {
+        [self.application.interest(true), self.server.interest(self.has_room())].into_iter().flatten()
+    }
+
     /// Moves all bytes that can move. Returns false when the connection is over.
-    fn turn(&mut self, shared: &Shared) -> bool {
+    pub fn turn(&mut self, shared: &Shared) -> bool {
         // This comes before the read, so that a death before the release is always seen.
         let is_released = shared.lock().trapped != Some(self.id);
         let is_drained = self.application.read();
@@ -135,6 +168,7 @@ impl Link<'_> {
             && let Some(request) = self.follower.request(&mut self.application.input)?
         {
             state.traffic += 1;
+            self.note_request(&request);
             match request {
                 Request::Answered(bytes) => self.application.output.extend_from_slice(bytes),
                 Request::Plain(bytes) => self.server.output.unsplit(bytes),
@@ -146,10 +180,29 @@ impl Link<'_> {
 
     fn response(&mut self, state: &mut State) -> Result<Option<BytesMut>, Cause> {
         let is_head = self.follower.awaits_head();
-        Ok(match self.follower.response(&mut self.server.input)? {
-            Some(head) if is_head => Some(self.route.response(head, &mut state.redirects)),
-            piece => piece,
-        })
+        let Some(piece) = self.follower.response(&mut self.server.input)? else { return Ok(None) };
+
+        if let Some(call) = self.calls.as_mut().and_then(|calls| calls.last_mut()) {
+            // The fields of a head have the server's date.
+            let essence = if is_head { first_line(&piece) } else { self.follower.essence(&piece) };
+            call.answer.extend(essence);
+        }
+        Ok(Some(if is_head { self.route.response(piece, &mut state.redirects) } else { piece }))
+    }
+
+    /// A login has the server's challenge, and so differs in each run.
+    fn note_request(&mut self, request: &Request) {
+        let (Some(calls), Request::Plain(bytes) | Request::Write(_, bytes)) = (&mut self.calls, request)
+        else {
+            return;
+        };
+        let statement = match self.protocol {
+            Protocol::Http => first_line(bytes),
+            _ if self.follower.stage() == Stage::Working => self.follower.statement(),
+            _ => return,
+        };
+        let statement = String::from_utf8_lossy(statement).into_owned();
+        calls.push(Call { statement, request: bytes.to_vec(), answer: Vec::new() });
     }
 
     fn write(&mut self, aim: Aim, bytes: BytesMut, state: &mut State) {
@@ -232,13 +285,16 @@ impl Link<'_> {
     }
 
     fn wait(&self) -> bool {
-        let interests = [self.application.interest(true), self.server.interest(self.has_room())];
-        let mut sources: Vec<_> = interests.into_iter().flatten().collect();
-        let timeout = if matches!(self.mode, Mode::Holding(_)) { &RECHECK_HELD } else { &RECHECK };
+        let mut sources = Vec::from_iter(self.interests());
+        let timeout = if self.is_holding() { &RECHECK_HELD } else { &RECHECK };
         matches!(poll(&mut sources, Some(timeout)), Ok(_) | Err(Errno::INTR))
     }
 
     fn has_room(&self) -> bool {
         self.application.output.len() < WINDOW
     }
+}
+
+fn first_line(bytes: &[u8]) -> &[u8] {
+    bytes.split(|byte| *byte == b'\r').next().unwrap_or_default()
 }

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::{Ipv4Addr, Shutdown, TcpListener};
-use std::os::unix::net::UnixStream;
+use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 
 use crate::state::Shared;
 use crate::trouble::Cause;
-use crate::{Address, Trap, Trouble, link};
+use crate::{Address, Stepper, Trap, Trouble, link};
 
 const FALLBACK_TIME: Duration = Duration::from_secs(2);
 
@@ -36,7 +36,7 @@ impl Proxy {
         let acceptor = thread::Builder::new().name("proxy".into()).spawn({
             let address = address.clone();
             let shared = shared.clone();
-            move || accept(&listener, &stopped, &address, &shared)
+            move || accept(&listener, &stopped, (&address, port), &shared)
         })?;
         Ok(Proxy { address: address.clone(), port, shared, stop, acceptor: Some(acceptor) })
     }
@@ -44,6 +44,11 @@ impl Proxy {
     /// The port for the application.
     pub fn port(&self) -> u16 {
         self.port
+    }
+
+    /// Also serves the connections to `listener`, which must never block, but only when the caller says so.
+    pub fn stepper(&self, listener: UnixListener) -> Stepper {
+        Stepper::new(listener, self.address.clone(), self.port, self.shared.clone())
     }
 
     /// Counts the connections so far, with those that came while it was down.
@@ -143,7 +148,7 @@ impl Drop for Proxy {
     }
 }
 
-fn accept(listener: &TcpListener, stopped: &UnixStream, address: &Address, shared: &Shared) {
+fn accept(listener: &TcpListener, stopped: &UnixStream, route: (&Address, u16), shared: &Shared) {
     thread::scope(|scope| {
         loop {
             let mut sources = [PollFd::new(stopped, PollFlags::IN), PollFd::new(listener, PollFlags::IN)];
@@ -159,7 +164,7 @@ fn accept(listener: &TcpListener, stopped: &UnixStream, address: &Address, share
             let application = Arc::new(application);
             let Some(id) = shared.lock().admit(&application) else { continue };
             let serve = move || {
-                link::serve(id, &application, address, shared);
+                link::serve(id, application, route, shared);
                 shared.lock().open.remove(&id);
             };
             if thread::Builder::new().name("proxy-link".into()).spawn_scoped(scope, serve).is_err() {

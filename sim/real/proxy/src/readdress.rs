@@ -27,8 +27,8 @@ const LOCALHOST: [IpAddr; 3] = [
 ];
 
 /// The two ends of one connection.
-pub(crate) struct Route<'a> {
-    pub server: &'a Address,
+pub(crate) struct Route {
+    pub server: Address,
     pub server_ip: IpAddr,
     pub proxy_port: u16,
 }
@@ -45,7 +45,7 @@ struct Redirect {
     authority: String,
 }
 
-impl Route<'_> {
+impl Route {
     pub fn request(&self, mut request: BytesMut, redirects: &Redirects) -> BytesMut {
         let mut head = Head::take(&mut request);
         let names_proxy = head.values("host").any(|host| host.starts_with("127.0.0.1:"));

@@ -32,7 +32,7 @@ pub use job::worker;
 pub use launch::{Chain, Started, start_for_application};
 pub use roll::rolling;
 pub use trial_checkers::Insight;
-pub use trial_real_brokers::{Guest, Kafka, Keeper, Launcher, OtherBroker, Parts, Software, Trail};
+pub use trial_real_brokers::{Kafka, Keeper, Launcher, OtherBroker, Parts, Software, Trail};
 pub use trial_runner::real::{CLIENT_FAULTS, Fitting, KafkaChoice, Unfit, fit, insight, simulated_version};
 
 // The runner decides which scenarios fit without seeing the library.

@@ -15,7 +15,7 @@ use trial_process::{Exit, Keeper, Scheduler};
 
 use crate::clock::{Origin, SeededClock};
 use crate::error::Result;
-use crate::kafka::{BROKER, FORMAT, JVM_FLAGS, Kafka, SEEDED_FLAGS, TURN_FLAGS, write_jvm_files};
+use crate::kafka::{BROKER, FORMAT, JVM_FLAGS, Kafka, SEEDED_FLAGS, write_jvm_files};
 use crate::server::Site;
 
 /// Under the scheduler, these ports are files in the broker's folder.
@@ -43,14 +43,7 @@ impl Kafka {
             return Ok(());
         }
 
-        let recipe = (
-            env!("CARGO_PKG_VERSION"),
-            Scheduler::fingerprint(),
-            JVM_FLAGS,
-            TURN_FLAGS,
-            SEEDED_FLAGS,
-            CONFIG,
-        );
+        let recipe = (env!("CARGO_PKG_VERSION"), Scheduler::fingerprint(), JVM_FLAGS, SEEDED_FLAGS, CONFIG);
         let cached = CachedArchive::new(&self.java, &self.jars, "kafka", &format!("{recipe:?}"));
         let bytes = match cached.read() {
             Some(bytes) => Some(bytes),

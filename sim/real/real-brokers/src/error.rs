@@ -25,6 +25,8 @@ pub enum BrokersError {
     Turn { host: String, cause: trial_process::TurnError },
     #[error("{host} {what}")]
     Guest { host: String, what: String },
+    #[error("{host} {cause}")]
+    GuestTurn { host: String, cause: trial_process::TurnError },
     #[error("there are too few free ports between {0} and {1} on 127.0.0.1; end some other servers")]
     NoPorts(u16, u16),
     #[error("another program has taken port {port}, which Trial had chosen for {host}; run again")]

@@ -40,16 +40,13 @@ pub(crate) const JVM_FLAGS: [&str; 10] = [
     "-Dlog4j2.shutdownHookEnabled=false",
 ];
 
-/// The flags of any JVM that takes turns.
-pub(crate) const TURN_FLAGS: [&str; 3] = [
+/// The flags of Kafka's own programs in a seeded run.
+pub(crate) const SEEDED_FLAGS: [&str; 9] = [
     // A compiler in the background would get no turn while a hot loop runs.
     "-Xbatch",
     // These keep the machine out of the run.
     "-XX:-UseContainerSupport",
     "-XX:ActiveProcessorCount=1",
-];
-/// The further flags of Kafka's own programs in a seeded run.
-pub(crate) const SEEDED_FLAGS: [&str; 6] = [
     HOSTS_FLAG,
     // These only save time, so a JVM need not know them.
     "-XX:+IgnoreUnrecognizedVMOptions",
@@ -191,7 +188,9 @@ impl Kafka {
         let classpath =
             Vec::from_iter(self.jars.classpath.iter().map(|jar| jar.as_os_str())).join(":".as_ref());
         let mut args = Vec::from(JVM_FLAGS.map(OsString::from));
-        args.extend(TURN_FLAGS.iter().chain(&SEEDED_FLAGS).filter(|_| site.is_seeded).map(OsString::from));
+        if site.is_seeded {
+            args.extend(SEEDED_FLAGS.map(OsString::from));
+        }
         args.extend(self.archive_flag(site).map(OsString::from));
         // Codecs unpack their native libraries there, and a killed JVM leaves them.
         args.push(format!("-Djava.io.tmpdir={}", site.as_seen(&site.home)).into());

@@ -13,7 +13,7 @@
 //! - `template` makes the warm JVM that such servers are forked from.
 //! - `shadow` rebuilds the state of such a server between its turns, for the checkers.
 //! - `disk` breaks disks.
-//! - A [`Guest`] is any other JVM on the same schedule and network.
+//! - A [`Guest`] is any other program on the same schedule and network.
 //!
 //! Architecture invariant: every listener binds 127.0.0.1 or is a Unix socket, and every process and file ends with Trial.
 

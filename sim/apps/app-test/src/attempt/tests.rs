@@ -10,7 +10,7 @@ use crate::timeline::{State, aim};
 
 #[track_caller]
 fn check(script: Script, rows: &[(&[Fact], TryOutcome)]) {
-    let it = Try { name: String::new(), seed: 1, script, target: 0, focus: None };
+    let it = Try { name: String::new(), ..script.with_seed(1) };
     for &(facts, outcome) in rows {
         let mut record = TryRecord::default();
         conclude(&mut record, &it, &State::new(facts).evidence(&it.script), None);

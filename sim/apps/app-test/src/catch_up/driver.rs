@@ -18,6 +18,8 @@ use crate::script::has_nothing_to_show;
 const LOOK_INTERVAL: Span = Span::from_millis(500);
 /// The shortest real time between two runs of `--result`.
 const COMMAND_INTERVAL: Duration = Duration::from_millis(200);
+/// The longest simulated time between them under the scheduler. It is what the fastest clock makes of that real time.
+const IDLE_INTERVAL_MAX: Span = Span::from_secs(20);
 
 /// Waits for the application, ends it and judges what is committed. Only a reader of streams uses the goal.
 pub(crate) fn catch_up(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Caught, Halt> {
@@ -151,6 +153,11 @@ fn look_at_outputs(rig: &mut Rig<'_>) -> Result<Option<Vec<Entry>>, Halt> {
         return Ok(Some(rig.clients.reader.entries.clone()));
     }
 
+    if rig.plan.takes_turns() {
+        // The command takes real time, so it runs more rarely the longer its rows have stayed the same.
+        let idle = rig.now().since(rig.seen.rows_changed_at);
+        rig.wait(Patience::exactly(Span(idle.0 / 2).min(IDLE_INTERVAL_MAX)), |rig| has_nothing_to_show(rig))?;
+    }
     while !rig.plan.takes_turns()
         && began.elapsed() < COMMAND_INTERVAL
         && rig.live_instances().iter().any(|(it, _)| rig.is_running(*it))
@@ -160,6 +167,9 @@ fn look_at_outputs(rig: &mut Rig<'_>) -> Result<Option<Vec<Entry>>, Halt> {
     let is_serving = |app: usize| rig.is_ready(rig.plan.instances_of(app).start);
     if !rig.plan.asks_application() || (0..rig.plan.apps.len()).all(is_serving) {
         let Ok(rows) = rig.rows() else { return Ok(None) };
+        if rows.len() != rig.seen.last_rows.len() {
+            rig.seen.rows_changed_at = rig.now();
+        }
         rig.seen.last_rows = rows;
     }
     Ok(Some([&rig.clients.reader.entries[..], &rig.seen.last_rows].concat()))

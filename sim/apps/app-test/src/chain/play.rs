@@ -142,6 +142,7 @@ impl Performance<'_, '_, '_> {
         self.armed.clear();
         self.idle.clear();
         self.standing.drain(..).try_for_each(|fault| rig.heal(fault))?;
+        rig.end_stalls();
         rig.release_writes()?;
         rig.heal_unbearable()?;
         rig.stop(&[rig.plan.instances()])
@@ -189,6 +190,7 @@ impl Performance<'_, '_, '_> {
                 // The others hear of it at their next heartbeat.
                 self.busy_until = self.busy_until.max(rig.now() + HEARTBEAT.fast.times(2));
             }
+            Verb::Stall => rig.stall_threads(time),
             Verb::BrokerMove if rig.move_leaders()? => {}
             Verb::Throttle if rig.throttle(usual)? => self.undo_later(step),
             Verb::EmptyTransaction | Verb::Gaps | Verb::Join | Verb::BrokerMove | Verb::Throttle => {

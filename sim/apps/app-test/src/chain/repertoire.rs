@@ -47,6 +47,8 @@ const PASSING: [ErrorCode; 20] = {
 
 /// The most commits of one record that get a try each.
 const COMMITS_MAX: u32 = 4;
+/// The number of [`Repertoire::races`] that a test tries without a search.
+const RACES_BY_DEFAULT: usize = 3;
 
 /// The steps for one application.
 #[derive(Clone, Copy)]
@@ -105,6 +107,7 @@ impl<'a> Repertoire<'a> {
             }
             Verb::EmptyTransaction => reads_stream && super::backlog::may_configure(plan),
             Verb::AbortedInput | Verb::CommittedInput => reads_stream,
+            Verb::Stall => plan.takes_turns(),
             Verb::Join => conduct.join.is_some() && !plan.has_fixed_address(),
             _ if let Some(kind) = proxied_kind(step.verb) => baseline.proxied[app].contains(&kind),
             _ => step.role.is_none_or(|role| self.target(role).is_some()),
@@ -197,7 +200,9 @@ impl<'a> Repertoire<'a> {
     pub fn defaults(&self) -> Vec<Chain> {
         let mut chains = self.proxy_faults();
         if !self.conduct().apis.is_empty() {
-            chains.extend([self.answers(), self.conditions(), self.brokers_gone()].concat());
+            chains.extend(
+                [self.answers(), self.conditions(), self.brokers_gone(), self.slow_threads()].concat(),
+            );
         }
 
         // `--skip` may have taken all faults out of one.
@@ -283,6 +288,40 @@ impl<'a> Repertoire<'a> {
             ));
         }
         chains
+    }
+
+    /// Lists the faults that make a race between the application's threads matter. Each ends or moves its work while some is
+    /// under way.
+    pub fn races(&self) -> Vec<Step> {
+        let conduct = self.conduct();
+        let (kill, fetch) = (Step { verb: Verb::Kill, ..self.restart() }, conduct.fetch_api());
+
+        let mut steps = Vec::from_iter(conduct.commit().map(|commit| kill.after(commit)));
+        if self.plan.drive() == Drive::Streams {
+            steps.push(self.restart().after(fetch));
+        }
+        steps.extend([Verb::Join.step(), self.restart()]);
+        if conduct.sends(ApiKey::Produce) {
+            steps.extend([kill, self.restart()].map(|step| step.before(ApiKey::Produce)));
+        }
+        steps.into_iter().filter_map(|step| self.fitted(step)).collect()
+    }
+
+    fn slow_threads(&self) -> Vec<Chain> {
+        let Some(stall) = self.fitted(Verb::Stall.lasting(1)) else { return Vec::new() };
+        let mut rounds =
+            Vec::from_iter(self.races().into_iter().take(RACES_BY_DEFAULT).map(|fault| vec![stall, fault]));
+        if rounds.is_empty() {
+            rounds.push(vec![stall]);
+        }
+        if self.plan.drive() == Drive::Itself {
+            rounds[0].insert(0, Verb::Cold.step());
+        }
+        vec![self.titled(
+            "slow-threads",
+            "some threads stalled while the application was stopped or lost partitions",
+            rounds,
+        )]
     }
 
     fn brokers_gone(&self) -> Vec<Chain> {

@@ -3,6 +3,9 @@
 //! It first tries each disturbance alone. That shows which requests the application sends to recover from it. Each fault of a
 //! request is then paired with a round that brought this request about. Rounds after which the application did something new
 //! get further steps at random.
+//!
+//! Under the scheduler, every second chain looks for races instead. In each of its rounds some threads stall, while a fault ends
+//! or moves the application's work. Each chain runs under an order of threads of its own.
 
 use trial_faults::{AIMED_APIS, Point};
 use trial_node::{Rng, Span};
@@ -53,7 +56,10 @@ impl<'a> Search<'a> {
 
     /// Returns the next chain to try. It is empty if the user has skipped all that was drawn.
     pub fn draw(&mut self) -> Chain {
-        let mut rounds = Vec::from_iter((0..self.rng.between(3, ROUNDS_MAX)).map(|_| self.round()));
+        let seeks_races = self.repertoire.fitted(Verb::Stall.lasting(1)).is_some() && self.rng.chance(1, 2);
+        let count = self.rng.between(3, ROUNDS_MAX);
+        let mut rounds =
+            Vec::from_iter((0..count).map(|_| if seeks_races { self.race() } else { self.round() }));
 
         let is_alone = self.repertoire.plan.drive() == Drive::Itself;
         if self.repertoire.suits(&Verb::Cold.step()) && (is_alone || self.rng.chance(1, 3)) {
@@ -133,6 +139,27 @@ impl<'a> Search<'a> {
         round.retain(|step| step.role.is_none() || !std::mem::replace(&mut has_broker, true));
         round.stable_sort_by_key(order);
         round.dedup();
+        round
+    }
+
+    /// The stalls lie on both sides of the usual times between two polls or two commits. A slow link keeps a write under
+    /// way, also in an application whose tasks share one thread.
+    fn race(&mut self) -> Vec<Step> {
+        let mut round =
+            vec![Verb::Stall.step().during(Span::from_millis(*self.rng.pick(&[50, 400, 1_000, 2_000])))];
+        if self.rng.chance(1, 2) {
+            round.push(Verb::Steady.lasting(*self.rng.pick(&[2, 6])));
+        }
+        if self.rng.chance(1, 3) {
+            round.push(Verb::SlowLink.step().during(Span::from_millis(*self.rng.pick(&[10, 50, 300]))));
+        }
+
+        // The first request of its kind may come before any work is under way.
+        if let Some(fault) = take_any(&mut self.repertoire.races(), &mut self.rng) {
+            let nth = if fault.api.is_some() { self.rng.between(1, 3) as u32 } else { 1 };
+            round.push(Step { nth, ..fault });
+        }
+        round.stable_sort_by_key(order);
         round
     }
 
@@ -247,7 +274,7 @@ fn is_routine(repertoire: &Repertoire<'_>, api: ApiKey) -> bool {
 fn order(step: &Step) -> u8 {
     match step.verb {
         Verb::Cold | Verb::Wait => 0,
-        Verb::SlowLink | Verb::Throttle => 1,
+        Verb::SlowLink | Verb::Throttle | Verb::Stall => 1,
         Verb::Steady => 2,
         _ if step.api.is_some() => 4,
         Verb::Kill | Verb::Restart => 3,

@@ -61,6 +61,7 @@ verbs! {
     Restart "restart" [Time] "{who} was restarted{at}",
     Pause "pause" [Time] "{who} was frozen{at}{for}",
     Join "join" [] "a second member joined the group",
+    Stall "stall" [Time] "some threads of {who} stalled for up to {time}",
     Late "late" [Request Time] "the answers to {api} were {time} late",
     LoseRequest "lose-request" [Request] "{api} never reached the broker{for}",
     LoseResponse "lose-response" [Request] "{api} got no answer{for}",

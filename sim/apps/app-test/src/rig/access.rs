@@ -8,6 +8,7 @@ use std::path::Path;
 
 use trial_node::Endpoint;
 use trial_process::PortRoutes;
+use trial_real_brokers::Guest;
 use trial_runner::OutsideHost;
 use trial_scenarios::ports::{Place, PortPlan};
 use trial_scenarios::{HttpService, Scenario};
@@ -20,17 +21,18 @@ pub(super) struct Access {
     pub bootstrap: String,
     /// The scenario's services, each with its URLs.
     pub services: Vec<(HttpService, String)>,
-    /// All ports that were opened.
+    /// All ports that lead to the cluster.
     pub ports: Vec<u16>,
     pub routes: Option<PortRoutes>,
 }
 
 impl Access {
-    /// An instance that takes turns uses the hosts' own names.
-    pub fn by_name(scenario: &Scenario) -> Access {
+    /// An instance that takes turns uses the hosts' names, which only the scheduler knows.
+    pub fn by_name(scenario: &Scenario, hosts: &[Endpoint]) -> Access {
         let list = |scheme: &str, endpoints: Vec<Endpoint>| {
-            Vec::from_iter(endpoints.iter().map(|it| format!("{scheme}{}:{}", it.host.as_str(), it.port)))
-                .join(",")
+            let address =
+                |to: &Endpoint| format!("{scheme}{}{}:{}", to.host.as_str(), Guest::DOMAIN, to.port);
+            Vec::from_iter(endpoints.iter().map(address)).join(",")
         };
         let services = scenario
             .known_services
@@ -40,7 +42,7 @@ impl Access {
         Access {
             bootstrap: list("", trial_scenarios::plan::bootstrap(scenario)),
             services: services.filter(|(_, urls)| !urls.is_empty()).collect(),
-            ports: Vec::new(),
+            ports: hosts.iter().map(|host| host.port).collect(),
             routes: None,
         }
     }

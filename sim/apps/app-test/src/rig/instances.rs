@@ -1,12 +1,16 @@
 //! Supervises the application's processes, and keeps each in step with its simulated host.
 
+use std::io;
+use std::net::TcpStream;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use trial_node::{Span, Time};
 use trial_process::{Exit, Line, Process, WriteWatch};
-use trial_real_broker_run::Guest;
+use trial_real_brokers::Guest;
 use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{AppOrder, ProcessAction};
 use trial_scenarios::app_host;
@@ -16,11 +20,11 @@ use super::access::Access;
 use super::launch::Surroundings;
 use super::pace::{Activity, Mark, Patience, Skipping};
 use super::proxies::ServiceProxy;
-use super::{Comeback, Oddity, Rig, writes};
+use super::{Comeback, Oddity, Rig, turns, writes};
 use crate::conduct::LONG_ABSENCE_MIN;
 use crate::obstacle::Halt;
 use crate::plan::Drive;
-use crate::printed;
+use crate::{Schedule, printed};
 
 /// The time that a process gets after SIGTERM: 30 s, as in Kubernetes, where that can be skipped.
 const SHUTDOWN: Patience = Patience::of(30, 10, 3_000);
@@ -34,6 +38,8 @@ pub(super) const READ_INTERVAL: Duration = Duration::from_millis(20);
 const FLOOD: u64 = 32 << 20;
 /// The number of output lines that a try keeps.
 const LINES_KEPT: usize = 300;
+/// The number that it keeps besides under the scheduler, for their place between the requests.
+const LOG_MAX: usize = 20_000;
 /// The frames that it keeps of each stack trace, once it has more lines than that.
 const FRAMES_KEPT: usize = 20;
 /// A JVM repeats the options that Trial gave it.
@@ -143,6 +149,7 @@ impl Rig<'_> {
             return if self.instances[instance as usize].is_wanted { self.spawn(instance) } else { Ok(()) };
         }
         let mark = self.mark();
+        self.worked_at = mark.at;
         let Instance { running: Some(running), guest, .. } = &mut self.instances[instance as usize] else {
             return Ok(());
         };
@@ -161,12 +168,17 @@ impl Rig<'_> {
             }
             ProcessAction::Pause => {
                 running.is_paused = true;
-                running.process.pause();
+                // One that takes turns simply gets none.
+                if guest.is_none() {
+                    running.process.pause();
+                }
                 "was frozen"
             }
             ProcessAction::Resume => {
                 running.is_paused = false;
-                running.process.resume();
+                if guest.is_none() {
+                    running.process.resume();
+                }
                 self.seen.comebacks.push(Comeback { at_ns: at.0, instance, is_start: false });
                 "woke up"
             }
@@ -191,17 +203,20 @@ impl Rig<'_> {
                 return Err(Halt::Stopped);
             }
 
+            slot.guest.iter().try_for_each(Guest::check_limits).map_err(turns::halt)?;
             let exit = running.process.exit();
-            let lines = take_lines(running, &mut slot.guest);
+            let lines = running.process.take_lines();
             let is_flood = running.process.output_bytes() > FLOOD;
             if self.baseline.is_none()
                 && slot.guest.is_none()
                 && running.peers_read.elapsed() >= READ_INTERVAL
             {
                 running.peers_read = Instant::now();
+                self.seen.cpu_time = self.seen.cpu_time.max(running.process.cpu_time());
                 let is_foreign = |port: &u16| !self.ports.contains(port) && !self.app_ports.contains(port);
                 let peers = running.process.new_peer_ports();
-                self.seen.has_other_peers |= peers.iter().any(is_foreign);
+                self.seen.has_foreign_peer |= peers.iter().any(is_foreign);
+                self.seen.has_other_peers |= self.seen.has_foreign_peer;
                 self.seen.has_own_connection |= peers.iter().any(|port| self.ports.contains(port));
                 self.seen.peer_ports.extend(peers);
             }
@@ -261,9 +276,18 @@ impl Rig<'_> {
             }
             false => None,
         };
-        let process = match &mut self.instances[instance as usize].guest {
-            Some(guest) => guest.start_application(&self.plan.keeper, launch).map_err(Halt::because)?,
-            None => Process::start(&self.plan.keeper, &launch, self.pace.shared.as_ref())
+        if self.is_repetition {
+            launch
+                .env
+                .push(("TRIAL_REPETITION".into(), "This variable only makes the environment larger.".into()));
+        }
+
+        let (app, brakes) = (self.cluster.apps[instance as usize], self.oversight.brakes);
+        let process = match (&mut self.instances[instance as usize].guest, &self.plan.schedule) {
+            (Some(guest), Schedule::On(scouted)) => guest
+                .start_service(&self.plan.keeper, launch, &scouted.services[app], &|| brakes.are_on())
+                .map_err(turns::halt)?,
+            _ => Process::start(&self.plan.keeper, &launch, self.pace.shared.as_ref())
                 .map_err(Halt::because)?,
         };
 
@@ -281,7 +305,7 @@ impl Rig<'_> {
             peers_read: Instant::now(),
         };
         self.instances[instance as usize].running = Some(running);
-        let app = self.cluster.apps[instance as usize];
+        self.worked_at = self.now();
         self.cluster.conducts[app].process_started();
         self.cluster.waits.process_started(instance);
         self.seen.starts += 1;
@@ -295,14 +319,16 @@ impl Rig<'_> {
     fn reap(&mut self, instance: u32) -> bool {
         let Some(mut running) = self.instances[instance as usize].running.take() else { return false };
         running.process.kill();
-        let lines = take_lines(&mut running, &mut self.instances[instance as usize].guest);
-        self.keep_lines(instance, lines);
+        self.keep_lines(instance, running.process.take_lines());
         true
     }
 
     fn exited(&mut self, instance: u32, exit: Exit) -> Result<(), Halt> {
         // Its last requests may still be in the sockets.
-        while self.exchange(Duration::from_millis(5))? && self.cluster.senders.contains(&instance) {
+        while !self.plan.takes_turns()
+            && self.exchange(Duration::from_millis(5))?
+            && self.cluster.senders.contains(&instance)
+        {
             self.cluster.senders.clear();
         }
         let Some(running) = &self.instances[instance as usize].running else { return Ok(()) };
@@ -336,7 +362,11 @@ impl Rig<'_> {
         self.command(&ControlCommand::AppExited(instance)).map(drop)
     }
 
-    fn keep_lines(&mut self, instance: u32, lines: Vec<Line>) {
+    pub(super) fn keep_lines(&mut self, instance: u32, lines: Vec<Line>) {
+        if lines.is_empty() {
+            return;
+        }
+
         if self.plan.drive() == Drive::Itself {
             // A kill may cut an id in two.
             for line in lines.iter().filter(|line| line.is_whole) {
@@ -348,16 +378,29 @@ impl Rig<'_> {
             lines.iter().take(LINES_KEPT).for_each(|line| reaction.line(&line.text));
         }
 
-        self.seen.jvms += lines.iter().filter(|line| line.text.starts_with(JVM_GREETING)).count();
         let at_ns = self.now().0;
         let output = &mut self.seen.output;
+        let known = output.len();
 
         let kept = lines.into_iter().filter(|line| !line.text.starts_with(JVM_GREETING));
         output.extend(kept.map(|line| OutputLine { at_ns, host: app_host(instance), text: line.text }));
+        if self.plan.takes_turns() && self.seen.log.len() < LOG_MAX {
+            self.seen.log.extend_from_slice(&output[known..]);
+        }
         if output.len() > LINES_KEPT {
             printed::shorten_traces(output, FRAMES_KEPT);
             output.drain(..output.len().saturating_sub(LINES_KEPT));
         }
+    }
+}
+
+impl Instance {
+    /// Connects to the port on which it should listen. Under the scheduler, that is a Unix socket.
+    pub fn connect(&mut self) -> io::Result<TcpStream> {
+        let Some(guest) = &mut self.guest else { return TcpStream::connect(("localhost", self.port)) };
+        let socket = UnixStream::connect(guest.folder().path(self.port))?;
+        guest.stir();
+        Ok(OwnedFd::from(socket).into())
     }
 }
 
@@ -370,10 +413,4 @@ impl Running {
         let before = std::mem::replace(&mut self.cpu, self.process.cpu_time());
         self.cpu.saturating_sub(before)
     }
-}
-
-fn take_lines(running: &mut Running, guest: &mut Option<Guest>) -> Vec<Line> {
-    let mut lines = running.process.take_lines();
-    lines.extend(guest.iter_mut().flat_map(Guest::take_lines).flatten());
-    lines
 }

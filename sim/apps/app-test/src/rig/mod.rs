@@ -33,9 +33,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tempfile::TempDir;
 use trial_node::{Span, Time};
-use trial_process::{Exit, SharedClock, WriteKind};
+use trial_process::{Exit, Service, SharedClock, WriteKind};
 use trial_promises::Entry;
-use trial_real_broker_run::Guest;
+use trial_real_brokers::Guest;
 use trial_reports::RunRecord;
 use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{OutsideHost, Run};
@@ -66,7 +66,8 @@ use crate::chain::Step;
 use crate::conduct::{Conduct, Offsets};
 use crate::obstacle::{Halt, Obstacle};
 use crate::plan::is_of_one_try;
-use crate::{App, TestPlan, reading, words};
+use crate::transcript::Transcript;
+use crate::{App, Schedule, TestPlan, reading, words};
 
 /// The time that the cluster runs ahead after a request, so that its answer costs no real wait.
 const LEAD_STEP: Span = Span::from_millis(1);
@@ -127,6 +128,9 @@ pub(crate) struct Seen {
     /// The time at which Trial first gave up waiting for outputs, and restarted the application.
     pub rescue_ns: Option<u64>,
     pub output: Vec<OutputLine>,
+    /// Its lines from the start on, if it takes turns.
+    pub log: Vec<OutputLine>,
+    pub transcript: Transcript,
     pub starts: usize,
     /// The ends that nobody asked for, with their instances.
     pub exits: Vec<(u32, Exit)>,
@@ -150,6 +154,7 @@ pub(crate) struct Seen {
     pub waiting_for_input: SortedSet<String>,
     /// The rows that `--result` last printed while the application ran.
     pub last_rows: Vec<Entry>,
+    pub rows_changed_at: Time,
     pub reports: Reports,
     /// The writes of each application to anything but Kafka, by kind, if they are watched.
     pub writes: Vec<[u32; 3]>,
@@ -161,6 +166,8 @@ pub(crate) struct Seen {
     pub lacks_spare: bool,
     /// True if a process was seen with a TCP connection to anything but the cluster.
     pub has_other_peers: bool,
+    /// The same, if Trial has seen such a connection in this try. Only the first run looks.
+    pub has_foreign_peer: bool,
     /// The ports of all connections. Only the first run has them.
     pub peer_ports: SortedSet<u16>,
     /// True if one of those leads to the cluster or to a proxy.
@@ -183,13 +190,15 @@ pub(crate) struct Seen {
     pub reactions: Vec<Reaction>,
     /// The same rounds, without the steps whose request never came.
     pub played: Vec<Vec<Step>>,
-    /// The number of JVMs that have started.
-    pub jvms: usize,
-    /// True if one is a Go program. Only the first run looks.
+    /// The process of each application that could take turns, or the reason why none can. Only the first run looks.
+    pub services: SortedMap<usize, Result<Service, &'static str>>,
+    /// The most CPU time that a process has taken. Only the first run looks.
+    pub cpu_time: Duration,
+    /// True if a process is a Go program. Only the first run looks.
     pub has_go: bool,
     /// The reason why a process does not follow the skipped clock.
     pub why_real_clock: Option<&'static str>,
-    /// The number of looks at which an instance was computing.
+    /// The number of looks at which an instance was computing, or that of its turns.
     pub busy_looks: u64,
     pub oddities: SortedSet<Oddity>,
 }
@@ -227,6 +236,14 @@ pub(crate) struct Rig<'a> {
     stall_limit: Option<Span>,
     has_faults: bool,
     is_throttled: bool,
+    /// True while threads are made to stall for longer than computing would take.
+    has_stalls: bool,
+    /// See [`Try::is_repetition`](crate::tries::Try::is_repetition).
+    is_repetition: bool,
+    /// The last time at which the application had work. Only one that takes turns needs it.
+    worked_at: Time,
+    /// The number of its open transactions in databases at the last step.
+    transactions: usize,
     /// The kinds of service that refuse connections.
     down: Vec<WriteKind>,
     /// The value of `{try}`.
@@ -281,12 +298,12 @@ impl<'a> Rig<'a> {
         let mut ports = Vec::new();
         for (number, host) in (0..).zip(run.scenario.app_hosts()) {
             let from = OutsideHost::App(number);
-            let (access, guest) = if plan.takes_turns() {
+            let (access, guest) = if let Schedule::On(scouted) = &plan.schedule {
                 // A varied run has other random numbers, so that none in an output passes for a result.
                 let seed = setup.seed ^ setup.clock_shift.0;
-                let guest =
-                    Guest::new(&host, &folder(&format!("turns-{number}"))?, &run.destinations(), seed);
-                (Access::by_name(&run.scenario), Some(guest.map_err(Obstacle::new)?))
+                let (home, hosts) = (folder(&format!("turns-{number}"))?, run.destinations());
+                let guest = Guest::new(&host, &home, &hosts, seed, turns::patience(scouted.cpu_time));
+                (Access::by_name(&run.scenario, &hosts), Some(guest.map_err(Obstacle::new)?))
             } else {
                 (Access::open(&mut server, from, &run.scenario, &plan.ports, scratch.path())?, None)
             };
@@ -297,7 +314,7 @@ impl<'a> Rig<'a> {
                 number,
                 access,
                 proxies: Vec::new(),
-                port: ports::choose(plan, &plan.apps[cluster.apps[number as usize]])?,
+                port: ports::choose(plan, &plan.apps[cluster.apps[number as usize]], number)?,
                 tmp,
                 is_wanted: false,
                 running: None,
@@ -308,8 +325,8 @@ impl<'a> Rig<'a> {
         }
         server.accept(&cluster);
 
-        let shared =
-            if plan.speed > 1 { SharedClock::create(&folder("clock")?).map_err(no_folder)? } else { None };
+        let may_skip = plan.speed > 1 && !plan.takes_turns();
+        let shared = if may_skip { SharedClock::create(&folder("clock")?).map_err(no_folder)? } else { None };
         let mut rig = Rig {
             plan,
             clients,
@@ -325,13 +342,17 @@ impl<'a> Rig<'a> {
             },
             app_ports: instances.iter().map(|instance| instance.port).collect(),
             is_watching_closely: false,
-            watches_writes: setup.baseline.is_none() && !plan.takes_turns(),
+            watches_writes: setup.baseline.is_none(),
             oversight,
             ports,
             stalls: Stalls::new(setup.baseline.map(|it| it.filtered(plan, setup.input)).unwrap_or_default()),
             stall_limit: setup.stall_limit,
             has_faults: setup.has_faults,
             is_throttled: false,
+            has_stalls: false,
+            is_repetition: setup.is_repetition,
+            worked_at: cluster.now(),
+            transactions: 0,
             down: Vec::new(),
             name: format!("trial_{:012x}", RandomState::new().hash_one(scratch.path()) >> 16),
             pace: Pace::new(shared, plan.speed, cluster.now()),
@@ -343,6 +364,11 @@ impl<'a> Rig<'a> {
             scratch,
         };
         rig.pace.shift_application(setup.clock_shift);
+        rig.seen.transcript.ignore(rig.name.clone());
+        rig.seen.transcript.ignore(rig.scratch.path().display().to_string());
+        if setup.has_faults {
+            rig.stall_threads(turns::USUAL_STALL);
+        }
         rig.open_proxies()?;
         Ok(rig)
     }
@@ -624,6 +650,7 @@ impl<'a> Rig<'a> {
             }
             if self.cluster.take_work() {
                 self.pace.worked();
+                self.worked_at = self.now();
             }
 
             until = self.lead();

@@ -19,7 +19,7 @@ const SPIN_AFTER: Duration = Duration::from_secs(2);
 const SPIN_RATIO: u32 = 10;
 
 /// See [`Skipping::Slow`].
-const SLOW_SPEED: u32 = 10;
+pub(super) const SLOW_SPEED: u32 = 10;
 
 /// The skips that suit the running instances.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,7 +10,7 @@ use crate::{App, Obstacle, Route, TestPlan};
 const PORTS: Range<u32> = 20_000..32_000;
 
 /// Returns the port of a new instance.
-pub(super) fn choose(plan: &TestPlan, app: &App) -> Result<u16, Obstacle> {
+pub(super) fn choose(plan: &TestPlan, app: &App, instance: u32) -> Result<u16, Obstacle> {
     static TAKEN: AtomicU32 = AtomicU32::new(0);
 
     if let Some(Route::Http(target)) = plan.inputs.last().map(|input| &input.route)
@@ -20,6 +20,11 @@ pub(super) fn choose(plan: &TestPlan, app: &App) -> Result<u16, Obstacle> {
             "--http: another program listens on port {port} already; end it, since Trial starts the application itself"
         );
         return if is_open(port) { Err(Obstacle::new(what)) } else { Ok(port) };
+    }
+
+    // Under the scheduler each instance has ports of its own, so they can be the same in each run.
+    if plan.takes_turns() {
+        return Ok((PORTS.start - 1 - instance) as u16);
     }
 
     // Two tests on one machine begin far apart.
@@ -32,6 +37,6 @@ pub(super) fn choose(plan: &TestPlan, app: &App) -> Result<u16, Obstacle> {
 }
 
 /// Returns true if a program of this machine listens there.
-pub(super) fn is_open(port: u16) -> bool {
+fn is_open(port: u16) -> bool {
     TcpStream::connect(("localhost", port)).is_ok()
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use trial_process::WriteKind;
-use trial_proxy::{Address, Proxy, Trap};
+use trial_proxy::{Address, Proxy, Stepper, Trap};
 
 use super::Rig;
 use super::pace::Skipping;
@@ -12,16 +12,18 @@ use crate::outside::{Outside, kind_of};
 
 /// The real time for which a call keeps the clock from skipping in a run without faults. A longer one is taken to wait for a lock,
 /// which only the passing of time may free.
-const FIRST_ANSWER_TIME: Duration = Duration::from_secs(30);
+pub(super) const FIRST_ANSWER_TIME: Duration = Duration::from_secs(30);
 /// The same in the other tries, beyond twice the longest call without faults.
-const ANSWER_TIME: Duration = Duration::from_secs(2);
+pub(super) const ANSWER_TIME: Duration = Duration::from_secs(2);
 /// The same while an instance is frozen, and so may well hold a lock, or if a call is always open.
-const LOCK_TIME: Duration = Duration::from_millis(500);
+pub(super) const LOCK_TIME: Duration = Duration::from_millis(500);
 
 /// The proxy of one instance for one entry of [`TestPlan::outside`](crate::TestPlan::outside).
 pub(super) struct ServiceProxy {
     pub address: Address,
     pub proxy: Proxy,
+    /// Serves the instance if it takes turns. The commands that a start script runs before it use the proxy's real port.
+    pub stepper: Option<Stepper>,
     /// The proxy's count of traffic, and the start of the silence of an open call.
     traffic: (u64, Instant),
     /// True if a call was open at the last look.
@@ -48,18 +50,38 @@ impl Rig<'_> {
             }
 
             for instance in &mut self.instances {
-                let proxy = Proxy::open(&address)
-                    .map_err(|error| outside.obstacle(format!("cannot open a port: {error}")))?;
+                let no_port = |error| outside.obstacle(format!("cannot open a port: {error}"));
+                let proxy = Proxy::open(&address).map_err(no_port)?;
+                let listener = instance.guest.as_ref().map(|guest| guest.folder().listen(proxy.port()));
+                let stepper = listener.transpose().map_err(no_port)?.map(|listener| proxy.stepper(listener));
+
+                self.seen.transcript.ignore(format!("127.0.0.1:{}", proxy.port()));
                 self.ports.push(proxy.port());
                 let traffic = (0, Instant::now());
                 instance.proxies.push(ServiceProxy {
                     address: address.clone(),
                     proxy,
+                    stepper,
                     traffic,
                     is_waiting: false,
                     refused: 0,
                     is_trapped: false,
                 });
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if a proxy cannot do its work.
+    pub(super) fn check_proxies(&self) -> Result<(), Halt> {
+        for (service, outside) in
+            self.instances.iter().flat_map(|slot| slot.proxies.iter().zip(&self.plan.outside))
+        {
+            // Another application of the test may be down on purpose.
+            if !self.app_ports.contains(&service.address.port())
+                && let Some(trouble) = service.proxy.trouble()
+            {
+                return Err(Halt::Blocked(outside.obstacle(trouble)));
             }
         }
         Ok(())
@@ -75,17 +97,9 @@ impl Rig<'_> {
             _ => FIRST_ANSWER_TIME,
         };
 
+        self.check_proxies()?;
         let mut skipping = Skipping::Full;
-        for (service, outside) in
-            self.instances.iter_mut().flat_map(|it| it.proxies.iter_mut().zip(&self.plan.outside))
-        {
-            // Another application of the test may be down on purpose.
-            if let Some(trouble) =
-                service.proxy.trouble().filter(|_| !self.app_ports.contains(&service.address.port()))
-            {
-                return Err(Halt::Blocked(outside.obstacle(trouble)));
-            }
-
+        for service in self.instances.iter_mut().flat_map(|slot| &mut slot.proxies) {
             let was_waiting = std::mem::replace(&mut service.is_waiting, service.proxy.is_waiting());
             let has_traffic = service.traffic.0 != service.proxy.traffic();
             if has_traffic {

@@ -5,8 +5,9 @@
 
 use std::time::{Duration, Instant};
 
-use super::instances::{READ_INTERVAL, Running};
-use super::{Patience, Rig, ports};
+use super::instances::{Instance, READ_INTERVAL, Running};
+use super::{Patience, Rig};
+use crate::Schedule;
 use crate::plan::Drive;
 
 /// The idle time after which a process rests.
@@ -57,20 +58,32 @@ impl Rig<'_> {
         let may_rest =
             !app.listens && app.reads.is_empty() && (self.plan.drive() != Drive::Itself || app.is_mock);
         let slot = &mut self.instances[instance as usize];
-        let Some(running) = slot.running.as_mut().filter(|running| !running.is_paused) else { return };
+        let Some(running) = slot.running.as_ref().filter(|running| !running.is_paused) else { return };
 
-        if app.listens && !running.is_listening && running.port_tried.elapsed() >= READ_INTERVAL {
+        let is_due = slot.guest.is_some() || running.port_tried.elapsed() >= READ_INTERVAL;
+        let is_open = (app.listens && !running.is_listening && is_due).then(|| slot.connect().is_ok());
+        let Some(running) = &mut slot.running else { return };
+        if let Some(is_open) = is_open {
             running.port_tried = Instant::now();
-            running.is_listening = ports::is_open(slot.port);
+            running.is_listening = is_open;
         }
+
         if running.is_listening || (may_rest && self.pace.fair - running.started.fair > REST) {
             self.note_up(instance);
         }
     }
 
     pub(super) fn note_up(&mut self, instance: u32) {
-        let Some(running) = &mut self.instances[instance as usize].running else { return };
+        let Instance { running: Some(running), port, .. } = &mut self.instances[instance as usize] else {
+            return;
+        };
         if running.follows_clock.is_none() {
+            if self.baseline.is_none() && matches!(self.plan.schedule, Schedule::Wanted) {
+                let ports = [&self.ports[..], &[*port]].concat();
+                let found = running.process.service(&ports, self.scratch.path());
+                self.seen.services.entry(self.cluster.apps[instance as usize]).or_insert(found);
+            }
+
             let follows =
                 self.plan.takes_turns() || (self.pace.shared.is_some() && running.process.follows_clock());
             running.follows_clock = Some(follows);

@@ -17,7 +17,7 @@ use trial_reports::app::RequestRecord;
 
 use super::launch::COMMAND_TIME_MAX;
 use super::{Exchange, Mark, Patience, Rig};
-use crate::http::Answer;
+use crate::http::{Answer, HttpCall};
 use crate::input::Prepared;
 use crate::obstacle::Halt;
 use crate::{Input, InputRecord, Route};
@@ -51,13 +51,34 @@ pub(crate) struct Requests {
     has_ids_in_answers: bool,
 }
 
-/// A request without an answer. It has a thread, since the application needs the cluster to answer it.
+/// A request without an answer.
 struct Open {
     number: usize,
+    instance: u32,
     /// Its index in the traffic.
     line: Option<usize>,
     sent: Instant,
-    thread: JoinHandle<Result<Answer, String>>,
+    way: Way,
+}
+
+enum Way {
+    Http(HttpCall),
+    /// The command has a thread, since the application needs the cluster to answer it.
+    Command(Option<JoinHandle<Result<Answer, String>>>),
+    Failed(String),
+}
+
+impl Way {
+    /// Returns the outcome once there is one.
+    fn step(&mut self, on_change: impl FnMut()) -> Option<Result<Answer, String>> {
+        match self {
+            Way::Http(call) => call.step(on_change).map_err(|error| error.to_string()).transpose(),
+            Way::Command(thread) => {
+                Some(thread.take_if(|thread| thread.is_finished())?.join().expect("a panic ends the process"))
+            }
+            Way::Failed(why) => Some(Err(std::mem::take(why))),
+        }
+    }
 }
 
 impl Requests {
@@ -97,10 +118,7 @@ impl Rig<'_> {
     /// Takes the answers that have come, and sends the next request if it is due.
     pub(super) fn step_requests(&mut self) {
         let Some(input) = self.plan.inputs.last() else { return };
-        while let Some(index) = self.requests.open.iter().position(|open| open.thread.is_finished()) {
-            let open = self.requests.open.remove(index);
-            self.take_answer(input, open);
-        }
+        self.take_answers(input);
         if self.requests.open.last().is_some_and(|open| open.sent.elapsed() < ON_THE_WAY) {
             self.pace.worked();
         }
@@ -115,6 +133,7 @@ impl Rig<'_> {
                 && let Some(record) = self.requests.unsent.pop_front()
             {
                 self.send_request(input, ready[turn], record);
+                self.take_answers(input);
             }
         }
     }
@@ -126,15 +145,13 @@ impl Rig<'_> {
         let body = entry.value.clone().unwrap_or_default();
         let content = shown(&body);
 
-        let (what, thread) = match input.route.clone() {
+        let (what, way) = match input.route.clone() {
             Route::Http(target) => {
-                let (port, id) =
-                    (self.instances[instance as usize].port, entry.id.clone().unwrap_or_default());
-                let what = format!("{} {}", target.method, target.path);
-                (
-                    what,
-                    thread::spawn(move || target.send(port, &id, &body).map_err(|error| error.to_string())),
-                )
+                let slot = &mut self.instances[instance as usize];
+                let id = entry.id.as_deref().unwrap_or_default();
+                let call = slot.connect().and_then(|socket| target.send(socket, slot.port, id, body));
+                let way = call.map_or_else(|error| Way::Failed(error.to_string()), Way::Http);
+                (format!("{} {}", target.method, target.path), way)
             }
             Route::Command(command) => {
                 let (keeper, launch) =
@@ -150,7 +167,7 @@ impl Rig<'_> {
                     };
                     Ok(Answer { is_success, status: ran.exit.to_string(), body })
                 };
-                ("send".to_owned(), thread::spawn(run))
+                ("send".to_owned(), Way::Command(Some(thread::spawn(run))))
             }
             Route::Stream(_) | Route::Table(_) => unreachable!("only requests are queued"),
         };
@@ -159,15 +176,39 @@ impl Rig<'_> {
         let what = format!("{what} {content}");
         let line = RequestRecord { at_ns: mark.at.0, host: "Trial".to_owned(), what, response: None };
         let line = self.cluster.traffic.add(Exchange { line, ..Exchange::default() });
-        self.requests.open.push(Open { number, line, sent: Instant::now(), thread });
+        self.requests.open.push(Open { number, instance, line, sent: Instant::now(), way });
         self.requests.offers.push(Offer { number: Some(number), entry, is_accepted: false });
         self.requests.failures += 1;
         self.requests.rest = Some((ANSWER, mark));
     }
 
-    fn take_answer(&mut self, input: &Input, Open { number, line, thread, .. }: Open) {
-        let answer = thread.join().expect("a panic ends the process");
+    fn take_answers(&mut self, input: &Input) {
+        for mut open in std::mem::take(&mut self.requests.open) {
+            let mut has_changed = false;
+            let answer = open.way.step(|| has_changed = true);
+            if has_changed {
+                self.stir(open.instance);
+            }
+
+            match answer {
+                Some(answer) => self.take_answer(input, open, answer),
+                None => self.requests.open.push(open),
+            }
+        }
+    }
+
+    fn take_answer(
+        &mut self,
+        input: &Input,
+        Open { number, line, .. }: Open,
+        answer: Result<Answer, String>,
+    ) {
         let in_words = answer.as_ref().map(|it| format!("{} {}", it.status, shown(&it.body).trim()));
+        self.seen.transcript.add_answer(
+            self.now(),
+            number,
+            in_words.as_deref().unwrap_or_default().as_bytes(),
+        );
         if let Some(line) = line {
             self.cluster.traffic.requests[line].line.response = in_words.clone().ok();
         }

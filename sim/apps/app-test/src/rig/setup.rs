@@ -16,6 +16,7 @@ use trial_serdes::ParsedSchema;
 use trial_serve::session::{Journal, Password, Recorded, SessionHeader};
 use trial_serve::{ServedCluster, ServedRun};
 use trial_workloads::UserSchema;
+use trial_world::WorldConfig;
 
 use super::OwnClients;
 use super::schemas::patiently;
@@ -56,6 +57,8 @@ pub(crate) struct ClusterSetup<'a> {
     /// Keeps the scenario's faults, nemesis, admin steps and other clients if true.
     pub is_as_written: bool,
     pub has_faults: bool,
+    /// See [`Try::is_repetition`](crate::tries::Try::is_repetition).
+    pub is_repetition: bool,
     /// The time by which its clock and the application's are ahead of the real one.
     pub clock_shift: Span,
     /// Known after the first run.
@@ -78,7 +81,8 @@ pub(crate) fn partitions(plan: &TestPlan, topic: &str) -> usize {
         as usize
 }
 
-/// Returns a cluster whose topics exist, and the wall clock at its start. Its clock agrees with the real one now.
+/// Returns a cluster whose topics exist, and the wall clock at its start. Its clock agrees with the real one now, unless the
+/// application takes turns, which always begins on the same date.
 pub(super) fn cluster(
     plan: &TestPlan,
     setup: ClusterSetup<'_>,
@@ -114,6 +118,9 @@ pub(super) fn cluster(
     let users = plan.scenario.as_ref().map(|written| Password::pair(&written.cluster.users, recorded_users));
     let wall_start_ms = match &real {
         Some(real) => real.wall_start_ms(),
+        None if plan.takes_turns() => {
+            WorldConfig::new(0).wall_start_ms + setup.clock_shift.as_millis().cast_signed()
+        }
         None => now_ms - prepared.scenario.warmup.as_millis().cast_signed(),
     };
     let mut served = ServedRun::new(prepared, wall_start_ms).map_err(Obstacle::new)?;

@@ -122,7 +122,8 @@ impl Rig<'_> {
         }
 
         let waited = self.pace.waited;
-        if self.is_throttled || !self.down.is_empty() || self.run().hinders_applications() {
+        if self.is_throttled || self.has_stalls || !self.down.is_empty() || self.run().hinders_applications()
+        {
             self.stalls.excuse(waited);
         } else {
             let has_reason = self.has_reason_to_wait();

@@ -143,6 +143,7 @@ impl Subject {
             selection,
             jobs: app.jobs.and_then(NonZeroUsize::new),
             speed: app.speed.unwrap_or(crate::SPEED),
+            schedule: crate::Schedule::Wanted,
             sessions: None,
             keeper,
             real: None,

@@ -16,7 +16,7 @@ use trial_sorted::SortedMap;
 use super::Sweep;
 use crate::attempt::Attempt;
 use crate::baseline::Baseline;
-use crate::chain::{Chain, Repertoire, Search};
+use crate::chain::{Chain, Repertoire, Search, Verb};
 use crate::mistake::Mistake;
 use crate::obstacle::Halt;
 use crate::tries::{Script, Try};
@@ -28,6 +28,12 @@ const DRAWN_PER_JOB: usize = 6;
 /// The real time after which shrinking settles for what it has.
 const SHRINK_TIME_MAX: Duration = Duration::from_secs(60);
 
+/// A deadline that only a single try which hangs would reach.
+pub(super) const NO_LIMIT: Duration = Duration::from_secs(600);
+
+/// The number of orders under which a shorter chain is tried if its threads stall, since a race needs luck.
+const RACE_ORDERS: u64 = 4;
+
 /// While shrinking, a stall of this length is taken to last. It is past the usual timeouts of requests and sessions.
 const STALL_ENOUGH: Span = Span::from_secs(100);
 
@@ -35,6 +41,11 @@ const STALL_ENOUGH: Span = Span::from_secs(100);
 const FAILURES_MAX: usize = 8;
 
 type Tried = Result<Attempt, Halt>;
+
+/// Returns what two tries must share to fail in the same way.
+pub(super) fn symptom(record: &TryRecord) -> (TryOutcome, Option<&'static str>) {
+    (record.outcome, record.harms.first().map(|harm| harm.kind))
+}
 
 impl Sweep<'_> {
     /// Finds out which steps of a failed default chain matter. Then it searches, unless a mistake would fail every chain.
@@ -88,7 +99,7 @@ impl Sweep<'_> {
         });
         let mut summary = SearchRecord::default();
         let mut slowest = TryRecord::default();
-        let mut turns = apps.cycle().zip(0..);
+        let mut turns = apps.cycle().zip(*plan.selection.orders.start()..);
         let records_max = self.records.len() + FAILURES_MAX;
 
         while Instant::now() < deadline
@@ -99,7 +110,7 @@ impl Sweep<'_> {
             let tries =
                 Vec::from_iter(turns.by_ref().take(jobs * DRAWN_PER_JOB).filter_map(|(app, number)| {
                     let it = Script::Chain(searches.get_mut(&app)?.draw()).aimed_at(plan, app);
-                    Some(Try { seed: it.seed.wrapping_add(number), ..it })
+                    Some(Try { order: number, ..it })
                 }));
 
             let found = self.first_that(&tries, baseline, jobs, deadline, &mut |sweep, index, result| {
@@ -131,8 +142,8 @@ impl Sweep<'_> {
                 }
                 None if self.brakes.are_on() => {}
                 None => summary.unconfirmed.push(format!(
-                    "a test case {trouble}, but not when it was repeated: --only {} --seed {}",
-                    it.name, it.seed
+                    "a test case {trouble}, but not when it was repeated: --only {} --seed {} --orders {order}-{order}",
+                    it.name, it.seed, order = it.order
                 )),
             }
         }
@@ -177,9 +188,12 @@ impl Sweep<'_> {
         jobs: usize,
     ) -> Option<(Chain, TryRecord)> {
         let plan = self.plan;
-        let like =
-            |chain: &Chain| Try { seed: it.seed, ..Script::Chain(chain.clone()).aimed_at(plan, it.target) };
-        let symptom = |record: &TryRecord| (record.outcome, record.harms.first().map(|harm| harm.kind));
+        let like = |(chain, order): &(Chain, u64)| Try {
+            seed: it.seed,
+            order: *order,
+            ..Script::Chain(chain.clone()).aimed_at(plan, it.target)
+        };
+        let orders = if whole.has(Verb::Stall) { RACE_ORDERS } else { 1 };
         let fails = |result: &Tried| match result {
             Ok(attempt) => symptom(&attempt.record) == symptom(failed),
             Err(halt) => matches!(halt, Halt::Stalled),
@@ -187,13 +201,16 @@ impl Sweep<'_> {
 
         let deadline = Instant::now() + SHRINK_TIME_MAX;
         let mut held = Vec::new();
-        let mut path: Vec<(Chain, Option<TryRecord>)> = Vec::new();
+        let mut path: Vec<((Chain, u64), Option<TryRecord>)> = Vec::new();
         self.stall_limit = (failed.outcome == TryOutcome::Stuck)
             .then(|| plan.timing.max_stall.unwrap_or(STALL_ENOUGH + baseline.lull));
         loop {
-            let chain = path.last().map_or(&whole, |(chain, _)| chain);
+            let chain = path.last().map_or(&whole, |((chain, _), _)| chain);
             (self.progress)(Progress::Shrinking { steps: chain.steps().count() });
-            let mut smaller = chain.smaller();
+            let mut smaller = Vec::new();
+            for order in it.order..it.order + orders {
+                smaller.extend(chain.smaller().into_iter().map(|chain| (chain, order)));
+            }
             smaller.retain(|chain| !held.contains(chain));
 
             let tries = Vec::from_iter(smaller.iter().map(like));
@@ -212,16 +229,16 @@ impl Sweep<'_> {
 
         // A stall must hold up in a whole try that runs alone.
         path.into_iter().rev().take(2).find_map(|(chain, harmed)| {
-            let deadline = Instant::now() + SHRINK_TIME_MAX * 10;
+            let deadline = Instant::now() + NO_LIMIT;
             let mut again =
                 || self.first_that(&[like(&chain)], baseline, 1, deadline, &mut |_, _, result| fails(result));
             let record = harmed.or_else(|| Some(again()?.1.ok()?.record))?;
-            Some((chain, record))
+            Some((chain.0, record))
         })
     }
 
     /// Makes tries until one `is_wanted` or the deadline has passed. The recordings of all others are removed.
-    fn first_that(
+    pub(super) fn first_that(
         &mut self,
         tries: &[Try],
         baseline: &Baseline,
@@ -247,6 +264,8 @@ impl Sweep<'_> {
         self.deadline = None;
         self.brakes.is_called_off.store(was_called_off, Ordering::Relaxed);
 
+        // A search makes thousands, so they go at once.
+        self.provisional.truncate(self.provisional.len() - sessions.len());
         if let Some((index, _)) = found {
             self.provisional.push(sessions.swap_remove(index));
         }

@@ -6,6 +6,7 @@
 mod adapt;
 mod deeper;
 mod forecast;
+mod repetition;
 mod schedule;
 
 use std::num::NonZeroUsize;
@@ -30,6 +31,8 @@ use crate::tries::{self, Script, Try};
 use crate::verdict::{self, Coverage};
 use crate::{Progress, TestPlan, chain, contrast, words};
 
+use self::repetition::Failure;
+pub use self::schedule::Schedule;
 pub(crate) use self::schedule::run;
 
 /// The tries at once for each core. A try often waits for a few milliseconds.
@@ -58,14 +61,17 @@ struct Sweep<'a> {
     most_changed: usize,
     /// The plan with which the first run asks to start again.
     adapted: Option<TestPlan>,
+    /// See [`Schedule::Unfit`].
+    why_unfit: Option<String>,
     began: Instant,
     has_forecast: bool,
     /// The end of the search or the shrinking that is under way.
     deadline: Option<Instant>,
     /// See [`Halt::Stalled`].
     stall_limit: Option<Span>,
-    /// The recordings of chains that were wanted when they ended. A shorter chain may have replaced them since.
+    /// The recordings so far. Those that no record names are removed in the end.
     provisional: Vec<String>,
+    failures: Vec<Failure>,
 }
 
 /// Starts again whenever the application turns out to need another plan or the real clock.
@@ -83,21 +89,33 @@ fn run_all(
         let brakes = Brakes { stop, has_left_clock, is_called_off };
         let mut sweep = Sweep { began, numbered, ..Sweep::new(&plan, brakes, &mut *progress)? };
         let judged = sweep.judge(harmed.clone());
-        let Sweep { adapted, blocked, numbered: now_numbered, .. } = sweep;
-        numbered = now_numbered;
-        if let Some(adapted) = adapted {
+        if let Some(adapted) = sweep.adapted.take() {
+            sweep.remove_unused(&sweep.provisional);
             plan = adapted;
             continue;
         }
+        let Sweep { blocked, numbered: now_numbered, .. } = sweep;
+        numbered = now_numbered;
 
         // The scheduler or the clock may be to blame for anything else, but harmed records are a fact.
         let tries = judged.iter().flat_map(|record| &record.tries);
         harmed = tries.filter(|it| it.outcome == TryOutcome::Harmed).cloned().collect();
-        if let Some(why) = blocked
+        let why = judged.as_ref().err().map(|obstacle| obstacle.what.clone()).or(blocked);
+        if let Some(why) = why
             && plan.takes_turns()
             && harmed.is_empty()
+            && !stop.load(Ordering::Relaxed)
         {
-            return Err(Obstacle::new(why.trim_end_matches('.')));
+            let why = why.lines().next().unwrap_or_default().trim_end_matches('.').to_owned();
+            // Real brokers need another clock too.
+            if plan.real.is_some() {
+                return Err(Obstacle::new(why));
+            }
+            if judged.is_ok_and(|record| record.tries.len() > 1) {
+                progress(Progress::Note(&format!("the test starts again without the scheduler: {why}")));
+            }
+            plan.schedule = Schedule::Unfit(why);
+            continue;
         }
         if !has_left_clock.load(Ordering::Relaxed) {
             return judged;
@@ -118,12 +136,16 @@ pub(crate) fn list(
 ) -> Result<Vec<PlannedTry>, Obstacle> {
     let [has_left_clock, is_called_off] = &[false; 2].map(AtomicBool::new);
     let mut sweep = Sweep::new(plan, Brakes { stop, has_left_clock, is_called_off }, &mut *progress)?;
-    let baseline = match (sweep.first_run(), sweep.adapted) {
-        (Ok(first), _) => Baseline::of_first(plan, &first)?,
-        (Err(Halt::Blocked(obstacle)), _) => return Err(obstacle),
+    let first = sweep.first_run().and_then(|first| Baseline::of_first(plan, &first).map_err(Halt::Blocked));
+    let baseline = match (first, sweep.adapted) {
+        (Ok(baseline), _) => baseline,
         (Err(_), _) if stop.load(Ordering::Relaxed) => {
             return Err(Obstacle::new("stopped before the test cases were known"));
         }
+        (Err(Halt::Blocked(_)), _) if plan.takes_turns() => {
+            return list(&TestPlan { schedule: Schedule::Off, ..plan.clone() }, stop, progress);
+        }
+        (Err(Halt::Blocked(obstacle)), _) => return Err(obstacle),
         (Err(_), adapted) => {
             return list(&adapted.unwrap_or_else(|| TestPlan { speed: 1, ..plan.clone() }), stop, progress);
         }
@@ -164,11 +186,13 @@ impl<'a> Sweep<'a> {
             written: SortedSet::new(),
             most_changed: 0,
             adapted: None,
+            why_unfit: if let Schedule::Unfit(why) = &plan.schedule { Some(why.clone()) } else { None },
             began: Instant::now(),
             has_forecast: false,
             deadline: None,
             stall_limit: None,
             provisional: Vec::new(),
+            failures: Vec::new(),
             oddities: SortedSet::new(),
         })
     }
@@ -176,7 +200,7 @@ impl<'a> Sweep<'a> {
     /// Makes all tries, and sums them up together with `earlier` ones.
     fn judge(&mut self, earlier: Vec<TryRecord>) -> Result<TestRecord, Obstacle> {
         let plan = self.plan;
-        let learned = self.learn();
+        let learned = self.first_run().and_then(|first| self.learn_from(first));
         self.records.extend(earlier);
         let (baseline, may_overlap) = match learned {
             Ok(learned) => learned,
@@ -195,6 +219,9 @@ impl<'a> Sweep<'a> {
 
         let all = tries::all(plan, &baseline);
         let selected = tries::select(all.clone(), plan)?;
+        let in_order = |order: u64| selected.iter().map(move |it| Try { order, ..it.clone() });
+        let mut orders = plan.selection.orders.clone();
+        let selected_first = Vec::from_iter(orders.next().into_iter().flat_map(in_order));
         self.total = Some(self.records.len() + selected.len());
         let jobs = if may_overlap { jobs(plan, &baseline) } else { 1 };
         let control_run =
@@ -202,9 +229,19 @@ impl<'a> Sweep<'a> {
         if control_run > forecast::SLOW_RUN {
             self.forecast(&selected, control_run / jobs as u32);
         }
-        self.try_all(&selected, &baseline, jobs);
+        self.try_all(&selected_first, &baseline, jobs);
+
+        // One order that passes proves little about a race.
+        let is_green = self.blocked.is_none() && verdict::leading(&self.records).is_none();
+        if is_green && !orders.is_empty() && !self.brakes.are_on() {
+            let later = Vec::from_iter(orders.flat_map(in_order));
+            self.total = Some(self.records.len() + later.len());
+            self.try_all(&later, &baseline, jobs);
+        }
+
         let is_whole = !self.brakes.are_on() || self.total == Some(self.records.len());
-        let search = self.go_deeper(&selected, &baseline, jobs);
+        let search = self.go_deeper(&selected_first, &baseline, jobs);
+        let repetition = self.repeat_failure(&baseline);
         self.remove_unused(&self.provisional);
 
         let coverage = Coverage {
@@ -218,25 +255,45 @@ impl<'a> Sweep<'a> {
             is_whole: is_whole && !(search.is_some() && self.brakes.stop.load(Ordering::Relaxed)),
             search,
         };
-        Ok(verdict::of(plan, std::mem::take(&mut self.records), &coverage))
+        let record = verdict::of(plan, std::mem::take(&mut self.records), &coverage);
+        Ok(TestRecord { repetition, why_real_clock: self.why_unfit.clone(), ..record })
     }
 
     /// Makes the first run without faults. It stops the sweep if that has to start again with another plan.
     fn first_run(&mut self) -> Result<Attempt, Halt> {
-        let first =
-            self.alone(&Script::Calm { is_varied: false }.with_seed(self.plan.selection.seed), None)?;
-        let Some((plan, note)) = adapt::adapted(self.plan, &first.findings) else { return Ok(first) };
+        let plan = self.plan;
+        let first = self.alone(&Script::Calm { is_varied: false }.with_seed(plan.selection.seed), None)?;
+        if let Schedule::On(scouted) = &plan.schedule
+            && !scouted.agrees_with(&first)
+        {
+            return Err(Halt::because("it gave other results under the scheduler"));
+        }
 
-        (self.progress)(Progress::Note(&note));
-        self.adapted = Some(plan);
-        Err(Halt::Stopped)
+        // The scout has found all that the plan needs, and a change now would only hide a difference.
+        let may_adapt = !plan.takes_turns() || plan.real.is_some();
+        if may_adapt && let Some((plan, note)) = adapt::adapted(plan, &first.findings) {
+            (self.progress)(Progress::Note(&note));
+            self.adapted = Some(plan);
+            return Err(Halt::Stopped);
+        }
+
+        if matches!(plan.schedule, Schedule::Wanted) {
+            let baseline = Baseline::of_first(plan, &first).map_err(Halt::Blocked)?;
+            match schedule::choose(plan, &first, &baseline) {
+                Schedule::Unfit(why) => self.why_unfit = Some(why),
+                schedule => {
+                    self.adapted = Some(TestPlan { schedule, ..plan.clone() });
+                    return Err(Halt::Stopped);
+                }
+            }
+        }
+        Ok(first)
     }
 
-    /// Makes the runs without faults. Also returns whether tries can run side by side.
-    fn learn(&mut self) -> Result<(Baseline, bool), Halt> {
+    /// Makes the other runs without faults. Also returns whether tries can run side by side.
+    fn learn_from(&mut self, first: Attempt) -> Result<(Baseline, bool), Halt> {
         let seed = self.plan.selection.seed;
         let [plain, varied] = [false, true].map(|is_varied| Script::Calm { is_varied }.with_seed(seed));
-        let first = self.first_run()?;
         let baseline = Baseline::of_first(self.plan, &first).map_err(Halt::Blocked)?;
         self.keep(first.record.clone());
         if baseline.is_slow && self.plan.speed > 1 {
@@ -288,8 +345,9 @@ impl<'a> Sweep<'a> {
         let (known, began) = (self.records.len(), Instant::now());
         let mut made = SortedMap::new();
         let mut doubtful = Vec::new();
+        let is_undisturbed = jobs == 1 || self.plan.takes_turns();
         self.make(tries, Some(baseline), jobs, |sweep, index, result| match result {
-            Ok(attempt) if attempt.record.outcome != TryOutcome::Stuck || jobs == 1 => {
+            Ok(attempt) if attempt.record.outcome != TryOutcome::Stuck || is_undisturbed => {
                 sweep.keep(attempt.record.clone());
                 made.insert(index, attempt.record);
                 // Tries that run side by side end together, so only whole sets of them tell the pace.
@@ -303,7 +361,10 @@ impl<'a> Sweep<'a> {
 
         // Tries beside it may have been to blame, so it is made again alone, unless the verdict is red anyway.
         for (index, mut result) in doubtful {
-            if self.blocked.is_none() && !made.values().any(|record| record.outcome.is_failure()) {
+            if !self.plan.takes_turns()
+                && self.blocked.is_none()
+                && !made.values().any(|record| record.outcome.is_failure())
+            {
                 result = self.alone(&tries[index], Some(baseline));
             }
             let record = match result {
@@ -339,6 +400,8 @@ impl<'a> Sweep<'a> {
             if self.blocked.is_some() || made.values().any(|record| record.outcome.is_failure()) {
                 return;
             }
+            // In turns, the same order would only miss again.
+            let it = &Try { order: it.order + u64::from(self.plan.takes_turns()), ..it.clone() };
             if made.get(&index).is_some_and(|record| verdict::is_unfired(record, made.values()))
                 && let Ok(Attempt { record, .. }) = self.alone(it, Some(baseline))
             {
@@ -385,6 +448,9 @@ impl<'a> Sweep<'a> {
     }
 
     /// Makes tries, and hands each result to `take` with its index. Returns the names of their recordings.
+    ///
+    /// In turns, the results come in the order of the list, and none comes after `take` has called the rest off. So the machine's
+    /// pace does not decide which failure is the first.
     fn make(
         &mut self,
         tries: &[Try],
@@ -406,19 +472,33 @@ impl<'a> Sweep<'a> {
             )
         };
 
+        self.provisional.extend(sessions.iter().cloned());
+        let mut early = SortedMap::new();
+        let (mut next, mut is_cut) = (0, false);
+        let mut hand_over = |sweep: &mut Self, index: usize, result: Result<Attempt, Halt>| {
+            if is_cut {
+                return;
+            }
+            if let Ok(attempt) = &result {
+                sweep.note(&tries[index], attempt);
+            }
+
+            let was_called_off = sweep.brakes.is_called_off.load(Ordering::Relaxed);
+            take(sweep, index, result);
+            is_cut =
+                plan.takes_turns() && !was_called_off && sweep.brakes.is_called_off.load(Ordering::Relaxed);
+        };
+
         pool::run(tries.len(), jobs, self.brakes, &job, &mut |news| {
             match news {
-                News::Done(index, result) => {
-                    if let Ok(Attempt { seen, findings, .. }) = &result {
-                        let changed = findings.tolerated.iter().filter(|it| it.kind == HarmKind::Changed);
-                        self.most_changed = self.most_changed.max(changed.count());
-                        self.written.extend(findings.conducts.iter().flat_map(|it| it.written().cloned()));
-                        self.failed_services = std::array::from_fn(|kind| {
-                            self.failed_services[kind] || seen.failed_services[kind]
-                        });
+                News::Done(index, result) if plan.takes_turns() => {
+                    early.insert(index, result);
+                    while let Some(result) = early.remove(&next) {
+                        hand_over(self, next, result);
+                        next += 1;
                     }
-                    take(self, index, result);
                 }
+                News::Done(index, result) => hand_over(self, index, result),
                 // Before the first run has ended, an obstacle may soon say the same.
                 News::Oddity(oddity, lines)
                     if (baseline.is_some()
@@ -441,7 +521,27 @@ impl<'a> Sweep<'a> {
                 None => (self.progress)(Progress::Counts { done: self.records.len(), total: self.total }),
             }
         });
+
+        // These have ended after an earlier one was stopped.
+        for (index, result) in early {
+            hand_over(self, index, result);
+        }
         sessions
+    }
+
+    /// Keeps what the verdict needs of a try beyond its record.
+    fn note(&mut self, it: &Try, Attempt { record, seen, findings }: &Attempt) {
+        let changed = findings.tolerated.iter().filter(|harm| harm.kind == HarmKind::Changed);
+        self.most_changed = self.most_changed.max(changed.count());
+        self.written.extend(findings.conducts.iter().flat_map(|conduct| conduct.written().cloned()));
+        self.failed_services =
+            std::array::from_fn(|kind| self.failed_services[kind] || seen.failed_services[kind]);
+
+        if let Some(trace_hash) = record.trace_hash.clone()
+            && record.outcome.is_failure()
+        {
+            self.failures.push(Failure { it: it.clone(), trace_hash, transcript: seen.transcript.clone() });
+        }
     }
 
     fn session_name(&mut self, it: &Try) -> String {

@@ -32,6 +32,10 @@ pub(crate) const OUTAGE_MAX_SLOW: Span = Span::from_secs(70);
 pub(crate) struct Try {
     pub name: String,
     pub seed: u64,
+    /// Picks the order of the application's threads, and varies the cluster's seed. The first is 1.
+    pub order: u64,
+    /// True if it only checks that a failure repeats. The application then gets another environment.
+    pub is_repetition: bool,
     pub script: Script,
     /// The application at which it is aimed.
     pub target: usize,
@@ -189,7 +193,7 @@ impl Script {
     }
 
     pub fn with_seed(self, seed: u64) -> Try {
-        Try { name: self.name(), seed, script: self, target: 0, focus: None }
+        Try { name: self.name(), seed, order: 1, is_repetition: false, script: self, target: 0, focus: None }
     }
 
     pub fn aimed_at(self, plan: &TestPlan, app: usize) -> Try {
@@ -269,6 +273,11 @@ pub(crate) fn spelled_out(plan: &TestPlan) -> Result<Vec<Try>, Obstacle> {
     plan.selection.only.iter().filter_map(|word| split_chain(word)).map(read).collect()
 }
 
+/// Returns true for a name that lists the steps of its chain.
+pub(crate) fn is_spelled_out(name: &str) -> bool {
+    split_chain(name).is_some()
+}
+
 /// Returns the name of the application, which may be empty, and the steps.
 fn split_chain(word: &str) -> Option<(&str, &str)> {
     let (app, name) = word.trim().split_once('/').unwrap_or(("", word.trim()));
@@ -280,9 +289,7 @@ fn split_chain(word: &str) -> Option<(&str, &str)> {
 pub(crate) fn select(mut tries: Vec<Try>, plan: &TestPlan) -> Result<Vec<Try>, Obstacle> {
     let selection = &plan.selection;
     let is_known = |word: &str| {
-        selects(word, "no-faults")
-            || split_chain(word).is_some()
-            || tries.iter().any(|it| selects(word, &it.name))
+        selects(word, "no-faults") || is_spelled_out(word) || tries.iter().any(|it| selects(word, &it.name))
     };
     if let Some(unknown) = selection.only.iter().find(|word| !is_known(word)) {
         let names = Vec::from_iter(SortedSet::from_iter(tries.iter().map(|it| it.name.as_str())));

@@ -12,7 +12,7 @@ static long when_ready(long call, int number, const Message *message, int flags)
     long length = KERNEL(call, number, message, flags | DONT_WAIT);
     if (length >= 0 || errno != EAGAIN || flags & DONT_WAIT) return length;
     if (!is_blocking(number)) return fail(EAGAIN);
-    await_file(number, call == SYS_sendmsg ? WRITABLE : READABLE);
+    if (!await_file(number, call == SYS_sendmsg ? WRITABLE : READABLE)) return fail(EINTR);
   }
 }
 
@@ -38,6 +38,22 @@ EXPORT long recv(int number, void *bytes, size_t count, int flags) {
   return file_of(number, SOCKET) ? transfer(SYS_recvmsg, number, &(Slice){bytes, count}, 1, flags) : REAL(recv)(number, bytes, count, flags);
 }
 
+EXPORT long __recv_chk(int number, void *bytes, size_t count, size_t size, int flags) {
+  return me && count <= size ? recv(number, bytes, count, flags) : REAL(__recv_chk)(number, bytes, count, size, flags);
+}
+
+EXPORT long recvfrom(int number, void *bytes, size_t count, int flags, void *address, unsigned *length) {
+  if (!file_of(number, SOCKET)) return REAL(recvfrom)(number, bytes, count, flags, address, length);
+  if (length) *length = 0;
+  return recv(number, bytes, count, flags);
+}
+
+EXPORT long recvmsg(int number, Message *message, int flags) {
+  if (!file_of(number, SOCKET)) return REAL(recvmsg)(number, message, flags);
+  message->name_length = message->control_length = message->flags = 0;
+  return transfer(SYS_recvmsg, number, message->slices, message->count, flags);
+}
+
 EXPORT long readv(int number, const Slice *slices, int count) {
   return file_of(number, SOCKET) ? transfer(SYS_recvmsg, number, slices, count, 0) : REAL(readv)(number, slices, count);
 }
@@ -52,6 +68,12 @@ EXPORT long write(int number, void *bytes, size_t count) {
 
 EXPORT long writev(int number, const Slice *slices, int count) {
   return file_of(number, SOCKET) ? transfer(SYS_sendmsg, number, slices, count, 0) : REAL(writev)(number, slices, count);
+}
+
+EXPORT long sendmsg(int number, const Message *message, int flags) {
+  if (file_of(number, SOCKET)) return transfer(SYS_sendmsg, number, message->slices, message->count, flags);
+  if (me && message->name) reach_out("a port of UDP", "");
+  return REAL(sendmsg)(number, message, flags);
 }
 
 EXPORT long sendto(int number, void *bytes, size_t count, int flags, const void *address, unsigned length) {

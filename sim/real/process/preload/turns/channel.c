@@ -2,8 +2,9 @@
 #include "turns.h"
 
 [[noreturn]] extern void _exit(int);
+extern char *getenv(const char *);
 
-enum { READ_WRITE = 2, APPEND = 02000, STDOUT = 1, STDERR = 2, GAVE_UP = 125 };
+enum { READ_WRITE = 2, CREATE = 0100, APPEND = 02000, STDOUT = 1, STDERR = 2, GAVE_UP = 125 };
 
 Turn turn;
 char meeting[32] = "turns";
@@ -11,22 +12,22 @@ bool is_application;
 static long channel;
 static volatile int *holder;
 
-void give_up(const char *why) {
-  KERNEL(SYS_write, STDERR, why, strlen(why));
+/* A script may hide the exit code and the output, so the reason goes into a file. */
+[[noreturn]] static void give_up_in(const char *folder, const char *why) {
+  static char path[PATH_BYTES];
+  snprintf(path, sizeof path, "%s/limit", folder);
+  KERNEL(SYS_write, KERNEL(SYS_openat, HERE, path, READ_WRITE | CREATE | APPEND, 0600), why, strlen(why));
   _exit(GAVE_UP);
 }
 
-void show_holder(int id) { *holder = id; }
+void give_up(const char *why) { give_up_in(meeting, why); }
 
-/* The handler runs here and now. A signal from outside would reach any thread, at any time. */
-static void raise_here(int signal) {
-  enum { UNBLOCK = 1, SET = 2 };
-  uint64_t only = 1UL << (signal - 1), before = 0;
-
-  KERNEL(SYS_rt_sigprocmask, UNBLOCK, &only, &before, sizeof only);
-  KERNEL(SYS_tkill, KERNEL(SYS_gettid), signal);
-  KERNEL(SYS_rt_sigprocmask, SET, &before, 0L, sizeof before);
+void give_up_outside(const char *why) {
+  const char *folder = getenv("TRIAL_TURNS_FOLDER");
+  if (folder) give_up_in(folder, why);
 }
+
+void show_holder(int id) { *holder = id; }
 
 void receive(void *bytes, size_t count) {
   /* A sleep in `read` would also be interrupted when Trial takes our answer. */
@@ -46,7 +47,7 @@ void answer(int64_t first, uint64_t second) {
 
 static void await_turn(void) {
   receive(&turn, sizeof turn);
-  if (turn.signal) raise_here(turn.signal);
+  if (turn.signal) deliver(turn.signal);
 }
 
 void end_turn(int64_t wake_at, uint64_t schedule) {
@@ -60,6 +61,19 @@ static long open_in_folder(const char *name, int flags) {
   return KERNEL(SYS_openat, HERE, path, flags);
 }
 
+/* The keeper leads the session, and has passed its own pipes on. A script may have led the output elsewhere. */
+static bool leads_to_trial(int file) {
+  enum { INODE = 1 };
+  uint64_t own[32] = {0}, keepers[32] = {0};
+  char path[64];
+  KERNEL(SYS_fstat, file, own);
+  for (int other = STDOUT; other <= STDERR; other++) {
+    snprintf(path, sizeof path, "/proc/%ld/fd/%d", KERNEL(SYS_getsid, 0), other);
+    if (KERNEL(SYS_newfstatat, HERE, path, keepers, 0) || own[INODE] == keepers[INODE]) return true;
+  }
+  return false;
+}
+
 void open_channel(const char *folder) {
   /* Its own path may be too long for a socket's address. */
   is_application = folder;
@@ -67,8 +81,9 @@ void open_channel(const char *folder) {
 
   /* Trial would read a pipe at its own pace, and so see a line at another time in each run. */
   long output = open_in_folder("output", READ_WRITE | APPEND);
-  KERNEL(SYS_dup3, output, STDOUT, 0);
-  KERNEL(SYS_dup3, output, STDERR, 0);
+  for (int file = STDOUT; file <= STDERR; file++) {
+    if (!is_application || leads_to_trial(file)) KERNEL(SYS_dup3, output, file, 0);
+  }
   KERNEL(SYS_close, output);
 
   const long may_read_and_write = 3, shared = 1;

@@ -17,10 +17,36 @@ int track(int number, File file) {
   return number;
 }
 
+/* A child of `vfork` shares these notes, but has files of its own. */
+static bool is_own_file(int number) {
+  return (size_t)number < COUNT(files) && files[number].kind != ORDINARY && KERNEL(SYS_getpid) == threads[0].id;
+}
+
+void untrack(int number) {
+  if (is_own_file(number)) files[number].kind = ORDINARY;
+}
+
 EXPORT int close(int number) {
-  if ((size_t)number < COUNT(files)) files[number].kind = ORDINARY;
+  untrack(number);
   return REAL(close)(number);
 }
+
+static int track_copy(int number, int copy) {
+  if (copy < 0 || copy == number) return copy;
+  untrack(copy);
+  return is_own_file(number) ? track(copy, files[number]) : copy;
+}
+
+EXPORT int dup(int number) { return track_copy(number, REAL(dup)(number)); }
+
+EXPORT int dup2(int number, int copy) { return track_copy(number, REAL(dup2)(number, copy)); }
+
+EXPORT int fcntl(int number, int command, long argument) {
+  enum { COPY = 0, COPY_UNTIL_EXEC = 1030 };
+  int result = REAL(fcntl)(number, command, argument);
+  return command == COPY || command == COPY_UNTIL_EXEC ? track_copy(number, result) : result;
+}
+ALSO(fcntl64, fcntl)
 
 EXPORT int open(const char *path, int flags, int mode) {
   if (me && !is_application && !strcmp(path, "turns/fork")) {
@@ -31,20 +57,23 @@ EXPORT int open(const char *path, int flags, int mode) {
   }
 
   int number = REAL(open)(path, flags, mode);
-  bool is_random = me && (!strcmp(path, "/dev/urandom") || !strcmp(path, "/dev/random"));
+  bool is_random = me && number >= 0 && (!strcmp(path, "/dev/urandom") || !strcmp(path, "/dev/random"));
   return is_random ? track(number, (File){.kind = RANDOM}) : number;
 }
 ALSO(open64, open)
 
-EXPORT long read(int number, uint8_t *bytes, size_t count) {
+EXPORT long read(int number, void *bytes, size_t count) {
   enum { STDIN = 0 };
-  static uint64_t position;
   if (file_of(number, SOCKET)) return recv(number, bytes, count, 0);
-  if (me && number == STDIN) await_file(number, READABLE);
+  if (file_of(number, RANDOM)) return fill_randomly(bytes, count);
 
-  if (!file_of(number, RANDOM)) return REAL(read)(number, bytes, count);
-  for (size_t index = 0; index < count; index++) bytes[index] = mix(mix(1, turn.seed), position++);
-  return count;
+  /* An application may wait for a pipe. A broker reads only files, and those very often. */
+  if (me && (is_application || number == STDIN) && !await_file(number, READABLE)) return fail(EINTR);
+  return REAL(read)(number, bytes, count);
+}
+
+EXPORT long __read_chk(int number, void *bytes, size_t count, size_t size) {
+  return me && count <= size ? read(number, bytes, count) : REAL(__read_chk)(number, bytes, count, size);
 }
 
 /* An application's working directory is the user's, so its name and its files stay as they are. */

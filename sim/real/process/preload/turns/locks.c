@@ -1,35 +1,60 @@
-/* Mutexes, conditions, semaphores and futexes. Libc keeps their state, and the scheduler does the waiting. */
-#include <stdarg.h>
-
+/* Mutexes, conditions, semaphores and their like. Libc keeps their state, and the scheduler does the waiting. */
 #include "turns.h"
 
-extern int pthread_mutex_trylock(void *), sem_trywait(void *);
+extern int sem_trywait(void *), pthread_rwlock_tryrdlock(void *), pthread_rwlock_trywrlock(void *);
 
 /* Almost always zero, which saves each unlock a search. */
-static int mutex_waiters;
+static int lock_waiters;
 
 static bool await(const void *key, int64_t deadline) { return block((Wait){.key = key, .deadline = deadline}); }
 
-EXPORT int pthread_mutex_lock(void *mutex) {
-  if (!me) return REAL(pthread_mutex_lock)(mutex);
+static int await_lock(void *lock, int (*try)(void *), int64_t deadline) {
   int error;
-  while ((error = pthread_mutex_trylock(mutex)) == EBUSY) {
-    mutex_waiters++;
-    await(mutex, NEVER);
-    mutex_waiters--;
+  while ((error = try(lock)) == EBUSY) {
+    lock_waiters++;
+    bool is_free = await(lock, deadline);
+    lock_waiters--;
+    if (!is_free) return ETIMEDOUT;
   }
   return error;
 }
 
-EXPORT int pthread_mutex_unlock(void *mutex) {
-  if (me && mutex_waiters) wake(mutex, 1);
+EXPORT int pthread_mutex_trylock(void *mutex) {
+  int error = REAL(pthread_mutex_trylock)(mutex);
+  if (me && !error) me->locks++;
+  return error;
+}
+
+int await_mutex(void *mutex, int64_t deadline) { return await_lock(mutex, pthread_mutex_trylock, deadline); }
+
+EXPORT int pthread_mutex_lock(void *mutex) { return me ? await_mutex(mutex, NEVER) : REAL(pthread_mutex_lock)(mutex); }
+
+EXPORT int pthread_mutex_timedlock(void *mutex, const Timespec *time) {
+  return me ? await_mutex(mutex, deadline_at(time)) : REAL(pthread_mutex_timedlock)(mutex, time);
+}
+
+EXPORT int pthread_mutex_clocklock(void *mutex, int clock, const Timespec *time) {
+  return me ? await_mutex(mutex, deadline_at(time)) : REAL(pthread_mutex_clocklock)(mutex, clock, time);
+}
+
+static int unlock(void *mutex) {
+  if (lock_waiters) wake(mutex, 1);
+  if (me->locks) me->locks--;
   return REAL(pthread_mutex_unlock)(mutex);
 }
 
-static int await_condition(const void *condition, void *mutex, int64_t deadline) {
-  pthread_mutex_unlock(mutex);
+/* CPython passes through here whenever a thread lets go of the interpreter. */
+EXPORT int pthread_mutex_unlock(void *mutex) {
+  if (!me) return REAL(pthread_mutex_unlock)(mutex);
+  int error = unlock(mutex);
+  may_stall();
+  return error;
+}
+
+int await_condition(const void *condition, void *mutex, int64_t deadline) {
+  unlock(mutex);
   bool is_signaled = await(condition, deadline);
-  pthread_mutex_lock(mutex);
+  await_mutex(mutex, NEVER);
   return is_signaled ? 0 : ETIMEDOUT;
 }
 
@@ -39,6 +64,10 @@ EXPORT int pthread_cond_wait(void *condition, void *mutex) {
 
 EXPORT int pthread_cond_timedwait(void *condition, void *mutex, const Timespec *time) {
   return me ? await_condition(condition, mutex, deadline_at(time)) : REAL(pthread_cond_timedwait)(condition, mutex, time);
+}
+
+EXPORT int pthread_cond_clockwait(void *condition, void *mutex, int clock, const Timespec *time) {
+  return me ? await_condition(condition, mutex, deadline_at(time)) : REAL(pthread_cond_clockwait)(condition, mutex, clock, time);
 }
 
 EXPORT int pthread_cond_signal(void *condition) {
@@ -51,9 +80,40 @@ EXPORT int pthread_cond_broadcast(void *condition) {
   return REAL(pthread_cond_broadcast)(condition);
 }
 
+EXPORT int pthread_rwlock_rdlock(void *lock) {
+  return me ? await_lock(lock, pthread_rwlock_tryrdlock, NEVER) : REAL(pthread_rwlock_rdlock)(lock);
+}
+
+EXPORT int pthread_rwlock_wrlock(void *lock) {
+  return me ? await_lock(lock, pthread_rwlock_trywrlock, NEVER) : REAL(pthread_rwlock_wrlock)(lock);
+}
+
+EXPORT int pthread_rwlock_unlock(void *lock) {
+  if (me && lock_waiters) wake(lock, EVERYONE);
+  return REAL(pthread_rwlock_unlock)(lock);
+}
+
+/* This is glibc's layout. */
+typedef struct { unsigned arrived, round, count; } Barrier;
+
+EXPORT int pthread_barrier_wait(Barrier *barrier) {
+  enum { IS_LAST = -1 };
+  if (!me) return REAL(pthread_barrier_wait)(barrier);
+
+  if (++barrier->arrived < barrier->count) {
+    do await(barrier, NEVER);
+    while (me->is_interrupted);
+    return 0;
+  }
+  barrier->arrived = 0;
+  wake(barrier, EVERYONE);
+  return IS_LAST;
+}
+
 static int await_semaphore(void *semaphore, int64_t deadline) {
   while (sem_trywait(semaphore)) {
     if (!await(semaphore, deadline)) return fail(ETIMEDOUT);
+    if (must_break_off()) return fail(EINTR);
   }
   return 0;
 }
@@ -64,28 +124,11 @@ EXPORT int sem_timedwait(void *semaphore, const Timespec *time) {
   return me ? await_semaphore(semaphore, deadline_at(time)) : REAL(sem_timedwait)(semaphore, time);
 }
 
+EXPORT int sem_clockwait(void *semaphore, int clock, const Timespec *time) {
+  return me ? await_semaphore(semaphore, deadline_at(time)) : REAL(sem_clockwait)(semaphore, clock, time);
+}
+
 EXPORT int sem_post(void *semaphore) {
   if (me) wake(semaphore, 1);
   return REAL(sem_post)(semaphore);
-}
-
-static int await_futex(const int *word, int expected, const Timespec *length) {
-  if (*word != expected) return fail(EAGAIN);
-  return await(word, length ? deadline_after(length) : NEVER) ? 0 : fail(ETIMEDOUT);
-}
-
-/* The JVM's safepoints and C++'s static variables use futexes directly. */
-EXPORT long syscall(long number, ...) {
-  enum { WAIT = 0, WAKE = 1, OPERATION = 127 };
-  long words[6];
-  va_list list;
-  va_start(list, number);
-  for (size_t index = 0; index < COUNT(words); index++) words[index] = va_arg(list, long);
-  va_end(list);
-
-  if (me && number == SYS_futex) {
-    if ((words[1] & OPERATION) == WAKE) return wake((int *)words[0], words[2]);
-    if ((words[1] & OPERATION) == WAIT) return await_futex((int *)words[0], words[2], (Timespec *)words[3]);
-  }
-  return KERNEL(number, words[0], words[1], words[2], words[3], words[4], words[5]);
 }

@@ -16,19 +16,22 @@ static int picks_in_turn;
 static Thread *interrupted;
 /* The id of a thread that has left, and may still be running libc's clean-up. */
 static int departed;
-
-/* While Trial says so, one pool of threads in three is short of CPU. The others then get ahead of it by whole round trips. */
-static int64_t delay_of(const Thread *thread) {
-  const int64_t delay_max = 40 * MILLISECOND;
-  if (!turn.starvation || thread->is_helper || mix(thread->pool, turn.starvation) % 3) return 0;
-  return mix(thread->rank, turn.now) % delay_max;
-}
+/* Its address is the key of the threads that give way. */
+static char yielders;
 
 static void make_ready(Thread *thread, bool has_timed_out) {
   thread->held_until = turn.now + delay_of(thread);
   thread->wait = (Wait){.deadline = NEVER};
   thread->is_ready = true;
   thread->has_timed_out = has_timed_out;
+}
+
+void interrupt(Thread *thread) {
+  if (!thread->is_ready) {
+    make_ready(thread, false);
+    thread->is_interrupted = true;
+  }
+  thread->held_until = turn.now;
 }
 
 static uint64_t next_rank(void) {
@@ -49,7 +52,9 @@ Thread *add_thread(void) {
   if (thread == threads + THREADS_MAX) return 0;
   if (thread == end) end++;
 
-  *thread = (Thread){.is_used = true, .rank = next_rank(), .may_run = is_first};
+  /* A runtime adds threads of its own as it sees fit. That must not change the ranks of the application's. */
+  uint64_t rank = is_application && me ? mix(me->rank, ++me->started) : next_rank();
+  *thread = (Thread){.is_used = true, .rank = rank, .may_run = is_first};
   if (!is_first) make_ready(thread, false);
   return thread;
 }
@@ -79,9 +84,9 @@ static bool wake_pollers(void) {
     }
   }
 
-  if (KERNEL(SYS_ppoll, polls, count, &(Timespec){0, 0}, 0L, 0L) <= 0) return false;
+  if (!count || KERNEL(SYS_ppoll, polls, count, &(Timespec){0, 0}, 0L, 0L) <= 0) return false;
   for (size_t index = 0; index < count; index++) {
-    if (polls[index].found) make_ready(pollers[index], false);
+    if (polls[index].found && !pollers[index]->is_ready) make_ready(pollers[index], false);
   }
   return true;
 }
@@ -105,11 +110,13 @@ static bool may_be_picked(const Thread *thread) { return thread->is_ready && thr
 /* The JVM's helpers go first, and then the thread that has waited for them. So a compilation or a garbage collection that
  * comes a little earlier in one run does not change the order of the other threads. */
 static Thread *pick(void) {
+  /* Other runtimes do not name their helpers. So among an application's threads, the order does not depend on earlier picks. */
+  uint64_t round = is_application ? (uint64_t)turn.now : schedule;
   Thread *best = 0;
   EACH(thread) {
     if (!may_be_picked(thread)) continue;
     if (thread->is_helper) return thread;
-    if (!best || mix(thread->rank, schedule) > mix(best->rank, schedule)) best = thread;
+    if (!best || mix(thread->rank, round) > mix(best->rank, round)) best = thread;
   }
   if (interrupted && may_be_picked(interrupted)) return interrupted;
 
@@ -126,7 +133,7 @@ static Thread *find_next(void) {
 
   Thread *next;
   while (!(next = pick())) {
-    if (!wake_pollers()) pass_time(NEVER);
+    if (!wake_pollers() && !wake(&yielders, EVERYONE) && !await_children()) pass_time(NEVER);
   }
   next->is_ready = false;
   return next;
@@ -179,12 +186,17 @@ bool block(Wait wait) {
   me->wait = wait;
   me->wait.deadline = with_slack(wait.deadline);
   me->ticket = tickets++;
+  me->is_interrupted = false;
 
   Thread *next = find_next();
   if (next != me) {
     hand_over(next);
     take_over();
   }
+  bool has_timed_out = me->has_timed_out;
+  if (me->signal) handle_signal();
   errno = error;
-  return !me->has_timed_out;
+  return !has_timed_out;
 }
+
+void give_way(void) { block((Wait){.key = &yielders, .deadline = NEVER}); }

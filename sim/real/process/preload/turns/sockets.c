@@ -7,6 +7,9 @@
 enum { IPV4 = 2, IPV6 = 10, TYPE = 0xf, SOCKET_LEVEL = 1, BACKLOG = 4096 };
 
 typedef struct { uint16_t family, port; uint8_t host[4], padding[8]; } Address;
+typedef struct { int flags, family, type, protocol; uint64_t unused[4]; } Hints;
+
+extern char *strstr(const char *, const char *);
 
 static uint16_t next_port(void) {
   static uint16_t count;
@@ -60,24 +63,28 @@ EXPORT int bind(int number, const Address *address, unsigned length) {
 /* TCP would try again when the queue is full, but a Unix socket refuses. */
 EXPORT int listen(int number, int backlog) { return REAL(listen)(number, file_of(number, SOCKET) ? BACKLOG : backlog); }
 
-EXPORT int accept(int number, Address *peer, unsigned *length) {
+EXPORT int accept4(int number, Address *peer, unsigned *length, int flags) {
   const File *file = file_of(number, SOCKET);
-  if (!file) return REAL(accept)(number, peer, length);
+  if (!file) return REAL(accept4)(number, peer, length, flags);
+  if (!await_file(number, READABLE)) return fail(EINTR);
 
-  await_file(number, READABLE);
   File accepted = {SOCKET, file->port, next_port()};
   tell(accepted.peer_port, peer, length);
-  return track(REAL(accept)(number, 0, 0), accepted);
+  return track(REAL(accept4)(number, 0, 0, flags), accepted);
 }
+
+EXPORT int accept(int number, Address *peer, unsigned *length) { return accept4(number, peer, length, 0); }
 
 EXPORT int connect(int number, const Address *address, unsigned length) {
   File *file = file_of(number, SOCKET);
-  if (me && !file && address) reach_out(address->family == UNIX ? "a Unix socket" : "a port of UDP", "");
+  if (me && !file && address && address->family) reach_out(address->family == UNIX ? "a Unix socket" : "a port of UDP", "");
   if (!file) return REAL(connect)(number, address, length);
   file->peer_port = __builtin_bswap16(address->port);
 
   UnixAddress place = place_at(address->host, file->peer_port);
   if (KERNEL(SYS_connect, number, &place, sizeof place)) {
+    /* kafka-python connects again to learn whether it is connected. */
+    if (errno == EISCONN) return -1;
     if (errno == ENOENT) reach_out(is_local(address->host) ? "localhost:" : "", place.path + strlen(meeting) + 1);
     return fail(ECONNREFUSED);
   }
@@ -99,16 +106,37 @@ EXPORT int setsockopt(int number, int level, int name, const void *value, unsign
   return level != SOCKET_LEVEL && file_of(number, SOCKET) ? 0 : REAL(setsockopt)(number, level, name, value, length);
 }
 
-/* The address of a host of the world is the text of the link `turns/host-NAME`. */
-EXPORT int getaddrinfo(const char *name, const char *service, const void *hints, void *found) {
-  enum { NO_SUCH_NAME = -2 };
+EXPORT int getsockopt(int number, int level, int name, int *value, unsigned *length) {
+  enum { FAMILY = 39 };
+  bool is_hidden = (level != SOCKET_LEVEL || name == FAMILY) && file_of(number, SOCKET) && *length >= sizeof *value;
+  if (!is_hidden) return REAL(getsockopt)(number, level, name, value, length);
+
+  *value = level == SOCKET_LEVEL ? IPV4 : 0;
+  *length = sizeof *value;
+  return 0;
+}
+
+/* The address of a host of the world is the text of the link `turns/host-NAME`. No name server is ever asked. */
+EXPORT int getaddrinfo(const char *name, const char *service, const Hints *hints, void *found) {
+  enum { NO_SUCH_NAME = -2, NUMERIC_HOST = 4, ONLY_CONFIGURED = 0x20 };
+  if (!me && name && strstr(name, ".trial.invalid")) give_up_outside("a second process connects to Kafka\n");
   if (!me || !name) return REAL(getaddrinfo)(name, service, hints, found);
 
   char path[PATH_BYTES], address[16] = {0};
   snprintf(path, sizeof path, "%s/host-%s", meeting, name);
-  if (KERNEL(SYS_readlinkat, HERE, path, address, sizeof address - 1) > 0) return REAL(getaddrinfo)(address, service, hints, found);
-  reach_out("the host ", name);
-  return NO_SUCH_NAME;
+  bool is_known = KERNEL(SYS_readlinkat, HERE, path, address, sizeof address - 1) > 0;
+
+  Hints numeric = hints ? *hints : (Hints){0};
+  numeric.flags = (numeric.flags | NUMERIC_HOST) & ~ONLY_CONFIGURED;
+  int error = REAL(getaddrinfo)(is_known ? address : name, service, &numeric, found);
+  bool wants_number = hints && hints->flags & NUMERIC_HOST;
+  if (error == NO_SUCH_NAME && !is_known && !wants_number) reach_out("the host ", name);
+  return error;
+}
+
+EXPORT int getnameinfo(const void *address, unsigned length, char *host, unsigned host_size, char *port, unsigned port_size, int flags) {
+  enum { NUMERIC_HOST = 1, NEEDS_NAME = 8 };
+  return REAL(getnameinfo)(address, length, host, host_size, port, port_size, me && !(flags & NEEDS_NAME) ? flags | NUMERIC_HOST : flags);
 }
 
 /* Looking up the machine's name may take a name server. */

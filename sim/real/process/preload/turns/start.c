@@ -2,7 +2,7 @@
 #include "turns.h"
 
 extern void *dlsym(void *, const char *), *dlvsym(void *, const char *, const char *) __attribute__((weak));
-extern char *getenv(const char *), *strrchr(const char *, int), **environ;
+extern char *getenv(const char *), *strchr(const char *, int), *strrchr(const char *, int), **environ;
 extern int unsetenv(const char *);
 extern void *gnu_get_libc_version(void) __attribute__((weak));
 
@@ -14,10 +14,24 @@ void *look_up(const char *name) {
   return function ? function : dlsym(NEXT, name);
 }
 
-/* A version manager's `java` is a script, whose shell and tools must run as usual. */
-static bool is_wanted(const char *path) {
-  const char *wanted = getenv("TRIAL_TURNS_PROGRAM"), *name = strrchr(path, '/');
-  return gnu_get_libc_version && wanted && name && !strcmp(name + 1, wanted);
+/* Each word of the pattern ends in a separator. An empty one matches any argument. */
+static bool matches(const char *pattern, char **arguments) {
+  enum { SEPARATOR = 0x1f };
+  for (const char *end; (end = strchr(pattern, SEPARATOR)); pattern = end + 1, arguments++) {
+    size_t length = end - pattern;
+    if (!*arguments || (length && (strncmp(*arguments, pattern, length) || (*arguments)[length]))) return false;
+  }
+  return !*arguments;
+}
+
+/* A version manager's `java` is a script, whose shell and tools must run as usual. So must the Node that runs `npm`. */
+static bool is_wanted(const char *path, char **arguments) {
+  const char *wanted = getenv("TRIAL_TURNS_PROGRAM"), *pattern = getenv("TRIAL_TURNS_ARGUMENTS"), *name = strrchr(path, '/');
+  if (!gnu_get_libc_version || !wanted || !name || strcmp(name + 1, wanted) || !arguments[0]) return false;
+  if (pattern) return matches(pattern, arguments + 1);
+
+  /* A start script may ask for the version before it runs the broker. */
+  return !arguments[1] || arguments[2] || (strcmp(arguments[1], "-version") && strcmp(arguments[1], "--version"));
 }
 
 /* The JVM orders methods by the addresses of their names. A container may forbid this, and the run then goes on. */
@@ -53,9 +67,7 @@ static void forgo_preemption(void) {
 /* Unlike a constructor, this runs after all other libraries have read their variables. */
 EXPORT int __libc_start_main(void *main, int count, char **arguments, void *init, void *fini, void *unload, void *stack) {
   static char path[PATH_BYTES];
-  /* A start script may ask for the version before it runs the application. */
-  bool only_asks = count == 2 && (!strcmp(arguments[1], "-version") || !strcmp(arguments[1], "--version"));
-  if (!only_asks && KERNEL(SYS_readlinkat, HERE, "/proc/self/exe", path, sizeof path - 1) > 0 && is_wanted(path)) {
+  if (KERNEL(SYS_readlinkat, HERE, "/proc/self/exe", path, sizeof path - 1) > 0 && is_wanted(path, arguments)) {
     fix_addresses(path, arguments);
     forgo_preemption();
     open_channel(getenv("TRIAL_TURNS_FOLDER"));

@@ -1,7 +1,6 @@
 /* Follows the start, the name and the end of each thread. */
 #include "turns.h"
 
-typedef unsigned long Handle;
 extern int pthread_key_create(unsigned *, void (*)(void *)), pthread_setspecific(unsigned, const void *);
 extern int __register_atfork(void *, void *, void (*)(void), void *) __attribute__((weak));
 
@@ -50,8 +49,8 @@ EXPORT int pthread_create(Handle *handle, const void *attributes, void *(*run)(v
 }
 
 EXPORT int pthread_join(Handle handle, void **result) {
-  for (struct Start *start = starts; me && start < starts + THREADS_MAX; start++) {
-    if (start->handle == handle) block((Wait){.key = start, .deadline = NEVER});
+  for (struct Start *start = starts; me && handle && start < starts + THREADS_MAX; start++) {
+    while (start->handle == handle && start != &starts[me - threads]) block((Wait){.key = start, .deadline = NEVER});
   }
   return REAL(pthread_join)(handle, result);
 }

@@ -1,4 +1,4 @@
-/* The seeded scheduler, which is preloaded into a JVM. `src/turns` is the other side, and has the design and the limits.
+/* The seeded scheduler, which is preloaded into a broker or an application. `src/turns` is the other side, and has the design and the limits.
  *
  * Only the thread that has the turn runs, so nothing here needs a lock. Types and prototypes are our own, because this
  * may be compiled with musl's headers, and always runs with glibc. */
@@ -29,6 +29,7 @@ enum { HERE = -100, PATH_BYTES = 4096, CLOSE_ON_EXEC = 02000000, UNIX = 1, STREA
 typedef struct { long seconds, nanos; } Timespec;
 typedef struct { int file; short wanted, found; } Poll;
 typedef struct { uint16_t family; char path[108]; } UnixAddress;
+typedef unsigned long Handle;
 
 static inline int fail(int error) {
   errno = error;
@@ -53,7 +54,7 @@ static inline uint64_t mix(uint64_t hash, uint64_t value) {
 /* channel.c */
 
 /* Trial's message at the start of the present turn. It is all zero in a process that has not joined. */
-typedef struct { int64_t now, wall_offset, seed, signal, starvation; } Turn;
+typedef struct { int64_t now, wall_offset, seed, signal, starvation, stall_max; } Turn;
 extern Turn turn;
 
 /* The path of the folder in which it meets Trial. */
@@ -72,6 +73,8 @@ void receive(void *bytes, size_t count);
 /* Tells the watchdog which thread runs. */
 void show_holder(int id);
 [[noreturn]] void give_up(const char *why);
+/* The same for any process of an application's command. It returns in other programs. */
+void give_up_outside(const char *why);
 
 /* scheduler.c */
 
@@ -83,10 +86,14 @@ typedef struct {
   uint64_t ticket; /* orders the waiters of one key */
   uint64_t rank;   /* drawn from the seed; with the schedule so far, it decides who is picked */
   uint64_t pool;   /* a hash of its name without the digits */
+  uint64_t started; /* the number of threads that it has started */
   int64_t held_until;
+  struct { int64_t length, spared_until; int points_left; } stall;
+  int locks;       /* the number of mutexes that it holds */
+  int signal;      /* one that it has yet to handle */
   int id;          /* the kernel's */
   int may_run;     /* the futex that it sleeps on */
-  bool is_used, is_ready, has_timed_out, is_helper;
+  bool is_used, is_ready, has_timed_out, is_interrupted, is_helper;
 } Thread;
 
 /* Null in a thread that is outside the schedule. Its calls go to libc. */
@@ -104,10 +111,37 @@ void hand_over(Thread *next);
 void await_hand_over(void);
 /* Begins a new schedule, with the seed of the present turn. */
 void reseed(void);
-/* Lets other threads run. Returns false after a timeout. */
+/* Lets other threads run. Returns false after a timeout. A signal may end the wait early, and sets `is_interrupted`. */
 bool block(Wait wait);
+/* Lets the other threads run as far as they can without time passing. */
+void give_way(void);
+/* Ends a thread's wait, for the sake of a signal. */
+void interrupt(Thread *thread);
 /* Returns the number of threads that it has woken, those that have waited longest first. */
 int wake(const void *key, int most);
+
+/* stalls.c */
+
+/* Returns the time for which a thread that becomes ready must still wait. */
+int64_t delay_of(Thread *thread);
+/* Marks a place at which the system might take the CPU from the caller. */
+void may_stall(void);
+
+/* signals.c */
+
+void deliver(int signal);
+void handle_signal(void);
+/* Returns true if the caller's last wait was interrupted, and the handler does not ask for calls to be restarted. */
+bool must_break_off(void);
+
+/* children.c */
+
+/* Waits a moment for the processes that an application has started. Returns false if time may pass. */
+bool await_children(void);
+
+/* random.c */
+
+long fill_randomly(void *bytes, size_t count);
 
 /* forks.c */
 
@@ -119,13 +153,32 @@ void freeze(void);
 /* threads.c */
 
 void adopt_main_thread(void);
+EXPORT int pthread_create(Handle *handle, const void *attributes, void *(*run)(void *), void *argument);
+EXPORT int pthread_join(Handle handle, void **result);
+
+/* locks.c */
+
+EXPORT int pthread_mutex_trylock(void *mutex);
+EXPORT int pthread_mutex_unlock(void *mutex);
+EXPORT int pthread_cond_signal(void *condition);
+EXPORT int pthread_cond_broadcast(void *condition);
+/* These return 0 or the number of an error. */
+int await_mutex(void *mutex, int64_t deadline);
+int await_condition(const void *condition, void *mutex, int64_t deadline);
 
 /* time.c */
 
 int64_t deadline_after(const Timespec *length);
 int64_t deadline_at(const Timespec *time);
-/* Lets other threads run until the file is READABLE or WRITABLE, unless it never blocks. */
-void await_file(int file, short wanted);
+/* Counts a call that a spinning thread may repeat. */
+enum { CLOCK_EFFORT = 1, POLL_EFFORT = 200 };
+void charge(int effort);
+EXPORT int nanosleep(const Timespec *length, Timespec *left);
+
+/* polls.c */
+
+/* Lets other threads run until the file is READABLE or WRITABLE, unless it never blocks. Returns false if a signal ends the call. */
+bool await_file(int file, short wanted);
 
 /* sockets.c */
 
@@ -144,3 +197,5 @@ typedef struct { enum { ORDINARY, RANDOM, SOCKET } kind; uint16_t port, peer_por
 File *file_of(int number, unsigned kind);
 /* Keeps notes on a file that has just been opened, and returns what the call that opened it should return. */
 int track(int number, File file);
+/* Drops the notes on a file that is being closed. */
+void untrack(int number);

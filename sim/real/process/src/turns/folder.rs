@@ -8,9 +8,6 @@ use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
-use super::PROGRAM;
-use crate::Launch;
-
 /// The meeting place of Trial and the processes of one host. Their TCP port N is the Unix socket of that name.
 pub struct TurnFolder {
     folder: File,
@@ -44,12 +41,9 @@ impl TurnFolder {
         std::os::unix::fs::symlink(address.to_string(), self.path(format!("host-{name}")))
     }
 
-    /// Lets a command keep its working directory and its variables. Its process of this name takes the turns, and gives up
-    /// if it connects to anything that is not in this folder.
-    pub fn invite(&self, launch: &mut Launch, program: &str) -> io::Result<()> {
-        let folder = fs::canonicalize(self.path(""))?;
-        launch.env.extend([("TRIAL_TURNS_FOLDER".into(), folder.into()), (PROGRAM.into(), program.into())]);
-        Ok(())
+    /// Returns the path by which another process finds it.
+    pub(super) fn real_path(&self) -> io::Result<PathBuf> {
+        fs::canonicalize(self.path(""))
     }
 
     pub(super) fn create_file(&self, name: &str, content: &[u8]) -> io::Result<File> {

@@ -1,21 +1,26 @@
-//! Trial's side of `preload/turns`, the seeded scheduler, under which a JVM does the same in each run.
+//! Trial's side of `preload/turns`, the seeded scheduler, under which a program does the same in each run.
 //!
 //! A process runs only during a *turn*. Trial begins one by telling it the time. Its threads then run one at a time, each
 //! until it waits, in an order that the seed decides. Once all wait, the process answers with its next deadline. Computing
-//! takes no time on this clock, and the caller may skip to any time.
+//! takes no time on this clock, unless a thread is made to stall, and the caller may skip to any time.
 //!
 //! Processes share nothing, and their sockets lead only to Trial. So several can have a turn at once, one that gets no turns
 //! is paused, and any can be killed between two turns.
 //!
+//! A broker gets the same working directory and variables in each run. A user's [`Service`] keeps its own, and gives up when
+//! it needs anything outside the schedule.
+//!
 //! # Limits
 //!
-//! - It needs Linux and glibc, and covers what HotSpot 17 or newer calls. Any other wait, such as for a pipe or a
-//!   read-write lock of libc, stops the whole process. The watchdog then names the thread.
-//! - A thread is not interrupted between two calls, so races within such a stretch never happen.
-//! - `java.nio.file` may see real file times.
+//! - It needs Linux and glibc, and covers what HotSpot, CPython, Node.js and librdkafka call. Any other wait, such as for a
+//!   file lock, stops the whole process. The watchdog then names the thread.
+//! - A thread loses the CPU only where it waits, reads the clock or unlocks a mutex of libc. So a race between two plain
+//!   accesses to memory never happens.
+//! - A program may see its real process id, real file times and the addresses of its stack.
 
 mod cores;
 mod folder;
+mod service;
 mod template;
 mod watchdog;
 
@@ -33,6 +38,7 @@ use signal_hook::consts::SIGTERM;
 
 pub use cores::SharedCore;
 pub use folder::TurnFolder;
+pub use service::Service;
 pub use template::{Fork, Template};
 pub use watchdog::Patience;
 use watchdog::{LOOK_EVERY, Watchdog};
@@ -45,8 +51,6 @@ const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/turns.so"));
 
 /// The variable with the name of the program that is to take turns.
 const PROGRAM: &str = "TRIAL_TURNS_PROGRAM";
-/// The exit of a process that has met a limit of the library. Its last line says which.
-const GAVE_UP: Exit = Exit::Code(125);
 /// A template gives this as the time of its next turn.
 const IS_TEMPLATE: i64 = -1;
 /// The number of looks, a millisecond apart, for a new process to load the library.
@@ -69,6 +73,8 @@ pub enum TurnError {
     Spins { thread: String },
     #[error("was stopped: {why}")]
     GaveUp { why: String },
+    #[error("was left in the middle of its work")]
+    Abandoned,
 }
 
 /// A process that takes turns, whether it was started or forked.
@@ -94,11 +100,15 @@ pub struct Turns {
     pub schedule: u64,
     /// True once it has asked to become a [`Template`]. It takes no more turns then.
     pub is_template: bool,
-    /// While this is not zero, it picks some pools of threads, whose every wake-up comes late.
+    /// Picks the threads that are slow. In a broker these are whole pools, whose every wake-up comes late, or none if this is zero.
     pub starvation: u64,
+    /// The longest time for which a slow thread of a [`Service`] stalls.
+    pub stall_max: Duration,
     channel: UnixStream,
     /// Has the id of the thread that runs.
     holder: File,
+    /// Gets the reason why the process, or another of its command, has given up.
+    limit: File,
     output: File,
     kept_bytes: usize,
     backlog: Backlog,
@@ -139,7 +149,30 @@ impl Scheduler {
     ) -> Result<(Process, Turns), TurnError> {
         let meeting = Meeting::prepare(folder)?;
         let mut process = Process::start(keeper, &self.attached(launch), None)?;
-        let turns = meeting.accept(&mut process, self.patience, seed)?;
+        let turns = meeting.accept(&mut process, self.patience, seed, &|| false)?;
+        Ok((process, turns))
+    }
+
+    /// Starts a user's command, and returns when its service waits for its first turn, or once `is_abandoned`.
+    pub fn start_service(
+        &self,
+        keeper: &Keeper,
+        (mut launch, service): (Launch, &Service),
+        folder: &TurnFolder,
+        seed: u64,
+        is_abandoned: &dyn Fn() -> bool,
+    ) -> Result<(Process, Turns), TurnError> {
+        // The other libraries come first, so that they see the calls as the program has made them.
+        launch.preload(&self.library.loadable_path());
+        launch.env.extend([
+            ("TRIAL_TURNS_FOLDER".into(), folder.real_path()?.into()),
+            ("TRIAL_TURNS_ARGUMENTS".into(), service.pattern.clone()),
+            (PROGRAM.into(), service.program.clone()),
+        ]);
+
+        let meeting = Meeting::prepare(folder)?;
+        let mut process = Process::start(keeper, &launch, None)?;
+        let turns = meeting.accept(&mut process, self.patience, seed, is_abandoned)?;
         Ok((process, turns))
     }
 
@@ -169,6 +202,7 @@ impl Turns {
             self.seed.cast_signed(),
             signal.into(),
             self.starvation.cast_signed(),
+            self.stall_max.as_nanos() as i64,
         ];
         // This fails only if the process has ended, which the next read shows.
         self.channel.write_all(words.map(i64::to_ne_bytes).as_flattened()).ok();
@@ -176,6 +210,15 @@ impl Turns {
 
     /// Waits until all threads wait, or until the process is gone and has closed its sockets.
     pub fn finish(&mut self, process: &mut dyn Child) -> Result<(), TurnError> {
+        self.finish_unless(process, &|| false)
+    }
+
+    /// The same, but it stops waiting once `is_abandoned`.
+    pub fn finish_unless(
+        &mut self,
+        process: &mut dyn Child,
+        is_abandoned: &dyn Fn() -> bool,
+    ) -> Result<(), TurnError> {
         // A sleep in `read` would also be interrupted when the process takes our message. The read shows any error.
         poll(
             &mut [PollFd::new(&self.channel, PollFlags::IN)],
@@ -186,11 +229,12 @@ impl Turns {
         let mut watchdog = Watchdog::new(self.patience);
         let mut words = [[0; 8]; 2];
         while let Err(error) = self.channel.read_exact(words.as_flattened_mut()) {
-            if error.kind() != ErrorKind::WouldBlock {
-                if let Some(exit) = process.exit() {
-                    return self.end(exit);
-                }
-                thread::sleep(LOOK_EVERY);
+            if error.kind() != ErrorKind::WouldBlock && ends_soon(process) {
+                self.wake_at = Duration::MAX;
+                return self.check_limits();
+            }
+            if is_abandoned() {
+                return Err(TurnError::Abandoned);
             }
             watchdog.look(self.holder()?)?;
         }
@@ -231,13 +275,30 @@ impl Turns {
         Ok(i32::from_ne_bytes(id))
     }
 
-    fn end(&mut self, exit: Exit) -> Result<(), TurnError> {
-        self.wake_at = Duration::MAX;
-        if exit != GAVE_UP {
-            return Ok(());
-        }
-        Err(TurnError::GaveUp { why: self.take_lines()?.pop().map(|line| line.text).unwrap_or_default() })
+    /// Fails if a process of the command has met a limit of the library.
+    pub fn check_limits(&self) -> Result<(), TurnError> {
+        check_limits(&self.limit)
     }
+}
+
+fn check_limits(file: &File) -> Result<(), TurnError> {
+    let mut bytes = [0; 256];
+    let length = file.read_at(&mut bytes, 0)?;
+    match String::from_utf8_lossy(&bytes[..length]).lines().next() {
+        Some(why) => Err(TurnError::GaveUp { why: why.to_owned() }),
+        None => Ok(()),
+    }
+}
+
+/// Waits for as long as the watchdog does between two looks.
+fn ends_soon(process: &mut dyn Child) -> bool {
+    for _ in 0..LOOK_EVERY.as_millis() {
+        if process.exit().is_some() {
+            return true;
+        }
+        thread::sleep(Duration::from_millis(1));
+    }
+    false
 }
 
 impl Child for Process {
@@ -254,6 +315,7 @@ impl Child for Process {
 struct Meeting {
     listener: UnixListener,
     holder: File,
+    limit: File,
     output: File,
 }
 
@@ -262,12 +324,19 @@ impl Meeting {
         Ok(Meeting {
             listener: folder.listen("channel")?,
             holder: folder.create_file("holder", &[0; 4])?,
+            limit: folder.create_file("limit", &[])?,
             output: folder.create_file("output", &[])?,
         })
     }
 
-    fn accept(self, process: &mut dyn Child, patience: Patience, seed: u64) -> Result<Turns, TurnError> {
-        let channel = accept(&self.listener, process)?;
+    fn accept(
+        self,
+        process: &mut dyn Child,
+        patience: Patience,
+        seed: u64,
+        is_abandoned: &dyn Fn() -> bool,
+    ) -> Result<Turns, TurnError> {
+        let channel = self.await_channel(process, is_abandoned)?;
         channel.set_read_timeout(Some(LOOK_EVERY))?;
 
         Ok(Turns {
@@ -275,8 +344,10 @@ impl Meeting {
             schedule: 0,
             is_template: false,
             starvation: 0,
+            stall_max: Duration::ZERO,
             channel,
             holder: self.holder,
+            limit: self.limit,
             output: self.output,
             kept_bytes: 0,
             backlog: Backlog::default(),
@@ -287,16 +358,25 @@ impl Meeting {
             core: None,
         })
     }
-}
 
-fn accept(listener: &UnixListener, process: &mut dyn Child) -> Result<UnixStream, TurnError> {
-    for _ in 0..LOOKS_AT_START {
-        match listener.accept() {
-            Ok((channel, _)) => return Ok(channel),
-            Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error.into()),
-            Err(_) if process.exit().is_some() => break,
-            Err(_) => thread::sleep(Duration::from_millis(1)),
+    fn await_channel(
+        &self,
+        process: &mut dyn Child,
+        is_abandoned: &dyn Fn() -> bool,
+    ) -> Result<UnixStream, TurnError> {
+        for _ in 0..LOOKS_AT_START {
+            let has_ended = process.exit().is_some();
+            match self.listener.accept() {
+                Ok((channel, _)) => return Ok(channel),
+                Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error.into()),
+                Err(_) if is_abandoned() => return Err(TurnError::Abandoned),
+                Err(_) => check_limits(&self.limit)?,
+            }
+            if has_ended {
+                break;
+            }
+            thread::sleep(Duration::from_millis(1));
         }
+        Err(TurnError::NotLoaded)
     }
-    Err(TurnError::NotLoaded)
 }

@@ -61,7 +61,7 @@ impl Template {
         let meeting = Meeting::prepare(folder)?;
         let (pid, _) = self.ask(0, &text)?;
         let mut fork = Fork { template: self.clone(), pid, channel: None, exit: None };
-        let turns = meeting.accept(&mut fork, self.patience, seed)?;
+        let turns = meeting.accept(&mut fork, self.patience, seed, &|| false)?;
         fork.channel = Some(turns.channel.try_clone()?);
         Ok((fork, turns))
     }

@@ -38,6 +38,21 @@ pub(crate) trait Follower {
         false
     }
 
+    /// Tells if the connection may hold locks.
+    fn is_in_transaction(&self) -> bool {
+        false
+    }
+
+    /// Returns the text of the latest statement.
+    fn statement(&self) -> &[u8] {
+        &[]
+    }
+
+    /// Returns the part of a piece of an answer that two servers with the same data agree on.
+    fn essence<'a>(&self, piece: &'a [u8]) -> &'a [u8] {
+        piece
+    }
+
     /// Tells if any statement so far depends on the server's time.
     fn reads_clock(&self) -> bool {
         false

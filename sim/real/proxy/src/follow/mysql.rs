@@ -66,6 +66,9 @@ pub(super) struct MySql {
     has_written: bool,
     reads_clock: bool,
     statements: SortedMap<[u8; 4], Effect>,
+    /// The texts of the prepared statements, and that of the latest statement.
+    texts: SortedMap<[u8; 4], Vec<u8>>,
+    text: Vec<u8>,
 }
 
 /// The packet that the protocol expects next.
@@ -143,6 +146,14 @@ impl Follower for MySql {
         self.stage
     }
 
+    fn is_in_transaction(&self) -> bool {
+        self.status & IN_TRANSACTION != 0
+    }
+
+    fn statement(&self) -> &[u8] {
+        &self.text
+    }
+
     fn reads_clock(&self) -> bool {
         self.reads_clock
     }
@@ -211,9 +222,17 @@ impl MySql {
         let mut effects = Vec::new();
         match command {
             COM_QUERY => effects = self.read(body),
-            COM_STMT_EXECUTE | COM_STMT_BULK_EXECUTE => effects.extend(self.statements.get(&statement)),
+            COM_STMT_EXECUTE | COM_STMT_BULK_EXECUTE => {
+                effects.extend(self.statements.get(&statement));
+                if let Some(text) = self.texts.get(&statement) {
+                    self.text.clone_from(text);
+                }
+            }
             COM_STMT_PREPARE => _ = self.statements.remove(&LAST_STATEMENT),
-            COM_STMT_CLOSE => _ = self.statements.remove(&statement),
+            COM_STMT_CLOSE => {
+                self.statements.remove(&statement);
+                self.texts.remove(&statement);
+            }
             _ => {}
         }
 
@@ -228,6 +247,7 @@ impl MySql {
         let dialect =
             Dialect { is_mysql: true, has_backslash_escapes: self.status & NO_BACKSLASH_ESCAPES == 0 };
         let reading = sql::read(text, dialect);
+        self.text = text.to_vec();
         self.reads_clock |= reading.reads_clock;
         reading.effects
     }
@@ -285,6 +305,7 @@ impl MySql {
             (Next::Prepared(effect), _) => {
                 self.statements.insert(array(payload, 1)?, effect);
                 self.statements.insert(LAST_STATEMENT, effect);
+                self.texts.insert(array(payload, 1)?, self.text.clone());
                 let lists = [array(payload, 5)?, array(payload, 7)?].map(u16::from_le_bytes);
                 let packets =
                     lists.iter().map(|&count| u64::from(count) + u64::from(has_eof && count > 0)).sum();

@@ -21,6 +21,9 @@ pub(super) struct Postgres {
     has_backslash_escapes: bool,
     reads_clock: bool,
     statements: SortedMap<Vec<u8>, Effect>,
+    /// The texts of the prepared statements, and that of the latest statement.
+    texts: SortedMap<Vec<u8>, Vec<u8>>,
+    text: Vec<u8>,
     portals: SortedMap<Vec<u8>, Effect>,
     transaction: Transaction,
     batch: Batch,
@@ -124,6 +127,19 @@ impl Follower for Postgres {
         self.stage
     }
 
+    fn is_in_transaction(&self) -> bool {
+        self.transaction.is_explicit
+    }
+
+    fn statement(&self) -> &[u8] {
+        &self.text
+    }
+
+    /// A description of rows has the id of their table, and an error may have that of a process.
+    fn essence<'a>(&self, piece: &'a [u8]) -> &'a [u8] {
+        if b"DCd".contains(&piece[0]) { piece } else { &piece[..1] }
+    }
+
     fn reads_clock(&self) -> bool {
         self.reads_clock
     }
@@ -163,16 +179,20 @@ impl Postgres {
             b'P' => {
                 let name = string().to_vec();
                 let effect = self.read(string()).first().copied().unwrap_or_default();
+                self.texts.insert(name.clone(), self.text.clone());
                 self.statements.insert(name, effect);
             }
             b'B' => {
                 let name = string().to_vec();
-                self.portals.insert(name, self.statements.get(string()).copied().unwrap_or_default());
+                let statement = string();
+                self.text = self.texts.get(statement).cloned().unwrap_or_default();
+                self.portals.insert(name, self.statements.get(statement).copied().unwrap_or_default());
             }
             b'E' => self.run(self.portals.get(string()).copied().unwrap_or_default()),
             b'C' => {
                 if let Some(name) = string().strip_prefix(b"S") {
                     self.statements.remove(name);
+                    self.texts.remove(name);
                 }
             }
             b'Q' => {
@@ -202,6 +222,7 @@ impl Postgres {
     fn read(&mut self, text: &[u8]) -> Vec<Effect> {
         let dialect = Dialect { is_mysql: false, has_backslash_escapes: self.has_backslash_escapes };
         let reading = sql::read(text, dialect);
+        self.text = text.to_vec();
         self.reads_clock |= reading.reads_clock;
         reading.effects
     }

@@ -1,28 +1,20 @@
-//! Makes any JVM a host of the world: an application, a worker of Connect, or MirrorMaker.
+//! Makes a program a host of the world: a user's service, a worker of Connect, or MirrorMaker.
 //!
 //! It takes turns as the servers do. Each host that it may reach has a made-up address, whose ports are sockets in its
 //! folder. So a connection tells its destination, and no message has to be rewritten.
-//!
-//! An application keeps its working directory and its variables. `KAFKA_BOOTSTRAP_SERVERS` has the hosts' own names,
-//! such as `broker-1:9092`, which only the JVM can reach. `{try}`, `{dir}` and the temporary folder differ in each run,
-//! so the trace hash does too if the application sends them to Kafka. Each test case starts a cluster, and two runs
-//! without faults come first.
-//!
-//! A test falls back on the real clock if the application is no JVM, takes requests, or connects to anything but the
-//! brokers and the registry. So it does if the application is to be stopped at a write to a file, waits in a call that
-//! the scheduler cannot see, as for a second JVM, or gets no verdict for another reason.
 
 mod program;
 
+use std::ffi::OsString;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
 use mio::Token;
-use trial_node::{ConnId, Endpoint, Input, Message, NodeId, Rng, Time};
+use trial_node::{ConnId, Endpoint, Input, Message, NodeId, Rng, Span, Time};
 use trial_process::{
-    Keeper, Launch, Line, Patience, Process, Scheduler, SharedCore, TurnError, TurnFolder, Turns,
+    Keeper, Launch, Line, Patience, Process, Scheduler, Service, SharedCore, TurnError, TurnFolder, Turns,
 };
 use trial_sockets::edge;
 use trial_sorted::{SortedMap, SortedSet};
@@ -34,7 +26,6 @@ pub(crate) use self::program::Program;
 pub use self::program::ProgramPlan;
 use crate::clock::{BOOT, MILLISECOND, TICK};
 use crate::error::{BrokersError, Result};
-use crate::kafka::TURN_FLAGS;
 use crate::sockets::{SocketEvent, Sockets};
 
 /// The only owner of a guest's sockets.
@@ -42,7 +33,12 @@ const OWNER: NodeId = NodeId(0);
 /// The library takes only 127.0.0.0/16 for the guest's own host.
 const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 1, 0, 1);
 
-/// A host whose JVM takes turns. It outlasts its processes, which belong to the caller.
+/// The flags of a user's JVM, before its own. A compiler in the background would get no turn while a hot loop runs. The others
+/// keep the machine out of the run, and choose the collector that has no threads to race with.
+const SERVICE_FLAGS: &str =
+    "-XX:+IgnoreUnrecognizedVMOptions -Xbatch -XX:-UseContainerSupport -XX:+NeverActAsServerClassMachine ";
+
+/// A host whose program takes turns. It outlasts its processes, which belong to the caller.
 pub struct Guest {
     host: String,
     folder: TurnFolder,
@@ -58,11 +54,23 @@ pub struct Guest {
     last_turn: Time,
     /// Draws the seed of each process.
     rng: Rng,
+    /// See [`Guest::stall_threads`].
+    stalls: (Span, u64),
 }
 
 impl Guest {
+    /// Each host has a second name with this ending, which no name server knows. A process outside the schedule that is given such
+    /// a name cannot reach a real broker by mistake. `preload/turns/sockets.c` has it too.
+    pub const DOMAIN: &str = ".trial.invalid";
+
     /// Keeps its sockets below `home`. It can reach these endpoints, and nothing else.
-    pub fn new(host: &str, home: &Path, endpoints: &[Endpoint], seed: u64) -> Result<Guest> {
+    pub fn new(
+        host: &str,
+        home: &Path,
+        endpoints: &[Endpoint],
+        seed: u64,
+        patience: Patience,
+    ) -> Result<Guest> {
         let folder = TurnFolder::open(home)?;
         let mut sockets = Sockets::new()?;
         sockets.add_folder(OWNER, TurnFolder::open(home)?);
@@ -72,6 +80,7 @@ impl Guest {
         let mut listeners = SortedMap::new();
         for (name, address) in names.into_iter().zip(FIRST_ADDRESS..) {
             folder.add_host(name, address)?;
+            folder.add_host(&format!("{name}{}", Guest::DOMAIN), address)?;
             for endpoint in endpoints.iter().filter(|it| it.host.as_str() == name) {
                 listeners.insert(
                     sockets.listen_to(OWNER, format!("{address}:{}", endpoint.port))?,
@@ -83,7 +92,7 @@ impl Guest {
         Ok(Guest {
             host: host.to_owned(),
             folder,
-            scheduler: Scheduler::create(home, Patience::default())?,
+            scheduler: Scheduler::create(home, patience)?,
             core: SharedCore::default(),
             sockets,
             listeners,
@@ -92,19 +101,47 @@ impl Guest {
             turns: None,
             last_turn: Time::ZERO,
             rng: Rng::named(seed, &format!("processes of {host}")),
+            stalls: (Span::ZERO, 0),
         })
     }
 
-    /// Starts a user's command, which is `java` or a script that runs it.
-    pub fn start_application(&mut self, keeper: &Keeper, mut launch: Launch) -> Result<Process> {
+    /// Starts a user's command, and returns when its service waits for its first turn, or once `is_abandoned`.
+    pub fn start_service(
+        &mut self,
+        keeper: &Keeper,
+        mut launch: Launch,
+        service: &Service,
+        is_abandoned: &dyn Fn() -> bool,
+    ) -> Result<Process> {
         const OPTIONS: &str = "JAVA_TOOL_OPTIONS";
-        let given = launch.env.iter().rfind(|(name, _)| name == OPTIONS);
-        let mut options = given.map(|(_, value)| value.clone()).unwrap_or_default();
-        options.push(format!(" {}", TURN_FLAGS.join(" ")));
+        let mut options = OsString::from(SERVICE_FLAGS);
+        options.extend(launch.variable(OPTIONS));
         launch.env.push((OPTIONS.into(), options));
 
-        self.folder.invite(&mut launch, "java")?;
-        self.start(keeper, &launch)
+        let seed = self.forget_process();
+        let started =
+            self.scheduler.start_service(keeper, (launch, service), &self.folder, seed, is_abandoned);
+        self.adopt(started)
+    }
+
+    /// Lets some threads of a service stall for up to `longest`. `choice` picks those threads.
+    pub fn stall_threads(&mut self, longest: Span, choice: u64) {
+        self.stalls = (longest, choice);
+    }
+
+    /// Returns the folder with its ports, for connections that do not go through the world.
+    pub fn folder(&self) -> &TurnFolder {
+        &self.folder
+    }
+
+    /// Gives its process a turn soon, because such a connection has changed.
+    pub fn stir(&mut self) {
+        self.sockets.stirred.push(OWNER);
+    }
+
+    /// Fails if a process of its command has met a limit of the scheduler.
+    pub fn check_limits(&self) -> Result<()> {
+        self.turns.iter().try_for_each(Turns::check_limits).map_err(|cause| self.failure(cause))
     }
 
     /// The time at which its process next needs to run. That may have passed.
@@ -122,6 +159,7 @@ impl Guest {
         now: Time,
         wall_ms: i64,
         uplink: &mut dyn Uplink,
+        is_abandoned: &dyn Fn() -> bool,
     ) -> Result<()> {
         let Some(turns) = &mut self.turns else { return Ok(()) };
         self.last_turn = now;
@@ -129,9 +167,11 @@ impl Guest {
 
         let uptime = BOOT + now.0;
         let wall_offset_ms = wall_ms - (uptime / MILLISECOND).cast_signed();
+        let (longest, choice) = self.stalls;
+        (turns.stall_max, turns.starvation) = (Duration::from_nanos(longest.0), choice);
         self.core.admit(turns);
         turns.begin(Duration::from_nanos(uptime), wall_offset_ms.saturating_mul(MILLISECOND.cast_signed()));
-        turns.finish(process).map_err(|cause| self.failure(cause))?;
+        turns.finish_unless(process, is_abandoned).map_err(|cause| self.failure(cause))?;
 
         self.sockets.wait(Duration::ZERO)?;
         for (token, event) in self.sockets.take_events() {
@@ -156,12 +196,21 @@ impl Guest {
     }
 
     fn start(&mut self, keeper: &Keeper, launch: &Launch) -> Result<Process> {
+        let seed = self.forget_process();
+        self.adopt(self.scheduler.start(keeper, launch, &self.folder, seed))
+    }
+
+    /// Returns the seed of the next process.
+    fn forget_process(&mut self) -> u64 {
         // The world has closed the connections of the last process.
         self.connections.clear();
         self.tokens.clear();
 
         self.core.release();
-        let started = self.scheduler.start(keeper, launch, &self.folder, self.rng.next_u64());
+        self.rng.next_u64()
+    }
+
+    fn adopt(&mut self, started: std::result::Result<(Process, Turns), TurnError>) -> Result<Process> {
         let (process, turns) = started.map_err(|cause| self.failure(cause))?;
         self.turns = Some(turns);
         Ok(process)
@@ -232,7 +281,7 @@ impl Guest {
     }
 
     fn failure(&self, cause: TurnError) -> BrokersError {
-        BrokersError::Guest { host: self.host.clone(), what: cause.to_string() }
+        BrokersError::GuestTurn { host: self.host.clone(), cause }
     }
 
     fn uncarried(&self, cause: ServerError) -> BrokersError {

@@ -16,7 +16,7 @@ use std::fs;
 use std::path::Path;
 
 use trial_node::{Input, Signal, Span, Time};
-use trial_process::{Exit, Keeper, Launch, Process};
+use trial_process::{Exit, Keeper, Launch, Patience, Process};
 use trial_sorted::SortedMap;
 use trial_wire::ResponseKind;
 use trial_world::Lifecycle;
@@ -80,7 +80,8 @@ impl Program {
     ) -> Result<Program> {
         let mut site = Site { home: beside.home.with_file_name(&plan.host), ..beside.clone() };
         site.plan.host.clone_from(&plan.host);
-        let guest = Guest::new(&plan.host, &site.home, &cluster.endpoints, cluster.seed)?;
+        let guest =
+            Guest::new(&plan.host, &site.home, &cluster.endpoints, cluster.seed, Patience::default())?;
 
         write_jvm_files(&site)?;
         for (name, config) in &plan.configs {
@@ -167,7 +168,7 @@ impl RealProgram for Program {
     ) -> std::result::Result<TurnReport, ServerError> {
         let mut report = TurnReport::default();
         let Some(process) = &mut self.process else { return Ok(report) };
-        self.guest.take_turn(process, now, wall_ms, uplink)?;
+        self.guest.take_turn(process, now, wall_ms, uplink, &|| false)?;
 
         for line in self.guest.take_lines()? {
             match line.text.strip_prefix(REPORT) {

@@ -1,0 +1,45 @@
+/* Lets threads fall behind, as they do on a real machine. Otherwise computing would take no time, and each race would end
+ * the same way.
+ *
+ * Each choice depends only on the thread and the time. So a few more calls in one run, as for one more variable of the
+ * environment, do not shift all later choices. */
+#include "turns.h"
+
+/* A stall comes before this many calls of `may_stall`, and more often early than late. */
+enum { POINTS_BITS = 7 };
+
+/* While Trial says so, one pool of a broker's threads in three is short of CPU. The others then get ahead of it by whole
+ * round trips. */
+static int64_t starvation_of(const Thread *thread) {
+  const int64_t delay_max = 40 * MILLISECOND;
+  if (!turn.starvation || mix(thread->pool, turn.starvation) % 3) return 0;
+  return mix(thread->rank, turn.now) % delay_max;
+}
+
+/* The thread is then spared for as long again, so that a series of requests does not add up to a timeout. */
+static int64_t begin_stall(Thread *thread) {
+  int64_t length = thread->stall.length;
+  thread->stall.length = 0;
+  thread->stall.spared_until = turn.now + 2 * length;
+  return length;
+}
+
+/* Half of an application's threads are slow. Each of those stalls after every second wait, at once or a little later. */
+int64_t delay_of(Thread *thread) {
+  if (thread->is_helper) return 0;
+  if (!is_application) return starvation_of(thread);
+
+  uint64_t drawn = mix(turn.now, mix(thread->rank, 0));
+  bool is_slow = turn.stall_max && mix(thread->rank, turn.starvation) % 2;
+  thread->stall.length = 0;
+  if (!is_slow || turn.now < thread->stall.spared_until || drawn % 2) return 0;
+
+  thread->stall.length = 1 + mix(drawn, 1) % turn.stall_max;
+  thread->stall.points_left = mix(drawn, 2) % (1 << mix(drawn, 3) % POINTS_BITS);
+  return thread->stall.points_left ? 0 : begin_stall(thread);
+}
+
+/* A thread that holds a mutex would only hold up the others too. */
+void may_stall(void) {
+  if (me->stall.length && !me->locks && !--me->stall.points_left) block((Wait){.deadline = turn.now + begin_stall(me)});
+}
