@@ -232,6 +232,16 @@ impl Baseline {
                 None => Ok(self.clone()),
             };
         }
+        let has_marker = |run: &Attempt| {
+            run.findings.caught.delivered.outputs.iter().find(|output| is_marker(output)).cloned()
+        };
+        if let (None, Some(marker)) = (has_marker(first), has_marker(later)) {
+            return Err(Obstacle::inconclusive(format!(
+                "the application took the marker of a transaction in its input for a record, and copied it to its output: \
+                 {marker}. A consumer must skip control batches; upgrade its client library"
+            )));
+        }
+
         let expected = Expected::learn(
             plan.comparison,
             &first.findings.caught.delivered,
@@ -240,6 +250,14 @@ impl Baseline {
         let expected = expected.map_err(|why| Obstacle::inconclusive(explain(plan, &self.conducts, &why)))?;
         Ok(Baseline { expected: Some(expected), ..self.clone() })
     }
+}
+
+/// Returns true for the content of a control record: a version and a type as the key, and a version and an epoch as the value.
+fn is_marker(output: &Entry) -> bool {
+    matches!(
+        (output.key.as_deref(), output.value.as_deref()),
+        (Some([0, 0, 0, 0 | 1]), Some([0, 0, _, _, _, _]))
+    )
 }
 
 /// Checks that the application has accepted something that can be looked for.

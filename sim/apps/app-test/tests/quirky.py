@@ -14,6 +14,7 @@ from confluent_kafka import OFFSET_END, Consumer, KafkaException, Producer, Topi
 
 QUIRK = sys.argv[1]
 SEEN = set()
+NEXT = {}
 IS_RESTARTED = bool(os.listdir(os.environ["TRIAL_DIR"]))
 SERVERS = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
 
@@ -90,6 +91,10 @@ while True:
     if QUIRK == "hangs" and any(json.loads(message.value())["id"] > 40 for message in batch):
         time.sleep(1e6)
     for message in batch:
+        # No client of today hands a marker out, so this writes one for the gap that it leaves in the offsets.
+        if QUIRK == "copies-markers" and message.offset() > NEXT.get(message.partition(), 0):
+            producer.produce("out", bytes(6), b"\0\0\0\1")
+        NEXT[message.partition()] = message.offset() + 1
         for output in outputs(json.loads(message.value())):
             producer.produce("elsewhere" if QUIRK == "other-output" else "out", json.dumps(output), message.key())
     if QUIRK.startswith("commits-"):

@@ -4,6 +4,7 @@ import json
 import socket
 import socketserver
 import threading
+import uuid
 
 import pytest
 from test_shapes import SHAPES, run, verdict
@@ -24,6 +25,9 @@ def flags(tmp_path):
                 verb, *rest = self.rfile.read(int.from_bytes(head[1:]) - 4)[:-1].decode().split()
                 if verb == "insert":
                     name, row = rest[:2]
+                if verb == "insert" and (tmp_path / "is-fickle").exists():
+                    tag = f"INSERT {uuid.uuid4()}\0".encode()
+                    self.wfile.write(b"C" + (4 + len(tag)).to_bytes(4) + tag)
                 if verb == "commit":
                     with (tmp_path / name).open("a") as file:
                         print(row, file=file)
@@ -47,6 +51,16 @@ def test_a_database_fails_and_is_removed_after_each_try(way, mistake, flags, tmp
     assert (result["mistake"], harmed) == (mistake, faults if mistake else set())
     assert "never failed" not in json.dumps(result) and "t-word" not in json.dumps(result)
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("is_fickle", [False, True])
+def test_a_failure_repeats_if_the_database_gives_the_same_answers(is_fickle, flags, tmp_path):
+    if is_fickle:
+        (tmp_path / "is-fickle").touch()
+    again = verdict(f"{flags} --only database-drop-commit", [*SHAPES, "ledger", "swallows"], tmp_path)["repetition"]
+
+    assert (again["is_exact"], again["has_failed"]) == (not is_fickle, True)
+    assert (again["different_answer"] or "").startswith("insert") == is_fickle
 
 
 def test_a_loss_that_the_databases_clock_may_explain_is_inconclusive(flags, tmp_path):

@@ -64,6 +64,7 @@ def test_what_does_not_start_gets_one_message_with_its_last_lines(command, messa
         ("no-ids", ["The outputs have no id", "app-0 | subscribed"]),
         ("crashes", ["never catches up", "app-0 | ValueError: no such column"]),
         ("random", ["two runs without faults differ"]),
+        ("copies-markers", ["took the marker of a transaction"]),
     ],
 )
 def test_results_that_cannot_be_learned_are_inconclusive_and_no_bad_input(quirk, reasons):
@@ -167,7 +168,7 @@ def test_ignoring_sigterm_is_told_once():
 def test_copies_that_disturb_each_other_run_one_by_one():
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    result = verdict([*QUIRKY, "fixed-port", str(port)], only="kill-after")
+    result = verdict([*QUIRKY, "fixed-port", str(port)], only="kill-after", scenario=["--no-scheduler"])
 
     assert [attempt["outcome"] for attempt in result["tries"]] == ["held"] * 6
     assert "one by one" in result["stderr"]
@@ -176,7 +177,7 @@ def test_copies_that_disturb_each_other_run_one_by_one():
 def test_a_second_instance_that_never_comes_up_leaves_zombies_untested():
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    result = verdict([*QUIRKY, "fixed-port", str(port)], only="kill-after:OffsetCommit,zombie-after", scenario=["-j1"])
+    result = verdict([*QUIRKY, "fixed-port", str(port)], only="kill-after:OffsetCommit,zombie-after", scenario=["-j1", "--no-scheduler"])
 
     assert result["code"] == 2 and "ports and files of its own" in result["why"] and "--allow not-hit" in result["why"]
 
@@ -184,7 +185,7 @@ def test_a_second_instance_that_never_comes_up_leaves_zombies_untested():
 def test_a_step_of_a_written_chain_that_finds_nothing_to_act_on_is_a_gap():
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    result = verdict([*QUIRKY, "fixed-port", str(port)], only="chain:slow-link:30ms+join", scenario=["-j1"])
+    result = verdict([*QUIRKY, "fixed-port", str(port)], only="chain:slow-link:30ms+join", scenario=["-j1", "--no-scheduler"])
 
     assert result["code"] == 2 and "step join never fired" in result["why"]
 

@@ -366,7 +366,8 @@ impl<'a> Rig<'a> {
         rig.pace.shift_application(setup.clock_shift);
         rig.seen.transcript.ignore(rig.name.clone());
         rig.seen.transcript.ignore(rig.scratch.path().display().to_string());
-        if setup.has_faults {
+        // A varied run has them too, so that no duration or name of a thread in an output passes for a result.
+        if setup.has_faults || setup.clock_shift > Span::ZERO {
             rig.stall_threads(turns::USUAL_STALL);
         }
         rig.open_proxies()?;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 use trial_process::{
-    Child, Exit, Fork, Launch, Patience, Process, Scheduler, SharedCore, Template, TurnError, TurnFolder,
-    Turns,
+    Child, Exit, Fork, Launch, Patience, Process, Scheduler, Service, SharedCore, Template, TurnError,
+    TurnFolder, Turns,
 };
 
 use crate::clock::compile;
@@ -30,6 +30,10 @@ impl Program {
         Program::start_with(name, seed, Patience::default(), &["-pthread"]).unwrap()
     }
 
+    fn service(name: &str, seed: u64) -> Program {
+        Program::start_with(name, seed, Patience::default(), &["-pthread", AS_APPLICATION]).unwrap()
+    }
+
     fn start_with(name: &str, seed: u64, patience: Patience, flags: &[&str]) -> Result<Program, TurnError> {
         // The name is too long for a socket's address.
         let home = tempfile::Builder::new().prefix(&"long".repeat(30)).tempdir()?;
@@ -37,17 +41,19 @@ impl Program {
         compile("threads.c", flags, &program);
 
         let folder = TurnFolder::open(home.path())?;
-        let mut launch = Launch {
-            program: program.into(),
+        let launch = Launch {
+            program: program.clone().into(),
             args: vec![name.into()],
             env: Vec::new(),
             folder: Some(home.path().to_owned()),
         };
-        if flags.contains(&AS_APPLICATION) {
-            folder.invite(&mut launch, "threads")?;
-        }
-        let (process, turns) =
-            Scheduler::create(home.path(), patience)?.start(&keeper(), &launch, &folder, seed)?;
+        let scheduler = Scheduler::create(home.path(), patience)?;
+        let (process, turns) = if flags.contains(&AS_APPLICATION) {
+            let service = Service::new(&program, [name.as_bytes()], home.path());
+            scheduler.start_service(&keeper(), (launch, &service), &folder, seed, &|| false)?
+        } else {
+            scheduler.start(&keeper(), &launch, &folder, seed)?
+        };
         Ok(Program { process, turns, now: Duration::from_secs(1), folder, _home: home })
     }
 
@@ -284,4 +290,51 @@ fn only_an_application_gives_up_at_the_edge_of_the_world() {
         assert!(error.contains(words) && error.ends_with("outside the schedule"), "{error}");
         assert_eq!(caller(host, "-O0").run_out(), ["nothing 0 0"]);
     }
+}
+
+#[test]
+fn the_waits_and_random_numbers_of_other_runtimes_follow_the_schedule() {
+    let [first, again, other] = [1, 1, 2].map(|seed| Program::service("runtimes", seed).run_out());
+
+    assert_eq!(first[0], "25200 4", "seven hours, and four cores");
+    assert_eq!(first, again);
+    assert_ne!(first[1], other[1]);
+}
+
+#[test]
+fn sigterm_interrupts_the_first_thread_of_a_service() {
+    let mut program = Program::service("interrupted", 1);
+    for _ in 0..2 {
+        program.now += Duration::from_secs(1);
+        program.turn().unwrap();
+    }
+    program.turns.terminate();
+    assert_eq!(program.run_out(), ["1"]);
+}
+
+#[test]
+fn the_clock_stands_still_while_a_child_of_a_service_runs() {
+    assert_eq!(Program::service("child", 1).run_out(), ["1 3"]);
+}
+
+#[test]
+fn some_threads_of_a_service_stall_and_none_for_longer_than_asked() {
+    let longest = |stall_ms, choice| {
+        let mut program = Program::service("stalls", 1);
+        (program.turns.stall_max, program.turns.starvation) = (Duration::from_millis(stall_ms), choice);
+        Vec::from_iter(program.run_out().iter().map(|line| line.parse::<u64>().unwrap()))
+    };
+    assert_eq!(longest(0, 1), [0; 16]);
+
+    let stalls = longest(400, 1);
+    assert!(stalls.contains(&0) && (200..=400).contains(stalls.iter().max().unwrap()), "{stalls:?}");
+    assert_eq!(stalls, longest(400, 1));
+    assert_ne!(stalls, longest(400, 2));
+}
+
+#[test]
+fn a_turn_that_never_ends_can_be_abandoned() {
+    let mut program = Program::service("spinner", 1);
+    program.turns.begin(program.now, WALL_OFFSET_NS);
+    assert!(matches!(program.turns.finish_unless(&mut program.process, &|| true), Err(TurnError::Abandoned)));
 }

@@ -15,10 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/random.h>
+#include <sys/select.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
+#include <sys/wait.h>
+#include <threads.h>
 #include <unistd.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -236,9 +240,86 @@ static void list(void) {
   }
 }
 
+static int hold_c11(void *lock) {
+  mtx_lock(lock);
+  thrd_sleep(&(struct timespec){3600, 0}, 0);
+  mtx_unlock(lock);
+  return 7;
+}
+
+/* The waits and the random numbers of CPython, Node.js, Rust and librdkafka. */
+static void runtimes(void) {
+  enum { HOUR = 3600 };
+  long began = seconds(CLOCK_MONOTONIC);
+  struct epoll_event event;
+  int word = 0, result;
+  mtx_t lock;
+  cnd_t condition;
+  thrd_t holder;
+
+  assert(mtx_init(&lock, mtx_plain) == thrd_success && cnd_init(&condition) == thrd_success);
+  assert(thrd_create(&holder, hold_c11, &lock) == thrd_success);
+  usleep(1);
+  assert(mtx_lock(&lock) == thrd_success && thrd_join(holder, &result) == thrd_success && result == 7);
+  assert(cnd_timedwait(&condition, &lock, &(struct timespec){seconds(CLOCK_REALTIME) + HOUR, 0}) == thrd_timedout);
+  assert(sem_clockwait(&ping, CLOCK_MONOTONIC, &(struct timespec){seconds(CLOCK_MONOTONIC) + HOUR, 0}) && errno == ETIMEDOUT);
+  assert(!clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &(struct timespec){seconds(CLOCK_MONOTONIC) + HOUR, 0}, 0));
+  struct timespec until = {seconds(CLOCK_MONOTONIC) + HOUR, 0};
+  assert(syscall(SYS_futex, &word, FUTEX_WAIT_BITSET_PRIVATE, 0, &until, 0, -1) && errno == ETIMEDOUT);
+  assert(!select(0, 0, 0, 0, &(struct timeval){HOUR, 0}));
+  assert(!epoll_pwait(epoll_create1(0), &event, 1, HOUR * 1000, 0));
+
+  unsigned random, state = getpid();
+  assert(getrandom(&random, sizeof random, 0) == sizeof random);
+  printf("%ld %ld\n%x %x\n", seconds(CLOCK_MONOTONIC) - began, sysconf(_SC_NPROCESSORS_ONLN), random, rand_r(&state));
+}
+
+static void *tick(void *unused) {
+  while (!usleep(1000)) {}
+  return unused;
+}
+
+static void note_signal(int) { printf("%d\n", gettid() == getpid()); }
+
+/* Another thread is the last to run in each turn, as in Python, whose handlers need the first. */
+static void interrupted(void) {
+  assert(!sigaction(SIGTERM, &(struct sigaction){.sa_handler = note_signal}, 0));
+  spawn(tick, 0);
+  assert(poll(0, 0, -1) < 0 && errno == EINTR);
+}
+
+/* Prints the simulated time that a command of a real twentieth of a second takes. */
+static void run_child(void) {
+  long began = seconds(CLOCK_MONOTONIC);
+  int child = fork(), status;
+  if (!child) _exit(usleep(50000) + 3);
+  sleep(1);
+  assert(waitpid(child, &status, WNOHANG) == child);
+  printf("%ld %d\n", seconds(CLOCK_MONOTONIC) - began, WEXITSTATUS(status));
+}
+
+/* Prints the longest time in milliseconds by which this thread has fallen behind. */
+static void *print_stall(void *unused) {
+  long longest = 0;
+  for (int round = 0; round < 50; round++) {
+    struct timespec before, after;
+    clock_gettime(CLOCK_MONOTONIC, &before);
+    usleep(1);
+    clock_gettime(CLOCK_MONOTONIC, &after);
+    long millis = ((after.tv_sec - before.tv_sec) * 1000000000 + after.tv_nsec - before.tv_nsec) / 1000000;
+    if (millis > longest) longest = millis;
+  }
+  printf("%ld\n", longest);
+  return unused;
+}
+
+static void stalls(void) {
+  for (int index = 0; index < 16; index++) pthread_join(spawn(print_stall, 0), 0);
+}
+
 static void *hang(void *name) {
   pthread_setname_np(pthread_self(), name);
-  if (!strcmp(name, "sleeper")) pause();
+  if (!strcmp(name, "sleeper")) syscall(SYS_ppoll, 0, 0, 0, 0);
   for (;;) {}
 }
 
@@ -252,6 +333,10 @@ int main(int count, char **words) {
   else if (!strcmp(words[1], "flood")) flood();
   else if (!strcmp(words[1], "pools")) pools();
   else if (!strcmp(words[1], "template")) inherited = open("threads", O_RDONLY), pthread_join(spawn(fork_here, 0), 0);
+  else if (!strcmp(words[1], "runtimes")) runtimes();
+  else if (!strcmp(words[1], "interrupted")) interrupted();
+  else if (!strcmp(words[1], "child")) run_child();
+  else if (!strcmp(words[1], "stalls")) stalls();
   else if (!strcmp(words[1], "crowd")) crowd();
   else if (!strcmp(words[1], "list")) list();
   else if (!strcmp(words[1], "longest")) wait_longest();

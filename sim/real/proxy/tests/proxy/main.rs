@@ -7,3 +7,4 @@ mod faults;
 mod password_file;
 mod readdress;
 mod sockets;
+mod stepped;
