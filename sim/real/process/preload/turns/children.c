@@ -1,45 +1,71 @@
-/* Lets an application run a short command, such as `uname`. The clock stands still until that has ended. */
+/* Lets an application run a short command, such as `uname`. The clock stands still until that has ended.
+ *
+ * At first no other thread runs either, since the command's real pace would otherwise decide their order. A command that
+ * takes longer may need those threads to feed it. */
 #include "turns.h"
 
-enum { ANY = 0, DONT_WAIT = 1, ENDED = 4, LEAVE = 0x1000000, NAPS_MAX = 5000 };
+enum { ANY = 0, DONT_WAIT = 1, ENDED = 4, LEAVE = 0x1000000, NO_CHILD = -1 };
+/* Each nap takes a real millisecond. */
+enum { NAPS_ALONE = 1000, NAPS_MAX = 5000 };
 
 typedef struct { int unused[4], id, rest[27]; } Info;
 
+static int naps;
 /* The last child that was seen to have ended. Its address is the key of the threads that wait for a child. */
 static int last_ended;
 
-bool await_children(void) {
-  static int naps;
+/* Returns the id of a child that has ended, 0 if all run, or NO_CHILD. */
+static int look(void) {
   Info info = {0};
+  int error = errno;
   if (!is_application || KERNEL(SYS_waitid, ANY, 0, &info, ENDED | DONT_WAIT | LEAVE, 0L)) {
-    naps = 0;
-    return false;
+    naps = last_ended = 0;
+    info.id = NO_CHILD;
   }
-  if (info.id && info.id == last_ended) return wake(&last_ended, EVERYONE);
-  if (++naps > NAPS_MAX) give_up("it starts another process, which keeps running\n");
+  errno = error;
+  return info.id;
+}
 
-  /* After a child's end, this gives the handler of SIGCHLD time to run. */
-  last_ended = info.id;
+/* Returns false if there is nothing to wait for. A child's end gets one more nap, in which the handler of SIGCHLD can run. */
+static bool nap(void) {
+  int ended = look();
+  if (ended == NO_CHILD || (ended && ended == last_ended)) return false;
+
+  naps = ended ? 0 : naps + 1;
+  last_ended = ended;
   KERNEL(SYS_nanosleep, &(Timespec){0, MILLISECOND}, 0L);
   return true;
 }
 
-static bool may_wait(int options) { return me && is_application && !(options & DONT_WAIT); }
+bool outwait_children(void) {
+  bool has_waited = false;
+  while (naps < NAPS_ALONE && nap()) has_waited = true;
+  return has_waited;
+}
 
-static bool await_end(void) { return block((Wait){.key = &last_ended, .deadline = NEVER}); }
+bool await_children(void) {
+  if (naps > NAPS_MAX && !look()) give_up("it starts another process, which keeps running\n");
+  return nap() || (last_ended && wake(&last_ended, EVERYONE));
+}
+
+static bool await_end(int options) { return !(options & DONT_WAIT) && block((Wait){.key = &last_ended, .deadline = NEVER}); }
 
 EXPORT int waitpid(int id, int *status, int options) {
-  if (!may_wait(options)) return REAL(waitpid)(id, status, options);
+  if (!me || !is_application) return REAL(waitpid)(id, status, options);
+  outwait_children();
+
   int ended;
   do ended = REAL(waitpid)(id, status, options | DONT_WAIT);
-  while (!ended && await_end());
+  while (!ended && await_end(options));
   return ended;
 }
 
 EXPORT int waitid(int kind, unsigned id, Info *info, int options) {
-  if (!may_wait(options) || !info) return REAL(waitid)(kind, id, info, options);
+  if (!me || !is_application || !info) return REAL(waitid)(kind, id, info, options);
+  outwait_children();
+
   int result;
   do result = REAL(waitid)(kind, id, info, options | DONT_WAIT);
-  while (!result && !info->id && await_end());
+  while (!result && !info->id && await_end(options));
   return result;
 }

@@ -9,6 +9,7 @@ static int64_t after_millis(int millis) { return millis < 0 ? NEVER : turn.now +
 
 /* Returns 1 if a file may be ready, 0 after the deadline, and -1 after a signal. */
 static int await_files(const Poll *files, size_t count, int64_t deadline) {
+  if (outwait_children()) return 1;
   if (deadline <= turn.now || !block((Wait){.deadline = deadline, .files = files, .file_count = count})) return 0;
   return me->is_interrupted ? fail(EINTR) : 1;
 }

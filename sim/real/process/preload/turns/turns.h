@@ -136,7 +136,9 @@ bool must_break_off(void);
 
 /* children.c */
 
-/* Waits a moment for the processes that an application has started. Returns false if time may pass. */
+/* Keeps the turn while a new child of an application runs. Returns false if it has none. */
+bool outwait_children(void);
+/* Waits a moment for such a child, when no thread can run. Returns false if time may pass. */
 bool await_children(void);
 
 /* random.c */
