@@ -11,7 +11,7 @@ const OUTPUTS_MAX: usize = 6;
 /// The number of requests before the fault and after it. The application's return gets twice as many, for its start.
 const REQUESTS: usize = 12;
 /// The same for the application's own lines.
-const LINES: usize = 25;
+const LINES: usize = 50;
 
 /// Sums up harms that are sorted by kind.
 pub(crate) fn harms(harms: &[Harm]) -> Vec<HarmRecord> {

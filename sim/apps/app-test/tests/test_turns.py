@@ -39,7 +39,7 @@ def hashes(result):
 
 
 def leading(result):
-    return next(case for case in result["tries"] if case["repeat"] == result["repeat"] and case["why"] == result["why"])
+    return next(case for case in result["tries"] if case["repeat"] == result["repeat"] and case["outcome"] == "harmed")
 
 
 def test_a_run_is_the_same_from_another_folder_with_other_variables_and_behind_a_script(tmp_path):

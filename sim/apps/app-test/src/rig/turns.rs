@@ -125,7 +125,10 @@ impl Rig<'_> {
         let now = self.now();
         let slot = &self.instances[instance as usize];
         let is_awake = slot.running.as_ref().is_some_and(|running| !running.is_paused);
-        if !is_awake || slot.guest.as_ref().map_or(Time::MAX, Guest::next_turn) > now {
+        // The report sorts by time, so nothing that a process does may share the instant of its start.
+        let has_just_come =
+            self.seen.comebacks.iter().any(|back| (back.instance, back.at_ns) == (instance, now.0));
+        if !is_awake || has_just_come || slot.guest.as_ref().map_or(Time::MAX, Guest::next_turn) > now {
             return Ok(());
         }
 
